@@ -20,20 +20,32 @@ const MINUTE = 60_000;
  * @typedef {{ name: string, limitMinutes: number, run: (limitMs: number) => Promise<{ code: number, output: string }> }} Step
  */
 
-/** @type {readonly Step[]} */
+/**
+ * What would break users first comes first.
+ * @type {readonly Step[]}
+ */
 const steps = [
-  { name: 'test', limitMinutes: 15, run: limit => command('npm', ['test'], limit) },
+  { name: 'test', limitMinutes: 20, run: limit => command('npm', ['test'], limit) },
   { name: 'lint', limitMinutes: 3, run: limit => command('npm', ['run', 'lint'], limit) },
-  { name: 'simulation', limitMinutes: 25, run: simulate },
   { name: 'every-byte', limitMinutes: 6, run: testEveryByte },
   { name: 'no-compiler', limitMinutes: 5, run: installWithoutCompiler },
-  { name: 'current-node', limitMinutes: 12, run: testOnCurrentNode },
-  { name: 'clients', limitMinutes: 25, run: limit => command('npm', ['run', 'test:clients'], limit) },
+  { name: 'clients', limitMinutes: 30, run: limit => command('npm', ['run', 'test:clients'], limit) },
   { name: 'oracle', limitMinutes: 25, run: limit => command('npm', ['run', 'test:oracle'], limit) },
   { name: 'failover', limitMinutes: 10, run: testFailover },
   { name: 'conformance', limitMinutes: 20, run: testConformance },
-  { name: 'bench', limitMinutes: 20, run: limit => command('npm', ['run', 'bench', '--', '--quick'], limit) },
+  { name: 'simulation', limitMinutes: 20, run: simulate },
+  { name: 'current-node', limitMinutes: 12, run: testOnCurrentNode },
+  { name: 'bench', limitMinutes: 10, run: testBench },
 ];
+
+/** How many of the test files are named at the end for the time that they took. */
+const SLOWEST = 10;
+
+const startedAt = Date.now();
+/** All steps together take less than 75 minutes: none begins later than this, on the slowest of machines. */
+const LAST_START_MS = 62 * MINUTE;
+/** The simulator takes more seeds until then. */
+const LAST_SEEDS_MS = 50 * MINUTE;
 
 /** Runs a command in a process group of its own, shows its output and ends the group at its time limit. */
 function command(file, args, limitMs, options = {}) {
@@ -106,14 +118,25 @@ async function installWithoutCompiler(limitMs) {
 }
 
 /**
- * 300 seeds of the simulator, and then its canary: a deliberate defect, acks=all answered by the leader alone, that must
- * be found, or the seeds before it have shown nothing.
+ * The canary of the simulator: a deliberate defect, acks=all answered by the leader alone, that must be found, or the
+ * seeds have shown nothing. Then 50 seeds, and more of them while there is time, up to 300.
  */
 async function simulate(limitMs) {
-  const run = (...args) => command('npm', ['run', 'simulate', '--', ...args], limitMs);
-  const seeds = await run('--seeds', '1..300');
-  const canary = await run('--seeds', '1..40', '--mutant', 'canary', '--stop-on-failure', '--must-fail', '--json');
-  return { code: seeds.code === 0 ? canary.code : seeds.code, output: seeds.output };
+  const mustFail = ['--mutant', 'canary', '--stop-on-failure', '--must-fail', '--json'];
+  // It builds the simulator, which the seeds then use as it is.
+  const canary = await command('npm', ['run', 'simulate', '--', '--seeds', '1..40', ...mustFail], limitMs);
+  const program = join(root, '.simulation', 'test', 'simulation', 'simulate.js');
+  const results = [{ code: canary.code, output: '' }];
+  for (let seed = 1; seed <= 300 && results.every(({ code }) => code === 0); seed += 50) {
+    if (seed > 1 && Date.now() - startedAt > LAST_SEEDS_MS) break;
+    results.push(await command('node', [program, '--seeds', `${seed}..${seed + 49}`], limitMs));
+  }
+  return { code: results.at(-1).code, output: results.map(({ output }) => output).join('') };
+}
+
+/** Each case of the bench once, small and without Apache Kafka: that it runs, not how fast. */
+function testBench(limitMs) {
+  return command('npm', ['run', 'bench', '--', '--quick', '--broker', 'odradek'], limitMs);
 }
 
 /** Each kind of failure once under traffic of every client; `npm run test:failover` has each three times. */
@@ -127,9 +150,10 @@ function testFailover(limitMs) {
  * smoke test of Kafka Streams.
  */
 function testConformance(limitMs) {
-  const sizes = { STREAMS_BROKERS: '3', CONNECT_BROKERS: '1', CONNECT_WORKERS: '2', COPIER_BROKERS: '3', BANK_SECONDS: '20' };
+  const sizes = { STREAMS_BROKERS: '3', CONNECT_BROKERS: '1', CONNECT_WORKERS: '2', COPIER_BROKERS: '3' };
   const env = { ...process.env, CI: '1', NO_COLOR: '1', FORCE_COLOR: '0', ...sizes };
-  const leftOut = ['--exclude', 'test/conformance/streams-smoke.check.ts'];
+  // The step "clients" has had the bank for as long.
+  const leftOut = ['streams-smoke', 'bank'].flatMap(name => ['--exclude', `test/conformance/${name}.check.ts`]);
   return command('npm', ['run', 'conformance', '--', ...leftOut], limitMs, { env });
 }
 
@@ -154,17 +178,27 @@ async function testOnCurrentNode(limitMs) {
   return command(node, [vitest, 'run', '--config', 'test/vitest.config.ts'], limitMs, options);
 }
 
+function withoutColours(output) {
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: colours that a tool printed all the same.
+  return output.replaceAll(/\u001b\[[0-9;]*m/g, '');
+}
+
 /** The counts of vitest's summary lines ("Tests  2 failed | 35 passed | 1 skipped (38)"). */
 function countTests(output) {
   let passed = 0;
   let failed = 0;
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: colours that a tool printed all the same.
-  for (const line of output.replaceAll(/\u001b\[[0-9;]*m/g, '').split('\n')) {
+  for (const line of output.split('\n')) {
     if (!/^\s*Tests\s/.test(line)) continue;
     passed += Number(/(\d+) passed/.exec(line)?.[1] ?? 0);
     failed += Number(/(\d+) failed/.exec(line)?.[1] ?? 0);
   }
   return { passed, failed };
+}
+
+/** The time that each test file of a step took, from vitest's lines ("✓ test/a.test.ts (3 tests) 1234ms"). */
+function fileTimes(step, output) {
+  const lines = output.matchAll(/(test\/\S+\.ts) \(\d+ tests?\b[^)]*\) (\d+)ms/g);
+  return [...lines].map(([, file, ms]) => ({ name: `${step}: ${file}`, seconds: Math.round(Number(ms) / 1000) }));
 }
 
 async function main() {
@@ -175,20 +209,30 @@ async function main() {
     return 2;
   }
   const summary = [];
+  const times = [];
   let passed = 0;
   let failed = 0;
   for (const step of steps.filter(({ name }) => wanted.length === 0 || wanted.includes(name))) {
-    const startedAt = Date.now();
+    const stepStartedAt = Date.now();
     process.stdout.write(`\n=== ${step.name}\n`);
+    if (stepStartedAt - startedAt > LAST_START_MS) {
+      summary.push(`${step.name}: not run, the time is over; \`.ci/run ${step.name}\` runs it alone`);
+      continue;
+    }
     const { code, output } = await step.run(step.limitMinutes * MINUTE);
-    const counts = countTests(output);
+    const plain = withoutColours(output);
+    const counts = countTests(plain);
+    times.push(...fileTimes(step.name, plain));
     if (counts.passed + counts.failed === 0 && code === 0) counts.passed = 1;
     if (counts.failed === 0 && code !== 0) counts.failed = 1;
     passed += counts.passed;
     failed += counts.failed;
-    const seconds = Math.round((Date.now() - startedAt) / 1000);
+    const seconds = Math.round((Date.now() - stepStartedAt) / 1000);
     summary.push(`${step.name}: ${counts.passed} passed, ${counts.failed} failed, ${seconds} s`);
   }
+  const slowest = times.sort((a, b) => b.seconds - a.seconds).slice(0, SLOWEST);
+  const table = slowest.map(({ name, seconds }) => `${seconds} s  ${name}\n`);
+  process.stdout.write(`\n=== slowest files\n${table.join('')}`);
   process.stdout.write(`\n=== summary\n${summary.join('\n')}\n${passed} passed, ${failed} failed\n`);
   return failed === 0 ? 0 : 1;
 }

@@ -2,35 +2,88 @@
 /*
  * Makes the project ready to run: installs its packages if they are missing or not those of package-lock.json, and
  * builds dist/ if it is missing or older than the sources. Needs nothing but Node and npm. `--dev` also wants the
- * packages for tests.
+ * packages for tests. `--no-install` builds if the compiler is there, and otherwise leaves that to the first command.
  */
 import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const dist = join(root, 'dist');
+const compilerDirectory = join(root, 'node_modules', 'typescript');
 /** Written after a build without errors. */
 const stamp = join(dist, '.built');
 
-/** @param {{ dev?: boolean }} [options] */
-export function ensureBuilt({ dev = false } = {}) {
+/** Holds the id of the process that installs or builds: nodes of a cluster may be started at once. */
+const lock = join(root, '.building');
+
+/** Where the declarations of what the package exports are, for TypeScript programs that `require` it. */
+const commonjs = join(dist, 'commonjs');
+
+/** @param {{ dev?: boolean, install?: boolean }} [options] */
+export function ensureBuilt({ dev = false, install = true } = {}) {
   const source = join(root, 'src');
   // A package from the registry brings dist/ and may lack what is needed to build it.
   const canBuild = existsSync(source) && existsSync(join(root, 'package-lock.json'));
   if (!canBuild) return;
-  const build = !isBuilt(source);
-  if (!isInstalled(build || dev)) {
+  if (isBuilt(source) && (!install || isInstalled(dev))) return;
+  exclusively(() => installAndBuild(source, dev, install));
+}
+
+function installAndBuild(source, dev, install) {
+  if (install && !isInstalled(dev || !isBuilt(source))) {
     say('installing packages');
     run(process.platform === 'win32' ? 'npm.cmd' : 'npm', ['ci', '--no-fund', '--no-audit']);
   }
-  if (build) {
-    say('building');
-    run(process.execPath, [compiler(), '-p', root]);
-    removeLeftovers(source, dist);
-    writeFileSync(stamp, '');
+  // `npm ci` has built it, unless scripts are turned off.
+  if (isBuilt(source) || !(install || existsSync(compilerDirectory))) return;
+  say('building');
+  run(process.execPath, [compiler(), '-p', root]);
+  removeLeftovers(source, dist);
+  run(process.execPath, [join(root, 'bin', 'bundle.mjs')]);
+  finishDeclarations(join('cluster', 'create-cluster.d.ts'));
+  writeFileSync(join(commonjs, 'package.json'), '{ "type": "commonjs" }\n');
+  writeFileSync(stamp, '');
+}
+
+/** Calls `action` when no other process is at it. `npm ci`, which `action` may run, calls this program again. */
+function exclusively(action) {
+  if (process.env.ODRADEK_BUILDING !== undefined) return action();
+  process.env.ODRADEK_BUILDING = '1';
+  while (!takeLock()) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
+  try {
+    action();
+  } finally {
+    rmSync(lock, { force: true });
+    delete process.env.ODRADEK_BUILDING;
   }
+}
+
+function takeLock() {
+  try {
+    writeFileSync(lock, String(process.pid), { flag: 'wx' });
+    return true;
+  } catch (error) {
+    // Where nothing can be written, the build says so.
+    if (error.code !== 'EEXIST') return true;
+  }
+  try {
+    process.kill(Number(readFileSync(lock, 'utf8')), 0);
+  } catch (error) {
+    // The process was killed, or has just finished.
+    if (error.code !== 'EPERM') rmSync(lock, { force: true });
+  }
+  return false;
 }
 
 /** Whether node_modules holds what package-lock.json says, as npm noted it there. Optional packages may lack. */
@@ -51,14 +104,16 @@ function isInstalled(withDev) {
 function isBuilt(source) {
   const built = statSync(stamp, { throwIfNoEntry: false });
   if (built === undefined) return false;
-  return Math.max(newest(source), statSync(join(root, 'tsconfig.json')).mtimeMs) <= built.mtimeMs;
+  const others = ['tsconfig.json', 'bin/bundle.mjs'].map(path => statSync(join(root, path)).mtimeMs);
+  return Math.max(newest(source), ...others) <= built.mtimeMs;
 }
 
 /** When a file under the directory, or one of its directories, was last changed. */
 function newest(directory) {
   let latest = statSync(directory).mtimeMs;
   for (const entry of readdirSync(directory, { withFileTypes: true })) {
-    const path = join(directory, entry.name);
+    // Every command waits for this: `join` would take as long as the look at the file.
+    const path = `${directory}/${entry.name}`;
     latest = Math.max(latest, entry.isDirectory() ? newest(path) : statSync(path).mtimeMs);
   }
   return latest;
@@ -73,15 +128,32 @@ function removeLeftovers(source, built) {
       else rmSync(path, { recursive: true });
       continue;
     }
-    const name = entry.name.replace(/(\.d\.ts|\.js)(\.map)?$/, '');
-    if (name !== entry.name && !existsSync(join(source, `${name}.ts`))) rmSync(path);
+    const name = entry.name.replace(/(?:\.d)?\.(c?)[jt]s(?:\.map)?$/, '.$1ts');
+    if (name !== entry.name && !existsSync(join(source, name))) rmSync(path);
+  }
+}
+
+/**
+ * Makes the declarations in `file` and in all that it imports readable for users of the package. The compiler leaves
+ * imports of `.ts` files in them, which older compilers do not find. And a program that `require`s the package may not
+ * use the declarations of an ES module: it gets a copy below {@link commonjs}.
+ */
+function finishDeclarations(file, finished = new Set()) {
+  if (finished.has(file)) return;
+  finished.add(file);
+  const path = join(dist, file);
+  const text = readFileSync(path, 'utf8').replace(/((?:from |import\()'\.[^']*)\.ts'/g, "$1.js'");
+  writeFileSync(path, text);
+  mkdirSync(dirname(join(commonjs, file)), { recursive: true });
+  copyFileSync(path, join(commonjs, file));
+  for (const [, imported] of text.matchAll(/(?:from |import\()'(\.[^']*)\.js'/g)) {
+    finishDeclarations(join(dirname(file), `${imported}.d.ts`), finished);
   }
 }
 
 function compiler() {
-  const directory = join(root, 'node_modules', 'typescript');
-  const { bin } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'));
-  return join(directory, bin.tsc);
+  const { bin } = JSON.parse(readFileSync(join(compilerDirectory, 'package.json'), 'utf8'));
+  return join(compilerDirectory, bin.tsc);
 }
 
 function run(command, args) {
@@ -97,5 +169,5 @@ function say(line) {
 }
 
 if (process.argv[1] !== undefined && relative(process.argv[1], fileURLToPath(import.meta.url)) === '') {
-  ensureBuilt({ dev: process.argv.includes('--dev') });
+  ensureBuilt({ dev: process.argv.includes('--dev'), install: !process.argv.includes('--no-install') });
 }

@@ -7,6 +7,8 @@ if [ "$1" = -daemon ]; then
   daemon=yes
   shift
 fi
+# Operations on files, each directory its share, and DNS: four threads would be few where several disks are slow.
+export UV_THREADPOOL_SIZE="${UV_THREADPOOL_SIZE:-16}"
 # Records are garbage as soon as they have passed: a heap that starts larger is collected less often.
 set -- node --initial-old-space-size=128 "$bin/odradek.mjs" server start "$@"
 [ -n "$daemon" ] || exec "$@"

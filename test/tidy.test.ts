@@ -15,15 +15,16 @@ const RANKS: readonly (readonly string[])[] = [
   ['log', 'raft'],
   ['metadata', 'client'],
   ['controller', 'replication', 'coordinator'],
+  ['share'],
   ['server'],
   ['tools', 'console'],
   ['cluster'],
 ];
 
-/** What may stand at the top, besides names that begin with a dot. Git ignores the last three. */
+/** What may stand at the top, besides names that begin with a dot. Git ignores the last four. */
 const TOP_LEVEL = [
   ...['LICENSE', 'README.md', 'bin', 'config', 'docs', 'package-lock.json', 'package.json', 'src', 'test'],
-  ...['tsconfig.json', 'data', 'dist', 'node_modules'],
+  ...['tsconfig.json', 'data', 'dist', 'node_modules', 'secure'],
 ];
 
 const LINE_MAX = 120;
@@ -127,6 +128,23 @@ describe('the layers', () => {
         .map(path => `${file.path} imports ${path}`),
     );
     expect(wrong).toEqual([]);
+  });
+});
+
+describe('imports', () => {
+  test('never lead back to where they began', () => {
+    const imports = new Map(sources.map(file => [file.path, importsOf(file)]));
+    const finished = new Set<string>();
+    const circles: string[] = [];
+    const follow = (path: string, way: readonly string[]): void => {
+      const at = way.indexOf(path);
+      if (at >= 0) circles.push([...way.slice(at), path].join(' -> '));
+      if (at >= 0 || finished.has(path)) return;
+      for (const next of imports.get(path) ?? []) follow(next, [...way, path]);
+      finished.add(path);
+    };
+    for (const path of imports.keys()) follow(path, []);
+    expect(circles).toEqual([]);
   });
 });
 

@@ -4,6 +4,8 @@ import { type Uuid, uuidToBytes } from './uuid.ts';
 const TWO_32 = 0x1_0000_0000;
 /** Larger byte strings are referenced, not copied, by {@link ByteWriter.chunk}. */
 const REFERENCE_MIN_BYTES = 4096;
+/** A writer that is used again keeps no more memory than this. */
+const KEPT_MAX_BYTES = 65_536;
 
 /**
  * Writes big-endian values into a list of chunks. Small values go into a growing buffer; large byte strings (record
@@ -169,6 +171,25 @@ export class ByteWriter {
   chunks(): Buffer[] {
     this.seal();
     return this.done;
+  }
+
+  /** A copy of all bytes written. The writer is empty afterwards, and keeps its memory unless that is large. */
+  take(): Buffer {
+    const copy = Buffer.allocUnsafe(this.size);
+    let at = 0;
+    for (const chunk of this.done) at += chunk.copy(copy, at);
+    this.buffer.copy(copy, at, this.start, this.next);
+    this.clear();
+    return copy;
+  }
+
+  /** Forgets what was written. Nobody may have been given any of it but by {@link take}. */
+  clear(): void {
+    this.done = [];
+    this.doneBytes = 0;
+    this.start = 0;
+    this.next = 0;
+    if (this.buffer.length > KEPT_MAX_BYTES) this.buffer = Buffer.allocUnsafeSlow(KEPT_MAX_BYTES);
   }
 
   /** All bytes written as one buffer. The writer may not be used afterwards. */

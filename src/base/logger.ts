@@ -10,6 +10,36 @@ export interface Logger {
   error(message: string, fields?: LogFields): void;
   /** A logger whose lines carry `name` as the part of the broker that wrote them. */
   child(name: string): Logger;
+  /** Where the node keeps the causes of its decisions; left out if it keeps none. See {@link logCause}. */
+  readonly causes?: SubjectJournal | undefined;
+}
+
+/** The kinds of things that a node decides on. */
+export type SubjectType = 'topic' | 'group' | 'quota' | 'broker';
+
+/** What a decision is about. A quota has the name of its user or client id. A broker has its id, or '' for all. */
+export interface Subject {
+  readonly type: SubjectType;
+  readonly name: string;
+}
+
+export interface SubjectJournal {
+  note(subject: Subject, message: string, fields?: LogFields): void;
+}
+
+/**
+ * Logs a decision of this node, and notes it for people who ask `odradek why`: whatever the log level is, and without
+ * the name of the part that decided.
+ */
+export function logCause(
+  logger: Logger,
+  subject: Subject,
+  message: string,
+  fields: LogFields,
+  level: LogLevel = 'info',
+): void {
+  logger.causes?.note(subject, message, fields);
+  logger[level](message, fields);
 }
 
 export type LogFields = Record<string, unknown>;
@@ -107,7 +137,18 @@ export class LimitedLogger {
     this.log('error', key, message, fields);
   }
 
-  private log(level: LogLevel, key: string, message: string, fields: LogFields | undefined): void {
+  /** As {@link logCause}: what is held back is not noted either. */
+  cause(key: string, subject: Subject, message: string, fields: LogFields): void {
+    this.log('info', key, message, fields, subject);
+  }
+
+  private log(
+    level: LogLevel,
+    key: string,
+    message: string,
+    fields: LogFields | undefined,
+    subject?: Subject,
+  ): void {
     const now = this.nowMs();
     const window = this.windows.get(key);
     if (window !== undefined && now < window.openAtMs) {
@@ -124,6 +165,8 @@ export class LimitedLogger {
       }
     }
     this.windows.set(key, { openAtMs: now + this.periodMs, suppressed: 0 });
-    this.logger[level](message, suppressed === 0 ? fields : { ...fields, suppressed });
+    const all = suppressed === 0 ? fields : { ...fields, suppressed };
+    if (subject !== undefined) this.logger.causes?.note(subject, message, all);
+    this.logger[level](message, all);
   }
 }

@@ -1,5 +1,5 @@
 import { invariant } from './assert.ts';
-import type { LogFields, Logger } from './logger.ts';
+import type { LogFields, Logger, SubjectJournal } from './logger.ts';
 
 /** Kafka's levels, from the one that lets most through. No line is below DEBUG or above ERROR. */
 export const LOGGER_LEVELS = ['TRACE', 'DEBUG', 'INFO', 'WARN', 'ERROR', 'FATAL'] as const;
@@ -26,6 +26,8 @@ export class LoggingController {
   /** Levels that were set, the root's among them. */
   private readonly levels = new Map<string, LoggerLevel>();
   private readonly rootLogger: LeveledLogger;
+  /** Gets the causes that are logged through any of the loggers. */
+  causes: SubjectJournal | undefined;
 
   /** `sink` writes what gets through. The lines of a logger go to the child of `sink` of that name. */
   constructor(sink: Logger, rootLevel: LoggerLevel) {
@@ -105,6 +107,10 @@ class LeveledLogger implements Logger {
     this.sink = sink;
     this.rank = rank;
     this.controller = controller;
+  }
+
+  get causes(): SubjectJournal | undefined {
+    return this.controller.causes;
   }
 
   debug(message: string, fields?: LogFields): void {

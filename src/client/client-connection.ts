@@ -10,7 +10,8 @@ import { ApiVersionsRequest, ApiVersionsResponse } from '../protocol/messages/18
 import { RequestHeader } from '../protocol/records/data.ts';
 import { inVersions, type Message } from '../protocol/schema.ts';
 import { isConnectionRefused } from '../runtime/connection-refused.ts';
-import type { Runtime, Socket, Timer } from '../runtime/runtime.ts';
+import type { Runtime, Socket, Timer, TlsSettings } from '../runtime/runtime.ts';
+import type { AskOnConnection, SaslLogin } from './sasl-login.ts';
 
 /** NETWORK_EXCEPTION: the host of the peer says that nobody listens there. */
 export class ConnectionRefusedError extends KafkaError {
@@ -25,6 +26,10 @@ export interface ClientConnectionOptions {
   readonly connectTimeoutMs: number;
   /** The largest answer. */
   readonly maxFrameBytes: number;
+  /** Returns the TLS settings for a new connection. Left out if the peer has no TLS. */
+  readonly tls?: (() => TlsSettings) | undefined;
+  /** Left out where the other side asks for no login. */
+  readonly sasl?: SaslLogin | undefined;
 }
 
 /** A request on its way. The body is made when the version is known. */
@@ -54,17 +59,19 @@ export interface VersionRange {
 }
 
 /** How the client names itself (KIP-511). */
-const SOFTWARE_NAME = 'odradek';
+export const SOFTWARE_NAME = 'odradek';
 const SOFTWARE_VERSION = '1';
 /** The answer to ApiVersions begins with correlation id and error code, in every version. */
 const API_VERSIONS_ERROR_AT = 4;
 const NO_TAGGED_FIELDS = 0;
+/** The share of a login's lifetime after which the next one is due. */
+const RENEWAL_SHARE = 0.85;
 
 /**
  * One connection to a node.
  *
  * ```text
- *  connecting ──► exchanging versions ──► ready
+ *  connecting ──► exchanging versions, logging in ──► ready ◄──► logging in again
  *      │                  │                 │ closed by the peer, junk, or an answer that does not come in time
  *      └──────────────────┴────────►  closed: all that wait are rejected
  * ```
@@ -81,7 +88,9 @@ export class ClientConnection {
   private readonly onClosed: (connection: ClientConnection) => void;
   private readonly decoder: FrameDecoder;
 
-  private state: 'connecting' | 'negotiating' | 'ready' | 'closed' = 'connecting';
+  private state: 'connecting' | 'negotiating' | 'ready' | 'renewing' | 'closed' = 'connecting';
+  /** When the next login is due, monotonic, ms. */
+  private renewAtMs = Number.POSITIVE_INFINITY;
   private socket: Socket | undefined;
   private versions: ReadonlyMap<number, VersionRange> = new Map();
   private versionsAsked = ApiVersionsRequest.maxVersion;
@@ -111,7 +120,9 @@ export class ClientConnection {
     this.decoder = new FrameDecoder(options.maxFrameBytes);
     const { connectTimeoutMs } = options;
     this.readyByMs = runtime.clock.monotonicMs() + connectTimeoutMs;
-    runtime.network.connect({ host: to.host, port: to.port, timeoutMs: connectTimeoutMs }).then(
+    const { host, port, serverName } = to;
+    const tls = options.tls?.();
+    runtime.network.connect({ host, port, timeoutMs: connectTimeoutMs, tls, serverName }).then(
       socket => this.connected(socket),
       (error: unknown) => {
         const reason = `cannot be reached: ${messageOf(error)}`;
@@ -126,13 +137,19 @@ export class ClientConnection {
 
   /** What the peer serves, by API key; `undefined` while it has not said so. */
   get peerVersions(): ReadonlyMap<number, VersionRange> | undefined {
-    return this.state === 'ready' ? this.versions : undefined;
+    return this.state === 'ready' || this.state === 'renewing' ? this.versions : undefined;
   }
 
   send(pending: PendingRequest): void {
-    if (this.state === 'ready') {
+    const isRenewalDue =
+      this.renewAtMs !== Number.POSITIVE_INFINITY && this.runtime.clock.monotonicMs() >= this.renewAtMs;
+    if (this.state === 'ready' && !isRenewalDue) {
       this.write(pending);
       return;
+    }
+    if (this.state === 'ready') {
+      this.state = 'renewing';
+      this.logIn(this.runtime.clock.monotonicMs() + this.options.connectTimeoutMs);
     }
     this.waiting.push(pending);
     this.armTimer(pending.deadlineMs);
@@ -213,6 +230,36 @@ export class ClientConnection {
       return;
     }
     this.versions = ranges;
+    if (this.options.sasl === undefined) this.becomeReady();
+    else this.logIn(this.readyByMs);
+  }
+
+  /** Logs in, for the first time or again. Other requests wait meanwhile: the peer would refuse them. */
+  private logIn(deadlineMs: number): void {
+    const ask: AskOnConnection = (request, response, body) =>
+      new Promise((resolve, reject) => {
+        this.write({
+          request,
+          response,
+          minVersion: request.apiKey === ApiKeys.SASL_HANDSHAKE ? 1 : 0,
+          maxVersion: request.maxVersion,
+          body: () => body,
+          deadlineMs,
+          resolve: resolve as (answer: unknown) => void,
+          reject,
+        });
+      });
+    this.options.sasl!.logIn(this.to, ask).then(
+      lifetimeMs => {
+        const dueMs = this.runtime.clock.monotonicMs() + lifetimeMs * RENEWAL_SHARE;
+        this.renewAtMs = lifetimeMs > 0 ? dueMs : Number.POSITIVE_INFINITY;
+        if (!this.isClosed()) this.becomeReady();
+      },
+      (error: unknown) => this.close(Errors.NETWORK_EXCEPTION, `refuses the login: ${messageOf(error)}`),
+    );
+  }
+
+  private becomeReady(): void {
     this.state = 'ready';
     const { waiting } = this;
     this.waiting = [];
@@ -307,7 +354,6 @@ export class ClientConnection {
       skipTaggedFields(reader);
     }
     const answer = codecOf(response, version).decode(reader);
-    if (reader.remaining > 0) throw new Error(`${reader.remaining} bytes follow a ${response.name}`);
     this.head++;
     if (this.head === this.inFlight.length) {
       this.inFlight = [];

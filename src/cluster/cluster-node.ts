@@ -2,9 +2,11 @@ import type { Logger } from '../base/logger.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { Policies } from '../controller/policies.ts';
+import type { QuorumController } from '../controller/quorum-controller.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import type { RequestContext } from '../server/handler.ts';
+import type { RequestContext } from '../server/network/request-context.ts';
 import { KafkaRaftServer } from '../server/kafka-raft-server.ts';
+import { requestSpans } from '../server/metrics/request-spans.ts';
 import type { NodeState } from './cluster.ts';
 import type { FaultNetwork } from './fault-network.ts';
 import { Incarnation } from './incarnation.ts';
@@ -72,6 +74,11 @@ export class ClusterNode {
     return this.life?.server.metadata();
   }
 
+  /** `undefined` while the node does not run, and for one that is no controller. */
+  get controller(): QuorumController | undefined {
+    return this.life?.server.controllerServices?.controller;
+  }
+
   /** Whom the node takes for the active controller; `undefined` if it knows none, or does not run. */
   get activeController(): number | undefined {
     return this.life?.server.quorum?.leaderAndEpoch().leaderId;
@@ -124,6 +131,7 @@ export class ClusterNode {
     const server = new KafkaRaftServer(incarnation, this.config, incarnation.logger, {
       interceptRequest: context => intercept(this.id, context),
       policies,
+      spans: await requestSpans(runtime.clock, incarnation.logger, this.id),
     });
     const life = { incarnation, server };
     this.life = life;

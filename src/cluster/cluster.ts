@@ -1,5 +1,8 @@
 import type { Logger } from '../base/logger.ts';
 import type { Errors } from '../protocol/errors.ts';
+import type { AclOperation } from '../server/handlers/access.ts';
+import type { KafkajsSettings } from '../tools/security/client-settings.ts';
+import type { LoginMechanism } from '../tools/security/secured-configuration.ts';
 
 /* The face of a cluster that runs in this process: what its users see. */
 
@@ -22,9 +25,79 @@ export interface FailNextOptions {
   readonly broker?: number;
 }
 
+/** A topic that is created before {@link createCluster} resolves. */
+export interface TopicOptions {
+  /** `num.partitions` if left out, which is 1. */
+  readonly partitions?: number;
+  /** `default.replication.factor` if left out: 3, or as many as there are brokers. */
+  readonly replicationFactor?: number;
+  /** Keys of topics, such as `cleanup.policy`. */
+  readonly configs?: Readonly<Record<string, string | number | boolean>>;
+}
+
+/**
+ * An ACL, or several, in the words of `kafka-acls.sh`: an option `--transactional-id` is `transactionalId` here. It names
+ * at least one resource, and may name several.
+ */
+export interface Rights {
+  /** What a producer needs: Write, Describe and Create for `topic`, Write and Describe for `transactionalId`. */
+  readonly producer?: boolean;
+  /** What a consumer needs: Read and Describe for `topic`, Read for `group`. */
+  readonly consumer?: boolean;
+  /** `'All'` if neither this, `producer` nor `consumer` is given. */
+  readonly operation?: AclOperation | 'All' | readonly (AclOperation | 'All')[];
+  /** `'*'` stands for all topics; so it does for the resources below. */
+  readonly topic?: string | readonly string[];
+  readonly group?: string | readonly string[];
+  readonly transactionalId?: string | readonly string[];
+  readonly delegationToken?: string | readonly string[];
+  /** Users, as `User:name`, whose delegation tokens are meant. */
+  readonly userPrincipal?: string | readonly string[];
+  readonly cluster?: boolean;
+  /** `'prefixed'`: the names above are beginnings of names. `'literal'` if left out. */
+  readonly resourcePatternType?: 'literal' | 'prefixed';
+  /** The IP address that the user comes from. Any if left out. */
+  readonly host?: string;
+}
+
+export interface UserOptions {
+  /** `<name>-secret` if left out. */
+  readonly password?: string;
+  /** `'SCRAM-SHA-512'` if left out. */
+  readonly mechanism?: LoginMechanism;
+  /** What the user may do: nothing if left out. */
+  readonly allow?: Rights | readonly Rights[];
+  /** What the user may not do, whatever else allows it. */
+  readonly deny?: Rights | readonly Rights[];
+}
+
+export interface SecurityOptions {
+  /** By name. The user `admin`, who may do everything, is always there and can be given a password here. */
+  readonly users?: Readonly<Record<string, UserOptions>>;
+}
+
+/** How a client connects. */
+export interface ClientSettings {
+  /** For `new Kafka({...})` of kafkajs. */
+  readonly kafkajs: Pick<KafkajsSettings, 'brokers'> & Partial<KafkajsSettings>;
+  /** For librdkafka, and the clients that are built on it. */
+  readonly librdkafka: Readonly<Record<string, string>>;
+  /** For Java, and for `--command-config` of Kafka's tools. */
+  readonly java: Readonly<Record<string, string>>;
+}
+
 export interface ClusterOptions {
   /** How many brokers, with the ids 1, 2 and so on. 3 if left out. */
   readonly brokers?: number;
+  /** The port of the first broker. A free one if left out. */
+  readonly port?: number;
+  /** Topics that are there when {@link createCluster} resolves: the number of partitions by name, or more about it. */
+  readonly topics?: Readonly<Record<string, number | TopicOptions>>;
+  /**
+   * Clients connect by TLS, log in, and may do what ACLs allow. `true`: there is one user, `admin`, who may do everything.
+   * {@link Cluster.clientSettings} says how to connect. If left out, everybody may do everything without TLS.
+   */
+  readonly security?: boolean | SecurityOptions;
   /**
    * `'combined'`: brokers are the controllers, all of 3 or 5, otherwise as many as give an odd number up to 5. A number:
    * so many nodes that are controllers only, with the ids 101, 102 and so on. `'combined'` if left out.
@@ -72,6 +145,13 @@ export interface Cluster {
   readonly clusterId: string;
   /** `host:port` of each broker, with commas between. */
   readonly bootstrapServers: string;
+  /** The certificate that clients must trust (PEM); `undefined` without `security`. */
+  readonly ca: string | undefined;
+  /**
+   * How a client connects as one of the users of `security`, `admin` if left out. Without `security` there are no users,
+   * and the settings are those of a plaintext connection.
+   */
+  clientSettings(user?: string): ClientSettings;
   readonly brokers: readonly Node[];
   /** The brokers that are controllers too, or the nodes that are nothing else. */
   readonly controllers: readonly Node[];

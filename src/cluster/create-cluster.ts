@@ -4,17 +4,29 @@ import { type Logger, silentLogger } from '../base/logger.ts';
 import { randomUuid } from '../base/uuid.ts';
 import { loadKafkaConfig } from '../config/config-loader.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
-import { readMetaProperties } from '../log/meta-properties.ts';
+import { readMetaProperties } from '../log/directories/meta-properties.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
+import { Errors, KafkaError } from '../protocol/errors.ts';
 import { NodeRuntime } from '../runtime/node/node-runtime.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { WORKER_TASKS } from '../server/worker-tasks.ts';
 import { loadPolicies } from '../tools/policy-loader.ts';
 import { formatStorage } from '../tools/storage-formatter.ts';
-import type { Cluster, ClusterOptions, ErrorName, FailNextOptions, Node } from './cluster.ts';
+import type { ClientSettings, Cluster, ClusterOptions, ErrorName, FailNextOptions, Node } from './cluster.ts';
 import { ClusterNode } from './cluster-node.ts';
+import { type ClusterSecurity, securityOf } from './cluster-security.ts';
 import { FailingRequests } from './failing-requests.ts';
 import { FaultNetwork } from './fault-network.ts';
+import { firstTopics, writeFirstMetadata } from './first-metadata.ts';
+import {
+  clientListener,
+  FIRST_BROKER_ID,
+  HOST,
+  type NodePorts,
+  type PlannedNode,
+  planNodes,
+  propertiesOf,
+} from './node-plan.ts';
 
 /* What the package exports. */
 
@@ -25,52 +37,27 @@ export type {
   CreateTopicPolicy,
   CreateTopicRequestMetadata,
 } from '../controller/policies.ts';
-export type { Cluster, ClusterOptions, ErrorName, FailNextOptions, Node, NodeState } from './cluster.ts';
+export type { AclOperation } from '../server/handlers/access.ts';
+export type { LoginMechanism } from '../tools/security/secured-configuration.ts';
+export type {
+  ClientSettings,
+  Cluster,
+  ClusterOptions,
+  ErrorName,
+  FailNextOptions,
+  Node,
+  NodeState,
+  Rights,
+  SecurityOptions,
+  TopicOptions,
+  UserOptions,
+} from './cluster.ts';
 
-const HOST = '127.0.0.1';
-const CLIENT_LISTENER = 'PLAINTEXT';
-const INTERNAL_LISTENER = 'INTERNAL';
-const CONTROLLER_LISTENER = 'CONTROLLER';
-const FIRST_BROKER_ID = 1;
-const FIRST_CONTROLLER_ID = 101;
-const NODES_MAX = 100;
-const COMBINED_CONTROLLERS_MAX = 5;
 /** For whatever the cluster has to reach by itself. */
 const PATIENCE_MS = 30_000;
 const POLL_MS = 5;
-
-/** Nothing is far away here: failures are noticed in a second, and what is done now and then is done more often. */
-const TIMINGS: Readonly<Record<string, string>> = {
-  'controller.quorum.election.timeout.ms': '300',
-  'controller.quorum.election.backoff.max.ms': '100',
-  'controller.quorum.fetch.timeout.ms': '1000',
-  'controller.quorum.request.timeout.ms': '1000',
-  'controller.quorum.retry.backoff.ms': '20',
-  'broker.heartbeat.interval.ms': '100',
-  'broker.session.timeout.ms': '1500',
-  'replica.lag.time.max.ms': '3000',
-  'replica.socket.timeout.ms': '3000',
-  'replica.fetch.backoff.ms': '50',
-  'group.initial.rebalance.delay.ms': '0',
-};
-
-/** What {@link createCluster} must choose itself. */
-const CHOSEN_KEYS: ReadonlySet<string> = new Set([
-  'process.roles',
-  'node.id',
-  'broker.id',
-  'broker.rack',
-  'listeners',
-  'advertised.listeners',
-  'listener.security.protocol.map',
-  'inter.broker.listener.name',
-  'controller.listener.names',
-  'controller.quorum.voters',
-  'controller.quorum.bootstrap.servers',
-  'log.dir',
-  'log.dirs',
-  'metadata.log.dir',
-]);
+/** For a topic that was just created to reach the metadata of a broker. */
+const APPEARANCE_MS = 1_000;
 
 /**
  * Starts a cluster in this process, for tests of what talks to one.
@@ -96,69 +83,15 @@ const CHOSEN_KEYS: ReadonlySet<string> = new Set([
  */
 export async function createCluster(options: ClusterOptions = {}): Promise<Cluster> {
   const plan = planNodes(options);
+  const topics = firstTopics(options);
   const cluster = new LocalCluster(options);
   try {
-    await cluster.start(plan, options);
+    await cluster.start(plan, topics, options);
   } catch (error) {
     await cluster.close();
     throw error;
   }
   return cluster;
-}
-
-interface PlannedNode {
-  readonly id: number;
-  readonly isBroker: boolean;
-  readonly isController: boolean;
-  readonly rack: string | undefined;
-}
-
-function planNodes({
-  brokers = 3,
-  controllers = 'combined',
-  racks = [],
-  properties = {},
-}: ClusterOptions): PlannedNode[] {
-  if (!Number.isInteger(brokers) || brokers < 1 || brokers > NODES_MAX) {
-    throw new RangeError(`brokers: ${brokers}: a cluster has between 1 and ${NODES_MAX} brokers`);
-  }
-  if (
-    controllers !== 'combined' &&
-    !(Number.isInteger(controllers) && controllers >= 1 && controllers <= NODES_MAX)
-  ) {
-    throw new RangeError(
-      `controllers: ${String(controllers)}: it is 'combined' or a number between 1 and ${NODES_MAX}`,
-    );
-  }
-  for (const key of Object.keys(properties)) {
-    if (CHOSEN_KEYS.has(key)) {
-      throw new RangeError(
-        `properties: ${key} is chosen by createCluster, which has options for what may be chosen`,
-      );
-    }
-  }
-  const odd = Math.min(brokers, COMBINED_CONTROLLERS_MAX);
-  const combined = controllers === 'combined' ? odd - (1 - (odd % 2)) : 0;
-  const nodes = Array.from({ length: brokers }, (_, index) => ({
-    id: FIRST_BROKER_ID + index,
-    isBroker: true,
-    isController: index < combined,
-    rack: racks.length === 0 ? undefined : racks[index % racks.length],
-  }));
-  const separate = Array.from({ length: controllers === 'combined' ? 0 : controllers }, (_, index) => ({
-    id: FIRST_CONTROLLER_ID + index,
-    isBroker: false,
-    isController: true,
-    rack: undefined,
-  }));
-  return [...nodes, ...separate];
-}
-
-interface NodePorts {
-  readonly node: PlannedNode;
-  readonly client: number;
-  readonly internal: number;
-  readonly controller: number;
 }
 
 class LocalCluster implements Cluster {
@@ -169,17 +102,55 @@ class LocalCluster implements Cluster {
   private readonly failing = new FailingRequests();
   private readonly directory: string;
   private readonly isTemporary: boolean;
+  private readonly security: ClusterSecurity | undefined;
   private nodes: readonly ClusterNode[] = [];
   private closing: Promise<void> | undefined;
 
-  constructor({ logger = silentLogger, directory }: ClusterOptions) {
+  constructor(options: ClusterOptions) {
+    const { logger = silentLogger, directory } = options;
     const random = (size: number): Buffer => this.runtime.random.bytes(size);
+    this.security = securityOf(options, { nowMs: this.runtime.clock.wallMs(), randomBytes: random });
     this.logger = logger;
     this.network = new FaultNetwork(this.runtime, HOST);
     this.isTemporary = directory === undefined;
     this.directory = resolve(directory ?? join(tmpdir(), `odradek-cluster-${randomUuid(random)}`));
+    this.makeDirectory();
     const earlier = readMetaProperties(this.runtime.disk, nodeDirectory(this.directory, FIRST_BROKER_ID));
     this.clusterId = earlier?.clusterId ?? randomUuid(random);
+    if (this.security !== undefined) {
+      this.runtime.disk.replaceFileSync(this.authorityPath, Buffer.from(this.security.ca));
+    }
+  }
+
+  private get authorityPath(): string {
+    return join(this.directory, 'authority.pem');
+  }
+
+  get ca(): string | undefined {
+    return this.security?.ca;
+  }
+
+  clientSettings(user?: string): ClientSettings {
+    const brokers = this.brokers.map(({ address }) => address);
+    if (this.security !== undefined) return this.security.clientSettings(user, brokers, this.authorityPath);
+    if (user !== undefined) {
+      throw new RangeError(`there is no user '${user}': createCluster was called without security`);
+    }
+    const settings = { 'bootstrap.servers': this.bootstrapServers };
+    return { kafkajs: { brokers }, librdkafka: settings, java: settings };
+  }
+
+  private makeDirectory(): void {
+    if (this.directory.includes(',')) {
+      throw new RangeError(
+        `directory: '${this.directory}' has a comma, which separates directories in log.dirs`,
+      );
+    }
+    try {
+      this.runtime.disk.makeDirectorySync(this.directory);
+    } catch (error) {
+      throw new Error(`directory: '${this.directory}' cannot be used: ${(error as Error).message}`);
+    }
   }
 
   get brokers(): readonly ClusterNode[] {
@@ -194,8 +165,17 @@ class LocalCluster implements Cluster {
     return this.brokers.map(({ address }) => address).join(',');
   }
 
-  async start(plan: readonly PlannedNode[], { properties = {} }: ClusterOptions): Promise<void> {
-    const ports = await Promise.all(plan.map(node => this.reservePorts(node)));
+  async start(
+    plan: readonly PlannedNode[],
+    topics: ReturnType<typeof firstTopics>,
+    { properties = {}, port }: ClusterOptions,
+  ): Promise<void> {
+    const { security } = this;
+    const hasTls = security !== undefined;
+    const firstPort = await this.network.reserve(FIRST_BROKER_ID, { wanted: port, hasTls });
+    const ports = await Promise.all(
+      plan.map(node => this.reservePorts(node, node.id === FIRST_BROKER_ID ? firstPort : undefined)),
+    );
     const voters = ports
       .filter(({ node }) => node.isController)
       .map(({ node, controller }) => `${node.id}@${HOST}:${controller}`)
@@ -204,7 +184,10 @@ class LocalCluster implements Cluster {
     const brokers = plan.filter(({ isBroker }) => isBroker).length;
     const build = async ({ node, client, internal, controller }: NodePorts): Promise<ClusterNode> => {
       const directory = nodeDirectory(this.directory, node.id);
-      const chosen = propertiesOf({ node, client, internal, controller }, voters, directory, brokers);
+      const chosen = propertiesOf(
+        { node, client, internal, controller },
+        { voters, directory, brokers, security: security?.properties },
+      );
       const { config } = loadKafkaConfig({
         file: undefined,
         overrides: [...chosen, ...given],
@@ -220,7 +203,9 @@ class LocalCluster implements Cluster {
         network: this.network,
         logger: this.logger,
         intercept: (id, context) =>
-          context.listenerName === CLIENT_LISTENER ? this.failing.take(id, context) : undefined,
+          context.listenerName === clientListener(security !== undefined)
+            ? this.failing.take(id, context)
+            : undefined,
         whenKnown: each => this.whenKnown(each),
         policies,
       });
@@ -232,6 +217,29 @@ class LocalCluster implements Cluster {
         ? true
         : undefined,
     );
+    if (topics.length > 0 || security !== undefined) await this.writeFirstMetadata(topics);
+  }
+
+  /** Resolves when every broker acts on the users, ACLs and topics that the options ask for. */
+  private async writeFirstMetadata(topics: ReturnType<typeof firstTopics>): Promise<void> {
+    for (;;) {
+      const { controller } = await this.activeController();
+      try {
+        if (controller === undefined) continue;
+        await writeFirstMetadata(controller, topics, this.security);
+        break;
+      } catch (error) {
+        // Another controller has become active meanwhile.
+        if (!(error instanceof KafkaError) || error.code !== Errors.NOT_CONTROLLER) throw error;
+      }
+    }
+    const offset = this.newestMetadata()!.provenance.lastContainedOffset;
+    await this.eventually('not all brokers have read the metadata', () =>
+      this.brokers.every(({ metadata }) => metadata && metadata.provenance.lastContainedOffset >= offset)
+        ? true
+        : undefined,
+    );
+    if (topics.length > 0) await this.inSync();
   }
 
   async activeController(): Promise<ClusterNode> {
@@ -246,6 +254,13 @@ class LocalCluster implements Cluster {
   }
 
   async leaderOf(topic: string, partition = 0): Promise<ClusterNode> {
+    // A client may have been told of a new topic before the brokers are.
+    await this.eventually(
+      `there is no partition ${topic}-${partition}`,
+      () => this.newestMetadata()?.topics.partition(topic, partition),
+      APPEARANCE_MS,
+      ': create the topic first, with createTopics() of an admin client',
+    );
     return this.eventually(`no broker that runs leads ${topic}-${partition}`, () => {
       const id = this.newestMetadata()?.topics.partition(topic, partition)?.leader;
       return this.brokers.find(broker => broker.id === id && broker.state === 'running');
@@ -302,10 +317,12 @@ class LocalCluster implements Cluster {
     if (this.isTemporary) await this.runtime.disk.removeTree(this.directory);
   }
 
-  private async reservePorts(node: PlannedNode): Promise<NodePorts> {
+  private async reservePorts(node: PlannedNode, clientPort: number | undefined): Promise<NodePorts> {
     const reserve = async (needed: boolean): Promise<number> =>
       needed ? await this.network.reserve(node.id) : 0;
-    const client = await reserve(node.isBroker);
+    const client =
+      clientPort ??
+      (node.isBroker ? await this.network.reserve(node.id, { hasTls: this.security !== undefined }) : 0);
     const internal = await reserve(node.isBroker);
     const controller = await reserve(node.isController);
     return { node, client, internal, controller };
@@ -338,14 +355,19 @@ class LocalCluster implements Cluster {
   }
 
   /** What `look` gives once it gives something. Rejects with `problem` if it does not for long. */
-  private async eventually<T>(problem: string, look: () => T | undefined): Promise<T> {
+  private async eventually<T>(
+    problem: string,
+    look: () => T | undefined,
+    patienceMs = PATIENCE_MS,
+    advice = '',
+  ): Promise<T> {
     const { clock, timers } = this.runtime;
-    const deadline = clock.monotonicMs() + PATIENCE_MS;
+    const deadline = clock.monotonicMs() + patienceMs;
     for (;;) {
       const found = look();
       if (found !== undefined) return found;
       if (this.closing !== undefined) throw new Error(`${problem}: the cluster is closed`);
-      if (clock.monotonicMs() > deadline) throw new Error(`${problem} after ${PATIENCE_MS / 1000} s`);
+      if (clock.monotonicMs() > deadline) throw new Error(`${problem} after ${patienceMs / 1000} s${advice}`);
       await new Promise<void>(resolve => timers.after(POLL_MS, resolve));
     }
   }
@@ -367,46 +389,4 @@ function nodeDirectory(directory: string, nodeId: number): string {
 
 function isActiveIn(metadata: MetadataImage | undefined, { id }: ClusterNode): boolean {
   return metadata?.cluster.isActive(id) === true;
-}
-
-/** The configuration of a node, as far as {@link createCluster} chooses it. */
-function propertiesOf(
-  { node, client, internal, controller }: NodePorts,
-  voters: string,
-  directory: string,
-  brokers: number,
-): [string, string][] {
-  const roles: string[] = [];
-  const listeners: string[] = [];
-  if (node.isBroker) {
-    roles.push('broker');
-    listeners.push(`${CLIENT_LISTENER}://${HOST}:${client}`, `${INTERNAL_LISTENER}://${HOST}:${internal}`);
-  }
-  if (node.isController) {
-    roles.push('controller');
-    listeners.push(`${CONTROLLER_LISTENER}://${HOST}:${controller}`);
-  }
-  const names = [CLIENT_LISTENER, INTERNAL_LISTENER, CONTROLLER_LISTENER];
-  const replicas = String(Math.min(3, brokers));
-  const minInSync = brokers >= 3 ? '2' : '1';
-  const properties: Record<string, string> = {
-    'process.roles': roles.join(','),
-    'node.id': String(node.id),
-    listeners: listeners.join(','),
-    'listener.security.protocol.map': names.map(name => `${name}:PLAINTEXT`).join(','),
-    'controller.listener.names': CONTROLLER_LISTENER,
-    'controller.quorum.voters': voters,
-    'log.dirs': directory,
-    'default.replication.factor': replicas,
-    'min.insync.replicas': minInSync,
-    'offsets.topic.num.partitions': '4',
-    'offsets.topic.replication.factor': replicas,
-    'transaction.state.log.num.partitions': '4',
-    'transaction.state.log.replication.factor': replicas,
-    'transaction.state.log.min.isr': minInSync,
-    ...TIMINGS,
-  };
-  if (node.isBroker) properties['inter.broker.listener.name'] = INTERNAL_LISTENER;
-  if (node.rack !== undefined) properties['broker.rack'] = node.rack;
-  return Object.entries(properties);
 }

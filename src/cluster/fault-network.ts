@@ -1,10 +1,13 @@
 import type {
+  ConnectOptions,
   ListenOptions,
   Network,
   Runtime,
   ServerSocket,
   Socket,
   SocketHandlers,
+  TlsPeer,
+  TlsSettings,
 } from '../runtime/runtime.ts';
 
 /** Connections that wait to be accepted by the system, on each port. */
@@ -27,6 +30,14 @@ interface Reservation {
   closed: Promise<void>;
   /** `undefined` before the node listens for the first time: who connects then is cut off at once. */
   accept: ((socket: Socket) => void) | undefined;
+  readonly hasTls: boolean;
+  /** The settings of TLS for a new connection, once the node listens. */
+  tls: (() => TlsSettings) | undefined;
+}
+
+interface ReserveOptions {
+  readonly wanted?: number | undefined;
+  readonly hasTls?: boolean;
 }
 
 /**
@@ -38,6 +49,8 @@ interface Reservation {
  * - A *partition* withholds them, as a network does that drops packets: nothing is refused and nothing closes, bytes
  *   that were sent arrive when it heals, connections that are tried time out.
  * - A *delay* lets each byte arrive later. Order stays.
+ *
+ * On a listener with TLS they act on what is sent after the handshake.
  */
 export class FaultNetwork {
   private readonly runtime: Runtime;
@@ -56,20 +69,27 @@ export class FaultNetwork {
     this.host = host;
   }
 
-  /** Binds a free port for a listener of `nodeId`. */
-  async reserve(nodeId: number): Promise<number> {
+  /**
+   * Binds a port for a listener of `nodeId`: a free one, unless `wanted` says which. Rejects if that is in use. `hasTls`:
+   * the listener will have TLS.
+   */
+  async reserve(nodeId: number, { wanted, hasTls = false }: ReserveOptions = {}): Promise<number> {
     for (let attempt = 1; ; attempt++) {
-      const port = FIRST_PORT + this.runtime.random.below(LAST_PORT - FIRST_PORT);
+      const port = wanted ?? FIRST_PORT + this.runtime.random.below(LAST_PORT - FIRST_PORT);
       const reservation: Reservation = {
         nodeId,
         server: undefined,
         closed: Promise.resolve(),
         accept: undefined,
+        hasTls,
+        tls: undefined,
       };
       try {
         await this.bind(reservation, port);
       } catch (error) {
-        if ((error as { code?: string }).code !== 'EADDRINUSE' || attempt === PORT_ATTEMPTS_MAX) throw error;
+        const isInUse = (error as { code?: string }).code === 'EADDRINUSE';
+        if (isInUse && wanted !== undefined) throw new Error(`port: ${port} is in use on ${this.host}`);
+        if (!isInUse || attempt === PORT_ATTEMPTS_MAX) throw error;
         continue;
       }
       this.reservations.set(port, reservation);
@@ -79,7 +99,10 @@ export class FaultNetwork {
 
   private async bind(reservation: Reservation, port: number): Promise<void> {
     reservation.server = await this.runtime.network.listen(
-      { host: this.host, port, backlog: BACKLOG },
+      {
+        ...{ host: this.host, port, backlog: BACKLOG },
+        ...(reservation.hasTls ? { tls: () => reservation.tls!() } : {}),
+      },
       socket => {
         if (reservation.accept !== undefined) reservation.accept(socket);
         else refuse(socket);
@@ -92,6 +115,7 @@ export class FaultNetwork {
     return {
       listen: (options, onConnection) => this.listen(nodeId, options, onConnection),
       connect: options => this.connect(nodeId, options),
+      checkTls: async settings => this.runtime.network.checkTls?.(settings),
     };
   }
 
@@ -145,6 +169,7 @@ export class FaultNetwork {
       onConnection(this.track(socket, nodeId, () => this.openedBy.get(socket.remotePort)));
     };
     reservation.accept = accept;
+    reservation.tls = options.tls;
     await reservation.closed;
     if (reservation.server === undefined) await this.bind(reservation, options.port);
     return {
@@ -153,10 +178,7 @@ export class FaultNetwork {
     };
   }
 
-  private async connect(
-    from: number,
-    options: { host: string; port: number; timeoutMs: number },
-  ): Promise<Socket> {
+  private async connect(from: number, options: ConnectOptions): Promise<Socket> {
     const to = this.reservations.get(options.port)?.nodeId;
     if (this.delayMs > 0) await this.pass(this.delayMs);
     if (this.isCut(from, to)) await this.healed(from, to, options);
@@ -196,7 +218,7 @@ export class FaultNetwork {
   private healed(
     from: number,
     to: number | undefined,
-    { host, port, timeoutMs }: { host: string; port: number; timeoutMs: number },
+    { host, port, timeoutMs }: ConnectOptions,
   ): Promise<void> {
     return new Promise((resolve, reject) => {
       const stop = (): void => {
@@ -245,6 +267,7 @@ interface Link {
 
 interface Held {
   readonly chunks: readonly Uint8Array[];
+  readonly onWritten: (() => void) | undefined;
   readonly bytes: number;
   readonly dueMs: number;
 }
@@ -258,6 +281,7 @@ interface Held {
  * ```
  */
 class FaultSocket implements Socket {
+  readonly handshake: (() => Promise<TlsPeer>) | undefined;
   readonly remoteAddress: string;
   readonly remotePort: number;
   readonly localAddress: string;
@@ -281,7 +305,7 @@ class FaultSocket implements Socket {
     this.remotePort = socket.remotePort;
     this.localAddress = socket.localAddress;
     this.localPort = socket.localPort;
-    socket.setHandlers({
+    const handlers: SocketHandlers = {
       onData: chunk => {
         if (!this.over) this.handlers?.onData(chunk);
       },
@@ -292,7 +316,16 @@ class FaultSocket implements Socket {
         link.onGone();
         this.close(error);
       },
-    });
+    };
+    socket.setHandlers(handlers);
+    this.handshake =
+      socket.handshake &&
+      (async () => {
+        const peer = await socket.handshake!();
+        // A connection with TLS reads from when it gets its handlers after the handshake.
+        socket.setHandlers(handlers);
+        return peer;
+      });
   }
 
   get bufferedBytes(): number {
@@ -303,17 +336,17 @@ class FaultSocket implements Socket {
     this.handlers = handlers;
   }
 
-  write(chunks: readonly Uint8Array[]): void {
+  write(chunks: readonly Uint8Array[], onWritten?: () => void): void {
     if (this.over || this.ending) return;
     const delayMs = this.link.delayMs();
     if (this.held.length === 0 && delayMs === 0 && !this.link.isCut()) {
-      this.socket.write(chunks);
+      this.socket.write(chunks, onWritten);
       return;
     }
     let bytes = 0;
     for (const chunk of chunks) bytes += chunk.length;
     this.heldBytes += bytes;
-    this.held.push({ chunks, bytes, dueMs: this.runtime.clock.monotonicMs() + delayMs });
+    this.held.push({ chunks, onWritten, bytes, dueMs: this.runtime.clock.monotonicMs() + delayMs });
     this.flush();
   }
 
@@ -327,9 +360,9 @@ class FaultSocket implements Socket {
     const now = this.runtime.clock.monotonicMs();
     const hadSome = this.held.length > 0;
     while (this.held.length > 0 && this.held[0]!.dueMs <= now) {
-      const { chunks, bytes } = this.held.shift()!;
+      const { chunks, onWritten, bytes } = this.held.shift()!;
       this.heldBytes -= bytes;
-      this.socket.write(chunks);
+      this.socket.write(chunks, onWritten);
     }
     if (this.held.length > 0) this.flushAfter(this.held[0]!.dueMs - now);
     else if (this.ending) this.socket.end();

@@ -1,12 +1,15 @@
 import type { LogFields, Logger } from '../base/logger.ts';
 import type {
   Clock,
+  ConnectOptions,
   Disk,
   DiskEntry,
   DiskFile,
   DiskLock,
   DiskStat,
   Executor,
+  HttpClient,
+  HttpServer,
   ListenOptions,
   Network,
   OpenMode,
@@ -17,7 +20,11 @@ import type {
   SocketHandlers,
   Timer,
   Timers,
+  TlsPeer,
+  TlsSettings,
 } from '../runtime/runtime.ts';
+import type { ListenerTlsInput } from '../security/tls/listener-tls.ts';
+import { READ_TLS_TASK, readTlsInWorker } from '../security/tls/read-tls-task.ts';
 
 /**
  * The effects of one life of a node, from its start to its end, which may be a `kill -9` in a process that goes on.
@@ -33,6 +40,8 @@ export class Incarnation implements Runtime {
   readonly disk: Disk;
   readonly network: Network;
   readonly executor: Executor;
+  readonly http: HttpClient | undefined;
+  readonly httpServer: HttpServer | undefined;
   /** Drops what the dead would still say. */
   readonly logger: Logger;
   private readonly runtime: Runtime;
@@ -48,11 +57,16 @@ export class Incarnation implements Runtime {
     this.runtime = runtime;
     this.clock = runtime.clock;
     this.random = runtime.random;
+    this.http = runtime.http;
+    const { httpServer } = runtime;
+    this.httpServer = httpServer && {
+      listen: (address, answer) => mortalServer(life, httpServer.listen(address, answer)),
+    };
     this.timers = new MortalTimers(life, runtime.timers);
     this.disk = new MortalDisk(life, runtime.disk);
     this.network = new MortalNetwork(life, network);
     this.executor = {
-      run: (task, input) => life.guard(runtime.executor.run(task, input)),
+      run: (task, input) => life.guard(runTask(runtime, task, input)),
       // It is not this node's alone.
       close: () => Promise.resolve(),
     };
@@ -74,6 +88,12 @@ export class Incarnation implements Runtime {
     await this.life.drained();
     this.life.releaseAll();
   }
+}
+
+/** Keys are read in this thread: it takes a millisecond or two, and starting a worker a hundred. */
+async function runTask(runtime: Runtime, task: string, input: unknown): Promise<unknown> {
+  if (task !== READ_TLS_TASK) return runtime.executor.run(task, input);
+  return readTlsInWorker(input as ListenerTlsInput, runtime);
 }
 
 /** Whether the node lives, and what it holds. */
@@ -201,6 +221,25 @@ class MortalTimers implements Timers {
   }
 }
 
+/** A server that closes with `life`, also if it opens only after that. */
+async function mortalServer(life: Life, listening: Promise<ServerSocket>): Promise<ServerSocket> {
+  listening.then(
+    server => {
+      if (life.alive) life.servers.add(server);
+      else server.close();
+    },
+    () => {},
+  );
+  const server = await life.guard(listening);
+  return {
+    port: server.port,
+    close: () => {
+      life.servers.delete(server);
+      return life.guard(server.close());
+    },
+  };
+}
+
 class MortalNetwork implements Network {
   private readonly life: Life;
   private readonly network: Network;
@@ -216,25 +255,14 @@ class MortalNetwork implements Network {
       if (life.alive) onConnection(new MortalSocket(life, socket));
       else socket.destroy();
     });
-    // A listener that opens after the end closes again.
-    listening.then(
-      server => {
-        if (life.alive) life.servers.add(server);
-        else server.close();
-      },
-      () => {},
-    );
-    const server = await life.guard(listening);
-    return {
-      port: server.port,
-      close: () => {
-        life.servers.delete(server);
-        return life.guard(server.close());
-      },
-    };
+    return mortalServer(life, listening);
   }
 
-  async connect(options: { host: string; port: number; timeoutMs: number }): Promise<Socket> {
+  async checkTls(settings: TlsSettings): Promise<void> {
+    await this.network.checkTls?.(settings);
+  }
+
+  async connect(options: ConnectOptions): Promise<Socket> {
     const { life } = this;
     const connecting = this.network.connect(options);
     connecting.then(
@@ -248,6 +276,7 @@ class MortalNetwork implements Network {
 }
 
 class MortalSocket implements Socket {
+  readonly handshake: (() => Promise<TlsPeer>) | undefined;
   readonly remoteAddress: string;
   readonly remotePort: number;
   readonly localAddress: string;
@@ -262,6 +291,7 @@ class MortalSocket implements Socket {
     this.remotePort = socket.remotePort;
     this.localAddress = socket.localAddress;
     this.localPort = socket.localPort;
+    this.handshake = socket.handshake && (() => life.guard(socket.handshake!()));
     if (life.alive) life.sockets.add(socket);
     else socket.destroy();
   }
@@ -286,8 +316,8 @@ class MortalSocket implements Socket {
     });
   }
 
-  write(chunks: readonly Uint8Array[]): void {
-    if (this.life.alive) this.socket.write(chunks);
+  write(chunks: readonly Uint8Array[], onWritten?: () => void): void {
+    if (this.life.alive) this.socket.write(chunks, onWritten);
   }
 
   pause(): void {
@@ -309,10 +339,12 @@ class MortalSocket implements Socket {
 
 /** Reads go on after the end, for what they give is of no consequence; nothing is changed any more. */
 class MortalDisk implements Disk {
+  readonly parallelOperations: number;
   private readonly life: Life;
   private readonly disk: Disk;
 
   constructor(life: Life, disk: Disk) {
+    this.parallelOperations = disk.parallelOperations;
     this.life = life;
     this.disk = disk;
   }
@@ -359,6 +391,10 @@ class MortalDisk implements Disk {
 
   syncDirectorySync(path: string): void {
     if (this.life.alive) this.disk.syncDirectorySync(path);
+  }
+
+  syncDirectory(path: string): Promise<void> {
+    return this.life.guardDisk(this.life.alive ? this.disk.syncDirectory(path) : Promise.resolve());
   }
 
   spaceSync(path: string): { totalBytes: number; usableBytes: number } {

@@ -14,3 +14,7 @@ export function compressionTypeOf(name: string): CompressionType | undefined {
 export function isCompressionType(id: number): id is CompressionType {
   return id >= 0 && id < NAMES.length;
 }
+
+export function compressionNameOf(type: CompressionType): string {
+  return NAMES[type] ?? String(type);
+}

@@ -20,6 +20,10 @@ export const nativeGzip: CodecImplementation = {
   },
 
   decompress(input, maxOutputBytes) {
+    // The last four bytes are the size of the last member. A lie is found by zlib's own limit.
+    const isDeclared = input.length >= SMALLEST_GZIP_BYTES;
+    if (isDeclared && input.readUInt32LE(input.length - 4) > maxOutputBytes)
+      throw tooLarge('gzip', maxOutputBytes);
     const chunkSize = outputChunkBytes(input, maxOutputBytes);
     try {
       const output = gunzipSync(input, { maxOutputLength: zlibLimit(maxOutputBytes), chunkSize });

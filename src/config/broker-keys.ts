@@ -1,5 +1,5 @@
 import { nearest } from './edit-distance.ts';
-import { type KeyDefinition, type KeyStatus, noEffect, refused } from './key-definition.ts';
+import { type KeyDefinition, type KeyStatus, refused } from './key-definition.ts';
 import { GROUP_KEYS } from './keys/group-keys.ts';
 import { LISTENER_KEYS } from './keys/listener-keys.ts';
 import { LOG_KEYS } from './keys/log-keys.ts';
@@ -10,6 +10,7 @@ import { SECURITY_KEYS } from './keys/security-keys.ts';
 import { SHARE_KEYS } from './keys/share-keys.ts';
 import { TOPIC_AND_REPLICATION_KEYS } from './keys/topic-and-replication-keys.ts';
 import { TRANSACTION_KEYS } from './keys/transaction-keys.ts';
+import { statusOfOtherKey } from './other-keys.ts';
 
 /** The keys of `server.properties` by subject, in the order of the documentation. */
 export const BROKER_KEY_GROUPS: readonly {
@@ -33,53 +34,56 @@ export const BROKER_KEYS: ReadonlyMap<string, KeyDefinition> = new Map(
   BROKER_KEY_GROUPS.flatMap(group => group.keys).map(key => [key.name, key]),
 );
 
-/** Keys that Apache Kafka had before 4.0 and now passes over. Value: what became of them. */
-const OBSOLETE_KEYS: ReadonlyMap<string, string> = new Map([
-  ['auto.include.jmx.reporter', 'metric.reporters says it all'],
-  ['broker.id.generation.enable', 'ids are given with node.id'],
-  ['control.plane.listener.name', 'controllers have listeners of their own: controller.listener.names'],
-  ['controlled.shutdown.max.retries', 'the controller decides when a broker may stop'],
-  ['controlled.shutdown.retry.backoff.ms', 'the controller decides when a broker may stop'],
-  ['delegation.token.master.key', 'it is now delegation.token.secret.key'],
-  ['eligible.leader.replicas.enable', 'it is a feature level of the cluster'],
-  ['group.coordinator.new.enable', 'there is only one group coordinator'],
-  ['group.share.enable', 'it is a feature level of the cluster'],
-  ['inter.broker.protocol.version', 'it is the feature level metadata.version of the cluster'],
-  ['leader.imbalance.per.broker.percentage', 'the controller balances partition by partition'],
-  ['log.message.downconversion.enable', 'records are converted for old clients without it'],
-  ['log.message.format.version', 'records are stored in format v2'],
-  [
-    'log.message.timestamp.difference.max.ms',
-    'it became log.message.timestamp.before.max.ms and .after.max.ms',
-  ],
-  ['message.downconversion.enable', 'records are converted for old clients without it'],
-  ['offsets.commit.required.acks', 'commits wait for all in-sync replicas'],
-  ['password.encoder.cipher.algorithm', 'it was for ZooKeeper'],
-  ['password.encoder.iterations', 'it was for ZooKeeper'],
-  ['password.encoder.key.length', 'it was for ZooKeeper'],
-  ['password.encoder.keyfactory.algorithm', 'it was for ZooKeeper'],
-  ['password.encoder.old.secret', 'it was for ZooKeeper'],
-  ['password.encoder.secret', 'it was for ZooKeeper'],
-  ['reserved.broker.max.id', 'ids are given with node.id'],
-]);
-
-/** Keys of the classes that the refused `authorizer.class.name` would load. */
-const AUTHORIZER_KEYS: ReadonlySet<string> = new Set(['super.users', 'allow.everyone.if.no.acl.found']);
-
-/** Beginnings of keys that are for classes or for other parts. */
-const FOREIGN_PREFIXES: readonly { readonly prefix: string; readonly status: KeyStatus }[] = [
-  { prefix: 'zookeeper.', status: noEffect('Apache Kafka 4 no longer has it: it was for ZooKeeper') },
-  { prefix: 'rsm.config.', status: noEffect('this version has no tiered storage') },
-  { prefix: 'rlmm.config.', status: noEffect('this version has no tiered storage') },
-  { prefix: 'remote.log.metadata.', status: noEffect('this version has no tiered storage') },
-  { prefix: 'metrics.context.', status: noEffect('this version publishes no metrics') },
-  { prefix: 'config.providers.', status: noEffect('values of other sources cannot be loaded') },
-];
-
 const LISTENER_PREFIX = /^listener\.name\.([^.]+)\.(.+)$/;
 
+/** The TLS keys of a listener. */
+export const LISTENER_TLS_KEYS: readonly string[] = [
+  'ssl.allow.dn.changes',
+  'ssl.allow.san.changes',
+  'ssl.cipher.suites',
+  'ssl.client.auth',
+  'ssl.enabled.protocols',
+  'ssl.endpoint.identification.algorithm',
+  'ssl.key.password',
+  'ssl.keystore.certificate.chain',
+  'ssl.keystore.key',
+  'ssl.keystore.location',
+  'ssl.keystore.password',
+  'ssl.keystore.type',
+  'ssl.principal.mapping.rules',
+  'ssl.truststore.certificates',
+  'ssl.truststore.location',
+  'ssl.truststore.password',
+  'ssl.truststore.type',
+];
+
 /** The keys that a listener may have values of its own for. */
-const KEYS_OF_LISTENERS: ReadonlySet<string> = new Set(['max.connection.creation.rate', 'max.connections']);
+const KEYS_OF_LISTENERS: ReadonlySet<string> = new Set([
+  'connections.max.reauth.ms',
+  'max.connection.creation.rate',
+  'max.connections',
+  'sasl.enabled.mechanisms',
+  'sasl.server.max.receive.size',
+  ...LISTENER_TLS_KEYS,
+]);
+
+/**
+ * The keys of OAUTHBEARER. They have their place in the file: who may alter configurations could otherwise have a
+ * broker ask addresses of his choice, or take the tokens of others.
+ */
+export const OAUTHBEARER_KEYS: ReadonlySet<string> = new Set(
+  SECURITY_KEYS.filter(
+    ({ name, status }) =>
+      status.kind === 'supported' && /^sasl\.(oauthbearer|login|server\.callback)\./.test(name),
+  ).map(({ name }) => name),
+);
+
+/** The keys that a SASL mechanism of a listener may have values of its own for. */
+const KEYS_OF_MECHANISMS: ReadonlySet<string> = new Set([
+  'connections.max.reauth.ms',
+  'sasl.jaas.config',
+  ...OAUTHBEARER_KEYS,
+]);
 
 /** What a key of a file is. */
 export type RecognizedKey =
@@ -93,14 +97,8 @@ export type RecognizedKey =
 export function recognizeBrokerKey(name: string): RecognizedKey {
   const definition = BROKER_KEYS.get(name);
   if (definition !== undefined) return { kind: 'known', definition };
-  const obsolete = OBSOLETE_KEYS.get(name);
-  if (obsolete !== undefined) {
-    return { kind: 'other', status: noEffect(`Apache Kafka 4 no longer has it: ${obsolete}`) };
-  }
-  if (AUTHORIZER_KEYS.has(name)) return { kind: 'other', status: noEffect('this version has no authorizer') };
-  for (const { prefix, status } of FOREIGN_PREFIXES) {
-    if (name.startsWith(prefix) && name.length > prefix.length) return { kind: 'other', status };
-  }
+  const status = statusOfOtherKey(name);
+  if (status !== undefined) return { kind: 'other', status };
   const prefixed = LISTENER_PREFIX.exec(name);
   if (prefixed !== null) return recognizeListenerKey(prefixed[2]!, name);
   return { kind: 'unknown', nearest: nearest(name, BROKER_KEYS.keys()) };
@@ -108,12 +106,17 @@ export function recognizeBrokerKey(name: string): RecognizedKey {
 
 /** A key for one listener: `listener.name.<listener>.<key>` or `listener.name.<listener>.<SASL mechanism>.<key>`. */
 function recognizeListenerKey(rest: string, name: string): RecognizedKey {
-  const plain = BROKER_KEYS.get(rest) ?? BROKER_KEYS.get(rest.slice(rest.indexOf('.') + 1));
+  const ofMechanism = rest.slice(rest.indexOf('.') + 1);
+  const plain = BROKER_KEYS.get(rest) ?? BROKER_KEYS.get(ofMechanism);
   if (plain === undefined) {
     const near = nearest(rest, BROKER_KEYS.keys());
     return { kind: 'unknown', nearest: near === undefined ? undefined : name.slice(0, -rest.length) + near };
   }
-  if (KEYS_OF_LISTENERS.has(rest)) return { kind: 'listener', definition: plain };
+  const isRead =
+    plain.name === rest
+      ? KEYS_OF_LISTENERS.has(rest) || OAUTHBEARER_KEYS.has(rest)
+      : KEYS_OF_MECHANISMS.has(ofMechanism);
+  if (isRead) return { kind: 'listener', definition: plain };
   if (plain.status.kind !== 'supported') return { kind: 'other', status: plain.status };
   return { kind: 'other', status: refused('this version has no values for a single listener') };
 }
@@ -178,6 +181,6 @@ export function brokerKeysOfOneThing(name: string): readonly string[] {
 export function isSensitiveBrokerKey(name: string): boolean {
   const definition =
     BROKER_KEYS.get(name) ??
-    BROKER_KEYS.get(LISTENER_PREFIX.exec(name)?.[2]?.replace(/^[^.]+\.(?=sasl\.)/, '') ?? '');
+    BROKER_KEYS.get(LISTENER_PREFIX.exec(name)?.[2]?.replace(/^[^.]+\.(?=sasl\.|connections\.)/, '') ?? '');
   return definition === undefined ? true : definition.type === 'PASSWORD';
 }

@@ -1,6 +1,7 @@
-import type { ConfigMessage } from './config-loader.ts';
+import type { ConfigMessage } from './config-message.ts';
 import { type KafkaConfig, parsePairs } from './kafka-config.ts';
 import { type EndPoint, formatEndPoint } from './listeners.ts';
+import { checkSaslListener, checkSaslLogin } from './sasl-config.ts';
 
 /** A check of values against each other. */
 type Check = (config: KafkaConfig, report: (key: string, message: string) => void) => void;
@@ -62,7 +63,17 @@ const checkListeners: Check = (config, report) => {
   const { listeners, processRoles, controllerListenerNames, controllerListeners, brokerListeners } = config;
   const isController = processRoles.has('controller');
   checkDistinct(listeners, 'listeners', report);
-  for (const endPoint of listeners) checkProtocol(endPoint, 'listeners', report);
+  for (const endPoint of listeners) {
+    if (endPoint.securityProtocol.startsWith('SASL_')) {
+      checkSaslListener(config, endPoint.listenerName, report);
+    }
+  }
+  for (const name of new Set([controllerListenerNames[0], config.interBrokerListenerName])) {
+    const isUsed = name === controllerListenerNames[0] || processRoles.has('broker');
+    if (name !== undefined && isUsed && config.protocolOf(name)?.startsWith('SASL_')) {
+      checkSaslLogin(config, name, report);
+    }
+  }
   if (isController) {
     for (const name of controllerListenerNames) {
       if (!controllerListeners.some(endPoint => endPoint.listenerName === name)) {
@@ -84,9 +95,6 @@ const checkListeners: Check = (config, report) => {
         'controller.listener.names',
         `names ${name}, which has no protocol in listener.security.protocol.map`,
       );
-    } else {
-      const endPoint = { listenerName: name, securityProtocol: config.protocolOf(name)!, host: '', port: 0 };
-      checkProtocol(endPoint, 'controller.listener.names', report);
     }
   }
   if (!processRoles.has('broker')) {
@@ -102,17 +110,6 @@ const checkListeners: Check = (config, report) => {
     report('listeners', 'holds no listener for clients: all are in controller.listener.names');
   checkInterBrokerListener(config, report);
 };
-
-function checkProtocol(
-  endPoint: EndPoint,
-  key: string,
-  report: (key: string, message: string) => void,
-): void {
-  if (endPoint.securityProtocol === 'PLAINTEXT') return;
-  const what = endPoint.securityProtocol === 'SSL' ? 'TLS' : 'SASL';
-  const shown = key === 'listeners' ? formatEndPoint(endPoint) : endPoint.listenerName;
-  report(key, `${shown} is refused: this version has no ${what} listeners`);
-}
 
 const checkInterBrokerListener: Check = (config, report) => {
   const { controllerListenerNames, interBrokerListenerName } = config;
@@ -154,6 +151,24 @@ const checkAdvertised: Check = (config, report) => {
   }
 };
 
+const checkBootstrapListeners: Check = (config, report) => {
+  const key = 'bootstrap.listeners';
+  const { listeners, advertisedListeners, bootstrapListeners } = config;
+  for (const [index, endPoint] of bootstrapListeners.entries()) {
+    const text = formatEndPoint(endPoint);
+    if (!advertisedListeners.some(({ listenerName }) => listenerName === endPoint.listenerName)) {
+      report(key, `holds ${text}, and clients are told no address of a listener with this name`);
+    }
+    if (endPoint.port === 0) report(key, `holds ${text}: brokers can share only a port that is known`);
+    const other = [...listeners, ...bootstrapListeners.slice(0, index)].find(each =>
+      isSamePort(each, endPoint),
+    );
+    if (other !== undefined) {
+      report(key, `holds port ${endPoint.port}, which ${formatEndPoint(other)} has too`);
+    }
+  }
+};
+
 /** Names must differ, and ports too unless one address is IPv4 and the other IPv6. */
 function checkDistinct(
   endPoints: readonly EndPoint[],
@@ -163,9 +178,7 @@ function checkDistinct(
   for (const [index, endPoint] of endPoints.entries()) {
     for (const other of endPoints.slice(0, index)) {
       if (endPoint.listenerName === other.listenerName) report(key, `holds ${endPoint.listenerName} twice`);
-      const apart =
-        endPoint.host !== '' && other.host !== '' && endPoint.host.includes(':') !== other.host.includes(':');
-      if (endPoint.port !== 0 && endPoint.port === other.port && !apart) {
+      if (isSamePort(endPoint, other)) {
         report(
           key,
           `holds port ${endPoint.port} twice, in ${formatEndPoint(other)} and ${formatEndPoint(endPoint)}`,
@@ -173,6 +186,12 @@ function checkDistinct(
       }
     }
   }
+}
+
+function isSamePort(one: EndPoint, other: EndPoint): boolean {
+  const areApart =
+    one.host !== '' && other.host !== '' && one.host.includes(':') !== other.host.includes(':');
+  return one.port !== 0 && one.port === other.port && !areApart;
 }
 
 const checkDirectories: Check = (config, report) => {
@@ -294,6 +313,7 @@ const CHECKS: readonly Check[] = [
   checkIds,
   checkQuorum,
   checkListeners,
+  checkBootstrapListeners,
   checkAdvertised,
   checkDirectories,
   checkTimes,

@@ -1,5 +1,7 @@
 import { BROKER_KEYS, recognizeBrokerKey } from './broker-keys.ts';
 import { checkKafkaConfig } from './config-checks.ts';
+import { type ConfigMessage, formatConfigMessage } from './config-message.ts';
+import { type ConfigMachine, ConfigReferences } from './config-references.ts';
 import { parseConfigValue } from './config-value.ts';
 import {
   type ConfigEntry,
@@ -10,20 +12,18 @@ import {
 } from './kafka-config.ts';
 import type { KeyDefinition } from './key-definition.ts';
 import { parseEndPoint, parseHostAndPort, parseProtocolMap, parseQuorumVoter } from './listeners.ts';
+import { useMisreadDirectories } from './misread-directories.ts';
 import type { PropertiesFile } from './properties-file.ts';
+import { valueHabit } from './value-habits.ts';
+import { linesForZookeeperFile } from './zookeeper-file.ts';
 
 /** What configures a node: its file, and what the command line says on top of it. */
 export interface ConfigInput extends ConfigSurroundings {
   readonly file: PropertiesFile | undefined;
   /** In the order of the command line; the last one of a key counts. */
   readonly overrides: readonly (readonly [key: string, value: string])[];
-}
-
-/** Something about one key, or about a place of the file if `key` is empty. */
-export interface ConfigMessage {
-  readonly key: string;
-  readonly source: ConfigSource;
-  readonly message: string;
+  /** Where references of values lead to. Without it they are not followed. */
+  readonly machine?: ConfigMachine;
 }
 
 export interface ConfigReport {
@@ -58,32 +58,16 @@ export function loadKafkaConfig(input: ConfigInput): {
   return { config, warnings };
 }
 
-/** `file:line: key: message`. */
-export function formatConfigMessage({ key, source, message }: ConfigMessage): string {
-  const subject = key === '' ? message : `${key}: ${message}`;
-  return source.kind === 'default' ? subject : `${formatSource(source)}: ${subject}`;
-}
-
-export function formatSource(source: ConfigSource): string {
-  switch (source.kind) {
-    case 'default':
-      return 'default';
-    case 'file':
-      return `${source.file}:${source.line}`;
-    case 'override':
-      return '--override';
-    case 'dynamic-broker':
-      return 'set for this broker';
-    case 'dynamic-default':
-      return 'set for all brokers';
-  }
-}
-
 /** Reads a configuration and says all that there is to say about it. */
 export function inspectKafkaConfig(input: ConfigInput): ConfigReport {
   const problems: ConfigMessage[] = [];
   const warnings: ConfigMessage[] = [];
   const given = gather(input, problems, warnings);
+  followReferences(input, given, problems, warnings);
+  const missingLines = linesForZookeeperFile(key => given.get(key)?.text);
+  if (missingLines !== undefined) {
+    problems.push({ key: '', source: { kind: 'default' }, message: missingLines });
+  }
   const entries = new Map<string, ConfigEntry>();
 
   for (const key of BROKER_KEYS.values()) {
@@ -91,7 +75,7 @@ export function inspectKafkaConfig(input: ConfigInput): ConfigReport {
     given.delete(key.name);
     const entry = raw === undefined ? defaultEntry(key) : givenEntry(key, raw, problems, warnings);
     if (entry !== undefined) entries.set(key.name, entry);
-    else if (raw === undefined && isMissing(key, entries, input)) {
+    else if (raw === undefined && missingLines === undefined && isMissing(key, entries, input)) {
       problems.push({
         key: key.name,
         source: { kind: 'default' },
@@ -104,6 +88,9 @@ export function inspectKafkaConfig(input: ConfigInput): ConfigReport {
     judgeOther(name, raw, problems, warnings);
   }
 
+  if (input.machine !== undefined) {
+    warnings.push(...useMisreadDirectories(entries, input.workingDirectory, input.machine));
+  }
   checkForms(entries, problems);
   // Relations between keys are only worth looking at when each of them is right.
   const config = problems.length === 0 ? new KafkaConfig(entries, input) : undefined;
@@ -134,6 +121,9 @@ function gather(
     for (const { line, message } of file.problems) {
       problems.push({ key: '', source: { kind: 'file', file: file.name, line }, message });
     }
+    for (const { line, key, message } of file.warnings) {
+      warnings.push({ key, source: { kind: 'file', file: file.name, line }, message });
+    }
     for (const { key, value, line } of file.entries) {
       const source: ConfigSource = { kind: 'file', file: file.name, line };
       const before = given.get(key);
@@ -147,6 +137,28 @@ function gather(
   for (const [key, value] of input.overrides)
     given.set(key, { text: value.trim(), source: { kind: 'override' } });
   return given;
+}
+
+/** Puts what references of values lead to in their place. */
+function followReferences(
+  { machine, workingDirectory }: ConfigInput,
+  given: Map<string, Given>,
+  problems: ConfigMessage[],
+  warnings: ConfigMessage[],
+): void {
+  if (machine === undefined) return;
+  const references = new ConfigReferences(machine, workingDirectory, key => given.get(key)?.text);
+  for (const [key, { text, source }] of given) {
+    const resolved = references.resolve(text);
+    if (!resolved.ok) {
+      problems.push({ key, source, message: resolved.problem });
+      // One problem is enough: the reference itself is no value to judge.
+      given.delete(key);
+      continue;
+    }
+    if (resolved.warning !== undefined) warnings.push({ key, source, message: resolved.warning });
+    given.set(key, { text: resolved.text.trim(), source });
+  }
 }
 
 function defaultEntry(key: KeyDefinition): ConfigEntry | undefined {
@@ -163,10 +175,13 @@ function givenEntry(
   warnings: ConfigMessage[],
 ): ConfigEntry {
   const parsed = parseConfigValue(key, text);
+  const habit = valueHabit(key, text);
   if (!parsed.ok) {
-    problems.push({ key: key.name, source, message: `${shownValue(key, text)} ${parsed.problem}` });
+    const hint = habit === undefined ? '' : `; ${habit}`;
+    problems.push({ key: key.name, source, message: `${shownValue(key, text)} ${parsed.problem}${hint}` });
     return { text, value: null, source };
   }
+  if (habit !== undefined) warnings.push({ key: key.name, source, message: habit });
   const changed = !sameValue(parsed.value, defaultEntry(key)?.value ?? null);
   const { status } = key;
   if (changed && status.kind === 'refused') {
@@ -200,6 +215,8 @@ function judgeOther(
     if (!parsed.ok) {
       problems.push({ key: name, source, message: `${shownValue(definition, text)} ${parsed.problem}` });
     }
+    const habit = valueHabit(definition, text);
+    if (habit !== undefined) warnings.push({ key: name, source, message: habit });
   } else if (recognized.kind === 'unknown') {
     const hint = recognized.nearest === undefined ? '' : `; the nearest known one is ${recognized.nearest}`;
     problems.push({ key: name, source, message: `is not a known key${hint}` });

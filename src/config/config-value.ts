@@ -1,4 +1,5 @@
-import type { ConfigValue, KeyDefinition } from './key-definition.ts';
+import type { KeyDefinition } from './key-definition.ts';
+import type { ConfigValue } from './validators.ts';
 
 /** What an INT, SHORT or LONG can hold; DOUBLE is not in it. */
 const INTEGER_BOUNDS = {

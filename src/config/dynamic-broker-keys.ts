@@ -1,5 +1,5 @@
 import { INT64_MAX } from '../base/int64.ts';
-import { BROKER_KEYS, recognizeBrokerKey } from './broker-keys.ts';
+import { BROKER_KEYS, OAUTHBEARER_KEYS, recognizeBrokerKey } from './broker-keys.ts';
 import { type KeyDefinition, long } from './key-definition.ts';
 import { atLeast } from './validators.ts';
 
@@ -30,7 +30,15 @@ export function brokerKey(name: string): KeyDefinition | undefined {
 }
 
 /** Keys that Kafka changes in a running broker, and that are read here when the broker starts. */
-export const READ_AT_START: ReadonlySet<string> = new Set(['listener.security.protocol.map', 'listeners']);
+export const READ_AT_START: ReadonlySet<string> = new Set([
+  'listener.security.protocol.map',
+  'listeners',
+  'sasl.login.refresh.buffer.seconds',
+  'sasl.login.refresh.min.period.seconds',
+  'sasl.login.refresh.window.factor',
+  'sasl.login.refresh.window.jitter',
+  'sasl.mechanism.inter.broker.protocol',
+]);
 
 /**
  * The key of a running broker that `name` stands for, a key of one listener among them; `undefined` where a value has
@@ -43,7 +51,8 @@ export function runningBrokerKey(name: string): KeyDefinition | undefined {
     return isDynamic && !READ_AT_START.has(name) ? key : undefined;
   }
   const recognized = recognizeBrokerKey(name);
-  return recognized.kind === 'listener' ? recognized.definition : undefined;
+  if (recognized.kind !== 'listener' || OAUTHBEARER_KEYS.has(recognized.definition.name)) return undefined;
+  return recognized.definition;
 }
 
 /** Whether it is a key for a part that this version does not have: such a value is kept and shown, and that is all. */

@@ -2,12 +2,14 @@ import { resolve } from 'node:path';
 import { BROKER_KEYS, brokerKeyFallbacks } from './broker-keys.ts';
 import { parseConfigValue } from './config-value.ts';
 import { isKeyWithoutEffect, runningBrokerKey } from './dynamic-broker-keys.ts';
-import type { ConfigValue, KeyDefinition } from './key-definition.ts';
+import type { KeyDefinition } from './key-definition.ts';
+import type { ConfigValue } from './validators.ts';
 import {
   type EndPoint,
   type HostAndPort,
   parseEndPoint,
   parseHostAndPort,
+  parseMetricsListener,
   parseProtocolMap,
   parseQuorumVoter,
   type QuorumVoter,
@@ -63,6 +65,8 @@ export class KafkaConfig {
    * what is told to those who have dialled none: other brokers, by way of the metadata.
    */
   readonly advertisesDialledAddress: boolean;
+  /** Further addresses of {@link brokerListeners}, which other brokers of this machine may have too. */
+  readonly bootstrapListeners: readonly EndPoint[];
   /** What the quorum is told about the listeners of this controller. */
   readonly advertisedControllerListeners: readonly EndPoint[];
   readonly interBrokerListenerName: string;
@@ -74,6 +78,8 @@ export class KafkaConfig {
   readonly metadataLogDir: string;
   readonly quorumVoters: readonly QuorumVoter[];
   readonly quorumBootstrapServers: readonly HostAndPort[];
+  /** Where metrics are published; undefined for nowhere. */
+  readonly metricsListener: HostAndPort | undefined;
   /** Limits by address that stand in for `max.connections.per.ip`. */
   readonly maxConnectionsPerIpOverrides: ReadonlyMap<string, number>;
 
@@ -108,6 +114,7 @@ export class KafkaConfig {
     this.advertisedControllerListeners = this.controllerListeners.map(endPoint =>
       reachable(advertised.find(each => each.listenerName === endPoint.listenerName) ?? endPoint),
     );
+    this.bootstrapListeners = this.optionalList('bootstrap.listeners').map(parse);
     this.interBrokerListenerName = (
       this.optionalString('inter.broker.listener.name') ?? this.string('security.inter.broker.protocol')
     ).toUpperCase();
@@ -123,6 +130,9 @@ export class KafkaConfig {
     this.quorumBootstrapServers = this.list('controller.quorum.bootstrap.servers').map(each =>
       unwrap(parseHostAndPort(each)),
     );
+    const metricsListener = this.optionalString('metrics.listener');
+    this.metricsListener =
+      metricsListener === null ? undefined : unwrap(parseMetricsListener(metricsListener));
     this.maxConnectionsPerIpOverrides = new Map(
       parsePairs(this.string('max.connections.per.ip.overrides')).map(([address, count]) => [
         address,
@@ -195,6 +205,11 @@ export class KafkaConfig {
   listenerInt(listenerName: string, name: string): number {
     const own = this.text(`listener.name.${listenerName.toLowerCase()}.${name}`);
     return own === null ? this.int(name) : Number(own);
+  }
+
+  /** Resolves a path in a value against the working directory. */
+  absolutePath(path: string): string {
+    return resolve(this.surroundings.workingDirectory, path);
   }
 
   /** As the text of a file; `null` for none. For keys that are not known too, if they were given. */

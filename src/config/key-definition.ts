@@ -1,4 +1,4 @@
-import { updateModeOf } from './update-modes.ts';
+import { type UpdateMode, updateModeOf } from './update-modes.ts';
 import type { Validator } from './validators.ts';
 
 export type KeyType =
@@ -23,9 +23,6 @@ export type KeyStatus =
   | { readonly kind: 'no-effect'; readonly reason: string }
   | { readonly kind: 'refused'; readonly reason: string };
 
-/** How Kafka lets a running broker change the key. */
-export type UpdateMode = 'read-only' | 'per-broker' | 'cluster-wide';
-
 /** One configuration key. */
 export interface KeyDefinition {
   readonly name: string;
@@ -41,12 +38,6 @@ export interface KeyDefinition {
   /** Kafka leaves it out of its documentation. */
   readonly internal: boolean;
 }
-
-/**
- * A parsed value. INT, SHORT, LONG and DOUBLE are numbers: a LONG past 2^53 comes rounded, which no key minds (such a
- * value stands for "never").
- */
-export type ConfigValue = boolean | number | string | readonly string[] | null;
 
 const SUPPORTED: KeyStatus = { kind: 'supported' };
 

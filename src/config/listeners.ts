@@ -15,6 +15,8 @@ export interface EndPoint {
 export interface HostAndPort {
   readonly host: string;
   readonly port: number;
+  /** The host name that the certificate there must be valid for, if it is not {@link host}. */
+  readonly serverName?: string | undefined;
 }
 
 /** A member of a quorum with fixed members. */
@@ -56,6 +58,14 @@ export function parseHostAndPort(text: string): Parsed<HostAndPort> {
   return { ok: true, value: { host: bracketed ?? plain!, port } };
 }
 
+/** Parses `host:port`, or a port, which is then on the loopback interface. */
+export function parseMetricsListener(text: string): Parsed<HostAndPort> {
+  const parsed = parseHostAndPort(/^\d+$/.test(text) ? `127.0.0.1:${text}` : text);
+  // In `listeners` an empty host stands for all interfaces. Here a forgotten word must not open the metrics to others.
+  if (parsed.ok && parsed.value.host === '') return { ok: false, problem: `'${text}' names no host` };
+  return parsed;
+}
+
 /** Parses `id@host:port`. */
 export function parseQuorumVoter(text: string): Parsed<QuorumVoter> {
   const [, id, rest] = /^(\d{1,9})@(.*)$/.exec(text) ?? [];
@@ -88,6 +98,10 @@ export function parseProtocolMap(text: string): Parsed<Map<string, SecurityProto
 
 /** `NAME://host:port`, with brackets around IPv6. */
 export function formatEndPoint(endPoint: EndPoint): string {
-  const host = endPoint.host.includes(':') ? `[${endPoint.host}]` : endPoint.host;
-  return `${endPoint.listenerName}://${host}:${endPoint.port}`;
+  return `${endPoint.listenerName}://${formatHostAndPort(endPoint)}`;
+}
+
+/** `host:port`, with brackets around IPv6. */
+export function formatHostAndPort({ host, port }: HostAndPort): string {
+  return `${host.includes(':') ? `[${host}]` : host}:${port}`;
 }

@@ -22,6 +22,8 @@ export interface LogConfig {
   readonly remoteStorageEnable: boolean;
   /** Of a record batch, as it stands in the log (compressed). */
   readonly maxMessageBytes: number;
+  /** Of one record in a compressed batch, decompressed. */
+  readonly maxDecompressedMessageBytes: number;
   readonly indexIntervalBytes: number;
   readonly fileDeleteDelayMs: number;
   /** How long tombstones and transaction markers stay in a compacted log. */

@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import { type Pair, parseLines } from 'dot-properties';
 
 /** One `key=value` of a properties file. */
@@ -15,17 +16,24 @@ export interface PropertiesFile {
   readonly entries: readonly PropertyEntry[];
   /** What is not valid syntax. */
   readonly problems: readonly { readonly line: number; readonly message: string }[];
+  /** Valid syntax that seldom means what was intended. */
+  readonly warnings: readonly { readonly line: number; readonly key: string; readonly message: string }[];
 }
 
 /**
  * Parses Java's properties syntax: `#` and `!` comments, `=`, `:` or blanks between key and value, lines that go on
- * after a backslash, and escapes. Such a file is in Latin-1; other characters are written as `\uXXXX`.
+ * after a backslash, and escapes. The file may be in UTF-8, UTF-16 or, as Java reads it, Latin-1.
  */
 export function parsePropertiesFile(name: string, bytes: Uint8Array): PropertiesFile {
-  const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
+  const { text, doubtfulAt } = decodeText(bytes);
   const lineOf = lineCounter(text);
   const entries: PropertyEntry[] = [];
   const problems: { line: number; message: string }[] = [];
+  const warnings: { line: number; key: string; message: string }[] = [];
+  if (doubtfulAt !== undefined) {
+    const message = 'the file is not in UTF-8 here, and is read as Latin-1';
+    warnings.push({ line: lineCounter(text)(doubtfulAt), key: '', message });
+  }
   for (const node of parseLines(text, true)) {
     if (node.type !== 'PAIR') continue;
     const { key, value, range } = node as Required<Pair>;
@@ -34,10 +42,34 @@ export function parsePropertiesFile(name: string, bytes: Uint8Array): Properties
     if (/(?<!\\)(\\\\)*\\u(?![0-9a-fA-F]{4})/.test(source)) {
       problems.push({ line, message: `'${key}': \\u must be followed by four hexadecimal digits` });
     }
+    const [lost] = /(?<!\\)(?:\\\\)*\\[^\\tnrfu:=#! \t\r\n]/.exec(source) ?? [];
+    if (lost !== undefined) {
+      const message = `${lost.slice(-2)} is read without its backslash: write \\\\ or /`;
+      warnings.push({ line, key, message });
+    }
     if (key === '') problems.push({ line, message: 'a value without a key' });
     else entries.push({ key, value, line });
   }
-  return { name, entries, problems };
+  return { name, entries, problems, warnings };
+}
+
+/**
+ * Decodes text by its byte-order mark, or by what its bytes can be. `doubtfulAt` is the position of the first character
+ * that may be another one: bytes that are not UTF-8 may be of any older encoding.
+ */
+function decodeText(bytes: Uint8Array): { text: string; doubtfulAt?: number } {
+  const decode = (encoding: string): { text: string } => ({ text: new TextDecoder(encoding).decode(bytes) });
+  const [first, second] = bytes;
+  if (first === 0xff && second === 0xfe) return decode('utf-16le');
+  if (first === 0xfe && second === 0xff) return decode('utf-16be');
+  // The first character of a file with keys is ASCII: without a mark, its zero byte says which UTF-16 it is.
+  if (first !== 0 && second === 0) return decode('utf-16le');
+  if (first === 0 && second !== 0) return decode('utf-16be');
+  if (isUtf8(bytes)) return decode('utf-8');
+  const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
+  const lines = text.match(/[^\n]*\n?/g) ?? [];
+  const doubtful = lines.findIndex(line => !isUtf8(Buffer.from(line, 'latin1')));
+  return { text, doubtfulAt: lines.slice(0, doubtful).join('').length };
 }
 
 /** The line of a position; positions must be asked in rising order. */

@@ -1,7 +1,7 @@
 import { brokerKeyFallbacks } from './broker-keys.ts';
 import { parseConfigValue } from './config-value.ts';
 import type { KafkaConfig } from './kafka-config.ts';
-import type { ConfigValue } from './key-definition.ts';
+import type { ConfigValue } from './validators.ts';
 import type { LogCompressionType, LogConfig } from './log-config.ts';
 import { TOPIC_KEYS, type TopicKeyDefinition } from './topic-keys.ts';
 
@@ -87,6 +87,7 @@ export function logConfigOf(broker: KafkaConfig, overrides: ReadonlyMap<string, 
     localRetentionMs: number('local.retention.ms'),
     remoteStorageEnable: value('remote.storage.enable') as boolean,
     maxMessageBytes: number('max.message.bytes'),
+    maxDecompressedMessageBytes: number('max.decompressed.message.bytes'),
     indexIntervalBytes: number('index.interval.bytes'),
     fileDeleteDelayMs: number('file.delete.delay.ms'),
     deleteRetentionMs: number('delete.retention.ms'),
@@ -132,6 +133,7 @@ const DEFAULT_LOG_CONFIG: LogConfig = {
   localRetentionMs: -2,
   remoteStorageEnable: false,
   maxMessageBytes: 1048588,
+  maxDecompressedMessageBytes: 2147483639,
   indexIntervalBytes: 4096,
   fileDeleteDelayMs: 60000,
   deleteRetentionMs: 86400000,

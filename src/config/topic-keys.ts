@@ -28,6 +28,14 @@ const TOPIC_KEY_LIST: readonly TopicKeyDefinition[] = [
   like('compression.type', 'compression.type'),
   like('compression.zstd.level', 'compression.zstd.level'),
   like('delete.retention.ms', 'log.cleaner.delete.retention.ms'),
+  own(
+    boolean(
+      'errors.deadletterqueue.group.enable',
+      false,
+      'MEDIUM',
+      'Whether share groups may use the topic as their dead-letter topic.',
+    ),
+  ),
   like('file.delete.delay.ms', 'log.segment.delete.delay.ms'),
   like('flush.messages', 'log.flush.interval.messages'),
   like('flush.ms', 'log.flush.interval.ms', {
@@ -60,6 +68,7 @@ const TOPIC_KEY_LIST: readonly TopicKeyDefinition[] = [
   like('local.retention.bytes', 'log.local.retention.bytes'),
   like('local.retention.ms', 'log.local.retention.ms'),
   like('max.compaction.lag.ms', 'log.cleaner.max.compaction.lag.ms'),
+  like('max.decompressed.message.bytes', 'max.decompressed.message.bytes'),
   like('max.message.bytes', 'message.max.bytes'),
   like('message.timestamp.after.max.ms', 'log.message.timestamp.after.max.ms'),
   like('message.timestamp.before.max.ms', 'log.message.timestamp.before.max.ms'),
@@ -68,6 +77,8 @@ const TOPIC_KEY_LIST: readonly TopicKeyDefinition[] = [
   like('min.compaction.lag.ms', 'log.cleaner.min.compaction.lag.ms'),
   like('min.insync.replicas', 'min.insync.replicas'),
   like('preallocate', 'log.preallocate'),
+  like('remote.copy.lag.bytes', 'log.remote.copy.lag.bytes'),
+  like('remote.copy.lag.ms', 'log.remote.copy.lag.ms'),
   own(
     boolean('remote.log.copy.disable', false, 'MEDIUM', 'Whether copying to tiered storage is stopped.', {
       status: noEffect(NO_TIERED_STORAGE),

@@ -1,4 +1,5 @@
-import type { UpdateMode } from './key-definition.ts';
+/** How Kafka lets a running broker change the key. */
+export type UpdateMode = 'read-only' | 'per-broker' | 'cluster-wide';
 
 /** Keys that Kafka changes in a running broker, for one broker only. */
 const PER_BROKER: ReadonlySet<string> = new Set([

@@ -1,4 +1,10 @@
-import type { ConfigValue } from './key-definition.ts';
+import { parseMetricsListener } from './listeners.ts';
+
+/**
+ * A parsed value. INT, SHORT, LONG and DOUBLE are numbers: a LONG past 2^53 comes rounded, which no key minds (such a
+ * value stands for "never").
+ */
+export type ConfigValue = boolean | number | string | readonly string[] | null;
 
 /** A condition on a parsed value. */
 export interface Validator {
@@ -62,6 +68,11 @@ export function distinct(emptyAllowed = true): Validator {
   };
 }
 
+export const metricsListener: Validator = {
+  allowed: 'host:port, or a port for programs on this machine only',
+  accepts: value => parseMetricsListener(value as string).ok,
+};
+
 export const nonEmpty: Validator = { allowed: 'a non-empty string', accepts: value => value !== '' };
 
 /** Throttled replicas of a topic: `*`, or pairs of a partition and a broker. */
@@ -71,4 +82,22 @@ export const throttledReplicas: Validator = {
     const elements = value as readonly string[];
     return (elements.length === 1 && elements[0] === '*') || elements.every(each => /^\d+:\d+$/.test(each));
   },
+};
+
+export const standardAuthorizer: Validator = {
+  allowed: 'org.apache.kafka.metadata.authorizer.StandardAuthorizer, or empty',
+  accepts: value => value === '' || value === 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+};
+
+/** The principals in a value of `super.users`. Semicolons part them, for names in certificates have commas. */
+export function principalsIn(text: string): string[] {
+  return text
+    .split(';')
+    .map(each => each.trim())
+    .filter(each => each !== '');
+}
+
+export const principals: Validator = {
+  allowed: 'principals as Type:name, with semicolons between them',
+  accepts: value => principalsIn(value as string).every(each => each.includes(':')),
 };

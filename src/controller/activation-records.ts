@@ -8,8 +8,8 @@ export interface ActivationState {
   readonly image: MetadataImage;
   /** Whether the log ends in a transaction that its leader did not finish. */
   readonly inTransaction: boolean;
-  /** From `bootstrap.checkpoint`. */
-  readonly bootstrapRecords: readonly MetadataRecord[];
+  /** Reads what formatting left for an empty log. */
+  readonly bootstrapRecords: () => readonly MetadataRecord[];
   /** `min.insync.replicas` as it is in the file of this node. */
   readonly minInsyncReplicas: number;
 }
@@ -27,11 +27,12 @@ export function activationRecords(state: ActivationState): MetadataRecord[] {
     );
   }
   if (state.image.features.finalizedVersions.size > 0) return records;
-  const level = levelIn(state.bootstrapRecords, FeatureName.METADATA_VERSION);
+  const bootstrapRecords = state.bootstrapRecords();
+  const level = levelIn(bootstrapRecords, FeatureName.METADATA_VERSION);
   const inTransaction = metadataVersionSupports.transactions(level);
   if (inTransaction) records.push(metadataRecord('BeginTransactionRecord', { name: 'Bootstrap records' }));
-  records.push(...state.bootstrapRecords);
-  if (levelIn(state.bootstrapRecords, FeatureName.ELIGIBLE_LEADER_REPLICAS_VERSION) > 0) {
+  records.push(...bootstrapRecords);
+  if (levelIn(bootstrapRecords, FeatureName.ELIGIBLE_LEADER_REPLICAS_VERSION) > 0) {
     records.push(
       metadataRecord('ConfigRecord', {
         resourceType: ConfigResourceType.BROKER,

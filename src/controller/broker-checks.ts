@@ -4,7 +4,7 @@ import type { MetadataImage } from '../metadata/metadata-image.ts';
 import { metadataVersionSupports } from '../metadata/metadata-version.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 
-/** The registration, if the broker is in the life that it says. BROKER_ID_NOT_REGISTERED, STALE_BROKER_EPOCH. */
+/** The registration, if the broker is in the life that it says. STALE_BROKER_EPOCH, also if there is no such broker. */
 export function checkBrokerEpoch(
   image: MetadataImage,
   brokerId: number,
@@ -12,7 +12,7 @@ export function checkBrokerEpoch(
 ): BrokerRegistration {
   const broker = image.cluster.broker(brokerId);
   if (broker === undefined) {
-    throw new KafkaError(Errors.BROKER_ID_NOT_REGISTERED, `broker ${brokerId} is not registered`);
+    throw new KafkaError(Errors.STALE_BROKER_EPOCH, `broker ${brokerId} is not registered`);
   }
   if (broker.epoch !== epoch) {
     const text = `broker ${brokerId} has epoch ${broker.epoch}, the request says ${epoch}`;

@@ -105,6 +105,9 @@ function unknownKeyProblem(name: string, brokerName: string): string | undefined
     const hint = recognized.nearest === undefined ? '' : `; the nearest is '${recognized.nearest}'`;
     return `there is no broker configuration key '${name}'${hint}`;
   }
+  if (recognized.kind === 'listener' && runningBrokerKey(name) === undefined) {
+    return `${name} cannot change while the broker runs: set it in the broker's file and restart the broker`;
+  }
   const ofListener = /^listener\.name\.[^.]+\.(.+)$/.exec(name)?.[1];
   if (ofListener !== undefined && brokerName === '' && !CLUSTER_WIDE_OF_LISTENERS.has(ofListener)) {
     return `${name} is set broker by broker: name one`;

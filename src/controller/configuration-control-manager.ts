@@ -1,9 +1,10 @@
 import type { KafkaConfig } from '../config/kafka-config.ts';
+import type { LogConfig } from '../config/log-config.ts';
 import { logConfigOf, topicDefaultText } from '../config/topic-config.ts';
 import { TOPIC_KEYS } from '../config/topic-keys.ts';
 import { type ConfigResource, configResourceKey, ConfigResourceType } from '../metadata/config-resource.ts';
 import type { ConfigurationsImage } from '../metadata/configurations-image.ts';
-import { FeatureName } from '../metadata/features.ts';
+import { FeatureName, OWN_NODE_FEATURE } from '../metadata/features.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import { type MetadataRecord, metadataRecord } from '../metadata/metadata-record.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
@@ -40,7 +41,9 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
   private readonly staticConfig: KafkaConfig;
   private readonly nodeId: number;
   private readonly policies: PolicyChecks;
-  private cached: { image: ConfigurationsImage; config: KafkaConfig } | undefined;
+  private cached:
+    | { readonly image: ConfigurationsImage; readonly config: KafkaConfig; ofTopics: LogConfig | undefined }
+    | undefined;
 
   constructor(staticConfig: KafkaConfig, policies: PolicyChecks) {
     this.staticConfig = staticConfig;
@@ -56,26 +59,34 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
         image.configs.defaultBroker(),
         image.configs.broker(this.nodeId),
       );
-      this.cached = { image: image.configs, config };
+      this.cached = { image: image.configs, config, ofTopics: undefined };
     }
     return this.cached.config;
   }
 
+  /** Of topics without values of their own. Each change of a partition asks for it. */
+  private defaultsOfTopics(image: MetadataImage): LogConfig {
+    const config = this.brokerConfig(image);
+    const cached = this.cached!;
+    cached.ofTopics ??= logConfigOf(config, NO_VALUES);
+    return cached.ofTopics;
+  }
+
   minInsyncReplicas(image: MetadataImage, topic: string): number {
     const own = Number(image.configs.topic(topic).get('min.insync.replicas') ?? Number.NaN);
-    return Number.isInteger(own) ? own : logConfigOf(this.brokerConfig(image), NO_VALUES).minInsyncReplicas;
+    return Number.isInteger(own) ? own : this.defaultsOfTopics(image).minInsyncReplicas;
   }
 
   uncleanLeaderElection(image: MetadataImage, topic: string): boolean {
     const own = image.configs.topic(topic).get('unclean.leader.election.enable');
     return own === undefined
-      ? logConfigOf(this.brokerConfig(image), NO_VALUES).uncleanLeaderElection
+      ? this.defaultsOfTopics(image).uncleanLeaderElection
       : own.toLowerCase() === 'true';
   }
 
   /**
    * The records that turn the configuration of `resource` into what the alterations say; none for a value that is
-   * there already. Throws `KafkaError` as {@link checkResource} and {@link validateConfigs} do, INVALID_REQUEST for
+   * there already, unless it is a broker's. Throws `KafkaError` as {@link checkResource} and {@link validateConfigs} do, INVALID_REQUEST for
    * alterations that contradict each other, INVALID_CONFIG for lists that are none, and POLICY_VIOLATION.
    */
   alter(
@@ -95,7 +106,9 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
     }
     const changed = new Set(alterations.map(alteration => alteration.name));
     if (resource.type === ConfigResourceType.BROKER) {
-      this.validateBroker(image, resource.name, values, changed);
+      if (this.concernsOwnBroker(image, resource.name)) {
+        this.validateBroker(image, resource.name, values, changed);
+      }
       this.checkMinInsyncReplicas(image, resource, values, changed);
     } else {
       validateConfigs(resource, values, this.brokerConfig(image));
@@ -107,7 +120,9 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
     const records: MetadataRecord[] = [];
     for (const name of changed) {
       const value = values.get(name) ?? null;
-      if (value === (old.get(name) ?? null)) continue;
+      const isSame = value === (old.get(name) ?? null);
+      // A broker reads a keystore again when its path is set again, so that a record must reach it.
+      if (isSame && (value === null || resource.type !== ConfigResourceType.BROKER)) continue;
       records.push(
         metadataRecord('ConfigRecord', {
           resourceType: resource.type,
@@ -118,6 +133,19 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
       );
     }
     return records;
+  }
+
+  /**
+   * Whether a broker of this program gets what is set for `brokerName`, or for all with ''. A broker of Apache Kafka
+   * checks what is set for it before it passes the request on, and its controllers do not look at it again.
+   */
+  private concernsOwnBroker({ cluster }: MetadataImage, brokerName: string): boolean {
+    const { staticConfig, nodeId } = this;
+    if (staticConfig.processRoles.has('broker') && (brokerName === '' || Number(brokerName) === nodeId)) {
+      return true;
+    }
+    const targets = brokerName === '' ? cluster.brokers.values() : [cluster.broker(Number(brokerName))];
+    return [...targets].some(broker => broker?.supportedFeatures.has(OWN_NODE_FEATURE) === true);
   }
 
   private validateBroker(

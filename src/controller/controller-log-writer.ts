@@ -5,6 +5,7 @@ import { MetadataDelta } from '../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { MetadataRecord, MetadataRecordOf } from '../metadata/metadata-record.ts';
 import { encodeMetadataRecord } from '../metadata/metadata-record-serde.ts';
+import { checkRecordLevel } from '../metadata/record-levels.ts';
 import { LeaderRecoveryState } from '../metadata/partition-registration.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { RaftClient } from '../raft/raft-client.ts';
@@ -58,6 +59,8 @@ export class ControllerLogWriter {
   private readonly onRenounced: () => void;
   private readonly deferred = new DeferredResponses();
   private state: MutableState | undefined;
+  /** Elections in which a leader was chosen that may lack records. */
+  uncleanElections = 0;
 
   /** `index` is kept at the newest image; `onRenounced` runs whenever this node stops being the active controller. */
   constructor(
@@ -202,10 +205,7 @@ export class ControllerLogWriter {
     for (let start = 0; start < records.length; start += size) {
       const batch = records.slice(start, start + size);
       const delta = new MetadataDelta(state.image);
-      for (const record of batch) {
-        delta.replay(record);
-        if (isUncleanElection(record)) this.warnOfUncleanElection(record);
-      }
+      for (const record of batch) delta.replay(record);
       const imageUpTo = (lastContainedOffset: Offset): MetadataImage =>
         delta.apply({
           lastContainedOffset,
@@ -215,6 +215,10 @@ export class ControllerLogWriter {
       this.skipOthersRecords(state);
       const expected = add64(state.nextOffset, batch.length - 1);
       let image = imageUpTo(expected);
+      for (const record of batch) {
+        checkRecordLevel(record, image.features.metadataVersion);
+        if (isUncleanElection(record)) this.warnOfUncleanElection(record, image);
+      }
       const lastOffset = this.schedule(state, batch.map(encodeMetadataRecord));
       invariant(lastOffset >= expected, 'M6', () => `records ended at ${lastOffset}, before ${expected}`);
       // A record of the quorum's own may wait to be written between the controller's last one and these.
@@ -231,11 +235,18 @@ export class ControllerLogWriter {
     state.nextOffset = max64(state.nextOffset, this.log.logEndOffset());
   }
 
-  private warnOfUncleanElection({ data }: MetadataRecordOf<'PartitionChangeRecord'>): void {
-    const { topicId, partitionId, leader } = data;
+  /** Not for a partition with one replica: no other one has records that could be lost. */
+  private warnOfUncleanElection(
+    { data }: MetadataRecordOf<'PartitionChangeRecord'>,
+    { topics }: MetadataImage,
+  ): void {
+    const { topicId, partitionId: partition, leader } = data;
+    const topic = topics.topicById(topicId);
+    if (topic === undefined || topic.partitions[partition]!.replicas.length < 2) return;
+    this.uncleanElections++;
     this.logger.warn('elected a leader that may lack records: those that only others have are lost', {
-      topicId,
-      partitionId,
+      topic: topic.name,
+      partition,
       leader,
     });
   }

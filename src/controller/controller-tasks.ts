@@ -3,10 +3,11 @@ import type { KafkaConfig } from '../config/kafka-config.ts';
 import { metadataRecord } from '../metadata/metadata-record.ts';
 import type { Runtime, Timer } from '../runtime/runtime.ts';
 import type { BrokerHeartbeatManager } from './broker-heartbeat-manager.ts';
-import type { ClusterControlManager } from './cluster-control-manager.ts';
+import type { BrokerStateControlManager } from './broker-state-control-manager.ts';
 import type { ActiveState, ControllerLogWriter } from './controller-log-writer.ts';
 import type { ControllerResult } from './controller-result.ts';
 import { CrashedBrokerDetector } from './crashed-broker-detector.ts';
+import type { DelegationTokenControlManager } from './delegation-token-control-manager.ts';
 import type { ElectionControlManager, ElectionRound } from './election-control-manager.ts';
 
 /** In the time of a session it is looked so often whether some have ended. */
@@ -16,8 +17,9 @@ const PAUSE_SHARE = 8;
 
 export interface ControllerManagers {
   readonly heartbeats: BrokerHeartbeatManager;
-  readonly cluster: ClusterControlManager;
+  readonly brokerStates: BrokerStateControlManager;
   readonly elections: ElectionControlManager;
+  readonly tokens: DelegationTokenControlManager;
 }
 
 /** What the active controller does by itself, now and again: nobody asks for it, so nobody waits for its answer. */
@@ -28,8 +30,9 @@ export class ControllerTasks {
   private readonly nodeId: number;
   private readonly writer: ControllerLogWriter;
   private readonly heartbeats: BrokerHeartbeatManager;
-  private readonly cluster: ClusterControlManager;
+  private readonly brokerStates: BrokerStateControlManager;
   private readonly elections: ElectionControlManager;
+  private readonly tokens: DelegationTokenControlManager;
   private readonly timers: Timer[] = [];
   /** The next step of fencing a broker waits for its turn. */
   private isFencing = false;
@@ -48,8 +51,9 @@ export class ControllerTasks {
     this.nodeId = nodeId;
     this.writer = writer;
     this.heartbeats = managers.heartbeats;
-    this.cluster = managers.cluster;
+    this.brokerStates = managers.brokerStates;
     this.elections = managers.elections;
+    this.tokens = managers.tokens;
   }
 
   /** Begins with this node's being active. */
@@ -74,6 +78,9 @@ export class ControllerTasks {
     }
     this.every(config.long('unclean.leader.election.interval.ms'), () => this.electLeaderless());
     this.electLeaderless();
+    if (this.tokens.isEnabled) {
+      this.every(config.long('delegation.token.expiry.check.interval.ms'), () => this.removeExpiredTokens());
+    }
   }
 
   stop(): void {
@@ -126,10 +133,23 @@ export class ControllerTasks {
     return isFull;
   }
 
+  private removeExpiredTokens(): void {
+    this.writer
+      .write('removeExpiredTokens', undefined, ({ image }) => this.tokens.removeExpired(image))
+      .then(
+        tokens => tokens > 0 && this.logger.info('removed expired delegation tokens', { tokens }),
+        error => this.writer.giveUp('removeExpiredTokens', error),
+      );
+  }
+
   private fenceStaleBrokers(): void {
     if (this.isFencing) return;
     this.writer.unasked('fenceStaleBrokers', active => {
-      const { records, atomic, response: step } = this.cluster.fenceStaleBroker(active.image, this.nowMs());
+      const {
+        records,
+        atomic,
+        response: step,
+      } = this.brokerStates.fenceStaleBroker(active.image, this.nowMs());
       if (step === undefined) return;
       this.writer.append(records, atomic);
       if (step.isDone) this.logger.warn('fenced a broker that was not heard of', { brokerId: step.brokerId });

@@ -31,6 +31,8 @@ export interface FeatureControlOptions {
   readonly kraftVersion: KRaftVersionAccessor | undefined;
   /** The voters of the quorum. */
   readonly voterIds: () => readonly number[];
+  /** The nodes that follow the quorum now, voters or not; without it every registered controller counts as one. */
+  readonly replicaIds?: (() => readonly number[]) | undefined;
 }
 
 type FeatureUpdate = UpdateFeaturesRequest['featureUpdates'][number];
@@ -113,7 +115,7 @@ export class FeatureControlManager {
     }
   }
 
-  /** Every registered node must be able to live with the level, and every voter be registered. */
+  /** Every registered node that is not gone must be able to live with the level, and every voter be registered. */
   private checkSupported(image: MetadataImage, feature: string, level: number): void {
     const check = (node: string, range: { readonly min: number; readonly max: number } | undefined): void => {
       const { min, max } = range ?? { min: 0, max: 0 };
@@ -123,15 +125,18 @@ export class FeatureControlManager {
         range === undefined || max === 0 ? `${node} does not know it` : `${node} supports ${min} to ${max}`;
       throw invalid(`level ${level} is not possible: ${text}`);
     };
-    const { nodeId, voterIds } = this.options;
+    const { nodeId, voterIds, replicaIds } = this.options;
     const local = SUPPORTED_FEATURES.get(feature);
     if (local === undefined) throw invalid('there is no such feature');
     check('this controller', local);
     const ranges = (node: BrokerRegistration | ControllerRegistration) => node.supportedFeatures.get(feature);
     for (const broker of image.cluster.brokers.values()) check(`broker ${broker.id}`, ranges(broker));
     if (!metadataVersionSupports.controllerRegistration(image.features.metadataVersion)) return;
+    // The registration of a controller outlives it, and must not hold the cluster at its old levels for ever.
+    const members = replicaIds === undefined ? undefined : new Set([...voterIds(), ...replicaIds()]);
     for (const controller of image.cluster.controllers.values()) {
-      if (controller.id !== nodeId) check(`controller ${controller.id}`, ranges(controller));
+      const isGone = members?.has(controller.id) === false;
+      if (controller.id !== nodeId && !isGone) check(`controller ${controller.id}`, ranges(controller));
     }
     for (const id of voterIds()) {
       if (id === nodeId || image.cluster.controllers.get(id) !== undefined) continue;
@@ -151,6 +156,7 @@ export class FeatureControlManager {
     ];
     if (feature !== FeatureName.ELIGIBLE_LEADER_REPLICAS_VERSION) return records;
     if (level > 0) return [...records, ...this.minInsyncReplicasRecords(image)];
+    if (image.features.level(feature) === 0) return records;
     // What is eligible now would not be kept up to date, and would mislead should the feature be used again.
     return [metadataRecord('ClearElrRecord', { topicName: '' }), ...records];
   }

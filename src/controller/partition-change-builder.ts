@@ -4,7 +4,7 @@ import {
   type MetadataRecordOf,
   metadataRecord,
 } from '../metadata/metadata-record.ts';
-import { metadataVersionSupports, recordVersions } from '../metadata/metadata-version.ts';
+import { metadataVersionSupports } from '../metadata/metadata-version.ts';
 import {
   emptyPartitionChange,
   LeaderRecoveryState,
@@ -12,6 +12,7 @@ import {
   NO_LEADER_CHANGE,
   type PartitionRegistration,
 } from '../metadata/partition-registration.ts';
+import { recordVersionAt } from '../metadata/record-levels.ts';
 import { completedReassignment } from './partition-reassignment.ts';
 
 /**
@@ -50,9 +51,9 @@ export interface PartitionChangeOptions {
  * ```
  *
  * A replica that leaves an ISR which goes below `min.insync.replicas` becomes eligible, for nothing is acknowledged from
- * then on. Without the feature the last member of an ISR never leaves it. A reassignment whose target is in the ISR is
- * completed by whatever change comes next. The leader epoch grows with each election, and when a replica is taken away
- * from the partition, so that it is fenced.
+ * then on. Without the feature the last member of an ISR never leaves it. A reassignment whose new replicas are in the
+ * ISR is completed by whatever change comes next. The leader epoch grows with each election, and when a replica is
+ * taken away from the partition, so that it is fenced.
  */
 export class PartitionChangeBuilder {
   private readonly partition: PartitionRegistration;
@@ -171,7 +172,7 @@ export class PartitionChangeBuilder {
     return metadataRecord(
       'PartitionChangeRecord',
       change,
-      recordVersions.partitionChange(options.metadataVersion),
+      recordVersionAt('PartitionChangeRecord', options.metadataVersion),
     );
   }
 

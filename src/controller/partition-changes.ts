@@ -1,4 +1,5 @@
 import type { Uuid } from '../base/uuid.ts';
+import { isDirectoryOnline } from '../metadata/broker-registration.ts';
 import { DirectoryId } from '../metadata/directory-id.ts';
 import { FeatureName } from '../metadata/features.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
@@ -114,14 +115,9 @@ function defaultDirectoryOf(image: MetadataImage, brokerId: number): Uuid {
   return broker === undefined ? DirectoryId.UNASSIGNED : defaultDirectory(broker);
 }
 
-/** Whether a replica is where it can be read, as far as the controller knows. */
+/** Whether the replica of a broker can be read, as far as the controller knows. */
 function directoryIsOnline(image: MetadataImage, brokerId: number, directory: Uuid | undefined): boolean {
-  if (
-    directory === undefined ||
-    directory === DirectoryId.MIGRATING ||
-    directory === DirectoryId.UNASSIGNED
-  ) {
-    return true;
-  }
-  return image.cluster.broker(brokerId)?.directories.includes(directory) ?? false;
+  if (directory === undefined) return true;
+  const broker = image.cluster.broker(brokerId);
+  return broker !== undefined && isDirectoryOnline(broker, directory);
 }

@@ -22,10 +22,50 @@ class TopicCounts {
   }
 }
 
-/** What can be said of all partitions without looking at each of them. It names topics, whose partitions are few. */
+/** The replicas of one broker: by topic the ids of the partitions, in order. Most topics have one there or none. */
+class BrokerReplicas {
+  private readonly partitions = new Map<Uuid, number | number[]>();
+
+  add(topicId: Uuid, partitionId: number): void {
+    const ids = this.partitions.get(topicId);
+    if (ids === undefined) this.partitions.set(topicId, partitionId);
+    else if (typeof ids === 'number') {
+      this.partitions.set(topicId, ids < partitionId ? [ids, partitionId] : [partitionId, ids]);
+    } else if (partitionId > ids.at(-1)!) ids.push(partitionId);
+    else ids.splice(placeOf(ids, partitionId), 0, partitionId);
+  }
+
+  delete(topicId: Uuid, partitionId: number): void {
+    const ids = this.partitions.get(topicId);
+    if (typeof ids !== 'object') this.partitions.delete(topicId);
+    else if (ids.length > 2) ids.splice(placeOf(ids, partitionId), 1);
+    else this.partitions.set(topicId, ids[0] === partitionId ? ids[1]! : ids[0]!);
+  }
+
+  *entries(): Iterable<[Uuid, readonly number[]]> {
+    for (const [topicId, ids] of this.partitions) yield [topicId, typeof ids === 'number' ? [ids] : ids];
+  }
+
+  get isEmpty(): boolean {
+    return this.partitions.size === 0;
+  }
+}
+
+/** The index of the first of the sorted `ids` that is not less than `id`. */
+function placeOf(ids: readonly number[], id: number): number {
+  let [low, high] = [0, ids.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (ids[middle]! < id) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** What can be said of all partitions without looking at each of them. */
 export interface PartitionLookup {
-  /** The topics with a replica on the broker. */
-  topicsOnBroker(brokerId: number): Iterable<Uuid>;
+  /** The partitions with a replica on the broker: by topic their ids, in order. */
+  partitionsOnBroker(brokerId: number): Iterable<[Uuid, readonly number[]]>;
   /** How many partitions the broker leads. */
   leaderships(brokerId: number): number;
   /** The topics with a partition that nobody leads. */
@@ -45,7 +85,7 @@ export interface PartitionLookup {
  */
 export class PartitionIndex implements PartitionLookup {
   private topics = TopicsImage.EMPTY;
-  private replicas = new Map<number, TopicCounts>();
+  private replicas = new Map<number, BrokerReplicas>();
   private leaders = new Map<number, number>();
   private leaderless = new TopicCounts();
   private imbalanced = new TopicCounts();
@@ -69,7 +109,7 @@ export class PartitionIndex implements PartitionLookup {
       const old = delta.image.topicById(topicId)?.partitions ?? [];
       if (topic.image.partitions !== old) this.count(topicId, old, -1);
       for (const [id, partition] of topic.partitionChanges) {
-        this.move(topicId, topic.image.partitions[id], partition);
+        this.move(topicId, id, topic.image.partitions[id], partition);
       }
     }
     this.topics = next;
@@ -89,8 +129,8 @@ export class PartitionIndex implements PartitionLookup {
     this.reassigning = new TopicCounts();
   }
 
-  topicsOnBroker(brokerId: number): Iterable<Uuid> {
-    return this.replicas.get(brokerId)?.topicIds() ?? [];
+  partitionsOnBroker(brokerId: number): Iterable<[Uuid, readonly number[]]> {
+    return this.replicas.get(brokerId)?.entries() ?? [];
   }
 
   leaderships(brokerId: number): number {
@@ -118,31 +158,46 @@ export class PartitionIndex implements PartitionLookup {
   }
 
   private count(topicId: Uuid, partitions: readonly PartitionRegistration[], change: 1 | -1): void {
-    for (const partition of partitions) {
-      this.countReplicas(topicId, partition, change);
+    // The last one first: so the ids of a topic that goes are taken from the end of their lists.
+    for (let id = partitions.length - 1; change < 0 && id >= 0; id--)
+      this.dropReplicas(topicId, id, partitions[id]!);
+    for (const [id, partition] of partitions.entries()) {
+      if (change > 0) this.addReplicas(topicId, id, partition);
       this.countState(topicId, partition, change);
     }
   }
 
-  private move(topicId: Uuid, old: PartitionRegistration | undefined, next: PartitionRegistration): void {
+  private move(
+    topicId: Uuid,
+    id: number,
+    old: PartitionRegistration | undefined,
+    next: PartitionRegistration,
+  ): void {
     // Most changes leave the replicas alone, and then also the object that holds them.
     if (old?.replicas !== next.replicas) {
-      if (old !== undefined) this.countReplicas(topicId, old, -1);
-      this.countReplicas(topicId, next, 1);
+      if (old !== undefined) this.dropReplicas(topicId, id, old);
+      this.addReplicas(topicId, id, next);
     }
     if (old !== undefined) this.countState(topicId, old, -1);
     this.countState(topicId, next, 1);
   }
 
-  private countReplicas(topicId: Uuid, { replicas }: PartitionRegistration, change: 1 | -1): void {
+  private addReplicas(topicId: Uuid, id: number, { replicas }: PartitionRegistration): void {
     for (const brokerId of replicas) {
-      let counts = this.replicas.get(brokerId);
-      if (counts === undefined) {
-        counts = new TopicCounts();
-        this.replicas.set(brokerId, counts);
+      let ofBroker = this.replicas.get(brokerId);
+      if (ofBroker === undefined) {
+        ofBroker = new BrokerReplicas();
+        this.replicas.set(brokerId, ofBroker);
       }
-      counts.add(topicId, change);
-      if (counts.isEmpty) this.replicas.delete(brokerId);
+      ofBroker.add(topicId, id);
+    }
+  }
+
+  private dropReplicas(topicId: Uuid, id: number, { replicas }: PartitionRegistration): void {
+    for (const brokerId of replicas) {
+      const ofBroker = this.replicas.get(brokerId)!;
+      ofBroker.delete(topicId, id);
+      if (ofBroker.isEmpty) this.replicas.delete(brokerId);
     }
   }
 

@@ -24,7 +24,11 @@ export function reassignmentTo(partition: PartitionRegistration, target: readonl
   return { replicas: [...target, ...removing], adding, removing };
 }
 
-/** What a reassignment leaves once all of its targets are in the ISR; `undefined` before, and where there is none. */
+/**
+ * The partition after its reassignment; `undefined` while the reassignment must wait, and where there is none. It waits
+ * until the ISR has all replicas that are added. A target that was a replica before and is down does not hold it up,
+ * unless the partition gets fewer replicas: then all targets must be in the ISR.
+ */
 export function completedReassignment(
   state: Reassignment & { readonly isr: readonly number[] },
 ): { readonly replicas: readonly number[]; readonly isr: readonly number[] } | undefined {
@@ -33,7 +37,8 @@ export function completedReassignment(
   const stays = (id: number): boolean => !removing.includes(id);
   const targets = replicas.filter(stays);
   const isr = state.isr.filter(stays);
-  if (targets.length === 0 || !targets.every(id => isr.includes(id))) return undefined;
+  const awaited = adding.length < removing.length ? targets : adding;
+  if (isr.length === 0 || !awaited.every(id => isr.includes(id))) return undefined;
   return { replicas: targets, isr };
 }
 

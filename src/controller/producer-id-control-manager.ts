@@ -15,7 +15,7 @@ export interface ProducerIdsBlock {
 }
 
 export class ProducerIdControlManager {
-  /** BROKER_ID_NOT_REGISTERED, STALE_BROKER_EPOCH; UNKNOWN_SERVER_ERROR when all 2^63 ids are used. */
+  /** STALE_BROKER_EPOCH; UNKNOWN_SERVER_ERROR when all 2^63 ids are used. */
   generateNextBlock(
     image: MetadataImage,
     brokerId: number,

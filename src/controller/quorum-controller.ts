@@ -1,4 +1,4 @@
-import type { BrokerEpoch, LeaderEpoch } from '../base/int64.ts';
+import type { BrokerEpoch, Int64, LeaderEpoch } from '../base/int64.ts';
 import { LimitedLogger, type Logger } from '../base/logger.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
@@ -21,6 +21,7 @@ import type {
   ListPartitionReassignmentsResponse,
 } from '../protocol/messages/46-list-partition-reassignments.ts';
 import type { AlterClientQuotasRequest } from '../protocol/messages/49-alter-client-quotas.ts';
+import type { AlterUserScramCredentialsRequest } from '../protocol/messages/51-alter-user-scram-credentials.ts';
 import type {
   AlterPartitionRequest,
   AlterPartitionResponse,
@@ -37,12 +38,17 @@ import type {
   AssignReplicasToDirsResponse,
 } from '../protocol/messages/73-assign-replicas-to-dirs.ts';
 import type { Input } from '../protocol/schema.ts';
+import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { LeaderAndEpoch } from '../raft/raft-client.ts';
 import type { Runtime } from '../runtime/runtime.ts';
+import type { Acl } from '../security/acl/acl.ts';
+import type { AclFilter } from '../security/acl/acl-filter.ts';
+import { AclControlManager, type AclResult } from './acl-control-manager.ts';
 import { activationRecords } from './activation-records.ts';
 import { BrokerHeartbeatManager } from './broker-heartbeat-manager.ts';
 import { type AlterQuotasResult, ClientQuotaControlManager } from './client-quota-control-manager.ts';
-import { type BrokerHeartbeatReply, ClusterControlManager } from './cluster-control-manager.ts';
+import { type BrokerHeartbeatReply, BrokerStateControlManager } from './broker-state-control-manager.ts';
+import { ClusterControlManager } from './cluster-control-manager.ts';
 import {
   changedConfigs,
   ConfigurationControlManager,
@@ -51,6 +57,11 @@ import {
 import { type CommittedMetadata, type ControllerLog, ControllerLogWriter } from './controller-log-writer.ts';
 import type { ControllerResult } from './controller-result.ts';
 import { ControllerTasks } from './controller-tasks.ts';
+import {
+  type CreatedToken,
+  DelegationTokenControlManager,
+  type TokenCreation,
+} from './delegation-token-control-manager.ts';
 import { ElectionControlManager } from './election-control-manager.ts';
 import { FeatureControlManager, type KRaftVersionAccessor } from './feature-control-manager.ts';
 import { NO_PARTITION_CHANGE_QUOTA, type PartitionChangeQuota } from './partition-change-quota.ts';
@@ -59,6 +70,7 @@ import { type Policies, PolicyChecks } from './policies.ts';
 import { ProducerIdControlManager, type ProducerIdsBlock } from './producer-id-control-manager.ts';
 import { ReassignmentControlManager } from './reassignment-control-manager.ts';
 import { ReplicationControlManager } from './replication-control-manager.ts';
+import { type AlterScramResult, ScramControlManager } from './scram-control-manager.ts';
 import {
   type CreatableTopicResult,
   type CreatePartitionsTopicResult,
@@ -69,12 +81,14 @@ import {
 export interface QuorumControllerOptions {
   readonly config: KafkaConfig;
   readonly clusterId: Uuid;
-  /** From `bootstrap.checkpoint`, for an empty log. */
-  readonly bootstrapRecords: readonly MetadataRecord[];
+  /** Reads what formatting left. Called when this controller is active and there is no metadata yet. */
+  readonly bootstrapRecords: () => readonly MetadataRecord[];
   /** Left out where the level of `kraft.version` cannot change while the quorum runs. */
   readonly kraftVersion?: KRaftVersionAccessor;
   /** The voters of the quorum: a feature goes up only when all of them have registered. */
   readonly voterIds?: () => readonly number[];
+  /** The nodes that follow the quorum now, voters or not: a registered controller among the others is gone. */
+  readonly replicaIds?: () => readonly number[];
   /** Of the user of this node. */
   readonly policies?: Policies | undefined;
 }
@@ -95,6 +109,7 @@ export class QuorumController implements MetadataPublisher {
   private readonly heartbeats: BrokerHeartbeatManager;
   private readonly configs: ConfigurationControlManager;
   private readonly cluster: ClusterControlManager;
+  private readonly brokerStates: BrokerStateControlManager;
   private readonly topics: TopicControlManager;
   private readonly index = new PartitionIndex();
   private readonly replication: ReplicationControlManager;
@@ -102,7 +117,10 @@ export class QuorumController implements MetadataPublisher {
   private readonly reassignments: ReassignmentControlManager;
   private readonly features: FeatureControlManager;
   private readonly clientQuotas = new ClientQuotaControlManager();
+  private readonly scram = new ScramControlManager();
+  private readonly tokens: DelegationTokenControlManager;
   private readonly producerIds = new ProducerIdControlManager();
+  private readonly acls: AclControlManager;
   private readonly writer: ControllerLogWriter;
   private readonly tasks: ControllerTasks;
   private closed = false;
@@ -128,6 +146,8 @@ export class QuorumController implements MetadataPublisher {
     );
     const policies = new PolicyChecks(runtime.clock, policyLogger, options.policies);
     this.configs = new ConfigurationControlManager(config, policies);
+    this.acls = new AclControlManager(runtime.random);
+    this.tokens = new DelegationTokenControlManager(runtime, config);
     this.replication = new ReplicationControlManager(this.configs, this.index);
     this.elections = new ElectionControlManager(this.configs, this.index);
     this.reassignments = new ReassignmentControlManager(this.configs, this.index);
@@ -136,9 +156,11 @@ export class QuorumController implements MetadataPublisher {
       minInsyncReplicas: config.int('min.insync.replicas'),
       kraftVersion: options.kraftVersion,
       voterIds: options.voterIds ?? (() => []),
+      replicaIds: options.replicaIds,
     });
     const identity = { nodeId: log.nodeId, clusterId: options.clusterId };
     this.cluster = new ClusterControlManager(identity, this.heartbeats, this.replication);
+    this.brokerStates = new BrokerStateControlManager(this.heartbeats, this.replication);
     const topicOptions = {
       defaultPartitions: config.int('num.partitions'),
       defaultReplicationFactor: config.int('default.replication.factor'),
@@ -149,14 +171,19 @@ export class QuorumController implements MetadataPublisher {
       this.tasks.stop();
       this.heartbeats.clear();
     });
-    const { heartbeats, cluster, elections } = this;
-    const managers = { heartbeats, cluster, elections };
+    const { heartbeats, brokerStates, elections, tokens } = this;
+    const managers = { heartbeats, brokerStates, elections, tokens };
     this.tasks = new ControllerTasks(runtime, ownLogger, config, log.nodeId, this.writer, managers);
   }
 
   /** Whether this node is the active controller. */
   isActive(): boolean {
     return this.writer.active !== undefined;
+  }
+
+  /** Elections since the start of this node in which a leader was chosen that may lack records. */
+  get uncleanElections(): number {
+    return this.writer.uncleanElections;
   }
 
   /** The epoch that this node leads in, or -1. */
@@ -215,6 +242,40 @@ export class QuorumController implements MetadataPublisher {
     );
   }
 
+  alterUserScramCredentials(request: AlterUserScramCredentialsRequest): Promise<AlterScramResult[]> {
+    return this.writer.write('alterUserScramCredentials', undefined, ({ image }) =>
+      this.scram.alterCredentials(image, request),
+    );
+  }
+
+  createDelegationToken(creation: TokenCreation): Promise<CreatedToken> {
+    return this.writer.write('createDelegationToken', undefined, ({ image }) =>
+      this.tokens.createToken(image, creation),
+    );
+  }
+
+  /** The new end of the token, ms since the epoch. */
+  renewDelegationToken(hmac: Buffer, renewPeriodMs: Int64, principal: string): Promise<Int64> {
+    return this.writer.write('renewDelegationToken', undefined, ({ image }) =>
+      this.tokens.renewToken(image, hmac, renewPeriodMs, principal),
+    );
+  }
+
+  /** The new end of the token, ms since the epoch. */
+  expireDelegationToken(hmac: Buffer, expiryPeriodMs: Int64, principal: string): Promise<Int64> {
+    return this.writer.write('expireDelegationToken', undefined, ({ image }) =>
+      this.tokens.expireToken(image, hmac, expiryPeriodMs, principal),
+    );
+  }
+
+  createAcls(acls: readonly Acl[]): Promise<AclResult[]> {
+    return this.writer.write('createAcls', undefined, ({ image }) => this.acls.createAcls(image, acls));
+  }
+
+  deleteAcls(filters: readonly AclFilter[]): Promise<AclResult[]> {
+    return this.writer.write('deleteAcls', undefined, ({ image }) => this.acls.deleteAcls(image, filters));
+  }
+
   /** The broker's epoch in this life of it. */
   registerBroker(request: BrokerRegistrationRequest): Promise<BrokerEpoch> {
     return this.writer.write('registerBroker', undefined, ({ image, nextOffset }) =>
@@ -224,7 +285,7 @@ export class QuorumController implements MetadataPublisher {
 
   processBrokerHeartbeat(request: BrokerHeartbeatRequest): Promise<BrokerHeartbeatReply> {
     return this.writer.write('processBrokerHeartbeat', undefined, ({ image, nextOffset }) =>
-      this.cluster.processBrokerHeartbeat(image, request, nextOffset, this.nowMs()),
+      this.brokerStates.processBrokerHeartbeat(image, request, nextOffset, this.nowMs()),
     );
   }
 
@@ -240,11 +301,15 @@ export class QuorumController implements MetadataPublisher {
     );
   }
 
-  /** Takes a controller that is gone out of the cluster. CONTROLLER_ID_NOT_REGISTERED. */
   unregisterController(controllerId: number): Promise<void> {
-    return this.writer.write('unregisterController', undefined, ({ image }) =>
-      this.cluster.unregisterController(image, controllerId),
-    );
+    return this.writer.write('unregisterController', undefined, ({ image }) => {
+      if (controllerId === this.log.nodeId) {
+        const text =
+          'the active controller cannot take itself out of the cluster: stop it first, and ask again';
+        throw new KafkaError(Errors.INVALID_REQUEST, text);
+      }
+      return this.cluster.unregisterController(image, controllerId);
+    });
   }
 
   /** `apiVersion` decides how topics are named, how the ISR is given, and some error codes. */
@@ -305,7 +370,8 @@ export class QuorumController implements MetadataPublisher {
 
   // As a publisher of the loader.
 
-  onMetadataUpdate(_delta: MetadataDelta, image: MetadataImage): void {
+  onMetadataUpdate(delta: MetadataDelta, image: MetadataImage): void {
+    this.tokens.onCommitted(delta);
     this.writer.onCommitted(image);
   }
 
@@ -337,7 +403,7 @@ export class QuorumController implements MetadataPublisher {
     // The quorum may have gone on to another leader already: then this one has ended before it began.
     this.writer.unasked('activate', active => {
       this.writer.activate(records);
-      this.cluster.startSessions(active.image, this.nowMs());
+      this.brokerStates.startSessions(active.image, this.nowMs());
       this.tasks.start();
     });
   }

@@ -14,6 +14,7 @@ import { atomicResult, type ControllerResult } from './controller-result.ts';
 import { PartitionChanges, type TopicElectionConfigs } from './partition-changes.ts';
 import { isReassigning, type PartitionIndex } from './partition-index.ts';
 import { reassignmentTo, revertedReassignment } from './partition-reassignment.ts';
+import { hasUncordonedDirectory } from './replica-placer.ts';
 
 /** How many partitions one request may move: their records are one batch. */
 const MAX_REASSIGNMENTS_PER_REQUEST = 10_000;
@@ -31,8 +32,8 @@ interface AlterationResults {
  *
  * ```
  * asked for     replicas = targets + those that must go; adding, removing; the replicas to come fetch from the leader
- * in the ISR    when all targets are: replicas = targets, and whoever must go leaves the ISR. Whatever change of the
- *               partition comes next does that, most often the leader's that takes the last target into the ISR
+ * in the ISR    when all that were added are: replicas = targets, and whoever must go leaves the ISR. Whatever change
+ *               of the partition comes next does that, most often the leader's that takes the last one into the ISR
  * cancelled     replicas = those before
  * ```
  */
@@ -125,8 +126,12 @@ function reassign(
   if (targets.length === 0) throw invalid('the list of replicas is empty: a partition needs at least one');
   if (new Set(targets).size < targets.length) throw invalid('a broker is in the list of replicas twice');
   for (const brokerId of targets) {
-    if (changes.image.cluster.broker(brokerId) === undefined) {
+    const broker = changes.image.cluster.broker(brokerId);
+    if (broker === undefined) {
       throw invalid(`broker ${brokerId} is not registered: start it first, or choose another one`);
+    }
+    if (!hasUncordonedDirectory(broker)) {
+      throw invalid(`all log directories of broker ${brokerId} are cordoned: choose another one`);
     }
   }
   const { replicas, adding, removing } = reassignmentTo(partition, targets);

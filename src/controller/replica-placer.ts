@@ -4,6 +4,17 @@ import type { BrokerRegistration } from '../metadata/broker-registration.ts';
 import type { Random } from '../runtime/runtime.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 
+/** What the choice of brokers needs to know of one. */
+export type PlaceableBroker = Pick<
+  BrokerRegistration,
+  'id' | 'rack' | 'listeners' | 'fenced' | 'inControlledShutdown' | 'directories' | 'cordonedDirectories'
+>;
+
+/** An array or a map of them. */
+export interface PlaceableBrokers {
+  values(): Iterable<PlaceableBroker>;
+}
+
 /** Where one partition goes: brokers, the preferred leader first, and a log directory for each. */
 export interface PartitionAssignment {
   readonly replicas: readonly number[];
@@ -17,51 +28,64 @@ export interface PlacementSpec {
 
 /**
  * Places replicas in stripes over racks and brokers. The goals, in order: no two replicas of a partition on one broker;
- * as many racks as possible for each partition; the leader on a broker that is not fenced; leaders and replicas spread
- * evenly over racks, then over the brokers of a rack; a fenced broker only where the others of its rack are used up.
- * Brokers that are about to stop, or whose directories are all cordoned, get none.
+ * as many racks as possible for each partition; as many hosts as possible; the leader on a broker that is not fenced;
+ * leaders and replicas spread evenly over racks, then over the brokers of a rack; a fenced broker only where the others
+ * of its rack are used up. Brokers that are about to stop, or whose directories are all cordoned, get none.
  *
- * Racks are walked in one order from a start that moves on with each partition, brokers of a rack likewise; both orders
- * are shuffled for each call, so that small topics do not all begin at the same broker. Brokers without a rack make up
- * one rack.
+ * Racks are walked in one order from a start that moves on with each partition, brokers of a rack likewise. The next
+ * topic goes on where the last one ended, in the same orders until as many partitions as there are brokers were placed:
+ * so the cost of a topic does not depend on the number of brokers. Then the orders are shuffled, so that a broker's
+ * partitions have their other replicas on many brokers. Brokers without a rack make up one rack. Brokers that advertise
+ * the same host fail together: in a rack they stand apart, those of one host between those of others.
  */
 export class ReplicaPlacer {
   private readonly random: Random;
+  private round: PlacementRound | undefined;
 
   constructor(random: Random) {
     this.random = random;
   }
 
-  /** Throws `KafkaError` INVALID_REPLICATION_FACTOR where there are too few brokers. */
-  place(brokers: Iterable<BrokerRegistration>, spec: PlacementSpec): PartitionAssignment[] {
+  /**
+   * `brokers` does not change: others come in another object. Throws `KafkaError` INVALID_REPLICATION_FACTOR where
+   * there are too few of them.
+   */
+  place(brokers: PlaceableBrokers, spec: PlacementSpec): PartitionAssignment[] {
     const { partitionCount, replicationFactor } = spec;
-    const byId = new Map<number, BrokerRegistration>();
-    for (const broker of brokers) if (isUsable(broker)) byId.set(broker.id, broker);
+    if (this.round?.brokers !== brokers || this.round.partitionsLeft <= 0)
+      this.round = this.nextRound(brokers);
+    const { round } = this;
+    const { byId, racks } = round;
     if (replicationFactor <= 0) throw tooFew('it is not positive');
     if (replicationFactor > byId.size) {
       throw tooFew(`only ${byId.size} broker(s) are registered that take new replicas`);
     }
-    const racks = this.racksOf(byId.values());
-    if (!racks.some(rack => rack.unfenced.ids.length > 0)) throw tooFew('all brokers are fenced');
+    if (!racks.some(rack => rack.unfenced.places.length > 0)) throw tooFew('all brokers are fenced');
     const assignments: PartitionAssignment[] = [];
-    let start = 0;
     for (let partition = 0; partition < partitionCount; partition++) {
-      const replicas = placeOne(racks, start, replicationFactor);
-      start = (start + 1) % racks.length;
+      const replicas = new PartitionPlacement(racks, round.start).place(replicationFactor);
+      round.start = (round.start + 1) % racks.length;
       assignments.push({ replicas, directories: replicas.map(id => defaultDirectory(byId.get(id)!)) });
     }
+    round.partitionsLeft -= partitionCount;
     return assignments;
   }
 
-  private racksOf(brokers: Iterable<BrokerRegistration>): Rack[] {
-    const byName = new Map<string | null, { unfenced: number[]; fenced: number[] }>();
+  private nextRound(brokers: PlaceableBrokers): PlacementRound {
+    const byId = new Map<number, PlaceableBroker>();
+    for (const broker of brokers.values()) if (isUsable(broker)) byId.set(broker.id, broker);
+    return { brokers, byId, racks: this.racksOf(byId.values()), start: 0, partitionsLeft: byId.size };
+  }
+
+  private racksOf(brokers: Iterable<PlaceableBroker>): Rack[] {
+    const byName = new Map<string | null, { unfenced: Place[]; fenced: Place[] }>();
     for (const broker of brokers) {
       let rack = byName.get(broker.rack);
       if (rack === undefined) {
         rack = { unfenced: [], fenced: [] };
         byName.set(broker.rack, rack);
       }
-      (broker.fenced ? rack.fenced : rack.unfenced).push(broker.id);
+      (broker.fenced ? rack.fenced : rack.unfenced).push({ id: broker.id, host: hostOf(broker) });
     }
     const racks = [...byName.entries()]
       .sort(([a], [b]) => ((a ?? '') < (b ?? '') ? -1 : 1))
@@ -69,8 +93,21 @@ export class ReplicaPlacer {
     return this.shuffle(racks);
   }
 
-  private ring(ids: number[]): Ring {
-    return { ids: this.shuffle(ids.sort((a, b) => a - b)), leads: 0, follows: 0 };
+  private ring(places: Place[]): Ring {
+    const byHost = new Map<string | undefined, Place[]>();
+    for (const place of this.shuffle(places.sort((a, b) => a.id - b.id))) {
+      // A broker whose host is not known has one of its own.
+      const host = place.host ?? `broker ${place.id}`;
+      const onHost = byHost.get(host);
+      if (onHost === undefined) byHost.set(host, [place]);
+      else onHost.push(place);
+    }
+    // One of each host in turn, so that a place and the next one are on different hosts as long as there are any.
+    const hosts = [...byHost.values()].sort((a, b) => b.length - a.length);
+    const rounds = Array.from({ length: hosts[0]?.length ?? 0 }, (_, round) =>
+      hosts.flatMap(onHost => onHost.slice(round, round + 1)),
+    );
+    return { places: rounds.flat(), leads: 0, follows: 0 };
   }
 
   private shuffle<T>(items: T[]): T[] {
@@ -82,9 +119,25 @@ export class ReplicaPlacer {
   }
 }
 
+/** The usable brokers in the orders in which they are walked. */
+interface PlacementRound {
+  readonly brokers: PlaceableBrokers;
+  readonly byId: ReadonlyMap<number, PlaceableBroker>;
+  readonly racks: readonly Rack[];
+  /** The rack that the next partition begins with. */
+  start: number;
+  /** To be placed before there are new orders. */
+  partitionsLeft: number;
+}
+
+interface Place {
+  readonly id: number;
+  readonly host: string | undefined;
+}
+
 /** Brokers in a circle, with where the next partition begins: one that is led from this rack, or one that is not. */
 interface Ring {
-  readonly ids: readonly number[];
+  readonly places: readonly Place[];
   leads: number;
   follows: number;
 }
@@ -94,71 +147,101 @@ interface Rack {
   readonly fenced: Ring;
 }
 
-/** Walks the brokers of one rack for one partition: the unfenced ones first. */
-class RackCursor {
-  private readonly rack: Rack;
-  private start: number | undefined;
-  private used = 0;
-  private fencedStart: number | undefined;
-  private fencedUsed = 0;
+/** Chooses the brokers of one partition. */
+class PartitionPlacement {
+  /** In the order in which this partition walks them. */
+  private readonly racks: readonly Rack[];
+  /** By ring: where this partition begins in it. */
+  private readonly starts = new Map<Ring, number>();
+  private readonly replicas: number[] = [];
+  private readonly hosts = new Set<string>();
+  /** The rack whose turn it is. */
+  private at = 0;
 
-  constructor(rack: Rack) {
-    this.rack = rack;
+  constructor(racks: readonly Rack[], start: number) {
+    this.racks = racks.map((_, i) => racks[(start + i) % racks.length]!);
   }
 
-  /** `undefined` if all brokers of the rack are fenced. */
-  leader(): number | undefined {
-    const { unfenced } = this.rack;
-    if (unfenced.ids.length === 0) return undefined;
-    this.start = unfenced.leads;
-    unfenced.leads = (unfenced.leads + 1) % unfenced.ids.length;
-    return unfenced.ids[(this.start + this.used++) % unfenced.ids.length];
+  place(replicationFactor: number): number[] {
+    this.walk(({ unfenced }) => this.leader(unfenced));
+    while (this.replicas.length < replicationFactor) {
+      // Where each rack has one, another host counts more than the turn of a rack.
+      const isFound =
+        this.replicas.length >= this.racks.length &&
+        this.walk(({ unfenced }) => this.next(unfenced, { onNewHost: true }));
+      if (!isFound) this.walk(rack => this.nextOf(rack));
+    }
+    return this.replicas;
+  }
+
+  /** Takes what `choose` finds in the first rack, from the one whose turn it is, that has something. */
+  private walk(choose: (rack: Rack) => Place | undefined): boolean {
+    for (let i = 0; i < this.racks.length; i++) {
+      const place = choose(this.racks[this.at]!);
+      this.at = (this.at + 1) % this.racks.length;
+      if (place === undefined) continue;
+      this.replicas.push(place.id);
+      if (place.host !== undefined) this.hosts.add(place.host);
+      return true;
+    }
+    return false;
+  }
+
+  private leader(ring: Ring): Place | undefined {
+    if (ring.places.length === 0) return undefined;
+    this.starts.set(ring, ring.leads);
+    const leader = ring.places[ring.leads];
+    ring.leads = (ring.leads + 1) % ring.places.length;
+    return leader;
   }
 
   /** `undefined` if all brokers of the rack are in use. */
-  next(): number | undefined {
-    const { unfenced, fenced } = this.rack;
-    if (this.used < unfenced.ids.length) {
-      this.start ??= follow(unfenced);
-      return unfenced.ids[(this.start + this.used++) % unfenced.ids.length];
+  private nextOf({ unfenced, fenced }: Rack): Place | undefined {
+    for (const ring of [unfenced, fenced]) {
+      const place = this.next(ring, { onNewHost: true }) ?? this.next(ring, { onNewHost: false });
+      if (place !== undefined) return place;
     }
-    if (this.fencedUsed >= fenced.ids.length) return undefined;
-    this.fencedStart ??= follow(fenced);
-    return fenced.ids[(this.fencedStart + this.fencedUsed++) % fenced.ids.length];
+    return undefined;
+  }
+
+  private next(ring: Ring, { onNewHost }: { readonly onNewHost: boolean }): Place | undefined {
+    const { places } = ring;
+    const start = this.starts.get(ring) ?? ring.follows;
+    for (let i = 0; i < places.length; i++) {
+      const place = places[(start + i) % places.length]!;
+      if (this.replicas.includes(place.id)) continue;
+      if (onNewHost && place.host !== undefined && this.hosts.has(place.host)) continue;
+      if (!this.starts.has(ring)) {
+        this.starts.set(ring, start);
+        ring.follows = (start + 1) % places.length;
+      }
+      return place;
+    }
+    return undefined;
   }
 }
 
-function follow(ring: Ring): number {
-  const start = ring.follows;
-  ring.follows = (start + 1) % ring.ids.length;
-  return start;
-}
-
-function placeOne(racks: readonly Rack[], start: number, replicationFactor: number): number[] {
-  const cursors = racks.map((_, i) => new RackCursor(racks[(start + i) % racks.length]!));
-  const replicas: number[] = [];
-  let at = 0;
-  while (replicas.length === 0) {
-    const leader = cursors[at]!.leader();
-    at = (at + 1) % cursors.length;
-    if (leader !== undefined) replicas.push(leader);
-  }
-  while (replicas.length < replicationFactor) {
-    const replica = cursors[at]!.next();
-    at = (at + 1) % cursors.length;
-    if (replica !== undefined) replicas.push(replica);
-  }
-  return replicas;
+/** The host that a broker advertises, on whichever listener. */
+function hostOf({ listeners }: PlaceableBroker): string | undefined {
+  for (const { host } of listeners.values()) return host.toLowerCase();
+  return undefined;
 }
 
 /** Whether the broker may get new replicas: it is not about to stop, and not all of its directories are cordoned. */
-function isUsable({ inControlledShutdown, directories, cordonedDirectories }: BrokerRegistration): boolean {
-  if (inControlledShutdown) return false;
+function isUsable(broker: PlaceableBroker): boolean {
+  return !broker.inControlledShutdown && hasUncordonedDirectory(broker);
+}
+
+/** Whether a log directory of the broker may get new replicas. A broker with no known directories counts as one. */
+export function hasUncordonedDirectory({
+  directories,
+  cordonedDirectories,
+}: Pick<PlaceableBroker, 'directories' | 'cordonedDirectories'>): boolean {
   return directories.length === 0 || directories.some(id => !cordonedDirectories?.includes(id));
 }
 
 /** The directory of a replica that nobody has placed yet: the only one there is, or the broker's to choose. */
-export function defaultDirectory(broker: BrokerRegistration): Uuid {
+export function defaultDirectory(broker: PlaceableBroker): Uuid {
   if (broker.directories.length === 0) return DirectoryId.MIGRATING;
   return broker.directories.length === 1 ? broker.directories[0]! : DirectoryId.UNASSIGNED;
 }

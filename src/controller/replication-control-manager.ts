@@ -1,5 +1,5 @@
 import type { Uuid } from '../base/uuid.ts';
-import type { BrokerRegistration } from '../metadata/broker-registration.ts';
+import { type BrokerRegistration, isDirectoryOnline } from '../metadata/broker-registration.ts';
 import { isReservedDirectory } from '../metadata/directory-id.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { MetadataRecord } from '../metadata/metadata-record.ts';
@@ -32,7 +32,7 @@ import type { PartitionIndex } from './partition-index.ts';
 type AlteredPartition = AlterPartitionResponse['topics'][number]['partitions'][number];
 type PartitionAlteration = AlterPartitionRequest['topics'][number]['partitions'][number];
 
-/** What happened to brokers. */
+/** What happened to a broker, the id of which is given once. */
 export interface BrokerStateChange {
   /** Gone from every ISR: fenced, or about to stop. */
   readonly brokerToRemove?: number;
@@ -96,11 +96,7 @@ export class ReplicationControlManager {
   ): MetadataRecord[] {
     const { brokerToRemove, brokerToAdd, uncleanShutdown } = change;
     const index = this.index.at(image.topics);
-    const topicIds = new Set<Uuid>();
-    for (const brokerId of [brokerToRemove, uncleanShutdown, brokerToAdd]) {
-      if (brokerId === undefined) continue;
-      for (const topicId of index.topicsOnBroker(brokerId)) topicIds.add(topicId);
-    }
+    const brokerId = brokerToRemove ?? uncleanShutdown ?? brokerToAdd!;
     const isGone = (id: number): boolean => id === brokerToRemove || id === uncleanShutdown;
     const isActive = (id: number): boolean =>
       !isGone(id) && (id === brokerToAdd || image.cluster.isActive(id));
@@ -109,17 +105,18 @@ export class ReplicationControlManager {
       if (brokerToRemove !== undefined || uncleanShutdown !== undefined) builder.removeFromIsr(isGone);
       if (uncleanShutdown !== undefined) builder.withUncleanShutdown([uncleanShutdown]);
     };
-    for (const topicId of topicIds) {
+    for (const [topicId, ids] of index.partitionsOnBroker(brokerId)) {
       const topic = image.topics.topicById(topicId)!;
-      const { partitions } = topic;
-      for (let id = progress.get(topicId) ?? 0; id < partitions.length; id++) {
-        const partition = partitions[id]!;
+      const next = progress.get(topicId) ?? 0;
+      for (const id of ids) {
+        if (id < next) continue;
+        const partition = topic.partitions[id]!;
         if (isConcerned(partition, change)) changes.change(topic, id, partition, edit);
         if (changes.records.length < limit) continue;
         progress.set(topicId, id + 1);
         return changes.records;
       }
-      progress.set(topicId, partitions.length);
+      progress.set(topicId, topic.partitions.length);
     }
     return changes.records;
   }
@@ -140,7 +137,7 @@ export class ReplicationControlManager {
   }
 
   /**
-   * Gives leaders the ISR that they ask for. STALE_BROKER_EPOCH and BROKER_ID_NOT_REGISTERED for all; of a partition:
+   * Gives leaders the ISR that they ask for. STALE_BROKER_EPOCH for all; of a partition:
    *
    * ```
    * UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION   it is not there
@@ -191,8 +188,8 @@ export class ReplicationControlManager {
   }
 
   /**
-   * Notes in which directories a broker has its replicas. UNSUPPORTED_VERSION, BROKER_ID_NOT_REGISTERED and
-   * STALE_BROKER_EPOCH for all; UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION and NOT_LEADER_OR_FOLLOWER of a partition.
+   * Notes in which directories a broker has its replicas. UNSUPPORTED_VERSION and STALE_BROKER_EPOCH for
+   * all; UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION and NOT_LEADER_OR_FOLLOWER of a partition.
    */
   assignReplicasToDirs(
     image: MetadataImage,
@@ -246,7 +243,7 @@ function assignOne(
   if (partition === undefined) return Errors.UNKNOWN_TOPIC_OR_PARTITION;
   const index = partition.replicas.indexOf(brokerId);
   if (index < 0) return Errors.NOT_LEADER_OR_FOLLOWER;
-  const isOnline = broker.directories.includes(directory);
+  const isOnline = isDirectoryOnline(broker, directory);
   const before = partition.directories[index];
   // A replica that was in a directory which is no longer there begins anew. One in sync has fetched it all since.
   const isEmpty =
@@ -254,7 +251,7 @@ function assignOne(
     before !== directory &&
     !partition.isr.includes(brokerId) &&
     !isReservedDirectory(before) &&
-    !broker.directories.includes(before);
+    !isDirectoryOnline(broker, before);
   const edit = (builder: PartitionChangeBuilder): void => {
     builder.withDirectory(brokerId, directory);
     if (!isOnline) builder.removeFromIsr(replica => replica === brokerId);

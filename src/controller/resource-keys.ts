@@ -1,5 +1,5 @@
 import { boolean, int, type KeyDefinition, list, string } from '../config/key-definition.ts';
-import { atLeast, between, oneOf, type Validator } from '../config/validators.ts';
+import { atLeast, between, distinct, oneOf, type Validator } from '../config/validators.ts';
 
 /** A key of a group's configuration, with the broker's key that gives its default. */
 export interface GroupKeyDefinition extends KeyDefinition {
@@ -105,6 +105,15 @@ export const GROUP_RESOURCE_KEYS: ReadonlyMap<string, GroupKeyDefinition> = new 
     boolean('share.renew.acknowledge.enable', true, 'MEDIUM', 'Whether a consumer may keep a record longer.'),
   ),
   group(
+    undefined,
+    boolean(
+      'share.key.order.enable',
+      false,
+      'MEDIUM',
+      'Whether the next record of a key waits until the one before it is acknowledged. Apache Kafka has no such key.',
+    ),
+  ),
+  group(
     'group.streams.session.timeout.ms',
     ms('streams.session.timeout.ms', 45000, 'Time in ms without a heartbeat after which a member is gone.'),
   ),
@@ -123,6 +132,43 @@ export const GROUP_RESOURCE_KEYS: ReadonlyMap<string, GroupKeyDefinition> = new 
   group(
     'group.streams.initial.rebalance.delay.ms',
     count('streams.initial.rebalance.delay.ms', 3000, 'How long in ms a new group waits for more members.'),
+  ),
+  group(
+    'group.streams.assignors',
+    string(
+      'streams.assignor.name',
+      'sticky',
+      'MEDIUM',
+      'The assignor of tasks, one of group.streams.assignors.',
+    ),
+  ),
+  group(
+    'group.streams.rack.aware.assignment.tags',
+    list(
+      'streams.rack.aware.assignment.tags',
+      '',
+      'LOW',
+      'Tags of clients by which standby replicas are spread.',
+      { check: distinct() },
+    ),
+  ),
+  group(
+    undefined,
+    string(
+      'errors.deadletterqueue.topic.name',
+      '',
+      'MEDIUM',
+      'The dead-letter topic of a share group. Empty: it has none.',
+    ),
+  ),
+  group(
+    undefined,
+    boolean(
+      'errors.deadletterqueue.copy.record.enable',
+      false,
+      'MEDIUM',
+      'Whether the dead-letter topic gets whole records, or only what is to say about them.',
+    ),
   ),
 ]);
 

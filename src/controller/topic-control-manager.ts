@@ -2,9 +2,9 @@ import { randomUuid, type Uuid, ZERO_UUID } from '../base/uuid.ts';
 import { ConfigResourceType } from '../metadata/config-resource.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import { type MetadataRecord, metadataRecord } from '../metadata/metadata-record.ts';
-import { recordVersions } from '../metadata/metadata-version.ts';
+import { recordVersionAt } from '../metadata/record-levels.ts';
 import { LeaderRecoveryState, partitionRecord } from '../metadata/partition-registration.ts';
-import { InternalTopic, topicNameProblem } from '../metadata/topic-name.ts';
+import { InternalTopic, isInternalTopic, topicNameProblem } from '../metadata/topic-name.ts';
 import { type TopicImage, unifiedName } from '../metadata/topics-image.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { CreateTopicsRequest, CreateTopicsResponse } from '../protocol/messages/19-create-topics.ts';
@@ -19,7 +19,12 @@ import { ConfigOperation, type ConfigurationControlManager } from './configurati
 import { atomicResult, type ControllerResult } from './controller-result.ts';
 import type { PartitionChangeQuota } from './partition-change-quota.ts';
 import type { CreateTopicRequestMetadata, PolicyChecks } from './policies.ts';
-import { defaultDirectory, type PartitionAssignment, ReplicaPlacer } from './replica-placer.ts';
+import {
+  defaultDirectory,
+  hasUncordonedDirectory,
+  type PartitionAssignment,
+  ReplicaPlacer,
+} from './replica-placer.ts';
 
 /** How many partitions one request may create, and about how many records one operation may write. */
 const MAX_PARTITIONS_PER_REQUEST = 10_000;
@@ -159,13 +164,17 @@ export class TopicControlManager {
 
   /**
    * Errors of a topic: INVALID_REQUEST, UNKNOWN_TOPIC_OR_PARTITION, INVALID_PARTITIONS, INVALID_REPLICA_ASSIGNMENT, and
-   * what `quota` throws.
+   * what `quota` throws. Throws POLICY_VIOLATION for more than {@link MAX_PARTITIONS_PER_REQUEST} new partitions.
    */
   createPartitions(
     image: MetadataImage,
     request: CreatePartitionsRequest,
     quota: PartitionChangeQuota,
   ): ControllerResult<CreatePartitionsTopicResult[]> {
+    const asked = request.topics.reduce((sum, { name, count }) => {
+      return sum + Math.max(0, count - (image.topics.topic(name)?.partitions.length ?? count));
+    }, 0);
+    if (asked > MAX_PARTITIONS_PER_REQUEST) throw tooMany();
     const counts = countBy(request.topics.map(topic => topic.name));
     const records: MetadataRecord[] = [];
     const results: CreatePartitionsTopicResult[] = [];
@@ -175,9 +184,7 @@ export class TopicControlManager {
           () => {
             if (count > 1) throw twice(`topic '${name}'`);
             const topic = request.topics.find(each => each.name === name)!;
-            const most = MAX_PARTITIONS_PER_REQUEST - records.length;
-            const added = this.addPartitions(image, topic, most, quota);
-            records.push(...added);
+            records.push(...this.addPartitions(image, topic, quota));
             return { name, errorCode: Errors.NONE, errorMessage: null };
           },
           error => ({ name, errorCode: error.code, errorMessage: error.message }),
@@ -274,7 +281,7 @@ export class TopicControlManager {
     };
     try {
       const spec = { partitionCount: count, replicationFactor: factor };
-      const placed = this.placer.place(image.cluster.brokers.values(), spec);
+      const placed = this.placer.place(image.cluster.brokers, spec);
       for (const [i, { replicas }] of placed.entries()) {
         if (replicas.some(id => image.cluster.isActive(id))) continue;
         throw new KafkaError(
@@ -311,11 +318,11 @@ export class TopicControlManager {
   private addPartitions(
     image: MetadataImage,
     request: CreatePartitionsRequest['topics'][number],
-    most: number,
     quota: PartitionChangeQuota,
   ): MetadataRecord[] {
     const topic = image.topics.topic(request.name);
     if (topic === undefined) throw unknownTopic(request.name);
+    if (isInternalTopic(request.name)) throw fixedPartitions(request.name);
     const present = topic.partitions.length;
     if (request.count <= present) {
       const text = `topic '${request.name}' has ${present} partition(s) already, ${request.count} would not be more`;
@@ -329,7 +336,6 @@ export class TopicControlManager {
       const text = `${additional} partition(s) are new, but ${request.assignments.length} assignment(s) are given`;
       throw new KafkaError(Errors.INVALID_REPLICA_ASSIGNMENT, text);
     }
-    if (additional > most) throw tooMany();
     quota(additional);
     const placed =
       request.assignments === null
@@ -411,6 +417,7 @@ function manualAssignment(
   const directories = brokerIds.map(id => {
     const broker = image.cluster.broker(id);
     if (broker === undefined) throw invalid(`broker ${id} is not registered`);
+    if (!hasUncordonedDirectory(broker)) throw invalid(`all log directories of broker ${id} are cordoned`);
     return defaultDirectory(broker);
   });
   if (factor !== undefined && brokerIds.length !== factor) {
@@ -429,7 +436,7 @@ function newPartition(
   assignment: PartitionAssignment,
 ): MetadataRecord {
   const isr = assignment.replicas.filter(id => image.cluster.isActive(id));
-  const version = recordVersions.partition(image.features.metadataVersion);
+  const version = recordVersionAt('PartitionRecord', image.features.metadataVersion);
   const partition = {
     replicas: assignment.replicas,
     directories: assignment.directories,
@@ -477,6 +484,14 @@ function countBy<K>(keys: readonly K[]): Map<K, number> {
   const counts = new Map<K, number>();
   for (const key of keys) counts.set(key, (counts.get(key) ?? 0) + 1);
   return counts;
+}
+
+/** The partition of a group or a transactional id follows from their number: with more, what is stored is not found. */
+function fixedPartitions(name: string): KafkaError {
+  const text =
+    `the number of partitions of '${name}' is fixed once it is there: with more, brokers would look for groups, their ` +
+    'offsets and transactions in other partitions than those that hold them';
+  return new KafkaError(Errors.INVALID_PARTITIONS, text);
 }
 
 function unknownTopic(name: string): KafkaError {

@@ -1,5 +1,6 @@
-import type { LeaderEpoch } from '../base/int64.ts';
+import type { LeaderEpoch, Offset } from '../base/int64.ts';
 import type { Logger } from '../base/logger.ts';
+import type { MetadataImage } from '../metadata/metadata-image.ts';
 import { InternalTopic } from '../metadata/topic-name.ts';
 import { Errors, errorCodeOf, KafkaError } from '../protocol/errors.ts';
 import type { OffsetCommitRequest } from '../protocol/messages/08-offset-commit.ts';
@@ -10,6 +11,9 @@ import type { SyncGroupRequest } from '../protocol/messages/14-sync-group.ts';
 import type { ListGroupsResponse } from '../protocol/messages/16-list-groups.ts';
 import type { TxnOffsetCommitRequest } from '../protocol/messages/28-txn-offset-commit.ts';
 import type { OffsetDeleteRequest } from '../protocol/messages/47-offset-delete.ts';
+import type { ConsumerGroupHeartbeatRequest } from '../protocol/messages/68-consumer-group-heartbeat.ts';
+import type { StreamsGroupHeartbeatRequest } from '../protocol/messages/88-streams-group-heartbeat.ts';
+import type { StreamsGroupTopologyDescriptionUpdateRequest } from '../protocol/messages/93-streams-group-topology-description-update.ts';
 import type { Input } from '../protocol/schema.ts';
 import { transactionOperationOf } from '../protocol/transaction-operation.ts';
 import type { TransactionMarker } from '../record/transaction-marker.ts';
@@ -20,8 +24,19 @@ import type {
   LeaveGroupAnswer,
 } from './group/classic-group-manager.ts';
 import type { JoinGroupAnswer, SyncGroupAnswer } from './group/classic-group-member.ts';
+import type { ConsumerGroupConfig } from './group/consumer/consumer-group-config.ts';
+import type {
+  ConsumerGroupHeartbeatAnswer,
+  ConsumerRequestContext,
+} from './group/consumer/consumer-group-manager.ts';
+import type { DescribedConsumerGroup } from './group/consumer/describe-consumer-group.ts';
+import { validateHeartbeat } from './group/consumer/heartbeat-validation.ts';
 import type { GroupCoordinatorConfig } from './group/group-coordinator-config.ts';
-import { type DeletedGroupResult, GroupCoordinatorShard } from './group/group-coordinator-shard.ts';
+import {
+  type DeletedGroupResult,
+  GroupCoordinatorShard,
+  type GroupOffsets,
+} from './group/group-coordinator-shard.ts';
 import type { DescribedGroup, ListedGroup } from './group/group-manager.ts';
 import { type GroupRecord, groupRecordSerde } from './group/group-records.ts';
 import type {
@@ -32,14 +47,34 @@ import type {
   OffsetFetchGroupAnswer,
   TxnOffsetCommitAnswer,
 } from './group/offset-manager.ts';
+import type { DescribedShareGroup } from './group/share/describe-share-group.ts';
+import type { ShareGroupConfig } from './group/share/share-group-config.ts';
+import { ShareGroupService, type ShareGroupServiceOptions } from './group/share/share-group-service.ts';
+import type { DescribedStreamsGroup } from './group/streams/describe-streams-group.ts';
+import type { StreamsGroupConfig } from './group/streams/streams-group-config.ts';
+import type { StreamsHeartbeatResult } from './group/streams/streams-group-manager.ts';
+import { validateStreamsHeartbeat } from './group/streams/streams-heartbeat-validation.ts';
+import { validateDescription } from './group/streams/topology-description.ts';
+import { type GrownTopic, TopicArrivals } from './group/topic-arrivals.ts';
 import { coordinatorErrorOf } from './runtime/coordinator-errors.ts';
 import { coordinatorPartitionOf } from './runtime/coordinator-partition.ts';
 import { CoordinatorRuntime } from './runtime/coordinator-runtime.ts';
 import type { CoordinatorResult } from './runtime/coordinator-shard.ts';
 import type { PartitionReader, PartitionWriter } from './runtime/partition-writer.ts';
+import type { ShareStatePersister } from './share/share-state-persister.ts';
 
 export interface GroupCoordinatorOptions {
   readonly config: GroupCoordinatorConfig;
+  /** The keys `group.consumer.*` as they are now. */
+  readonly consumerConfig: () => ConsumerGroupConfig;
+  /** The keys `group.share.*` as they are now. */
+  readonly shareConfig: () => ShareGroupConfig;
+  /** Keeps the state of the partitions of share groups. */
+  readonly sharePersister: ShareStatePersister;
+  readonly endOffsets: ShareGroupServiceOptions['endOffsets'];
+  /** The keys `group.streams.*` as they are now. */
+  readonly streamsConfig: () => StreamsGroupConfig;
+  readonly metadata: () => MetadataImage;
   readonly writer: PartitionWriter;
   readonly reader: PartitionReader;
   /** How many partitions `__consumer_offsets` has; `undefined` while it is not there. */
@@ -57,24 +92,57 @@ export type ListGroupsAnswer = Input<typeof ListGroupsResponse>;
  * `COORDINATOR_NOT_AVAILABLE` send the client to look for the coordinator again.
  */
 export class GroupCoordinator {
+  /** The requests about share groups. */
+  readonly shareGroups: ShareGroupService;
   private readonly config: GroupCoordinatorConfig;
   private readonly partitionCount: () => number | undefined;
   private readonly shards: CoordinatorRuntime<GroupCoordinatorShard, GroupRecord>;
+  private readonly arrivals: TopicArrivals;
+  private readonly consumerConfig: () => ConsumerGroupConfig;
+  private readonly streamsConfig: () => StreamsGroupConfig;
+  private newestTopicVersion: Offset = 0;
   private stopped = false;
 
   constructor(runtime: Runtime, logger: Logger, options: GroupCoordinatorOptions) {
-    const { config, writer, reader, partitionCount } = options;
+    const { config, consumerConfig, shareConfig, streamsConfig, metadata, writer, reader, partitionCount } =
+      options;
     this.config = config;
+    this.consumerConfig = consumerConfig;
+    this.streamsConfig = streamsConfig;
+    const surroundings = {
+      metadata,
+      config: consumerConfig,
+      shareConfig,
+      streamsConfig,
+      newestTopicVersion: () => this.newestTopicVersion,
+    };
     this.partitionCount = partitionCount;
     this.shards = new CoordinatorRuntime(runtime, logger.child('group-coordinator'), {
       topic: InternalTopic.CONSUMER_OFFSETS,
       serde: groupRecordSerde,
-      shardFactory: context => new GroupCoordinatorShard(context, config),
+      shardFactory: context => new GroupCoordinatorShard(context, config, surroundings),
       writer,
       reader,
       appendLingerMs: config.appendLingerMs,
       writeTimeoutMs: config.offsetCommitTimeoutMs,
       compression: config.offsetsTopicCompression,
+    });
+    this.shareGroups = new ShareGroupService(logger.child('share-groups'), {
+      metadata,
+      persister: options.sharePersister,
+      endOffsets: options.endOffsets,
+      write: (groupId, operation) => this.write(groupId, operation),
+      read: groupId =>
+        this.shards.read(this.activePartition(groupId), (shard, offset) => shard.shareGroup(groupId, offset)),
+    });
+    this.arrivals = new TopicArrivals(runtime, topics => {
+      for (const partition of this.shards.activePartitions()) {
+        this.shards
+          .write(partition, shard => shard.onTopicsDue(topics))
+          .catch(() => {
+            // The next coordinator of the partition hears of later topics.
+          });
+      }
     });
   }
 
@@ -98,6 +166,15 @@ export class GroupCoordinator {
     this.shards.unload(partition, leaderEpoch);
   }
 
+  /**
+   * Classic groups whose members miss these topics, and do not notice that they are there, are rebalanced in a while.
+   * Consumer groups look up their patterns again. `version`: of the metadata with these topics.
+   */
+  onTopicsGrown(topics: readonly GrownTopic[], version: Offset): void {
+    if (topics.some(({ isNew }) => isNew)) this.newestTopicVersion = version;
+    if (!this.stopped) this.arrivals.add(topics);
+  }
+
   /** Removes the offsets that groups have committed for topics that are deleted. */
   async onTopicsDeleted(topics: readonly DeletedTopic[]): Promise<void> {
     if (topics.length === 0) return;
@@ -111,6 +188,7 @@ export class GroupCoordinator {
   /** Unloads all partitions; nothing is served afterwards. */
   shutdown(): void {
     this.stopped = true;
+    this.arrivals.close();
     this.shards.close();
   }
 
@@ -173,7 +251,85 @@ export class GroupCoordinator {
     }
   }
 
+  /**
+   * The heartbeat of a member of a consumer group, by which it joins and leaves, too. Rejects with `INVALID_REQUEST`,
+   * `UNSUPPORTED_ASSIGNOR`, `GROUP_ID_NOT_FOUND`, `UNKNOWN_MEMBER_ID`, `FENCED_MEMBER_EPOCH`, `FENCED_INSTANCE_ID`,
+   * `UNRELEASED_INSTANCE_ID`, `GROUP_MAX_SIZE_REACHED`, `INVALID_REGULAR_EXPRESSION`.
+   */
+  async consumerGroupHeartbeat(
+    context: ConsumerRequestContext,
+    request: ConsumerGroupHeartbeatRequest,
+  ): Promise<ConsumerGroupHeartbeatAnswer> {
+    validateHeartbeat(request, context.apiVersion, this.consumerConfig().assignors);
+    return this.write(request.groupId, shard => shard.consumerHeartbeat(context, request));
+  }
+
+  /**
+   * The heartbeat of a member of a streams group, by which it joins and leaves, too. Rejects with `INVALID_REQUEST`,
+   * `STREAMS_INVALID_TOPOLOGY`, `GROUP_ID_NOT_FOUND`, `UNKNOWN_MEMBER_ID`, `FENCED_MEMBER_EPOCH`, `FENCED_INSTANCE_ID`,
+   * `UNRELEASED_INSTANCE_ID`, `GROUP_MAX_SIZE_REACHED`.
+   */
+  async streamsGroupHeartbeat(
+    context: GroupRequestContext,
+    request: StreamsGroupHeartbeatRequest,
+  ): Promise<StreamsHeartbeatResult> {
+    validateStreamsHeartbeat(request);
+    return this.write(request.groupId, shard => shard.streamsHeartbeat(context, request));
+  }
+
   // Groups
+
+  /** Groups that cannot be described carry their error. */
+  describeConsumerGroups(groupIds: readonly string[]): DescribedConsumerGroup[] {
+    return this.describe(groupIds, (groupId, shard, offset) => shard.describeConsumerGroup(groupId, offset));
+  }
+
+  /** Groups that cannot be described carry their error. */
+  describeShareGroups(groupIds: readonly string[]): DescribedShareGroup[] {
+    return this.describe(groupIds, (groupId, shard, offset) => shard.describeShareGroup(groupId, offset));
+  }
+
+  /** Groups that cannot be described carry their error. */
+  describeStreamsGroups(groupIds: readonly string[], withDescription: boolean): DescribedStreamsGroup[] {
+    return this.describe(groupIds, (groupId, shard, offset) =>
+      shard.describeStreamsGroup(groupId, withDescription, offset),
+    );
+  }
+
+  /**
+   * Keeps the description that a member of a streams group gives of its topology, in memory. Throws
+   * `UNSUPPORTED_VERSION` where descriptions are not kept, `GROUP_ID_NOT_FOUND`, `UNKNOWN_MEMBER_ID`, `INVALID_REQUEST`,
+   * `STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED`.
+   */
+  updateTopologyDescription(request: StreamsGroupTopologyDescriptionUpdateRequest): void {
+    if (!this.streamsConfig().keepsDescriptions) {
+      throw new KafkaError(
+        Errors.UNSUPPORTED_VERSION,
+        'The broker has no streams group topology description plugin configured.',
+      );
+    }
+    validateDescription(request);
+    this.shards.read(this.activePartition(request.groupId), shard =>
+      shard.updateTopologyDescription(request),
+    );
+  }
+
+  private describe<T>(
+    groupIds: readonly string[],
+    operation: (groupId: string, shard: GroupCoordinatorShard, committedOffset: Offset) => T,
+  ): (T | { groupId: string; errorCode: number; errorMessage?: string | null })[] {
+    return groupIds.map(groupId => {
+      if (groupId === '') return { groupId, errorCode: Errors.INVALID_GROUP_ID };
+      try {
+        return this.shards.read(this.activePartition(groupId), (shard, committedOffset) =>
+          operation(groupId, shard, committedOffset),
+        );
+      } catch (error) {
+        const errorMessage = error instanceof KafkaError ? error.message : null;
+        return { groupId, errorCode: coordinatorErrorOf(error), errorMessage };
+      }
+    });
+  }
 
   /** Groups that cannot be described carry their error. */
   describeGroups(groupIds: readonly string[], apiVersion: number): DescribedGroup[] {
@@ -221,7 +377,7 @@ export class GroupCoordinator {
     const results = await Promise.all(
       Array.from(byPartition, async ([partition, ids]) => {
         try {
-          return await this.shards.write(partition, shard => shard.deleteGroups(ids));
+          return await this.deleteGroupsIn(partition, ids);
         } catch (error) {
           const errorCode = errorCodeOf(error);
           return ids.map(groupId => ({ groupId, errorCode }));
@@ -229,6 +385,20 @@ export class GroupCoordinator {
       }),
     );
     return results.flat();
+  }
+
+  /** Deletes groups of one partition. The state of a share group goes first: without that the group stays. */
+  private async deleteGroupsIn(
+    partition: number,
+    groupIds: readonly string[],
+  ): Promise<DeletedGroupResult[]> {
+    const failures = await this.shareGroups.deleteStates(
+      operation => this.shards.write(partition, operation),
+      groupIds,
+    );
+    const deletable = groupIds.filter(groupId => !failures.has(groupId));
+    const deleted = await this.shards.write(partition, shard => shard.deleteGroups(deletable));
+    return [...deleted, ...Array.from(failures, ([groupId, errorCode]) => ({ groupId, errorCode }))];
   }
 
   // Offsets
@@ -243,8 +413,8 @@ export class GroupCoordinator {
 
   /**
    * Offsets that a producer commits with its transaction, for `request.groupId`. Rejects with `INVALID_GROUP_ID`,
-   * `ILLEGAL_GENERATION`, `UNKNOWN_MEMBER_ID`, `FENCED_INSTANCE_ID`; `INVALID_PRODUCER_EPOCH`, `INVALID_TXN_STATE`,
-   * and what the coordinator of the transaction says.
+   * `ILLEGAL_GENERATION`, `UNKNOWN_MEMBER_ID`, `FENCED_INSTANCE_ID`, `GROUP_ID_NOT_FOUND`; `INVALID_PRODUCER_EPOCH`,
+   * `INVALID_TXN_STATE`, and what the coordinator of the transaction says.
    */
   async commitTransactionalOffsets(
     request: TxnOffsetCommitRequest,
@@ -258,13 +428,13 @@ export class GroupCoordinator {
     const operation = transactionOperationOf('TxnOffsetCommit', apiVersion);
     const transaction = { transactionalId, producerId, producerEpoch, operation };
     return this.shards.writeTransactional(partition, transaction, shard =>
-      shard.commitTransactionalOffsets(request),
+      shard.commitTransactionalOffsets(request, apiVersion),
     );
   }
 
   /**
-   * A transaction that has committed offsets to groups of `partition` has ended: writes its marker there, and from then on
-   * they count, or are gone. Resolves when that is committed.
+   * A transaction that has committed offsets to groups of `partition` has ended: writes its marker there, and from
+   * then on they count, or are gone. Resolves when that is committed.
    *
    * Besides the codes that send somebody to look for the coordinator again, rejects with `INVALID_PRODUCER_EPOCH` and
    * `TRANSACTION_COORDINATOR_FENCED` where the marker comes too late.
@@ -284,11 +454,32 @@ export class GroupCoordinator {
         shard.fetchOffsets(request, false, committedOffset),
       );
     }
+    const partition = this.activePartition(request.groupId);
+    if (this.shards.lacksReplicas(partition)) {
+      return this.shards.read(partition, (shard, committedOffset) =>
+        shard.fetchSettledOffsets(request, committedOffset),
+      );
+    }
     // As a write: the answer waits until all that it has seen is committed.
     return this.write(request.groupId, shard => ({
       records: [],
       response: shard.fetchOffsets(request, true, 0),
     }));
+  }
+
+  /** The groups that this broker serves, with what they have committed. Each is read when it is asked for. */
+  *groupOffsets(): Iterable<GroupOffsets> {
+    for (const partition of this.shards.activePartitions()) {
+      try {
+        const ids = this.shards.read(partition, shard => shard.groupIds());
+        const next = () =>
+          this.shards.read(partition, (shard, offset) => shard.nextGroupOffsets(ids, offset));
+        for (let group = next(); group !== undefined; group = next()) yield group;
+      } catch (error) {
+        // Another broker has taken over, and knows the rest.
+        if (!(error instanceof KafkaError)) throw error;
+      }
+    }
   }
 
   /** Rejects with `INVALID_GROUP_ID`, `GROUP_ID_NOT_FOUND`, `NON_EMPTY_GROUP`. */

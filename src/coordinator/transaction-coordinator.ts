@@ -20,6 +20,7 @@ import {
   type EndTransaction,
   withoutProducer,
   type ListedTransaction,
+  type OpenTransaction,
   NEEDS_PRODUCER_ID,
   type NeedsProducerId,
   type ProducerAnswer,
@@ -224,6 +225,13 @@ export class TransactionCoordinator {
     } catch (error) {
       return { errorCode: errorCodeOf(error) };
     }
+  }
+
+  /** The open transactions that this broker coordinates. */
+  openTransactions(): OpenTransaction[] {
+    return this.shards
+      .activePartitions()
+      .flatMap(partition => this.shards.read(partition, shard => shard.openTransactions()));
   }
 
   private async listPartition(

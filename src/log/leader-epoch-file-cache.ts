@@ -1,7 +1,8 @@
 import type { LeaderEpoch, Offset } from '../base/int64.ts';
 import { parseInt64 } from '../base/int64.ts';
 import type { Disk } from '../runtime/runtime.ts';
-import { CheckpointFile, CorruptCheckpointError } from './checkpoint-file.ts';
+import { CheckpointFile, CorruptCheckpointError } from './directories/checkpoint-file.ts';
+import { type NextContent, ReplacedFile } from './directories/replaced-file.ts';
 
 export interface EpochEntry {
   readonly epoch: LeaderEpoch;
@@ -9,32 +10,36 @@ export interface EpochEntry {
 }
 
 export interface OffsetAndEpoch {
-  /** Exclusive. */
+  /** The end offset of the epoch, exclusive. */
   readonly offset: Offset;
   readonly leaderEpoch: LeaderEpoch;
 }
 
 /**
- * The offsets at which leader epochs began, in `leader-epoch-checkpoint` (`epoch startOffset` on a line).
+ * The start offset of each leader epoch, kept in `leader-epoch-checkpoint` with one `epoch startOffset` per line.
  * Epochs and start offsets both strictly increase (S11).
  *
- * Entries are written with {@link persist}, not with each change: a tail lost in a crash comes back when
- * the batches behind the recovery point are read again, each of which names its epoch.
+ * Changes are written by {@link persist}, not immediately. Entries that are lost in a crash are restored by recovery,
+ * because each batch above the recovery point carries its epoch.
  */
 export class LeaderEpochFileCache {
   readonly path: string;
   private readonly disk: Disk;
   private epochs: EpochEntry[] = [];
+  private readonly file: ReplacedFile;
   private changed = false;
+  /** An asynchronous write of the file is in progress. */
+  private isReplacing = false;
   private fileExists: boolean;
 
   constructor(disk: Disk, path: string, fileExists: boolean) {
     this.disk = disk;
     this.path = path;
+    this.file = new ReplacedFile(disk, path);
     this.fileExists = fileExists;
   }
 
-  /** Reads the file. Throws {@link CorruptCheckpointError}; the cache is empty then. */
+  /** Reads the file. If it is corrupt, throws {@link CorruptCheckpointError} and leaves the cache empty. */
   load(): void {
     this.epochs = [];
     if (!this.fileExists) return;
@@ -80,8 +85,8 @@ export class LeaderEpochFileCache {
   }
 
   /**
-   * Notes that `epoch` begins at `startOffset`. Entries at the end that it contradicts (a higher epoch, an
-   * offset at or behind it) go. An epoch that began before keeps its start.
+   * Records that `epoch` starts at `startOffset`. Removes later entries that contradict it, with a higher epoch or with
+   * a start offset at or above `startOffset`. An epoch that is already known keeps its start offset.
    */
   assign(epoch: LeaderEpoch, startOffset: Offset): void {
     const { latest } = this;
@@ -99,9 +104,8 @@ export class LeaderEpochFileCache {
   }
 
   /**
-   * Where `epoch` ends: the highest epoch that is not above it, and the offset at which the next one
-   * begins, or `logEndOffset` for the latest. `undefined` if the epoch is above all that are known, or
-   * nothing is known.
+   * Returns the highest known epoch that is not above `epoch`, with its end offset: the start of the next epoch, or
+   * `logEndOffset` for the latest one. `undefined` if `epoch` is above all known epochs, or if none is known.
    */
   endOffsetFor(epoch: LeaderEpoch, logEndOffset: Offset): OffsetAndEpoch | undefined {
     const { latest } = this;
@@ -112,7 +116,7 @@ export class LeaderEpochFileCache {
     return { leaderEpoch: floor?.epoch ?? epoch, offset: this.epochs[higher]!.startOffset };
   }
 
-  /** The epoch that the record at `offset` was written in. */
+  /** The leader epoch of the record at `offset`. */
   epochForOffset(offset: Offset): LeaderEpoch | undefined {
     for (let slot = this.epochs.length - 1; slot >= 0; slot--) {
       const entry = this.epochs[slot]!;
@@ -121,7 +125,7 @@ export class LeaderEpochFileCache {
     return undefined;
   }
 
-  /** The log now ends at `endOffset`: epochs that begin there or later go. */
+  /** Removes the epochs that start at `endOffset` or above, after the log was truncated there. */
   truncateFromEnd(endOffset: Offset): void {
     let length = this.epochs.length;
     while (length > 0 && this.epochs[length - 1]!.startOffset >= endOffset) length--;
@@ -130,7 +134,10 @@ export class LeaderEpochFileCache {
     this.changed = true;
   }
 
-  /** The log now starts at `startOffset`: the epoch in force there begins there, those before it go. */
+  /**
+   * Removes the epochs that end at or below `startOffset`, the new start of the log. The epoch of that offset then
+   * starts there.
+   */
   truncateFromStart(startOffset: Offset): void {
     let removed = 0;
     while (removed < this.epochs.length && this.epochs[removed]!.startOffset <= startOffset) removed++;
@@ -147,16 +154,44 @@ export class LeaderEpochFileCache {
     this.changed = true;
   }
 
-  /** Replaces the file if there is something new to say. */
+  /** Writes the file on the event loop, if there are changes. */
   persist(): void {
-    if (!this.changed) return;
+    if (!this.changed && !this.isReplacing) return;
     if (this.epochs.length > 0 || this.fileExists) {
-      this.disk.replaceFileSync(
-        this.path,
-        CheckpointFile.format(this.epochs.map(({ epoch, startOffset }) => `${epoch} ${startOffset}`)),
-      );
+      this.file.replaceNow(this.format());
       this.fileExists = true;
     }
+    this.isReplacing = false;
     this.changed = false;
+  }
+
+  /**
+   * As {@link persist}, off the event loop. Does nothing if `isLogThere` returns false when the write starts, because
+   * another partition may have a directory of the same name by then. Resolves when the file is on disk; rejects with a
+   * `DiskError`.
+   */
+  async persistAside(isLogThere: () => boolean): Promise<void> {
+    try {
+      await this.file.replace(() => (isLogThere() ? this.nextContent() : undefined));
+    } catch (error) {
+      this.changed = true;
+      throw error;
+    }
+  }
+
+  private nextContent(): NextContent | undefined {
+    if (!this.changed) return undefined;
+    this.changed = false;
+    if (this.epochs.length === 0 && !this.fileExists) return undefined;
+    this.fileExists = true;
+    this.isReplacing = true;
+    const onReplaced = (): void => {
+      this.isReplacing = false;
+    };
+    return { content: this.format(), onReplaced };
+  }
+
+  private format(): Buffer {
+    return CheckpointFile.format(this.epochs.map(({ epoch, startOffset }) => `${epoch} ${startOffset}`));
   }
 }

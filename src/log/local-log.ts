@@ -1,33 +1,36 @@
 import { invariant } from '../base/assert.ts';
-import { diff64, max64, min64, type Offset, type Timestamp } from '../base/int64.ts';
+import { diff64, max64, min64, type Offset, sub64, type Timestamp } from '../base/int64.ts';
 import type { LogConfig } from '../config/log-config.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
-import { AppendQueue, type AppendQueueOwner } from './append-queue.ts';
-import { isNoRoom } from './log-dir-space.ts';
+import { AppendQueue, type AppendQueueOwner } from './append/append-queue.ts';
+import { DirectoryNames } from './directories/directory-names.ts';
+import { isNoRoom } from './directories/log-dir-space.ts';
 import type { LogDirectoryState, LogEnvironment } from './log-environment.ts';
 import type { LoadedLog } from './log-loader.ts';
-import { LogReader } from './log-reader.ts';
+import { LogReader } from './read/log-reader.ts';
 import { CLEANED_SUFFIX, SWAP_SUFFIX } from './log-file-names.ts';
-import type { LogSegment, SegmentFiles } from './log-segment.ts';
-import { type LogSegments, openSegment } from './log-segments.ts';
-import type { PendingAppend } from './pending-append.ts';
-import type { TailCacheOfLog } from './tail-cache.ts';
+import type { LogSegment, SegmentFiles } from './segment/log-segment.ts';
+import { type LogSegments, openSegment } from './segment/log-segments.ts';
+import type { PendingAppend } from './append/pending-append.ts';
+import type { TailCacheOfLog } from './read/tail-cache.ts';
 import type { TopicPartition } from './topic-partition.ts';
 
-/** The log above a {@link LocalLog}. */
+/** The log that uses a {@link LocalLog}. */
 export interface LocalLogOwner {
-  /** `logEndOffset` moved up. Called once per write, before the callbacks of the appends. Must not throw. */
+  /** Called once per write when `logEndOffset` has increased, before the callbacks of the appends. Must not throw. */
   onLogEndOffsetAdvanced(): void;
-  /** Makes durable what is kept beside the segments; the recovery point moves then. */
-  persistBesideSegments(): void;
-  /** What was staged at and behind `offset` has not been written and is gone: forgets what it said. */
+  /**
+   * Makes the state outside of the segments durable, such as the leader epochs. The recovery point moves only after
+   * that. Rejects with a `DiskError`.
+   */
+  persistBesideSegments(): Promise<void>;
+  /** Removes the state that came from appends at or above `offset`, because they were not written. */
   forgetFrom(offset: Offset): void;
 }
 
 /**
- * The segments of one log on this broker, and the files they are in: the second half of appends, reads, rolling,
- * cutting, deleting, fsyncs. It knows offsets and bytes; what records mean (producers, leader epochs, the high
- * watermark, where the log starts for consumers) is known to the `UnifiedLog` above it.
+ * The segments of one log and their files: writes appends, reads, rolls, truncates, deletes and fsyncs. It handles
+ * offsets and bytes only. `UnifiedLog` keeps producer state, leader epochs, the high watermark and the log start offset.
  *
  *     recoveryPoint <= logEndOffset <= stagedEndOffset
  */
@@ -47,11 +50,8 @@ export class LocalLog implements AppendQueueOwner {
   private stagedEnd: Offset;
   private recoveryPointOffset: Offset;
   private lastFlushMs: number;
-  /**
-   * Files were made or removed, and a power failure may undo that. Nobody knows it of what an earlier process left:
-   * it may have stopped, also in good order, before anything made it sync them.
-   */
-  private needsNameSync = true;
+  /** Tracks whether the names of the partition's files are on disk. */
+  private readonly names = new DirectoryNames(() => this.currentDirectory);
   private flushing: Promise<void> | undefined;
   private rewindCount = 0;
   private closed = false;
@@ -90,12 +90,12 @@ export class LocalLog implements AppendQueueOwner {
     return this.recoveryPointOffset;
   }
 
-  /** Of the monotonic clock, ms. */
+  /** When all records were last known to be on disk. Monotonic clock, ms. */
   get lastFlushTimeMs(): number {
     return this.lastFlushMs;
   }
 
-  /** How often records at the end were removed. */
+  /** The number of times that records at the end of the log were removed. */
   get rewinds(): number {
     return this.rewindCount;
   }
@@ -110,7 +110,7 @@ export class LocalLog implements AppendQueueOwner {
     return size;
   }
 
-  /** Throws KAFKA_STORAGE_ERROR, NOT_LEADER_OR_FOLLOWER. */
+  /** Throws KAFKA_STORAGE_ERROR if the log directory is offline, NOT_LEADER_OR_FOLLOWER if the log is closed. */
   checkOnline(): void {
     if (this.dir.isOffline)
       throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `log directory ${this.dir.path} is offline`);
@@ -124,7 +124,7 @@ export class LocalLog implements AppendQueueOwner {
 
   // Appending.
 
-  /** Whether the next append, of `bytes` up to `lastOffset`, belongs in a new segment. */
+  /** Whether a new segment must begin before an append of `bytes` that ends at `lastOffset`. */
   shouldRoll(bytes: number, lastOffset: Offset, maxTimestamp: Timestamp, nowMs: number): boolean {
     try {
       return this.segments.active.shouldRoll(this.config, bytes, lastOffset, maxTimestamp, nowMs);
@@ -134,8 +134,8 @@ export class LocalLog implements AppendQueueOwner {
   }
 
   /**
-   * Whether the active segment is older than `segment.ms`, by this broker's clock and by its own records. A topic that
-   * is filled with old records does not get a segment at every look.
+   * Whether the active segment is older than `segment.ms`, both by this broker's clock and by the timestamps of its
+   * records. With only one of the two, a topic that is filled with old records would get a new segment at every check.
    */
   isRollDue(nowMs: number): boolean {
     const { active } = this.segments;
@@ -145,38 +145,55 @@ export class LocalLog implements AppendQueueOwner {
     return this.dir.onDisk(() => active.timeWaitedForRoll(nowMs, nowMs)) > limitMs;
   }
 
-  /** Takes an append whose bytes the active segment has staged, or the duplicate of one that is staged still. */
+  /** Adds an append to the queue: one whose bytes the active segment has staged, or a duplicate of a pending one. */
   stage(append: PendingAppend): void {
     if (append.segment !== undefined) this.stagedEnd = append.endOffset;
     this.queue.stage(append);
   }
 
-  /** Writes what is staged at once, rather than at the end of the turn (with pooled writes: does nothing). */
+  /** Starts to write the staged appends now, not at the end of the turn of the event loop. */
   writeStaged(): void {
-    this.queue.writeNow();
+    this.queue.write();
   }
 
-  /** Resolves when nothing staged waits for a write or fsync; `undefined` if that is so now. */
+  /** See {@link AppendQueue.hold}. */
+  holdAppends(work: Promise<void>): void {
+    this.queue.hold(work);
+  }
+
+  /** Resolves when no append is pending; returns `undefined` if none is pending now. */
   settled(): Promise<void> | undefined {
     return this.queue.settled();
   }
 
-  // For the queue.
+  // Implementation of AppendQueueOwner.
 
   mustSync(unsyncedRecords: number): boolean {
     return this.config.durability === 'fsync' || unsyncedRecords >= this.config.flushMessages;
   }
 
-  syncNames(): void {
+  get isDiskSlow(): boolean {
+    return this.dir.isSlow;
+  }
+
+  syncNames(): Promise<void> | undefined {
     const { disk } = this.environment;
-    if (this.needsNameSync) {
-      this.needsNameSync = false;
-      disk.syncDirectorySync(this.currentDirectory);
-    }
-    if (this.dir.needsSync) {
-      this.dir.needsSync = false;
-      disk.syncDirectorySync(this.dir.path);
-    }
+    const own = this.names.sync(disk);
+    const ofDirectories = this.dir.names.sync(disk);
+    if (own === undefined && ofDirectories === undefined) return undefined;
+    return Promise.all([own, ofDirectories]).then(
+      () => {},
+      error => {
+        // Ignore errors of a closed log: its directory may have been renamed or removed.
+        if (!this.closed) throw error;
+      },
+    );
+  }
+
+  syncNamesNow(): void {
+    const { disk } = this.environment;
+    this.names.syncNow(disk);
+    this.dir.names.syncNow(disk);
   }
 
   publish(appends: readonly PendingAppend[]): void {
@@ -197,7 +214,7 @@ export class LocalLog implements AppendQueueOwner {
     this.dir.space?.onWritten(bytes);
   }
 
-  /** Where there was no room for a write, the part of it that is in the file is cut away before anything else comes. */
+  /** If the disk was full, cuts off what was written of the failed appends, and restores the state before them. */
   undoWrite(
     error: Error,
     failed: readonly PendingAppend[],
@@ -213,14 +230,14 @@ export class LocalLog implements AppendQueueOwner {
       this.reader.forgetPlaces();
       this.owner.forgetFrom(writtenEnd);
     } catch {
-      // Then its end is not known any more, and the directory goes as with any other error.
+      // The end of the log is unknown now, so the log directory must go offline as after any other error.
       return undefined;
     }
     space.onNoRoom();
     return new KafkaError(Errors.KAFKA_STORAGE_ERROR, `the file system of ${this.dir.path} is full`);
   }
 
-  /** `offset` is the first one that was staged in `segment` and not written. */
+  /** Drops the staged batches from `offset` on. `segment` is the segment of the first one. */
   private dropStaged(segment: LogSegment, offset: Offset): void {
     for (const later of [...this.segments.all].reverse()) {
       if (later.baseOffset <= segment.baseOffset) break;
@@ -229,7 +246,7 @@ export class LocalLog implements AppendQueueOwner {
     segment.dropStaged(offset);
   }
 
-  /** The log directory has failed: whoever waits for an append is told so. */
+  /** Fails all pending appends, because the log directory is offline. */
   markOffline(): void {
     this.queue.failAll(
       new KafkaError(Errors.KAFKA_STORAGE_ERROR, `log directory ${this.dir.path} is offline`),
@@ -239,8 +256,8 @@ export class LocalLog implements AppendQueueOwner {
   // Segments.
 
   /**
-   * The first half of a roll: the active segment gets no more batches. Whether there is a second, {@link addSegment}:
-   * not if the active segment is at `baseOffset` and empty.
+   * The first half of a roll: closes the active segment. Returns whether {@link addSegment} must follow; it must not if
+   * the active segment already starts at `baseOffset` and is empty.
    */
   finishActiveSegment(baseOffset: Offset): boolean {
     const { active } = this.segments;
@@ -251,44 +268,75 @@ export class LocalLog implements AppendQueueOwner {
       () => `segment ${baseOffset} in front of ${active.baseOffset}`,
     );
     if (!active.log.exists) {
-      // Its first write may be staged still. A start that found only the next segment would have the log begin there.
+      // Create the .log now, although its first write may still be pending. If only the next segment existed after a
+      // crash, the log would seem to start there.
       active.log.open();
-      this.needsNameSync = true;
+      this.names.onChanged();
     }
-    active.persistIndexes(true);
-    // No segment may survive a power failure that one before it does not.
-    this.syncNames();
+    active.indexes.persist(true);
+    // The closed segment needs an fsync of its indexes, even if all its records are synced. A lower recovery point
+    // makes the next flush include it.
+    this.lowerRecoveryPoint(sub64(baseOffset, 1));
     return true;
   }
 
-  /** A new active segment. */
+  /** The second half of a roll: adds a new active segment. */
   addSegment(baseOffset: Offset): void {
     this.segments.add(openSegment(this.environment, this.currentDirectory, this.config, baseOffset));
-    this.needsNameSync = true;
+    this.names.onChanged();
   }
 
-  /** Writes what is staged, as a truncation needs it. With pooled writes await {@link settled} first. */
+  /** Writes the staged appends before a truncation. With pooled writes wait for {@link settled} first. */
   prepareToTruncate(): void {
     this.checkOnline();
     this.queue.writeNow();
     this.checkOnline();
   }
 
-  /** Removes the batches that hold or follow `offset`, which is not below the first segment. */
+  /**
+   * Removes the batches that hold or follow `offset`, which must not be below the first segment. Unless the write mode
+   * is `synchronous`, the .log of the last segment keeps its length until {@link finishTruncation}.
+   */
   truncateTo(offset: Offset): void {
     this.beginRewind(offset);
     for (const segment of [...this.segments.all].reverse()) {
       if (segment.baseOffset <= offset) break;
       this.dropSegment(segment);
     }
-    this.segments.active.truncateTo(offset);
+    this.segments.active.truncateTo(offset, this.truncatesNow);
     this.rewindTo(offset);
   }
 
-  /** Removes all batches; the log is empty at `offset`, and as such on disk. */
+  /** Whether {@link truncateTo} changes the disk before it returns. */
+  get truncatesNow(): boolean {
+    return this.environment.writer.mode === 'synchronous';
+  }
+
+  /**
+   * The second half of a truncation. Waits for `before`, cuts the .log of the last segment, then runs `after`. Appends
+   * are not written until all of it is on disk, because a crash in between can restore the old content of the log.
+   */
+  finishTruncation(before: Promise<void>, after: () => Promise<void>): void {
+    // Appends that are staged meanwhile may begin a new segment.
+    const { active } = this.segments;
+    const finish = async (): Promise<void> => {
+      await before;
+      if (this.closed || this.dir.isOffline) return;
+      await active.cutFile();
+      await after();
+    };
+    this.queue.hold(
+      finish().catch(error => {
+        // Ignore errors of a closed log: its files may have been renamed or removed.
+        if (!this.closed) throw error;
+      }),
+    );
+  }
+
+  /** Removes all batches. The log is then empty, also on disk, and continues at `offset`. */
   truncateFullyAndStartAt(offset: Offset): void {
     this.beginRewind(min64(offset, this.segments.first!.baseOffset));
-    for (const segment of [...this.segments.all]) this.dropSegment(segment);
+    for (const segment of [...this.segments.all].reverse()) this.dropSegment(segment);
     this.addSegment(offset);
     this.rewindTo(offset);
     this.recoveryPointOffset = offset;
@@ -314,11 +362,11 @@ export class LocalLog implements AppendQueueOwner {
   private dropSegment(segment: LogSegment): void {
     this.segments.remove(segment);
     segment.removeFiles();
-    this.needsNameSync = true;
+    this.names.onChanged();
   }
 
   /**
-   * Gives the files of segments that are no longer in {@link segments} `.deleted` names, and removes them after
+   * Renames the files of `segments`, which are no longer in {@link segments}, to `.deleted`. Removes them after
    * `file.delete.delay.ms`.
    */
   deleteSegmentFiles(segments: readonly LogSegment[]): void {
@@ -338,13 +386,13 @@ export class LocalLog implements AppendQueueOwner {
   }
 
   /**
-   * Puts the segment at `baseOffset`, whose files have `.cleaned` names and are on disk, in the place of `old`: all at
-   * once for readers. A process that ends in the middle leaves files by which a start goes back, as long as one has a
-   * `.cleaned` name, or finishes it:
+   * Replaces the segments `old` by the compacted segment at `baseOffset`, whose `.cleaned` files are on disk. If the
+   * process ends in the middle, the next start either removes the new files or completes the replacement:
    *
-   *     1 .cleaned becomes .swap    until the last of them, a start removes them all
-   *     2 old names get .deleted    a start removes what is left of the segments that the .swap covers
-   *     3 .swap goes
+   *     step                                         next start if the process ends in this step
+   *     1 rename .cleaned to .swap                   removes the new files, as long as one is still .cleaned
+   *     2 rename the old files to .deleted           removes the remaining old files that the .swap files replace
+   *     3 remove the suffix .swap                    does the same
    */
   replaceSegments(old: readonly LogSegment[], baseOffset: Offset, files: SegmentFiles): void {
     const { environment, currentDirectory, config } = this;
@@ -357,6 +405,7 @@ export class LocalLog implements AppendQueueOwner {
       files,
       old.at(-1)!.createdMs,
     );
+    cleaned.recordsWrittenMs = old.at(-1)!.lastWrittenMs;
     const paths = cleaned.existingPaths;
     for (const path of paths) disk.renameSync(path + CLEANED_SUFFIX, path + SWAP_SUFFIX);
     this.deleteSegmentFiles(old);
@@ -367,7 +416,7 @@ export class LocalLog implements AppendQueueOwner {
     }
     this.segments.add(cleaned);
     this.tail.dropReplaced();
-    this.needsNameSync = true;
+    this.names.onChanged();
   }
 
   // Durability.
@@ -377,15 +426,16 @@ export class LocalLog implements AppendQueueOwner {
   }
 
   /**
-   * Of a log that was just loaded: whether it owes an fsync. A process that was killed may have written records and not
-   * come to their fsync: they are there, and would count as durable where appends wait for that.
+   * Whether a newly loaded log has records that must be fsynced before it is used. An earlier process may have been
+   * killed between writing and syncing them; with `log.durability=fsync` they would count as durable.
    */
   get owesSync(): boolean {
     return this.isDirty && this.mustSync(diff64(this.endOffset, this.recoveryPointOffset));
   }
 
   /**
-   * Writes what is staged and fsyncs what lies below `upTo` (exclusive; default: all). Then the recovery point moves.
+   * Writes the staged appends, fsyncs the segments below `upTo` (exclusive; default: the end), and raises the recovery
+   * point.
    */
   flush(upTo?: Offset): Promise<void> {
     const before = this.flushing ?? Promise.resolve();
@@ -396,21 +446,27 @@ export class LocalLog implements AppendQueueOwner {
 
   private async flushNow(upTo: Offset | undefined): Promise<void> {
     this.checkOnline();
-    this.queue.writeNow();
-    if (!this.queue.isWritten) await this.queue.settled();
+    this.queue.write();
+    if (!this.queue.isWritten || this.queue.isHeld) await this.queue.settled();
     this.checkOnline();
     const target = upTo === undefined ? this.stagedEnd : min64(upTo, this.stagedEnd);
     if (target <= this.recoveryPointOffset) return;
     const { rewindCount } = this;
+    const isOver = (): boolean => this.closed || this.rewindCount !== rewindCount;
     try {
+      // Sync the names first: an fsync of a segment can make its own name durable, and after a power failure no segment
+      // may exist without its predecessors.
+      await this.syncNames();
       for (const segment of this.segments.overlapping(this.recoveryPointOffset, target)) {
         if (!segment.deleted) await segment.flush();
       }
-      if (this.closed || this.rewindCount !== rewindCount) return;
-      this.dir.onDiskWithRoom(() => this.owner.persistBesideSegments());
-      this.syncNames();
+      if (isOver()) return;
+      await this.persistBesideSegments();
+      // Index files may have been created meanwhile.
+      await this.syncNames();
+      if (isOver()) return;
     } catch (error) {
-      if (this.rewindCount !== rewindCount) return;
+      if (isOver()) return;
       throw this.dir.storageError(error);
     }
     this.recoveryPointOffset = max64(this.recoveryPointOffset, target);
@@ -418,25 +474,41 @@ export class LocalLog implements AppendQueueOwner {
     if (this.recoveryPointOffset >= this.stagedEnd) this.queue.resetUnsyncedRecords();
   }
 
-  /** Writes the index files, before a clean stop. */
-  persistIndexes(): void {
-    for (const segment of this.segments.all) segment.persistIndexes(segment.stagedBytes > 0);
+  /** Calls the owner's {@link LocalLogOwner.persistBesideSegments}. Throws KAFKA_STORAGE_ERROR. */
+  async persistBesideSegments(): Promise<void> {
+    try {
+      await this.owner.persistBesideSegments();
+    } catch (error) {
+      throw this.closed ? error : this.dir.roomError(error);
+    }
   }
 
-  /** Lets go of files and memory. Nothing is written any more. */
+  /** Writes all index files, before a clean shutdown. */
+  persistIndexes(): void {
+    for (const segment of this.segments.all) segment.indexes.persist(segment.stagedBytes > 0);
+  }
+
+  /** Closes all files and frees the memory. Nothing is written afterwards. */
   closeFiles(): void {
     this.closed = true;
     this.tail.clear();
     for (const segment of this.segments.all) segment.closeFiles();
   }
 
-  /** fsyncs all that is written, on the event loop. Throws `DiskError`. */
-  syncNow(): void {
-    for (const segment of this.segments.all) segment.flushSync();
-    this.syncNames();
+  /** Writes the last entries of the indexes before a clean stop. The next flush syncs them. */
+  finishIndexes(): void {
+    this.persistIndexes();
+    const { active } = this.segments;
+    if (active.indexes.needsSync) this.lowerRecoveryPoint(max64(active.baseOffset, sub64(this.endOffset, 1)));
   }
 
-  /** Writes all that is staged, and fsyncs it where appends wait for that, on the event loop. */
+  /** fsyncs everything that is written, on the event loop. Throws `DiskError`. */
+  syncNow(): void {
+    for (const segment of this.segments.all) segment.flushSync();
+    this.syncNamesNow();
+  }
+
+  /** Completes all pending appends on the event loop: writes them, and fsyncs them if required. */
   finishAppends(): void {
     this.queue.finishNow();
   }
@@ -445,7 +517,7 @@ export class LocalLog implements AppendQueueOwner {
     this.queue.whenNotSyncing(callback);
   }
 
-  /** Gives the directory another name; the log takes no more calls, and reads that have begun go on. */
+  /** Renames the directory and closes the log. Reads that have begun continue. */
   moveAside(directory: string): void {
     this.queue.failAll(new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, 'the replica has moved'));
     this.closed = true;
@@ -455,7 +527,7 @@ export class LocalLog implements AppendQueueOwner {
     this.currentDirectory = directory;
   }
 
-  /** Moves the directory out of the way, to be deleted or looked at; the log takes no more calls. */
+  /** Renames the directory of a deleted or stray partition to `directory`, and closes the log and its files. */
   retireTo(directory: string): void {
     this.queue.failAll(new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, 'the partition was deleted'));
     this.closeFiles();

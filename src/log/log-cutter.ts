@@ -4,26 +4,42 @@ import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { LocalLog } from './local-log.ts';
 import type { LogEnvironment } from './log-environment.ts';
 import type { LogOffsets } from './log-offsets.ts';
-import { replayProducerState } from './log-replay.ts';
-import { deletableSegments } from './log-retention.ts';
+import { replayProducerState } from './producers/log-replay.ts';
+import type { LeaderEpochFileCache } from './leader-epoch-file-cache.ts';
+import { deletableSegments, type RetainedLog } from './log-retention.ts';
 import type { LogRoller } from './log-roller.ts';
-import type { LogSegment, SegmentFiles } from './log-segment.ts';
-import type { UnifiedLog } from './unified-log.ts';
+import type { ProducerStateManager } from './producers/producer-state-manager.ts';
+import type { LogSegment, SegmentFiles } from './segment/log-segment.ts';
+import type { LogSegments } from './segment/log-segments.ts';
+
+/** The log that a {@link LogCutter} changes. */
+export interface CutLog extends RetainedLog {
+  readonly directory: string;
+  readonly logDirectory: string;
+  readonly segments: LogSegments;
+  readonly leaderEpochCache: LeaderEpochFileCache;
+  readonly producerState: ProducerStateManager;
+  readonly checkpointedRecoveryPoint: Offset;
+  cleanerCheckpoint: Offset | undefined;
+  updateHighWatermark(offset: Offset): Offset;
+  persistBesideSegments(): Promise<void>;
+  onLogStartOffsetIncremented(): void;
+}
 
 /**
- * Takes records from one log, at its end and at its start, and puts compacted segments in the place of others. What the
- * producer state, the leader epochs and the checkpoint of the cleaner say of the records goes with them.
+ * Truncates one log, moves its log start offset, deletes old segments, and replaces segments by compacted ones. Updates
+ * producer state, leader epochs and checkpoints accordingly.
  */
 export class LogCutter {
   private readonly environment: LogEnvironment;
-  private readonly log: UnifiedLog;
+  private readonly log: CutLog;
   private readonly local: LocalLog;
   private readonly offsets: LogOffsets;
   private readonly roller: LogRoller;
 
   constructor(
     environment: LogEnvironment,
-    log: UnifiedLog,
+    log: CutLog,
     local: LocalLog,
     offsets: LogOffsets,
     roller: LogRoller,
@@ -35,15 +51,15 @@ export class LogCutter {
     this.roller = roller;
   }
 
-  // At the end.
+  // Truncation.
 
-  /** See {@link UnifiedLog.truncateTo}. */
+  /** See `UnifiedLog.truncateTo`. */
   truncateTo(offset: Offset): boolean {
     const { local, log } = this;
     const { leaderEpochCache } = log;
     local.prepareToTruncate();
     if (offset >= local.stagedEndOffset) {
-      // A leader that wrote nothing in its epoch has noted where it began: no record stands for that.
+      // Also remove the epoch of a leader that has not written any record in it: its start offset is beyond the end.
       leaderEpochCache.truncateFromEnd(local.stagedEndOffset);
       return false;
     }
@@ -52,64 +68,71 @@ export class LogCutter {
       return true;
     }
     local.dir.onDisk(() => {
-      this.lowerCleanerCheckpoint(offset);
-      this.lowerRecoveryPoint(offset);
+      const lowered = this.lowerCheckpoints(offset);
       local.truncateTo(offset);
       this.offsets.lowerLogStartOffset(offset);
       if (log.highWatermark > offset) log.updateHighWatermark(offset);
       leaderEpochCache.truncateFromEnd(offset);
-      // Not later: what stood there before would contradict the batches that come now.
-      leaderEpochCache.persist();
+      this.finishTruncation(lowered);
       log.producerState.clearVerifications();
       this.rebuildProducerState(offset);
     });
     return true;
   }
 
-  /** See {@link UnifiedLog.truncateFullyAndStartAt}. */
+  /** See `UnifiedLog.truncateFullyAndStartAt`. */
   truncateFullyAndStartAt(offset: Offset, logStartOffset: Offset): void {
     const { local, log, offsets } = this;
     const { leaderEpochCache } = log;
     local.prepareToTruncate();
     local.dir.onDisk(() => {
-      this.lowerCleanerCheckpoint(offset);
-      this.lowerRecoveryPoint(offset);
+      const lowered = this.lowerCheckpoints(offset);
       local.truncateFullyAndStartAt(offset);
       offsets.restartAt(logStartOffset);
       if (log.highWatermark > offset) log.updateHighWatermark(offset);
       leaderEpochCache.clear();
-      leaderEpochCache.persist();
+      this.finishTruncation(lowered);
       log.producerState.truncateFullyAndStartAt(offset);
       offsets.updateFirstUnstableOffset();
     });
   }
 
-  /** What was staged at and behind `offset` has not been written and is gone. */
+  /** Removes the state that came from appends at or above `offset`, because they were not written. */
   forgetFrom(offset: Offset): void {
     this.log.leaderEpochCache.truncateFromEnd(offset);
     this.rebuildProducerState(offset);
   }
 
   /**
-   * What comes at `offset` is not compacted. This must be on disk first: a tombstone there would seem to have done its
-   * work, and would go before the records that it deletes.
+   * Lowers the entries for this log in the checkpoints of the log directory to `offset`. Resolves when that is on disk,
+   * which must be before new records are written there:
+   *
+   * - With a higher cleaner checkpoint the new records would count as compacted, and a tombstone among them could be
+   *   removed before the records that it deletes.
+   * - With a higher recovery point the next start would not check the new records. After a power failure, removed
+   *   segments may be back, with a gap before them.
    */
-  private lowerCleanerCheckpoint(offset: Offset): void {
-    const { log } = this;
-    if (log.cleanerCheckpoint === undefined || log.cleanerCheckpoint <= offset) return;
-    log.cleanerCheckpoint = offset;
-    this.environment.writeCleanerCheckpoint?.(log.logDirectory);
+  private async lowerCheckpoints(offset: Offset): Promise<void> {
+    const { environment, local, log } = this;
+    const writes: (Promise<void> | undefined)[] = [];
+    if (log.cleanerCheckpoint !== undefined && log.cleanerCheckpoint > offset) {
+      log.cleanerCheckpoint = offset;
+      writes.push(environment.writeCleanerCheckpoint?.(log.logDirectory));
+    }
+    if (log.checkpointedRecoveryPoint > offset) {
+      local.lowerRecoveryPoint(offset);
+      writes.push(environment.writeRecoveryPoints?.(log.logDirectory));
+    }
+    await Promise.all(writes);
   }
 
   /**
-   * This must be on disk first, too: a power failure may bring segments back that were removed, and a start that
-   * believes that all below a higher offset was synced does not see the hole before them.
+   * Makes the truncated leader epochs durable before the next append, since the old ones would contradict its batches.
    */
-  private lowerRecoveryPoint(offset: Offset): void {
-    const { log } = this;
-    if (log.checkpointedRecoveryPoint <= offset) return;
-    this.local.lowerRecoveryPoint(offset);
-    this.environment.writeRecoveryPoints?.(log.logDirectory);
+  private finishTruncation(lowered: Promise<void>): void {
+    const { local, log } = this;
+    if (local.truncatesNow) log.leaderEpochCache.persist();
+    else local.finishTruncation(lowered, () => log.persistBesideSegments());
   }
 
   private rebuildProducerState(endOffset: Offset): void {
@@ -123,14 +146,15 @@ export class LogCutter {
       const known = before.get(producerId);
       if (known !== undefined && known !== entry) entry.recall(known, endOffset);
     }
-    // What was read again does not say that its markers are replicated: the last stable offset would go back (T5).
+    // Replayed transaction markers do not count as replicated yet. Without this the last stable offset would decrease
+    // (T5).
     producerState.onHighWatermarkUpdated(offsets.highWatermark);
     offsets.updateFirstUnstableOffset();
   }
 
-  // At the start.
+  // Log start offset and retention.
 
-  /** See {@link UnifiedLog.maybeIncrementLogStartOffset}. */
+  /** See `UnifiedLog.maybeIncrementLogStartOffset`. */
   maybeIncrementLogStartOffset(offset: Offset, reason: string): boolean {
     const { log, offsets } = this;
     this.local.checkOnline();
@@ -144,11 +168,11 @@ export class LogCutter {
     log.leaderEpochCache.truncateFromStart(offset);
     offsets.incrementLogStartOffset(offset);
     this.environment.logger.debug('log start offset moved', { log: log.directory, offset, reason });
-    log.listener?.onLogStartOffsetIncremented?.(log);
+    log.onLogStartOffsetIncremented();
     return true;
   }
 
-  /** See {@link UnifiedLog.deleteOldSegments}. */
+  /** See `UnifiedLog.deleteOldSegments`. */
   deleteOldSegments(): number {
     const { local, log } = this;
     const { segments } = local;
@@ -158,22 +182,49 @@ export class LogCutter {
       const deletable = deletableSegments(log, nowMs, segment =>
         this.environment.logger.warn(
           'records have timestamps in the future: retention.ms cannot delete them before their time has come',
-          { log: log.directory, segment: segment.baseOffset, nowMs, ...segment.maxTimestampSoFar() },
+          { log: log.directory, segment: segment.baseOffset, nowMs, ...segment.indexes.maxTimestampSoFar() },
         ),
       );
-      if (deletable.length === 0) return 0;
-      if (deletable.length === segments.size) this.roller.roll();
-      for (const segment of deletable) segments.remove(segment);
-      this.maybeIncrementLogStartOffset(segments.first!.baseOffset, 'segment deletion');
-      local.deleteSegmentFiles(deletable);
-      for (const segment of deletable) log.producerState.removeSnapshot(segment.baseOffset);
-      return deletable.length;
+      if (deletable.length < segments.size) {
+        this.deleteSegments(deletable);
+        return deletable.length;
+      }
+      // The last segment can be deleted only after a new one was created. Delete the others first, to make room on a
+      // full disk.
+      const last = deletable.pop()!;
+      this.deleteSegments(deletable);
+      this.roller.rollWithoutSnapshot();
+      this.deleteSegments([last]);
+      this.takeSnapshotIfThereIsRoom();
+      return deletable.length + 1;
     });
   }
 
-  // In the middle.
+  private deleteSegments(deletable: readonly LogSegment[]): void {
+    if (deletable.length === 0) return;
+    const { local, log } = this;
+    const { segments } = local;
+    for (const segment of deletable) segments.remove(segment);
+    this.maybeIncrementLogStartOffset(segments.first!.baseOffset, 'segment deletion');
+    local.deleteSegmentFiles(deletable);
+    for (const segment of deletable) log.producerState.removeSnapshot(segment.baseOffset);
+  }
 
-  /** See {@link UnifiedLog.replaceSegments}. */
+  /**
+   * Takes a producer snapshot, unless the disk is full. The state then stays in memory, and the next segment or a clean
+   * shutdown writes a snapshot.
+   */
+  private takeSnapshotIfThereIsRoom(): void {
+    try {
+      this.local.dir.onDiskWithRoom(() => this.log.producerState.takeSnapshot());
+    } catch (error) {
+      if (!(error instanceof KafkaError)) throw error;
+    }
+  }
+
+  // Compaction.
+
+  /** See `UnifiedLog.replaceSegments`. */
   replaceSegments(old: readonly LogSegment[], baseOffset: Offset, files: SegmentFiles): boolean {
     const { local, log } = this;
     local.checkOnline();

@@ -1,14 +1,16 @@
 import type { Logger } from '../base/logger.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import { isNoRoom, type LogDirSpace } from './log-dir-space.ts';
-import type { FileHandleCache } from './file-handle-cache.ts';
-import type { IndexMemory } from './index-memory.ts';
-import type { LogWriter } from './log-writer.ts';
-import type { SegmentEnvironment } from './log-segment.ts';
-import type { TailCache } from './tail-cache.ts';
+import type { DirectoryLane } from './directories/directory-lanes.ts';
+import { DirectoryNames } from './directories/directory-names.ts';
+import { isNoRoom, type LogDirSpace } from './directories/log-dir-space.ts';
+import type { FileHandleCache } from './segment/file-handle-cache.ts';
+import type { IndexMemory } from './segment/index-memory.ts';
+import type { LogWriter } from './append/log-writer.ts';
+import type { SegmentEnvironment } from './segment/log-segment.ts';
+import type { TailCache } from './read/tail-cache.ts';
 
-/** What all logs of a broker share. */
+/** Shared by all logs of a broker. */
 export interface LogEnvironment extends SegmentEnvironment {
   readonly runtime: Runtime;
   readonly logger: Logger;
@@ -16,48 +18,55 @@ export interface LogEnvironment extends SegmentEnvironment {
   readonly indexMemory: IndexMemory;
   readonly tailCache: TailCache;
   readonly writer: LogWriter;
-  /** Asked when producers are looked at: it may change at any time. */
+  /** Returns the current `producer.id.expiration.ms`. */
   readonly producerIdExpirationMs: () => number;
-  /** Whether transactional records are taken only with a guard of the log; asked at each append. */
+  /** Whether an append that begins a transaction needs a {@link VerificationGuard}. Called at each such append. */
   readonly verifiesTransactions: () => boolean;
-  /** Writes how far the logs of a log directory are compacted. */
-  readonly writeCleanerCheckpoint?: (logDirectory: string) => void;
-  /** Writes how far the logs of a log directory are known to be on disk. */
-  readonly writeRecoveryPoints?: (logDirectory: string) => void;
-  /** Whether reads from disk check each batch's checksum, not only its framing. */
+  /** Writes the cleaner checkpoint of a log directory. Resolves when it is on disk. */
+  readonly writeCleanerCheckpoint?: (logDirectory: string) => Promise<void>;
+  /** Writes the recovery points of a log directory. Resolves when they are on disk. */
+  readonly writeRecoveryPoints?: (logDirectory: string) => Promise<void>;
+  /** Whether reads from disk verify the checksum of each batch. They always check the framing. */
   readonly verifyChecksumsOnRead: boolean;
 }
 
-/** One of `log.dirs`, as its logs see it. */
+/** The state of one log directory, shared by the logs in it. */
 export class LogDirectoryState {
   readonly path: string;
-  /** Undefined where nobody looks at it: then a full disk fails the directory as any error does. */
+  /** Tracks the free space. If `undefined`, a full disk takes the directory offline as any other error does. */
   readonly space: LogDirSpace | undefined;
+  /** Tracks whether the names of the partition directories are on disk. */
+  readonly names: DirectoryNames;
   private readonly onFailure: (error: Error) => void;
+  private readonly lane: DirectoryLane | undefined;
   private failure: Error | undefined;
-  /** It has directories, made by this process or an earlier one, that are not known to survive a power failure. */
-  needsSync = true;
 
-  constructor(path: string, onFailure: (error: Error) => void, space?: LogDirSpace) {
+  /** `lane` runs the asynchronous disk operations. Without it the directory never counts as slow. */
+  constructor(path: string, onFailure: (error: Error) => void, space?: LogDirSpace, lane?: DirectoryLane) {
     this.path = path;
+    this.names = new DirectoryNames(() => path);
     this.onFailure = onFailure;
     this.space = space;
+    this.lane = lane;
+  }
+
+  /** Whether a write on the event loop could block the loop. */
+  get isSlow(): boolean {
+    return this.lane?.isSlow === true;
   }
 
   get isOffline(): boolean {
     return this.failure !== undefined;
   }
 
-  /**
-   * An operation on a file of it failed: the directory is offline from now on (S8). Nothing is tried again.
-   */
+  /** Takes the directory offline after an error on one of its files (S8). Failed operations are never retried. */
   fail(error: Error): void {
     if (this.failure !== undefined) return;
     this.failure = error;
     this.onFailure(error);
   }
 
-  /** Runs what touches the disk; a failure of that takes the directory offline. */
+  /** Runs a disk operation. If it fails, takes the directory offline and throws KAFKA_STORAGE_ERROR. */
   onDisk<T>(action: () => T): T {
     try {
       return action();
@@ -67,21 +76,28 @@ export class LogDirectoryState {
   }
 
   /**
-   * As {@link onDisk}, for what may be left undone where there is no room for it: that throws KAFKA_STORAGE_ERROR, and
-   * the directory stays.
+   * As {@link onDisk}, for an operation that can be skipped if the disk is full: throws KAFKA_STORAGE_ERROR, but the
+   * directory stays online.
    */
   onDiskWithRoom<T>(action: () => T): T {
     try {
       return action();
     } catch (error) {
-      const { space } = this;
-      if (space === undefined || !isNoRoom(error)) throw this.storageError(error);
-      space.onNoRoom();
-      throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `the file system of ${this.path} is full`);
+      throw this.roomError(error);
     }
   }
 
-  /** KAFKA_STORAGE_ERROR, and the directory offline, where `error` is one of the disk; else `error` itself. */
+  /** Converts an error as {@link onDiskWithRoom} does. */
+  roomError(error: unknown): unknown {
+    const { space } = this;
+    if (space === undefined || !isNoRoom(error)) return this.storageError(error);
+    space.onNoRoom();
+    return new KafkaError(Errors.KAFKA_STORAGE_ERROR, `the file system of ${this.path} is full`);
+  }
+
+  /**
+   * Converts a disk error to KAFKA_STORAGE_ERROR, and takes the directory offline. Returns any other error unchanged.
+   */
   storageError(error: unknown): unknown {
     if (error instanceof KafkaError || !isDiskError(error)) return error;
     this.fail(error);
@@ -89,7 +105,7 @@ export class LogDirectoryState {
   }
 }
 
-/** Errors of the disk have the name of an errno. */
+/** Whether an error comes from the disk: its code is the name of an errno. */
 export function isDiskError(error: unknown): error is Error {
   return error instanceof Error && typeof (error as { code?: unknown }).code === 'string';
 }

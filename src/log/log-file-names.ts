@@ -6,11 +6,11 @@ export const OFFSET_INDEX_SUFFIX = '.index';
 export const TIME_INDEX_SUFFIX = '.timeindex';
 export const TRANSACTION_INDEX_SUFFIX = '.txnindex';
 export const PRODUCER_SNAPSHOT_SUFFIX = '.snapshot';
-/** Waits for its removal; readers that hold the file may go on. */
+/** A deleted segment. Its files are removed after `file.delete.delay.ms`, so that running reads can finish. */
 export const DELETED_SUFFIX = '.deleted';
-/** What the cleaner is writing: worth nothing after a crash. */
+/** A segment that the cleaner is still writing. Removed at start. */
 export const CLEANED_SUFFIX = '.cleaned';
-/** What the cleaner has written whole, in the middle of taking the place of the old segments. */
+/** A complete segment of the cleaner that is about to replace the old segments. The next start finishes that. */
 export const SWAP_SUFFIX = '.swap';
 
 export const LEADER_EPOCH_CHECKPOINT = 'leader-epoch-checkpoint';
@@ -22,17 +22,15 @@ export const CLEANER_OFFSET_CHECKPOINT = 'cleaner-offset-checkpoint';
 export const CLEAN_SHUTDOWN_FILE = '.kafka_cleanshutdown';
 export const LOCK_FILE = '.lock';
 
-/** The longest name of a directory that file systems take. */
+/** The longest file name, in bytes, that common file systems allow. */
 const NAME_MAX = 255;
 
-/**
- * The base offset with 20 digits, which is how the files of a segment and the producer snapshots are named.
- */
+/** The base offset as 20 digits: the beginning of the names of segment files and producer snapshots. */
 export function offsetPrefix(offset: Int64): string {
   return String(offset).padStart(20, '0');
 }
 
-/** The offset in the name of a segment's file or a producer snapshot; `undefined` if the name is not one. */
+/** The offset in the name of a segment file or producer snapshot; `undefined` for any other name. */
 export function offsetFromFileName(name: string): Int64 | undefined {
   const digits = /^(\d{20})\./.exec(name)?.[1];
   if (digits === undefined) return undefined;
@@ -46,21 +44,24 @@ export function logDirectoryName({ topic, partition }: TopicPartition): string {
 }
 
 /**
- * The name that a partition's directory gets when it is to go: `topic-partition.<32 hex digits>-delete`.
- * The topic is cut where the whole would be too long.
+ * The name for the directory of a deleted partition: `topic-partition.<32 hex digits>-delete`. The topic is shortened
+ * if the name would be too long.
  */
 export function deleteDirectoryName(topicPartition: TopicPartition, uniqueId: string): string {
   return markedDirectoryName(topicPartition, uniqueId, 'delete');
 }
 
-/** The same for a directory that stays for somebody to look at, marked `-stray`. */
+/**
+ * The name for the directory of a stray partition, which is kept for inspection. As {@link deleteDirectoryName}, with
+ * `-stray`.
+ */
 export function strayDirectoryName(topicPartition: TopicPartition, uniqueId: string): string {
   return markedDirectoryName(topicPartition, uniqueId, 'stray');
 }
 
 /**
- * The name of the directory that a moving replica is copied into: `topic-partition.<32 hex digits>-future`. It names the
- * topic whole, for a start to know it: undefined where there is no room for that.
+ * The name for the directory of a future log: `topic-partition.<32 hex digits>-future`. `undefined` if it would be too
+ * long; it cannot be shortened, because the next start needs the whole topic name.
  */
 export function futureDirectoryName(
   { topic, partition }: TopicPartition,
@@ -86,7 +87,7 @@ export interface LogDirectory {
   readonly kind: LogDirectoryKind;
 }
 
-/** What the name of a directory says; `undefined` if it is not that of a partition. */
+/** Parses the name of a partition directory; returns `undefined` for any other name. */
 export function parseLogDirectoryName(name: string): LogDirectory | undefined {
   let base = name;
   let kind: LogDirectoryKind = 'current';

@@ -1,8 +1,8 @@
 import { add64, max64, min64, type Offset } from '../base/int64.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { LogConfig } from '../config/log-config.ts';
-import type { RecordBatch } from '../record/record-batch.ts';
-import { CorruptCheckpointError } from './checkpoint-file.ts';
+import { HEADER_SIZE_UP_TO_MAGIC, type RecordBatch } from '../record/record-batch.ts';
+import { CorruptCheckpointError } from './directories/checkpoint-file.ts';
 import { LeaderEpochFileCache } from './leader-epoch-file-cache.ts';
 import type { LogEnvironment } from './log-environment.ts';
 import {
@@ -18,11 +18,17 @@ import {
   TIME_INDEX_SUFFIX,
   TRANSACTION_INDEX_SUFFIX,
 } from './log-file-names.ts';
-import { replayProducerState, updateProducerState } from './log-replay.ts';
-import { LogSegment, NEW_SEGMENT_FILES, type SegmentFiles } from './log-segment.ts';
-import { LogSegments, openSegment } from './log-segments.ts';
-import { PartitionMetadataFile } from './partition-metadata-file.ts';
-import { ProducerStateManager } from './producer-state-manager.ts';
+import { replaySteps, updateProducerState } from './producers/log-replay.ts';
+import {
+  LogSegment,
+  NEW_SEGMENT_FILES,
+  type SegmentFiles,
+  SHORT_SEGMENT_BYTES,
+} from './segment/log-segment.ts';
+import { LogSegments, openSegment } from './segment/log-segments.ts';
+import { PartitionMetadataFile } from './directories/partition-metadata-file.ts';
+import { ProducerStateManager } from './producers/producer-state-manager.ts';
+import { type ReadSteps, runInTurns, runNow } from './segment/read-steps.ts';
 import type { TopicPartition } from './topic-partition.ts';
 
 export interface LoadOptions {
@@ -30,19 +36,19 @@ export interface LoadOptions {
   readonly topicPartition: TopicPartition;
   readonly isFuture: boolean;
   readonly config: LogConfig;
-  /** The log directory was left in order: no segment needs to be read. */
+  /** The broker was shut down cleanly, so that the segments need no recovery. */
   readonly hadCleanShutdown: boolean;
-  /** The checkpoints of the log directory; 0 if they do not name the partition. */
+  /** From the checkpoints of the log directory; 0 if they have no entry for the partition. */
   readonly recoveryPoint: Offset;
   readonly logStartOffset: Offset;
-  /** The checkpoint of the cleaner names the partition: offsets may be missing anywhere. */
+  /** The partition is in the cleaner checkpoint, so that offsets may be missing anywhere in the log. */
   readonly isCompacted?: boolean;
-  /** The directory was made just now. */
+  /** The directory was just created and is empty. */
   readonly isNew?: boolean;
   readonly topicId?: Uuid | undefined;
 }
 
-/** A log as the loader found it on disk, or a new one. */
+/** The state of a log, as loaded from disk or newly created. */
 export interface LoadedLog {
   readonly topicPartition: TopicPartition;
   readonly topicId: Uuid | undefined;
@@ -60,14 +66,23 @@ export interface LoadedLog {
 /**
  * Opens the log in a partition's directory.
  *
- * 1. Leftovers go: `.deleted`, `.cleaned`; a finished `.swap` takes the place of the segments it replaces.
- * 2. After an unclean stop the segments from the recovery point on are read whole: indexes, leader epochs
- * and producer    snapshots are made anew, and the log is cut behind the last good batch; segments behind a
- * cut go (S4, S5). 3. The end is read from the last segment, leader epochs are cut to fit, the producer
- * state is loaded from the latest    snapshot and the batches behind it (S7, S11).
+ * 1. Files of interrupted operations are removed (`.deleted`, `.cleaned`) or completed (`.swap`).
+ * 2. After an unclean shutdown, the segments from the recovery point on are recovered: all batches are checked,
+ *    indexes, leader epochs and producer snapshots are rebuilt, and the log is truncated after the last valid batch
+ *    (S4, S5).
+ * 3. The log end offset is read from the last segment, and the leader epochs are truncated to it. The producer state is
+ *    loaded from the latest snapshot and the batches after it (S7, S11).
  */
 export function loadLog(environment: LogEnvironment, options: LoadOptions): LoadedLog {
-  return new LogLoader(environment, options).load();
+  return runNow(new LogLoader(environment, options).load());
+}
+
+/** As {@link loadLog}. Long reads run off the event loop, and then a promise is returned. */
+export function loadLogInTurns(
+  environment: LogEnvironment,
+  options: LoadOptions,
+): LoadedLog | Promise<LoadedLog> {
+  return runInTurns(new LogLoader(environment, options).load());
 }
 
 class LogLoader {
@@ -78,10 +93,13 @@ class LogLoader {
   private readonly epochs: LeaderEpochFileCache;
   private producers: ProducerStateManager | undefined;
   private epochsAreSuspect = false;
+  /** The base offset of the first recovered segment; the recovery point if none was recovered. */
+  private recoveredFrom: Offset;
 
   constructor(environment: LogEnvironment, options: LoadOptions) {
     this.environment = environment;
     this.options = options;
+    this.recoveredFrom = options.recoveryPoint;
     this.names = new Set(
       options.isNew === true
         ? []
@@ -95,33 +113,34 @@ class LogLoader {
     );
   }
 
-  load(): LoadedLog {
+  *load(): ReadSteps<LoadedLog> {
     const { options, epochs } = this;
-    this.removeLeftovers();
+    yield* this.removeLeftovers();
     this.findSegments();
+    yield* this.refuseOldFormats();
     try {
       epochs.load();
     } catch (error) {
       if (!(error instanceof CorruptCheckpointError)) throw error;
       this.epochsAreSuspect = true;
-      this.warn('the leader epoch checkpoint is corrupt; it is made anew from the batches', {
+      this.warn('the leader epoch checkpoint is corrupt; rebuilding it from the batches', {
         reason: error.message,
       });
     }
     const producers = this.openProducerState();
-    if (!options.hadCleanShutdown) this.recover(this.recoveryStart());
-    let end = this.readEnd();
+    if (!options.hadCleanShutdown) yield* this.recover(this.recoveryStart());
+    let end = yield* this.readEnd();
     if (end.nextOffset < options.logStartOffset) {
-      // All that was left lies below what was deleted.
+      // All remaining records are below the log start offset: they were deleted before.
       for (const segment of [...this.segments.all]) this.drop(segment);
       end = { nextOffset: options.logStartOffset, lastEpoch: undefined };
     }
     const { nextOffset } = end;
     if (this.segments.size === 0) this.addSegment(max64(options.logStartOffset, 0));
     const logStartOffset = max64(options.logStartOffset, this.segments.first!.baseOffset);
-    this.fitEpochs(logStartOffset, nextOffset, end.lastEpoch);
+    yield* this.fitEpochs(logStartOffset, nextOffset, end.lastEpoch);
     producers.truncateAndReload(logStartOffset, nextOffset, this.nowMs());
-    replayProducerState(producers, this.segments, nextOffset);
+    yield* replaySteps(producers, this.segments, nextOffset);
     return {
       topicPartition: options.topicPartition,
       topicId: options.topicId ?? this.readTopicId(),
@@ -133,7 +152,7 @@ class LogLoader {
       producerState: producers,
       logStartOffset,
       nextOffset,
-      recoveryPoint: options.hadCleanShutdown ? nextOffset : min64(options.recoveryPoint, nextOffset),
+      recoveryPoint: options.hadCleanShutdown ? nextOffset : min64(this.recoveredFrom, nextOffset),
     };
   }
 
@@ -154,8 +173,8 @@ class LogLoader {
     this.names.delete(name);
   }
 
-  /** What a rename, a compaction or a deletion left when the process ended. */
-  private removeLeftovers(): void {
+  /** Removes or completes files that an interrupted rename, compaction or deletion left behind. */
+  private *removeLeftovers(): ReadSteps<void> {
     let firstCleaned: Offset | undefined;
     const swaps: string[] = [];
     for (const name of [...this.names]) {
@@ -173,22 +192,22 @@ class LogLoader {
     const valid: string[] = [];
     for (const name of swaps) {
       const offset = offsetFromFileName(name);
-      // Something was still being cleaned at or below it: the swap had not begun for all of it.
+      // Not all `.cleaned` files had been renamed to `.swap` yet, so the old segments are still complete.
       if (offset === undefined || (firstCleaned !== undefined && offset >= firstCleaned))
         this.removeFile(name);
       else valid.push(name);
     }
-    this.finishSwap(valid);
+    yield* this.finishSwap(valid);
   }
 
-  private finishSwap(swaps: readonly string[]): void {
+  private *finishSwap(swaps: readonly string[]): ReadSteps<void> {
     let from: Offset | undefined;
     let to: Offset = 0;
     for (const name of swaps) {
       if (!name.endsWith(LOG_SUFFIX + SWAP_SUFFIX)) continue;
       const baseOffset = offsetFromFileName(name)!;
       from = from === undefined ? baseOffset : min64(from, baseOffset);
-      to = max64(to, this.endOfSwap(name, baseOffset));
+      to = max64(to, yield* this.endOfSwap(name, baseOffset));
     }
     if (from !== undefined) {
       for (const name of [...this.names]) {
@@ -205,7 +224,7 @@ class LogLoader {
     }
   }
 
-  private endOfSwap(name: string, baseOffset: Offset): Offset {
+  private *endOfSwap(name: string, baseOffset: Offset): ReadSteps<Offset> {
     const segment = new LogSegment(
       this.environment,
       this.options.directory,
@@ -220,7 +239,7 @@ class LogLoader {
     );
     segment.log.relocate(this.pathOf(name));
     let end = add64(baseOffset, 1);
-    segment.scan(0, segment.writtenBytes, batch => {
+    yield* segment.scanSteps(0, segment.writtenBytes, batch => {
       end = batch.nextOffset;
       return true;
     });
@@ -235,13 +254,15 @@ class LogLoader {
       if (offset === undefined) continue;
       const prefix = name.slice(0, 20);
       if (name === prefix + LOG_SUFFIX) {
-        this.addSegment(offset, {
+        const stat = disk.statSync(this.pathOf(name));
+        const files = {
           hasLog: true,
-          logBytes: disk.statSync(this.pathOf(name))?.size ?? 0,
+          logBytes: stat?.size ?? 0,
           hasOffsetIndex: this.names.has(prefix + OFFSET_INDEX_SUFFIX),
           hasTimeIndex: this.names.has(prefix + TIME_INDEX_SUFFIX),
           hasTransactionIndex: this.names.has(prefix + TRANSACTION_INDEX_SUFFIX),
-        });
+        };
+        this.addSegment(offset, files, Math.min(stat?.modifiedMs ?? Infinity, this.nowMs()));
       } else if (/\.(index|timeindex|txnindex)$/.test(name) && !this.names.has(prefix + LOG_SUFFIX)) {
         this.warn('an index without a log file is removed', { name });
         this.removeFile(name);
@@ -249,9 +270,22 @@ class LogLoader {
     }
   }
 
-  private addSegment(baseOffset: Offset, files?: SegmentFiles): void {
+  /**
+   * Throws {@link OldMessageFormatError} if the first message of the log has an old format. Later ones cannot be older.
+   * A short log is skipped here, because it is read from its start anyway.
+   */
+  private *refuseOldFormats(): ReadSteps<void> {
+    const first = this.segments.all.find(segment => segment.writtenBytes > 0);
+    const isActive = first === this.segments.active;
+    if (first === undefined || (isActive && first.writtenBytes <= SHORT_SEGMENT_BYTES)) return;
+    const { outcome } = yield* first.scanSteps(0, HEADER_SIZE_UP_TO_MAGIC, () => false);
+    if (outcome === 'malformed') yield* first.scanSteps(0, first.writtenBytes, () => false);
+    if (!isActive) first.log.close();
+  }
+
+  private addSegment(baseOffset: Offset, files?: SegmentFiles, createdMs?: number): void {
     const { directory, config } = this.options;
-    this.segments.add(openSegment(this.environment, directory, config, baseOffset, files));
+    this.segments.add(openSegment(this.environment, directory, config, baseOffset, files, createdMs));
   }
 
   private openProducerState(): ProducerStateManager {
@@ -280,8 +314,8 @@ class LogLoader {
     return max64(recoveryPoint, logStartOffset);
   }
 
-  /** Reads the segments that hold `from` or follow it, and cuts the log behind the last good batch. */
-  private recover(from: Offset): void {
+  /** Recovers the segments that contain `from` or follow it, and truncates the log after the last valid batch. */
+  private *recover(from: Offset): ReadSteps<void> {
     const { config, logStartOffset } = this.options;
     const producers = this.producers!;
     const unflushed = this.segments.all.filter(
@@ -290,18 +324,22 @@ class LogLoader {
     );
     const first = unflushed[0];
     if (first === undefined) return;
+    // The rebuilt indexes must be fsynced before a later start may trust them. A lower recovery point ensures that.
+    this.recoveredFrom = min64(this.recoveredFrom, first.baseOffset);
     const start = max64(logStartOffset, this.segments.first!.baseOffset);
     producers.truncateAndReload(start, first.baseOffset, this.nowMs());
-    replayProducerState(producers, this.segments, first.baseOffset);
+    yield* replaySteps(producers, this.segments, first.baseOffset);
 
     let expected: Offset = first.baseOffset;
     let gaps = this.options.isCompacted === true || config.cleanupPolicy.has('compact');
     let cut = false;
     for (const segment of unflushed) {
-      // What was appended last has no gaps, unless it was copied from a compacted log. Then a hole between
-      // two segments is the end of the first one, lost in a power failure.
+      // Recently appended records have no gaps, unless they were copied from a compacted log. A gap between two
+      // segments therefore means that a power failure has removed the end of the first one.
       if (cut || segment.baseOffset < expected || (!gaps && segment.baseOffset > expected)) {
-        this.warn('a segment behind a damaged one is removed', { baseOffset: String(segment.baseOffset) });
+        this.warn('removing a segment that follows a damaged one', {
+          baseOffset: String(segment.baseOffset),
+        });
         this.drop(segment);
         cut = true;
         continue;
@@ -309,14 +347,14 @@ class LogLoader {
       producers.updateMapEndOffset(segment.baseOffset);
       if (segment !== first) producers.takeSnapshot();
       expected = segment.baseOffset;
-      const bytesCut = segment.recover(config.indexIntervalBytes, batch => {
+      const bytesCut = yield* segment.recover(config.indexIntervalBytes, batch => {
         if (batch.baseOffset !== expected) gaps = true;
         expected = batch.nextOffset;
         this.take(batch, segment);
       });
       if (bytesCut > 0) {
         cut = true;
-        this.warn('a damaged end of a segment was cut', {
+        this.warn('a segment was truncated after its last valid batch', {
           path: segment.log.path,
           bytesCut,
           validBytes: segment.writtenBytes,
@@ -340,31 +378,41 @@ class LogLoader {
     this.producers?.removeSnapshot(segment.baseOffset);
   }
 
-  private readEnd(): { nextOffset: Offset; lastEpoch: number | undefined } {
+  private *readEnd(): ReadSteps<{ nextOffset: Offset; lastEpoch: number | undefined }> {
     if (this.segments.size === 0)
       return { nextOffset: max64(this.options.logStartOffset, 0), lastEpoch: undefined };
     for (let retry = false; ; retry = true) {
-      const { nextOffset, end, lastEpoch } = this.segments.active.readNextOffset();
+      const { nextOffset, end, lastEpoch } = yield* this.segments.active.nextOffsetSteps();
       if (end.outcome === 'end' || retry)
-        return { nextOffset, lastEpoch: lastEpoch ?? this.lastEpochBehindActive() };
-      this.warn('the last segment does not end with a whole batch, though the stop was clean', {
-        position: end.position,
-      });
-      this.recover(this.segments.active.baseOffset);
+        return { nextOffset, lastEpoch: lastEpoch ?? (yield* this.lastEpochBehindActive()) };
+      this.warn(
+        'the last segment ends with an incomplete batch, although the shutdown was clean; recovering it',
+        {
+          position: end.position,
+        },
+      );
+      yield* this.recover(this.segments.active.baseOffset);
     }
   }
 
-  /** The epoch of the last batch where the last segment is empty. */
-  private lastEpochBehindActive(): number | undefined {
+  /** Reads the leader epoch of the last batch from earlier segments, if the last segment is empty. */
+  private *lastEpochBehindActive(): ReadSteps<number | undefined> {
     const { all } = this.segments;
     for (let slot = all.length - 2; slot >= 0; slot--) {
-      if (all[slot]!.writtenBytes > 0) return all[slot]!.readNextOffset().lastEpoch;
+      if (all[slot]!.writtenBytes > 0) return (yield* all[slot]!.nextOffsetSteps()).lastEpoch;
     }
     return undefined;
   }
 
-  /** Cuts the epochs to the log; makes them anew if they do not know the last batch's. */
-  private fitEpochs(logStartOffset: Offset, nextOffset: Offset, lastEpoch: number | undefined): void {
+  /**
+   * Truncates the leader epochs to the range of the log. Rebuilds them from the batches if they lack the epoch of the
+   * last one.
+   */
+  private *fitEpochs(
+    logStartOffset: Offset,
+    nextOffset: Offset,
+    lastEpoch: number | undefined,
+  ): ReadSteps<void> {
     const { epochs } = this;
     epochs.truncateFromEnd(nextOffset);
     const suspect =
@@ -373,7 +421,7 @@ class LogLoader {
     if (suspect) {
       epochs.clear();
       for (const segment of this.segments.all) {
-        segment.scan(0, segment.writtenBytes, batch => {
+        yield* segment.scanSteps(0, segment.writtenBytes, batch => {
           const epoch = batch.partitionLeaderEpoch;
           if (epoch >= 0 && epoch > (epochs.latestEpoch ?? -1)) epochs.assign(epoch, batch.baseOffset);
           return true;

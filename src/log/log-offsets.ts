@@ -1,21 +1,20 @@
 import { max64, min64, type Offset } from '../base/int64.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
-import type { FetchIsolation } from './fetch-data-info.ts';
-import type { ProducerStateManager } from './producer-state-manager.ts';
+import type { FetchIsolation } from './read/fetch-data-info.ts';
+import type { ProducerStateManager } from './producers/producer-state-manager.ts';
 
-/** What is written of the log. */
+/** The log whose offsets these are. */
 interface WrittenLog {
   readonly logEndOffset: Offset;
 }
 
 /**
- * Which records of a log count for whom: where it starts for consumers, below what they are committed, and below what
- * no transaction is open.
+ * The log start offset, the high watermark and the last stable offset of one log:
  *
  *     logStartOffset <= highWatermark <= logEndOffset,  lastStableOffset <= highWatermark
  *
- * The producer state knows which transactions are open. Whoever changes it otherwise than by an append, which concerns
- * nothing below the high watermark, calls {@link updateFirstUnstableOffset} then.
+ * The last stable offset depends on the open transactions in the producer state. After every change of that state other
+ * than an append, {@link updateFirstUnstableOffset} must be called.
  */
 export class LogOffsets {
   private readonly log: WrittenLog;
@@ -45,13 +44,13 @@ export class LogOffsets {
     return firstUnstable !== undefined && firstUnstable < committed ? firstUnstable : committed;
   }
 
-  /** What a reader may see lies below it. */
+  /** The exclusive upper bound of the offsets that a reader with `isolation` may see. */
   upperBound(isolation: FetchIsolation): Offset {
     if (isolation === 'logEnd') return this.log.logEndOffset;
     return isolation === 'txnCommitted' ? this.lastStableOffset : this.committed;
   }
 
-  /** Throws OFFSET_OUT_OF_RANGE below `logStartOffset` and above `logEndOffset`. */
+  /** Throws OFFSET_OUT_OF_RANGE if `offset` is below `logStartOffset` or above `logEndOffset`. */
   checkInRange(offset: Offset): void {
     const { start } = this;
     const { logEndOffset } = this.log;
@@ -62,7 +61,9 @@ export class LogOffsets {
     );
   }
 
-  /** Sets the high watermark, up or down, within `logStartOffset` and `logEndOffset` (S6). Whether it moved. */
+  /**
+   * Sets the high watermark, up or down, within `logStartOffset` and `logEndOffset` (S6). Returns whether it changed.
+   */
   updateHighWatermark(offset: Offset): boolean {
     const clipped = offset < this.start ? this.start : min64(offset, this.log.logEndOffset);
     if (clipped === this.committed) return false;
@@ -72,25 +73,28 @@ export class LogOffsets {
     return true;
   }
 
-  /** The records below `offset`, which is not above the high watermark, count for nobody any more. */
+  /** Raises the log start offset to `offset`, which must not be above the high watermark. */
   incrementLogStartOffset(offset: Offset): void {
     this.start = offset;
     this.producerState.onLogStartOffsetIncremented(offset);
     this.updateFirstUnstableOffset();
   }
 
-  /** The log is cut at `offset`. The high watermark may be above it still. */
+  /**
+   * Lowers the log start offset to `offset` if it is higher, after a truncation. The high watermark may be too high
+   * until it is updated.
+   */
   lowerLogStartOffset(offset: Offset): void {
     this.start = min64(this.start, offset);
   }
 
-  /** The log has no records, and starts at `logStartOffset`. The high watermark may be above its end still. */
+  /** Sets the start of a log that was emptied. The high watermark may be too high until it is updated. */
   restartAt(logStartOffset: Offset): void {
     this.start = logStartOffset;
     this.committed = max64(this.committed, logStartOffset);
   }
 
-  /** The producer state has changed. */
+  /** Call it after any change of the producer state that is not an append. */
   updateFirstUnstableOffset(): void {
     const first = this.producerState.firstUnstableOffset;
     this.firstUnstable = first === undefined ? undefined : max64(first, this.start);

@@ -1,10 +1,10 @@
 import { diff64, type Offset } from '../base/int64.ts';
 import type { LogConfig } from '../config/log-config.ts';
-import type { LogSegment } from './log-segment.ts';
-import type { LogSegments } from './log-segments.ts';
+import type { LogSegment } from './segment/log-segment.ts';
+import type { LogSegments } from './segment/log-segments.ts';
 
-/** A log, as far as retention needs it. */
-interface RetainedLog {
+/** The log whose old segments are deleted. */
+export interface RetainedLog {
   readonly segments: LogSegments;
   readonly config: LogConfig;
   readonly highWatermark: Offset;
@@ -14,10 +14,10 @@ interface RetainedLog {
 }
 
 /**
- * The oldest segments that may go: those that are too old (retention.ms, by the latest timestamp in them),
- * those that the log does not need to be retention.bytes large, and those below the log start offset.
- * Segments that reach to the high watermark or above it stay (S9). Under `compact` alone only the log start
- * offset counts. `onFuture` is told of a segment that stays because its records are of a time to come.
+ * Returns the oldest segments that may be deleted: those older than `retention.ms`, by their highest timestamp or,
+ * without timestamps, by their last write; those that exceed `retention.bytes`; and those below the log start offset.
+ * Segments that reach the high watermark are never deleted (S9). With `cleanup.policy=compact` alone, only the log
+ * start offset counts. `onFuture` is called for a segment that stays because its timestamps are in the future.
  */
 export function deletableSegments(
   log: RetainedLog,
@@ -39,7 +39,7 @@ export function deletableSegments(
     const belowStart = next !== undefined && next.baseOffset <= log.logStartOffset;
     if (!tooOld && !tooMuch && !belowStart) {
       if (byPolicy && config.retentionMs >= 0 && isOfTheFuture(segment, nowMs)) onFuture(segment);
-      // Of some segments compaction leaves nothing: they go with what follows them.
+      // Compaction can leave a segment empty. Delete it only together with the next one.
       if (segment.stagedBytes > 0) break;
       empty.push(segment);
       continue;
@@ -50,12 +50,15 @@ export function deletableSegments(
   return deletable;
 }
 
-function isOfTheFuture(segment: LogSegment, nowMs: number): boolean {
-  return segment.stagedBytes > 0 && segment.maxTimestampSoFar().timestamp > nowMs;
+function isOfTheFuture({ stagedBytes, indexes }: LogSegment, nowMs: number): boolean {
+  return stagedBytes > 0 && indexes.knowsMaxTimestamp && indexes.maxTimestampSoFar().timestamp > nowMs;
 }
 
 function isTooOld(segment: LogSegment, retentionMs: number, nowMs: number): boolean {
   if (retentionMs < 0 || segment.stagedBytes === 0) return false;
-  const { timestamp } = segment.maxTimestampSoFar();
-  return diff64(nowMs, timestamp >= 0 ? timestamp : segment.createdMs) > retentionMs;
+  const { indexes } = segment;
+  // While the indexes are being rebuilt the latest timestamp is unknown. A later check decides.
+  if (!indexes.knowsMaxTimestamp && !indexes.prepare()) return false;
+  const { timestamp } = indexes.maxTimestampSoFar();
+  return diff64(nowMs, timestamp >= 0 ? timestamp : segment.lastWrittenMs) > retentionMs;
 }

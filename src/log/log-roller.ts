@@ -1,9 +1,12 @@
 import type { Offset } from '../base/int64.ts';
 import type { LocalLog } from './local-log.ts';
 import type { LogEnvironment } from './log-environment.ts';
-import type { ProducerStateManager } from './producer-state-manager.ts';
+import type { ProducerStateManager } from './producers/producer-state-manager.ts';
 
-/** Begins the segments of one log. A start reads from the last of them on: each has a producer snapshot at its base. */
+/**
+ * Begins new segments of one log. Each gets a producer snapshot at its base offset, from which a later start can
+ * replay.
+ */
 export class LogRoller {
   private readonly environment: LogEnvironment;
   private readonly local: LocalLog;
@@ -15,19 +18,31 @@ export class LogRoller {
     this.producerState = producerState;
   }
 
-  /** See {@link UnifiedLog.roll}. Where there is no room for the files of a new segment, the one before it goes on. */
+  /** See {@link UnifiedLog.roll}. If the disk is full, the current segment stays active. */
   roll(baseOffset: Offset = this.local.stagedEndOffset): void {
+    this.rollTo(baseOffset, true);
+  }
+
+  /**
+   * As {@link roll}, if all segments are about to be deleted to make room on a full disk. Creates only an empty file;
+   * the caller takes the producer snapshot later.
+   */
+  rollWithoutSnapshot(): void {
+    this.rollTo(this.local.stagedEndOffset, false);
+  }
+
+  private rollTo(baseOffset: Offset, withSnapshot: boolean): void {
     const { local, producerState } = this;
     local.checkOnline();
     const hasRolled = local.dir.onDiskWithRoom(() => {
       if (!local.finishActiveSegment(baseOffset)) return false;
       producerState.updateMapEndOffset(baseOffset);
-      producerState.takeSnapshot();
+      if (withSnapshot) producerState.takeSnapshot();
       local.addSegment(baseOffset);
       return true;
     });
     if (!hasRolled) return;
-    // As in Kafka, the segment that is full goes to the disk in the background.
+    // As in Kafka, the closed segment is fsynced in the background.
     this.environment.runtime.timers.soon(() => {
       if (!local.isClosed && !local.dir.isOffline) void local.flush(baseOffset).catch(() => {});
     });

@@ -1,9 +1,9 @@
 import type { Timer, Timers } from '../runtime/runtime.ts';
 
-/** A period above this is never: the default of some intervals is the largest number there is. */
+/** Longer periods mean never. Kafka's default for some intervals is the largest possible number. */
 const PERIOD_MAX_MS = 0x7fff_ffff;
 
-/** Work that is due later; {@link shutdown} calls all of it off. */
+/** Runs delayed and periodic work until {@link shutdown}. */
 export class Scheduler {
   private readonly timers: Timers;
   private readonly waiting = new Set<Timer>();
@@ -22,7 +22,7 @@ export class Scheduler {
     this.waiting.add(timer);
   }
 
-  /** First when a period is over. `undefined`: never. */
+  /** Runs `work` after each period. `undefined`: never. */
   every(periodMs: number | undefined, work: () => void): void {
     if (periodMs === undefined || periodMs > PERIOD_MAX_MS) return;
     this.after(periodMs, () => {

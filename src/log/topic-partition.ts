@@ -5,8 +5,7 @@ export interface TopicPartition {
 }
 
 /**
- * `topic-partition`, unique because the part behind the last dash is the number. For `Map` keys and
- * messages.
+ * Returns `topic-partition`, for `Map` keys and messages. It is unique, because the partition follows the last dash.
  */
 export function topicPartitionKey({ topic, partition }: TopicPartition): string {
   return `${topic}-${partition}`;

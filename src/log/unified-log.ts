@@ -3,44 +3,54 @@ import type { LeaderEpoch, Offset, ProducerId, Timestamp } from '../base/int64.t
 import type { Uuid } from '../base/uuid.ts';
 import type { LogConfig } from '../config/log-config.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
-import type { FetchDataInfo, FetchIsolation, LogOffsetMetadata } from './fetch-data-info.ts';
+import type { FetchDataInfo, FetchIsolation, LogOffsetMetadata } from './read/fetch-data-info.ts';
 import type { EpochEntry, LeaderEpochFileCache, OffsetAndEpoch } from './leader-epoch-file-cache.ts';
 import { LocalLog, type LocalLogOwner } from './local-log.ts';
-import type { LogAppendInfo } from './log-append-info.ts';
-import { type AppendOptions, LogAppender } from './log-appender.ts';
+import type { LogAppendInfo } from './append/log-append-info.ts';
+import { type AppendOptions, LogAppender } from './append/log-appender.ts';
 import { LogCutter } from './log-cutter.ts';
 import type { LogDirectoryState, LogEnvironment } from './log-environment.ts';
 import type { LoadedLog } from './log-loader.ts';
-import type { TimestampAndOffset } from './log-offset-lookup.ts';
+import type { TimestampAndOffset } from './read/log-offset-lookup.ts';
 import { LogOffsets } from './log-offsets.ts';
-import type { LogOffsetsListener } from './log-offsets-listener.ts';
-import { LogQueries } from './log-queries.ts';
+
+import { LogQueries } from './read/log-queries.ts';
 import { LogRoller } from './log-roller.ts';
-import type { LogSegment, SegmentFiles } from './log-segment.ts';
-import type { LogSegments } from './log-segments.ts';
-import { writeTopicId } from './partition-metadata-file.ts';
-import type { ProducerStateEntry } from './producer-state-entry.ts';
-import type { ProducerStateManager } from './producer-state-manager.ts';
+import type { LogSegment, SegmentFiles } from './segment/log-segment.ts';
+import type { LogSegments } from './segment/log-segments.ts';
+import { writeTopicId } from './directories/partition-metadata-file.ts';
+import type { ProducerStateEntry } from './producers/producer-state-entry.ts';
+import type { ProducerStateManager } from './producers/producer-state-manager.ts';
 import type { TopicPartition } from './topic-partition.ts';
-import type { AbortedTxn } from './transaction-index.ts';
-import type { VerificationGuard } from './verification-guard.ts';
+import type { AbortedTxn } from './segment/transaction-index.ts';
+import type { VerificationGuard } from './append/verification-guard.ts';
 
 export type { OffsetAndEpoch } from './leader-epoch-file-cache.ts';
-export type { TimestampAndOffset } from './log-offset-lookup.ts';
-export type { AppendOptions } from './log-appender.ts';
-export type { AppendOrigin } from './log-validator.ts';
+export type { TimestampAndOffset } from './read/log-offset-lookup.ts';
+export type { AppendOptions } from './append/log-appender.ts';
+export type { AppendOrigin } from './append/log-validator.ts';
+
+/** Receives changes of a log's offsets. The methods are called synchronously and must not throw. */
+export interface LogOffsetsListener {
+  /** `logEndOffset` has increased. Called once per write, before the callbacks of `onWritten`. */
+  onLogEndOffsetAdvanced?(log: UnifiedLog): void;
+  /** The high watermark or the last stable offset has changed. */
+  onHighWatermarkUpdated?(log: UnifiedLog): void;
+  /** `logStartOffset` has increased. */
+  onLogStartOffsetIncremented?(log: UnifiedLog): void;
+}
 
 /**
  * The log of one partition on this broker.
  *
- * An append has two halves. The synchronous one validates, assigns offsets, updates producer state, leader
- * epochs and indexes, and stages the bytes: `stagedEndOffset` moves. At the end of the turn {@link
- * LogWriter} writes what all logs have staged; then `logEndOffset` moves, readers see the records, and the
- * callbacks of {@link LogAppendInfo.onWritten} run.
+ * An append has two halves. The first is synchronous: it validates the records, assigns offsets, updates producer
+ * state, leader epochs and indexes, stages the bytes, and raises `stagedEndOffset`. At the end of the turn of the event
+ * loop {@link LogWriter} writes the staged bytes of all logs. Then `logEndOffset` rises, readers see the records, and
+ * the callbacks of {@link LogAppendInfo.onWritten} run.
  *
  *     logStartOffset <= highWatermark <= logEndOffset <= stagedEndOffset,  lastStableOffset <= highWatermark
  *
- * Methods throw `KafkaError`; KAFKA_STORAGE_ERROR once the log directory has failed (S8).
+ * Methods throw `KafkaError`, with KAFKA_STORAGE_ERROR if the log directory is offline (S8).
  */
 export class UnifiedLog implements LocalLogOwner {
   readonly topicPartition: TopicPartition;
@@ -49,9 +59,9 @@ export class UnifiedLog implements LocalLogOwner {
   readonly leaderEpochCache: LeaderEpochFileCache;
   readonly producerState: ProducerStateManager;
   listener: LogOffsetsListener | undefined;
-  /** What the cleaner has noted: all below is compacted. `undefined` if it was never here. */
+  /** The offset up to which the log is compacted; `undefined` if it never was. */
   cleanerCheckpoint: Offset | undefined;
-  /** What the checkpoint of the log directory says of {@link recoveryPoint}, as far as is known. */
+  /** The highest value that the checkpoint file of the log directory may have for {@link recoveryPoint}. */
   checkpointedRecoveryPoint: Offset;
 
   private readonly environment: LogEnvironment;
@@ -82,14 +92,14 @@ export class UnifiedLog implements LocalLogOwner {
     this.queries = new LogQueries(environment, this, this.local, this.offsets);
   }
 
-  // What it is.
+  // Properties.
 
   /** The absolute path of the partition's directory. */
   get directory(): string {
     return this.local.directory;
   }
 
-  /** The one of `log.dirs` that holds it. */
+  /** The path of the log directory that contains the partition. */
   get logDirectory(): string {
     return this.dir.path;
   }
@@ -110,12 +120,12 @@ export class UnifiedLog implements LocalLogOwner {
     return this.offsets.logStartOffset;
   }
 
-  /** Behind the last record that is written (under the `fsync` policy: and synced). */
+  /** The offset after the last written record; with `log.durability=fsync`, after the last synced one. */
   get logEndOffset(): Offset {
     return this.local.logEndOffset;
   }
 
-  /** What the next append gets. */
+  /** The offset that the next appended record will get. */
   get stagedEndOffset(): Offset {
     return this.local.stagedEndOffset;
   }
@@ -124,12 +134,12 @@ export class UnifiedLog implements LocalLogOwner {
     return this.offsets.highWatermark;
   }
 
-  /** The first offset of the oldest open transaction if that is below the high watermark, which it is else. */
+  /** The first offset of the oldest open transaction, if it is below the high watermark; else the high watermark. */
   get lastStableOffset(): Offset {
     return this.offsets.lastStableOffset;
   }
 
-  /** All below is known to be on disk: a start after a crash reads from here. */
+  /** All records below this offset are known to be on disk. After a crash, recovery starts here. */
   get recoveryPoint(): Offset {
     return this.local.recoveryPoint;
   }
@@ -149,11 +159,11 @@ export class UnifiedLog implements LocalLogOwner {
   // Appending.
 
   /**
-   * A transactional batch of a client or a coordinator is to be appended: what its append needs as `verificationGuard`,
-   * once the coordinator of the transaction has said that this partition belongs to it. `undefined`: nobody has to be
-   * asked, since its transaction is open here, or since transactions are not verified. `supportsEpochBump`: the
-   * producer speaks transaction version 2, and the coordinator is asked to add the partition. Throws
-   * INVALID_PRODUCER_EPOCH.
+   * Returns the guard that a transactional batch needs as `verificationGuard` to be appended. The caller must first ask
+   * the transaction coordinator whether this partition belongs to the transaction. Returns `undefined` if no
+   * verification is needed, because the transaction is already open here or verification is disabled.
+   * `supportsEpochBump`: the producer uses transaction version 2, and the coordinator is asked to add the partition.
+   * Throws INVALID_PRODUCER_EPOCH.
    */
   maybeStartTransactionVerification(
     producerId: ProducerId,
@@ -161,7 +171,7 @@ export class UnifiedLog implements LocalLogOwner {
     producerEpoch: number,
     supportsEpochBump: boolean,
   ): VerificationGuard | undefined {
-    // Such a producer has not told the coordinator of the partition: that is done with the question.
+    // With transaction version 2 the request to the coordinator is always needed, because it also adds the partition.
     if (!supportsEpochBump && !this.environment.verifiesTransactions()) return undefined;
     const nowMs = this.environment.runtime.clock.wallMs();
     return this.producerState.maybeStartVerification(
@@ -174,30 +184,33 @@ export class UnifiedLog implements LocalLogOwner {
   }
 
   /**
-   * Appends records of a producer or of the broker itself, at `stagedEndOffset`. `records` is changed in
-   * place (base offset, leader epoch) and kept: the caller no longer touches it. Throws what {@link
-   * validateAndAssignOffsets} and
-   * {@link ProducerStateManager.validate} throw, INVALID_TXN_STATE for transactional records that begin a transaction
-   * without the guard that verification asks for, RECORD_LIST_TOO_LARGE for more than a segment holds; then
-   * nothing was appended.
+   * Appends records of a client or of this broker at `stagedEndOffset`. Writes base offset and leader epoch into
+   * `records` and keeps the buffer: the caller must not use it afterwards. If it throws, nothing was appended: the
+   * errors of {@link validateAndAssignOffsets} and {@link ProducerStateManager.validate}; INVALID_TXN_STATE if records
+   * begin a transaction without the required guard; RECORD_LIST_TOO_LARGE if they do not fit into a segment.
    */
   appendAsLeader(records: Buffer, leaderEpoch: LeaderEpoch, options?: AppendOptions): LogAppendInfo {
     return this.appender.appendAsLeader(records, leaderEpoch, options);
   }
 
   /**
-   * Appends batches that the leader has given offsets to, as they are. They may begin behind
-   * `stagedEndOffset`, not below; only an empty log may be given a batch that holds its start in the middle. A
-   * batch at the end that is not whole is left out. Returns what became of the last of them. Throws
-   * CORRUPT_MESSAGE, INVALID_RECORD; then nothing was appended.
+   * Appends batches that were fetched from the leader, with their offsets. They must start at `stagedEndOffset` or
+   * above; only in an empty log may the first batch start below the log start offset and contain it. Ignores an
+   * incomplete batch at the end. Returns the result of the last batch. If it throws CORRUPT_MESSAGE or INVALID_RECORD,
+   * nothing was appended.
    */
   appendAsFollower(records: Buffer): LogAppendInfo {
     return this.appender.appendAsFollower(records);
   }
 
-  /** Writes what is staged at once, rather than at the end of the turn (with pooled writes: does nothing). */
+  /** Starts to write the staged appends now, not at the end of the turn of the event loop. */
   writeStaged(): void {
     this.local.writeStaged();
+  }
+
+  /** Delays the writing of staged appends until `work` is done. */
+  holdAppends(work: Promise<void>): void {
+    this.local.holdAppends(work);
   }
 
   /** For {@link LocalLog}. */
@@ -205,17 +218,17 @@ export class UnifiedLog implements LocalLogOwner {
     this.cutter.forgetFrom(offset);
   }
 
-  /** Whether {@link checkSpace} throws. */
+  /** Whether {@link checkSpace} would throw. */
   get isShortOfSpace(): boolean {
     return this.dir.space?.isLow === true;
   }
 
-  /** Whether every append is refused: the file system has no room at all. */
+  /** Whether every append is refused because the disk is full. */
   get hasNoRoom(): boolean {
     return this.dir.space?.state === 'full';
   }
 
-  /** Throws KAFKA_STORAGE_ERROR where the log directory is short of space for records of producers and leaders. */
+  /** Throws KAFKA_STORAGE_ERROR if the log directory has too little free space for records of producers and leaders. */
   checkSpace(): void {
     this.dir.space?.checkNotLow();
   }
@@ -225,7 +238,12 @@ export class UnifiedLog implements LocalLogOwner {
     this.listener?.onLogEndOffsetAdvanced?.(this);
   }
 
-  /** The log directory has failed: whoever waits for an append is told so. */
+  /** For {@link LogCutter}. */
+  onLogStartOffsetIncremented(): void {
+    this.listener?.onLogStartOffsetIncremented?.(this);
+  }
+
+  /** Fails all pending appends, because the log directory is offline. */
   markOffline(): void {
     this.local.markOffline();
   }
@@ -233,9 +251,9 @@ export class UnifiedLog implements LocalLogOwner {
   // Reading.
 
   /**
-   * Plans a read from `startOffset` of up to `maxBytes`, below what `isolation` allows; loads nothing yet.
-   * With `minOneMessage` the first batch comes whole even if it is larger; without, a first batch that is
-   * larger is not given at all. Throws OFFSET_OUT_OF_RANGE below `logStartOffset` and above `logEndOffset`.
+   * Plans a read of up to `maxBytes` from `startOffset` on, as far as `isolation` allows. No data is loaded yet. With
+   * `minOneMessage` the first batch is returned even if it is larger than `maxBytes`. Throws OFFSET_OUT_OF_RANGE if
+   * `startOffset` is below `logStartOffset` or above `logEndOffset`.
    */
   read(
     startOffset: Offset,
@@ -246,26 +264,28 @@ export class UnifiedLog implements LocalLogOwner {
     return this.queries.read(startOffset, maxBytes, isolation, minOneMessage);
   }
 
-  /** Where `offset` lies: the batch's own place if it was appended lately, else one shortly before it. */
+  /**
+   * The position of `offset` in its segment: exact if the batch is in the tail cache, else that of an index entry
+   * before it.
+   */
   offsetMetadata(offset: Offset): LogOffsetMetadata {
     return this.queries.offsetMetadata(offset);
   }
 
   /**
-   * The first record whose timestamp is at or above `target`, or one of the special targets: -1 latest (the
-   * bound of `isolation`), -2 earliest, -3 the record with the highest timestamp, -4 earliest local, -5
-   * latest tiered. `undefined` if there is none.
+   * Returns the first record whose timestamp is >= `target`, or the offset for a special target: -1 latest (limited by
+   * `isolation`), -2 earliest, -3 the record with the highest timestamp, -4 earliest local, -5 latest tiered.
+   * `undefined` if there is none. Returns a promise if much of the log has to be read.
    */
   fetchOffsetByTimestamp(
     target: Timestamp,
     isolation: FetchIsolation = 'highWatermark',
-  ): TimestampAndOffset | undefined {
+  ): TimestampAndOffset | undefined | Promise<TimestampAndOffset | undefined> {
     return this.queries.fetchOffsetByTimestamp(target, isolation);
   }
 
   /**
-   * For ListOffsets v0: up to `maxOffsets` starts of segments that are older than `timestamp`, newest
-   * first.
+   * For ListOffsets v0: the base offsets of up to `maxOffsets` segments that are older than `timestamp`, newest first.
    */
   legacyFetchOffsetsBefore(timestamp: Timestamp, maxOffsets: number): Offset[] {
     return this.queries.legacyFetchOffsetsBefore(timestamp, maxOffsets);
@@ -273,13 +293,13 @@ export class UnifiedLog implements LocalLogOwner {
 
   // High watermark.
 
-  /** Sets it, up or down, within `logStartOffset` and `logEndOffset` (S6). Returns what it became. */
+  /** Sets the high watermark, up or down, within `logStartOffset` and `logEndOffset` (S6). Returns the new value. */
   updateHighWatermark(offset: Offset): Offset {
     if (this.offsets.updateHighWatermark(offset)) this.listener?.onHighWatermarkUpdated?.(this);
     return this.highWatermark;
   }
 
-  /** Moves it up to `offset`, which may not be above `logEndOffset`. Whether it moved. */
+  /** Raises the high watermark to `offset`, which must not be above `logEndOffset`. Returns whether it changed. */
   maybeIncrementHighWatermark(offset: Offset): boolean {
     invariant(
       offset <= this.logEndOffset,
@@ -293,7 +313,7 @@ export class UnifiedLog implements LocalLogOwner {
 
   // Leader epochs.
 
-  /** Notes that `epoch` begins at `startOffset`: for a new leader, its log end offset. */
+  /** Records that `epoch` starts at `startOffset`. For a new leader that is its log end offset. */
   assignEpochStartOffset(epoch: LeaderEpoch, startOffset: Offset): void {
     if (epoch < 0) return;
     const { latest } = this.leaderEpochCache;
@@ -306,56 +326,59 @@ export class UnifiedLog implements LocalLogOwner {
   }
 
   /**
-   * The highest epoch that is not above `epoch`, and where it ends (exclusive); `undefined` if that is not
-   * known.
+   * Returns the highest known epoch that is not above `epoch`, with its end offset (exclusive); `undefined` if it is
+   * unknown.
    */
   endOffsetForEpoch(epoch: LeaderEpoch): OffsetAndEpoch | undefined {
     return this.leaderEpochCache.endOffsetFor(epoch, this.logEndOffset);
   }
 
-  // Rolling, cutting, deleting.
+  // Segments, truncation and retention.
 
-  /** Begins a new segment. */
+  /** Closes the active segment and begins a new one. */
   roll(baseOffset?: Offset): void {
     this.roller.roll(baseOffset);
   }
 
-  /** Begins a new segment when `segment.ms` is over also if no record comes: what is old may be cleaned and go. */
+  /**
+   * Begins a new segment if `segment.ms` is over, even without an append, so that the old one can be compacted or
+   * deleted.
+   */
   rollIfDue(): void {
     this.roller.rollIfDue();
   }
 
-  /** Resolves when nothing staged waits for a write or fsync; `undefined` if that is so now. */
+  /** Resolves when no append is pending; returns `undefined` if none is pending now. */
   settled(): Promise<void> | undefined {
     return this.local.settled();
   }
 
   /**
-   * Removes the records at and behind `offset`. Whether there were any. With pooled writes await {@link
-   * settled} first.
+   * Removes the records at and above `offset`. Returns whether there were any. With pooled writes wait for
+   * {@link settled} first.
    */
   truncateTo(offset: Offset): boolean {
     return this.cutter.truncateTo(offset);
   }
 
-  /** Removes all records; the log is empty at `offset`. */
+  /** Removes all records. The log continues at `offset`. */
   truncateFullyAndStartAt(offset: Offset, logStartOffset: Offset = offset): void {
     this.cutter.truncateFullyAndStartAt(offset, logStartOffset);
   }
 
   /**
-   * DeleteRecords, or what the leader says: records below `offset` are no longer served, and their segments
-   * go with the next
-   * {@link deleteOldSegments}. OFFSET_OUT_OF_RANGE above the high watermark (S9). Whether it moved.
+   * Raises the log start offset to `offset`, for DeleteRecords or as told by the leader. Records below it are no longer
+   * served; {@link deleteOldSegments} removes their segments. Returns whether it changed. Throws OFFSET_OUT_OF_RANGE
+   * above the high watermark (S9).
    */
   maybeIncrementLogStartOffset(offset: Offset, reason: string): boolean {
     return this.cutter.maybeIncrementLogStartOffset(offset, reason);
   }
 
   /**
-   * Deletes the segments that retention.ms, retention.bytes or the log start offset lets go, never what is
-   * at or above the high watermark (S9). Files get `.deleted` names at once and go after
-   * `file.delete.delay.ms`. Returns how many.
+   * Deletes the segments that `retention.ms`, `retention.bytes` or the log start offset allow to delete, but none that
+   * reaches the high watermark (S9). Their files are renamed to `.deleted` now and removed after
+   * `file.delete.delay.ms`. Returns the number of segments.
    */
   deleteOldSegments(): number {
     return this.cutter.deleteOldSegments();
@@ -363,7 +386,7 @@ export class UnifiedLog implements LocalLogOwner {
 
   // Compaction.
 
-  /** Changes when what the log held before may be gone from its end, or the log has ended. */
+  /** Changes whenever records are removed from the end of the log, and when the log is closed. */
   get life(): number {
     return this.local.isClosed ? -1 : this.local.rewinds;
   }
@@ -374,21 +397,21 @@ export class UnifiedLog implements LocalLogOwner {
   }
 
   /**
-   * Puts a compacted segment at `baseOffset`, in `.cleaned` files that are on disk, in the place of `old`. `false` if
-   * some of those are gone (retention): then nothing has changed.
+   * Replaces the segments `old` by the compacted segment at `baseOffset`, whose `.cleaned` files are on disk. Returns
+   * `false` and changes nothing if some of `old` were deleted meanwhile.
    */
   replaceSegments(old: readonly LogSegment[], baseOffset: Offset, files: SegmentFiles): boolean {
     return this.cutter.replaceSegments(old, baseOffset, files);
   }
 
-  /** What an error of the disk means for this log: see {@link LogDirectoryState.storageError}. */
+  /** Handles a disk error of this log. See {@link LogDirectoryState.storageError}. */
   storageError(error: unknown): unknown {
     return this.dir.storageError(error);
   }
 
   // Durability.
 
-  /** Milliseconds (monotonic) since everything was known to be on disk. */
+  /** When all records were last known to be on disk. Monotonic clock, ms. */
   get lastFlushTimeMs(): number {
     return this.local.lastFlushTimeMs;
   }
@@ -397,40 +420,42 @@ export class UnifiedLog implements LocalLogOwner {
     return this.local.isDirty;
   }
 
-  /** Of a log that was just loaded: whether it has records that would count as durable and may not be. */
+  /** Whether a newly loaded log has records that must be fsynced before it is used. */
   get owesSync(): boolean {
     return this.local.owesSync;
   }
 
   /**
-   * Writes what is staged and fsyncs what lies below `upTo` (exclusive; default: all), then the recovery
-   * point moves.
+   * Writes the staged appends, fsyncs the segments below `upTo` (exclusive; default: the end), and raises the recovery
+   * point.
    */
   flush(upTo?: Offset): Promise<void> {
     return this.local.flush(upTo);
   }
 
   /** For {@link LocalLog}. */
-  persistBesideSegments(): void {
-    this.leaderEpochCache.persist();
+  persistBesideSegments(): Promise<void> {
+    return this.leaderEpochCache.persistAside(() => !this.local.isClosed);
   }
 
   /**
-   * Leaves the directory so that a start reads no segment: everything written and synced, a producer
-   * snapshot at the end.
+   * Closes the log so that the next start needs no recovery: writes and fsyncs everything, and takes a producer
+   * snapshot.
    */
   async close(): Promise<void> {
     const { local } = this;
     if (local.isClosed) return;
     if (!this.dir.isOffline) {
       await local.settled();
+      this.dir.onDisk(() => local.finishIndexes());
       await local.flush();
+      if (local.logEndOffset > 0) await local.persistBesideSegments();
       this.dir.onDisk(() => this.persistEnd());
     }
     local.closeFiles();
   }
 
-  /** As {@link close}, in one turn, for a log whose appends are written. Throws `DiskError`. */
+  /** As {@link close}, synchronously, for a log without pending appends. Throws `DiskError`. */
   closeNow(): void {
     this.local.syncNow();
     this.persistEnd();
@@ -445,33 +470,33 @@ export class UnifiedLog implements LocalLogOwner {
 
   // A move to another log directory.
 
-  /** Writes all that is staged, and fsyncs it where appends wait for that, on the event loop. */
+  /** Completes all pending appends on the event loop: writes them, and fsyncs them if required. */
   finishAppends(): void {
     this.local.finishAppends();
   }
 
-  /** Calls `callback` when no fsync of appends is under way: at once if that is so now. */
+  /** Calls `callback` when no fsync of appends is in progress, possibly at once. */
   whenNotSyncing(callback: () => void): void {
     this.local.whenNotSyncing(callback);
   }
 
-  /** Another log has taken its place: the directory gets the name `directory`. Reads that have begun go on. */
+  /** Renames the directory after another log has replaced this one. Reads that have begun continue. */
   moveAside(directory: string): void {
     this.local.moveAside(directory);
   }
 
-  /** After {@link moveAside}: nobody reads any more. */
+  /** Closes the files after {@link moveAside}, when no read uses them any more. */
   releaseFiles(): void {
     this.local.closeFiles();
   }
 
-  // Changes from outside.
+  // Configuration, topic id and deletion.
 
   updateConfig(config: LogConfig): void {
     this.local.config = config;
   }
 
-  /** Writes `partition.metadata`. INCONSISTENT_TOPIC_ID if the directory has another id. */
+  /** Writes `partition.metadata`. Throws INCONSISTENT_TOPIC_ID if the directory belongs to another topic id. */
   assignTopicId(topicId: Uuid): void {
     if (this.currentTopicId === topicId) return;
     if (this.currentTopicId !== undefined) {
@@ -485,7 +510,7 @@ export class UnifiedLog implements LocalLogOwner {
     this.currentTopicId = topicId;
   }
 
-  /** Moves the directory out of the way, to be deleted or looked at; the log takes no more calls. */
+  /** Renames the directory of a deleted or stray partition to `directory`, and closes the log. */
   retireTo(directory: string): void {
     this.local.retireTo(directory);
   }

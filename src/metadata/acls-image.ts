@@ -1,17 +1,42 @@
 import { PersistentMap } from '../base/persistent-map.ts';
 import type { Uuid } from '../base/uuid.ts';
+import { type Acl, aclKey } from '../security/acl/acl.ts';
 import { type MetadataRecord, type MetadataRecordData, metadataRecord } from './metadata-record.ts';
+import type { TableDelta } from './table-delta.ts';
 
 /** Kafka's numbers for types, operations and permissions. */
 export type AccessControlEntry = Readonly<MetadataRecordData<'AccessControlEntryRecord'>>;
 
 export class AclsImage {
-  static readonly EMPTY = new AclsImage(PersistentMap.empty());
+  static readonly EMPTY = new AclsImage(PersistentMap.empty(), PersistentMap.empty());
 
+  /** By id. */
   readonly acls: PersistentMap<Uuid, AccessControlEntry>;
+  /** The id of an ACL by {@link aclKey}: of one of them, should two have the same content. */
+  private readonly ids: PersistentMap<string, Uuid>;
 
-  constructor(acls: PersistentMap<Uuid, AccessControlEntry>) {
+  private constructor(acls: PersistentMap<Uuid, AccessControlEntry>, ids: PersistentMap<string, Uuid>) {
     this.acls = acls;
+    this.ids = ids;
+  }
+
+  /** The id of the ACL with this content; `undefined` if there is none. */
+  idOf(acl: Acl): Uuid | undefined {
+    return this.ids.get(aclKey(acl));
+  }
+
+  /** The image with the changes of `delta`, which is on top of this one. */
+  apply(delta: TableDelta<Uuid, AccessControlEntry>): AclsImage {
+    const ids = this.ids.mutate(draft => {
+      for (const id of delta.changes.keys()) {
+        const before = this.acls.get(id);
+        if (before === undefined) continue;
+        const key = aclKey(before);
+        if (draft.get(key) === id) draft.delete(key);
+      }
+      for (const [id, acl] of delta.changes) if (acl !== undefined) draft.set(aclKey(acl), id);
+    });
+    return new AclsImage(delta.apply(), ids);
   }
 
   *records(): Iterable<MetadataRecord> {

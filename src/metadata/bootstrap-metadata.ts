@@ -1,14 +1,15 @@
-import { join } from 'node:path';
-import { bufferSnapshot, encodeSnapshot, snapshotBatches } from '../raft/snapshot-file.ts';
+import { MalformedError } from '../base/byte-reader.ts';
+import { Errors, KafkaError } from '../protocol/errors.ts';
+import { bufferSnapshot, snapshotBatches } from '../raft/snapshot-file.ts';
 import type { Disk } from '../runtime/runtime.ts';
 import { defaultFeatureLevels } from './features.ts';
 import { type MetadataRecord, metadataRecord } from './metadata-record.ts';
-import { decodeMetadataRecord, encodeMetadataRecord } from './metadata-record-serde.ts';
+import { decodeMetadataRecord } from './metadata-record-serde.ts';
 import { METADATA_VERSION_LATEST } from './metadata-version.ts';
 
 /**
- * The file in each log directory that holds the first records of a new cluster, in the form of a snapshot. The first
- * active controller writes them into the empty log; after that nobody reads the file.
+ * The file in each log directory that holds the first records of a new cluster where it was formatted before Kafka 4.4,
+ * in the form of a snapshot. Since then they are in the first snapshot of the metadata log.
  */
 export const BOOTSTRAP_CHECKPOINT = 'bootstrap.checkpoint';
 
@@ -24,14 +25,8 @@ export function defaultBootstrapRecords(metadataVersion: number): MetadataRecord
   return featureLevelRecords(defaultFeatureLevels(metadataVersion));
 }
 
-/** The content of the file. `wallMs` is the clock that its batches are stamped with. */
-export function encodeBootstrapCheckpoint(records: readonly MetadataRecord[], wallMs: () => number): Buffer {
-  const header = { lastContainedLogTimestamp: 0, kraftVersion: 0, voters: undefined };
-  return encodeSnapshot(0, header, [records.map(encodeMetadataRecord)], wallMs);
-}
-
-/** The reverse; bytes in the records are views of `content`. Throws `MalformedError` for a damaged file. */
-export function decodeBootstrapCheckpoint(content: Buffer): MetadataRecord[] {
+/** The metadata records of a small snapshot; bytes in them are views of `content`. Throws `MalformedError`. */
+export function decodeBootstrapRecords(content: Buffer): MetadataRecord[] {
   const records: MetadataRecord[] = [];
   for (const batch of snapshotBatches(bufferSnapshot(content))) {
     for (const value of batch.records) records.push(decodeMetadataRecord(value));
@@ -40,11 +35,27 @@ export function decodeBootstrapCheckpoint(content: Buffer): MetadataRecord[] {
 }
 
 /**
- * The first records of a new cluster: those that formatting left in the directory of the metadata log or, without the
- * file, the newest feature levels. Throws `MalformedError` for a damaged file.
+ * The first records of a new cluster, which the first active controller writes into the empty log: those of the first
+ * file of `files` that holds any or, without one, the newest feature levels. Throws KAFKA_STORAGE_ERROR for a damaged
+ * file.
  */
-export function readBootstrapMetadata(disk: Disk, metadataLogDir: string): MetadataRecord[] {
-  const path = join(metadataLogDir, BOOTSTRAP_CHECKPOINT);
-  if (disk.statSync(path) === undefined) return defaultBootstrapRecords(METADATA_VERSION_LATEST);
-  return decodeBootstrapCheckpoint(disk.readFileSync(path));
+export function readBootstrapMetadata(disk: Disk, files: readonly string[]): MetadataRecord[] {
+  for (const path of files) {
+    if (disk.statSync(path) === undefined) continue;
+    const records = readRecords(disk, path);
+    if (records.length > 0) return records;
+  }
+  return defaultBootstrapRecords(METADATA_VERSION_LATEST);
+}
+
+function readRecords(disk: Disk, path: string): MetadataRecord[] {
+  try {
+    return decodeBootstrapRecords(disk.readFileSync(path));
+  } catch (error) {
+    if (!(error instanceof MalformedError)) throw error;
+    const text =
+      `${path} is damaged: ${error.message}. It holds the feature levels of a new cluster, and this node has no metadata ` +
+      'yet: copy the file from another controller, or remove it to begin with the newest levels, and start again';
+    throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, text);
+  }
 }

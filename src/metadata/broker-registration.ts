@@ -1,5 +1,6 @@
 import type { BrokerEpoch } from '../base/int64.ts';
 import type { Uuid } from '../base/uuid.ts';
+import { DirectoryId } from './directory-id.ts';
 import type { MetadataRecordData } from './metadata-record.ts';
 import type { FeatureRange } from './features.ts';
 
@@ -25,10 +26,23 @@ export interface BrokerRegistration {
   readonly fenced: boolean;
   readonly inControlledShutdown: boolean;
   readonly isMigratingZkBroker: boolean;
-  /** The ids of its online log directories, sorted. */
+  /**
+   * The ids of its online log directories, sorted. Empty if the broker registered below the `metadata.version` that
+   * has directories and not again since: nothing is known of them.
+   */
   readonly directories: readonly Uuid[];
   /** Directories that get no new replicas; null where the broker said nothing of them. */
   readonly cordonedDirectories: readonly Uuid[] | null;
+}
+
+/**
+ * Whether a log directory of the broker is online, as far as the metadata says. A replica that was not assigned to a
+ * directory yet counts as online, and so does every directory of a broker whose directories are not known.
+ */
+export function isDirectoryOnline({ directories }: BrokerRegistration, directory: Uuid): boolean {
+  if (directory === DirectoryId.MIGRATING || directory === DirectoryId.UNASSIGNED) return true;
+  if (directory === DirectoryId.LOST) return false;
+  return directories.length === 0 || directories.includes(directory);
 }
 
 export interface ControllerRegistration {

@@ -6,7 +6,8 @@ import {
   controllerRegistrationRecord,
 } from './broker-registration.ts';
 import { type MetadataRecord, metadataRecord } from './metadata-record.ts';
-import { metadataVersionSupports, recordVersions } from './metadata-version.ts';
+import { metadataVersionSupports } from './metadata-version.ts';
+import { recordVersionAt } from './record-levels.ts';
 
 /** The nodes that have registered. */
 export class ClusterImage {
@@ -34,7 +35,7 @@ export class ClusterImage {
   }
 
   *records(metadataVersion: number): Iterable<MetadataRecord> {
-    const version = recordVersions.registerBroker(metadataVersion);
+    const version = recordVersionAt('RegisterBrokerRecord', metadataVersion);
     for (const broker of this.brokers.values()) {
       const data = brokerRegistrationRecord(broker);
       if (version < 4) data.cordonedLogDirs = null;

@@ -39,12 +39,18 @@ const LEVELS: ReadonlyMap<string, readonly FeatureLevel[]> = new Map([
     FeatureName.ELIGIBLE_LEADER_REPLICAS_VERSION,
     [{ level: 1, bootstrapMetadataVersion: 26, requiredMetadataVersion: 23 }],
   ],
-  [FeatureName.SHARE_VERSION, [{ level: 1, bootstrapMetadataVersion: 28, requiredMetadataVersion: 0 }]],
+  [
+    FeatureName.SHARE_VERSION,
+    [
+      { level: 1, bootstrapMetadataVersion: 28, requiredMetadataVersion: 0 },
+      { level: 2, bootstrapMetadataVersion: 31, requiredMetadataVersion: 0 },
+    ],
+  ],
   [FeatureName.STREAMS_VERSION, [{ level: 1, bootstrapMetadataVersion: 29, requiredMetadataVersion: 0 }]],
 ]);
 
 /**
- * The levels that this broker can live with, which are those of Kafka 4.3, so that each can take over the other's
+ * The levels that this broker can live with, which are those of Kafka 4.4, so that each can take over the other's
  * storage. What a client may use is said by the APIs that are advertised: a level alone brings none of them.
  */
 export const SUPPORTED_FEATURES: ReadonlyMap<string, FeatureRange> = new Map([
@@ -56,9 +62,15 @@ export const SUPPORTED_FEATURES: ReadonlyMap<string, FeatureRange> = new Map([
 ]);
 
 /**
+ * Only in the registrations of our own nodes, so that the controller tells them from those of Apache Kafka, for which
+ * other configurations are valid. It has no levels, and nobody agrees on one.
+ */
+export const OWN_NODE_FEATURE = 'odradek';
+
+/**
  * The levels that new storage starts with at a level of `metadata.version`, as Kafka's format tool chooses them:
  * `metadata.version` first, then the others above 0 by name. `kraft.version` is not among them: it is a control record
- * of the Raft log, see {@link defaultKRaftVersion}.
+ * of the Raft log.
  */
 export function defaultFeatureLevels(metadataVersion: number): Map<string, number> {
   const levels = new Map<string, number>([[FeatureName.METADATA_VERSION, metadataVersion]]);
@@ -68,11 +80,6 @@ export function defaultFeatureLevels(metadataVersion: number): Map<string, numbe
     if (level > 0) levels.set(name, level);
   }
   return levels;
-}
-
-/** The level of `kraft.version` that a new quorum starts with: 1 allows its voters to change. */
-export function defaultKRaftVersion(metadataVersion: number): number {
-  return defaultLevel(FeatureName.KRAFT_VERSION, metadataVersion);
 }
 
 /** The level of `metadata.version` without which `feature` may not be at `level`. */

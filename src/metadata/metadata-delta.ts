@@ -1,5 +1,5 @@
 import { unreachable } from '../base/assert.ts';
-import { AclsImage, type AccessControlEntry } from './acls-image.ts';
+import type { AccessControlEntry } from './acls-image.ts';
 import { ClientQuotasDelta } from './client-quotas-delta.ts';
 import { ClusterDelta } from './cluster-delta.ts';
 import { ConfigResourceType } from './config-resource.ts';
@@ -120,7 +120,7 @@ export class MetadataDelta {
       configs: this.configs?.apply() ?? image.configs,
       clientQuotas: this.clientQuotas?.apply() ?? image.clientQuotas,
       producerIds: this.producerIds ?? image.producerIds,
-      acls: this.acls ? new AclsImage(this.acls.apply()) : image.acls,
+      acls: this.acls ? image.acls.apply(this.acls) : image.acls,
       scram: this.scram ? new ScramImage(this.scram.apply()) : image.scram,
       delegationTokens: this.delegationTokens
         ? new DelegationTokenImage(this.delegationTokens.apply())

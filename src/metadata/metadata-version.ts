@@ -1,7 +1,7 @@
 /** What a level of the feature `metadata.version` means for the metadata log and between brokers. */
 export interface MetadataVersion {
   readonly level: number;
-  /** As Kafka prints it: release, then the count of changes in it (`4.3-IV0`). */
+  /** As Kafka prints it: release, then the count of changes in it (`4.4-IV2`). */
   readonly name: string;
   /** Whether its records differ from those of the level before, so that a downgrade past it loses metadata. */
   readonly didMetadataChange: boolean;
@@ -32,6 +32,9 @@ const NAMES: readonly (readonly [level: number, name: string, didMetadataChange:
   [28, '4.2-IV0', false],
   [29, '4.2-IV1', false],
   [30, '4.3-IV0', true],
+  [31, '4.4-IV0', false],
+  [32, '4.4-IV1', true],
+  [33, '4.4-IV2', true],
 ];
 
 export const METADATA_VERSIONS: readonly MetadataVersion[] = NAMES.map(
@@ -44,8 +47,8 @@ export const METADATA_VERSIONS: readonly MetadataVersion[] = NAMES.map(
 
 /** The first level that Kafka 4 still reads. */
 export const METADATA_VERSION_MIN = 7;
-/** The newest level, that of Kafka 4.3: what new storage is formatted with. */
-export const METADATA_VERSION_LATEST = 30;
+/** The newest level, that of Kafka 4.4: what new storage is formatted with. */
+export const METADATA_VERSION_LATEST = 33;
 
 /** `undefined` for a level that does not exist. */
 export function metadataVersionOf(level: number): MetadataVersion | undefined {
@@ -60,13 +63,6 @@ export function metadataVersionNamed(name: string): MetadataVersion | undefined 
   );
 }
 
-/** The versions of those records that changed over time, at a level of `metadata.version`. */
-export const recordVersions = {
-  registerBroker: (level: number) => (level >= 30 ? 4 : level >= 17 ? 3 : level >= 8 ? 2 : 1),
-  partition: (level: number) => (level >= 23 ? 2 : level >= 17 ? 1 : 0),
-  partitionChange: (level: number) => (level >= 23 ? 2 : level >= 17 ? 1 : 0),
-} as const;
-
 /** What came with which level of `metadata.version`. */
 export const metadataVersionSupports = {
   scram: (level: number) => level >= 11,
@@ -78,4 +74,6 @@ export const metadataVersionSupports = {
   directoryAssignment: (level: number) => level >= 17,
   eligibleLeaderReplicas: (level: number) => level >= 23,
   cordonedLogDirs: (level: number) => level >= 30,
+  /** Ranges of addresses as hosts of ACLs. */
+  cidrAcls: (level: number) => level >= 32,
 } as const;

@@ -74,7 +74,7 @@ export function mergePartition(
   };
 }
 
-/** The whole state as a record of `version` (see {@link recordVersions}), without what that version cannot say. */
+/** The whole state as a record of `version` (see {@link recordVersionAt}), without what that version cannot say. */
 export function partitionRecord(
   topicId: Uuid,
   partitionId: number,

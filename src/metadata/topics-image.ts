@@ -1,7 +1,7 @@
 import { PersistentMap } from '../base/persistent-map.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { type MetadataRecord, metadataRecord } from './metadata-record.ts';
-import { recordVersions } from './metadata-version.ts';
+import { recordVersionAt } from './record-levels.ts';
 import { type PartitionRegistration, partitionRecord } from './partition-registration.ts';
 
 export interface TopicImage {
@@ -69,7 +69,7 @@ export class TopicsImage {
   }
 
   *records(metadataVersion: number): Iterable<MetadataRecord> {
-    const version = recordVersions.partition(metadataVersion);
+    const version = recordVersionAt('PartitionRecord', metadataVersion);
     for (const topic of this.byId.values()) {
       yield metadataRecord('TopicRecord', { name: topic.name, topicId: topic.id });
       for (let id = 0; id < topic.partitions.length; id++) {

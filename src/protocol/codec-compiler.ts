@@ -94,7 +94,7 @@ function literal(value: Default): string {
 }
 
 /** The scalar default of a field, or `undefined` for an empty array, empty bytes or a struct of defaults. */
-function defaultOf(type: TypeRef, options: FieldOptions): Default | undefined {
+export function defaultOf(type: TypeRef, options: FieldOptions): Default | undefined {
   const given = options.default;
   if (given === null) return null;
   if (typeof type === 'object' || type === 'bytes' || type === 'records') return undefined;
@@ -201,7 +201,9 @@ class DecoderCompiler extends Compiler {
     if ('fields' in type) {
       const decode = this.structFunction(type.fields, plan.path);
       if (!nullable) return [`${variable} = ${decode}(r);`];
-      return [`if (r.int8() < 0) ${variable} = null; else ${variable} = ${decode}(r);`];
+      // In the tagged section 0 stands for null, elsewhere -1.
+      const present = plan.tag === undefined ? 0 : 1;
+      return [`if (r.int8() < ${present}) ${variable} = null; else ${variable} = ${decode}(r);`];
     }
     return this.arrayValue(variable, plan, type.element, size, onNull);
   }
@@ -311,7 +313,7 @@ class EncoderCompiler extends Compiler {
     const isStruct = typeof type === 'object' && 'fields' in type;
     let onNull = `H.noNullValue(${JSON.stringify(plan.path)});`;
     if (plan.nullable) {
-      if (isStruct) onNull = `${writer}.int8(-1);`;
+      if (isStruct) onNull = `${writer}.int8(${plan.tag === undefined ? -1 : 0});`;
       else if (flexible) onNull = `${writer}.uvarint(0);`;
       else onNull = type === 'string' ? `${writer}.int16(-1);` : `${writer}.int32(-1);`;
     }

@@ -1,3 +1,5 @@
+import { memoryPool, releaseMemory } from '../base/counted-memory.ts';
+
 /** A frame whose length is negative or above the limit. Nothing after it can be read: the connection has to close. */
 export class FrameError extends Error {
   /** The length that the frame declared, bytes. */
@@ -23,6 +25,8 @@ const POOLED_MAX_BYTES = 2048;
 /**
  * Cuts a byte stream into frames: a 4-byte big-endian length, then that many bytes. It knows no socket: chunks of any
  * size go in by {@link push}, frames come out by {@link next}, at the pace of whoever asks.
+ *
+ * Who takes a frame has one use of its memory (`counted-memory.ts`).
  *
  * Every byte is copied once, into the memory of its frame, so that the memory it was received into can serve the next
  * read. What the decoder holds grows with the bytes that have arrived, never with the length that a frame declares.
@@ -133,10 +137,13 @@ export class FrameDecoder {
     const { partial, frameBytes } = this;
     if (partial !== undefined && partial.length >= size) return partial;
     if (size === frameBytes && partial === undefined) {
-      return size < POOLED_MAX_BYTES ? Buffer.allocUnsafe(size) : Buffer.allocUnsafeSlow(size);
+      return size < POOLED_MAX_BYTES ? Buffer.allocUnsafe(size) : memoryPool.take(size);
     }
-    const larger = Buffer.allocUnsafeSlow(Math.min(frameBytes, Math.max(PARTIAL_MIN_BYTES, size * 2)));
-    partial?.copy(larger, 0, 0, this.partialFilled);
+    const larger = memoryPool.take(Math.min(frameBytes, Math.max(PARTIAL_MIN_BYTES, size * 2)));
+    if (partial !== undefined) {
+      partial.copy(larger, 0, 0, this.partialFilled);
+      releaseMemory(partial);
+    }
     this.partial = larger;
     return larger;
   }

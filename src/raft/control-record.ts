@@ -8,7 +8,7 @@ import {
 } from '../record/control-records.ts';
 import { VoterSet } from './voter-set.ts';
 
-/** What the Raft layer itself writes into the metadata log and into snapshots. */
+/** A record that the Raft layer itself writes into the metadata log or into a snapshot. */
 export type ControlRecord =
   | {
       readonly type: 'leaderChange';
@@ -20,10 +20,10 @@ export type ControlRecord =
   | { readonly type: 'snapshotFooter' }
   | { readonly type: 'kraftVersion'; readonly level: number }
   | { readonly type: 'voters'; readonly voters: VoterSet }
-  /** A type that this version does not know. It has an offset and no effect. */
+  /** A record of a type that this version does not know. It takes up an offset and has no effect. */
   | { readonly type: 'unknown'; readonly typeId: number };
 
-/** What is written for a control record. */
+/** The key and value of a control record, before they are encoded. Throws `RangeError` for an unknown type. */
 export function controlRecordInput(record: ControlRecord): ControlRecordInput {
   switch (record.type) {
     case 'leaderChange':
@@ -63,7 +63,10 @@ export function controlRecordInput(record: ControlRecord): ControlRecordInput {
   }
 }
 
-/** Throws `MalformedError`. The metadata log has no use for the markers of transactions: they count as unknown. */
+/**
+ * Decodes a control record. Throws `MalformedError`. Transaction markers do not occur in the metadata log and count as
+ * unknown.
+ */
 export function decodeControlRecord(key: Buffer | null, value: Buffer | null): ControlRecord {
   const record = decodeRecord({ key, value });
   switch (record.type) {

@@ -3,7 +3,7 @@ import type { RecordBatch } from '../record/record-batch.ts';
 import type { LogEntry } from './log-summary.ts';
 import { decodeBatch, validBatches } from './raft-batch.ts';
 
-/** A batch as the leader sent it. */
+/** The payload of a `LogEntry` that was fetched: the batch as the leader sent it. */
 export interface FetchedPayload {
   readonly type: 'bytes';
   readonly batch: RecordBatch;
@@ -11,14 +11,14 @@ export interface FetchedPayload {
 
 export interface FetchedEntries {
   readonly entries: readonly LogEntry[];
-  /** Why there are not more of them; `undefined` if all batches that came whole are good. */
+  /** Why the first batch after `entries` is invalid; `undefined` if all complete batches are valid. */
   readonly problem: string | undefined;
 }
 
 /**
- * The batches that a leader sent, up to the first one that a metadata log cannot have in it. A checksum only says that
- * the bytes came as they were sent: what they are is looked at here, before the log and its summary take them, since
- * neither can go back on what it has taken.
+ * Decodes the batches that a leader sent, up to the first one that is invalid in a metadata log. A valid CRC only
+ * proves that the batch arrived as it was sent, so its content is checked too. That must happen here, because the log
+ * and its summary cannot undo an append.
  */
 export function fetchedEntries(records: Buffer): FetchedEntries {
   const entries: LogEntry[] = [];
@@ -35,7 +35,7 @@ function entryOf(batch: RecordBatch): LogEntry {
   const { baseOffset, lastOffsetDelta, partitionLeaderEpoch: epoch, count } = batch;
   const decoded = decodeBatch(batch);
   const held = decoded.records.length + decoded.controlRecords.length;
-  // Nothing is ever compacted out of this log: offsets count records, and the readers of a batch rely on it.
+  // The metadata log is never compacted, so a batch has one record for each of its offsets. Its readers rely on that.
   if (held === 0 || held !== count || lastOffsetDelta !== count - 1) {
     throw new MalformedError(
       `the batch at offset ${baseOffset} declares ${count} records in ${lastOffsetDelta + 1} offsets, and holds ${held}`,

@@ -2,34 +2,37 @@ import { compare64, type LeaderEpoch, type Offset } from '../base/int64.ts';
 import type { FetchRequest } from './raft-message.ts';
 import type { ReplicaKey, VoterSet } from './voter-set.ts';
 
-/** How far a replica is, from its fetches. */
+/** The progress of another replica, as its fetches show it. */
 export interface ReplicaProgress {
   readonly key: ReplicaKey;
-  /** Durable at the replica; exclusive. -1 until its first valid fetch. */
+  /** All records below this offset are on the replica's disk. -1 until its first valid fetch. */
   fetchOffset: Offset;
   lastFetchMs: number;
-  /** When it last had everything the leader had. -1: never. */
+  /** The time of the last fetch at the leader's log end offset; -1 if there was none. */
   lastCaughtUpMs: number;
 }
 
-/** A fetch that waits for news. At most one for each replica. */
+/** A fetch that the leader holds until there are new records, a new high watermark, or its wait is over. */
 export interface ParkedFetch {
   readonly request: FetchRequest;
   readonly deadlineMs: number;
 }
 
-/** Replicas silent for longer are forgotten, unless they are voters. */
+/** The leader forgets the progress of an observer that has not fetched for this time. */
 const OBSERVER_SESSION_MS = 5 * 60_000;
 
-/** What a leader knows in its epoch: the others' progress, and which of them have heard that it leads. */
+/** The state that a leader keeps for its epoch: the progress of the other replicas, and the fetches that it holds. */
 export class LeaderState {
   readonly epoch: LeaderEpoch;
-  /** Of the LeaderChange record: nothing is committed by count before the high watermark is past it. */
+  /**
+   * The offset of the LeaderChange record. The high watermark must pass it before any other record is committed (M5).
+   */
   readonly epochStartOffset: Offset;
+  /** The held fetches. The key is the id of the replica, or a negative number for a reader that is not a replica. */
   readonly parked = new Map<number, ParkedFetch>();
-  /** Voters that know of this epoch: by an answer to BeginQuorumEpoch, or by a fetch. */
+  /** The replicas that know this leader: they have answered BeginQuorumEpoch, or have fetched. */
   readonly acknowledged = new Set<number>();
-  /** When BeginQuorumEpoch goes out again to those that do not. */
+  /** When the leader next sends BeginQuorumEpoch to the voters that do not fetch from it. */
   beginDeadlineMs: number;
   private readonly startMs: number;
   private readonly replicas = new Map<number, ReplicaProgress>();
@@ -41,7 +44,7 @@ export class LeaderState {
     this.beginDeadlineMs = nowMs;
   }
 
-  /** Notes a valid fetch. `endOffset` is the leader's own. */
+  /** Records a valid fetch. `endOffset` is the leader's log end offset. */
   recordFetch(key: ReplicaKey, fetchOffset: Offset, endOffset: Offset, nowMs: number): void {
     this.acknowledged.add(key.id);
     let replica = this.replicas.get(key.id);
@@ -62,7 +65,7 @@ export class LeaderState {
     return this.replicas.values();
   }
 
-  /** The highest offset below which a majority of `voters` has everything on disk; exclusive. */
+  /** The highest offset below which a majority of `voters` has all records on disk. */
   majorityOffset(voters: VoterSet, self: ReplicaKey, durableEndOffset: Offset): Offset {
     const offsets = voters.voters.map(voter => {
       if (voter.id === self.id && voters.has(self)) return durableEndOffset;
@@ -73,8 +76,8 @@ export class LeaderState {
   }
 
   /**
-   * When, without another fetch, the last majority of `voters` has been silent for `timeoutMs`. `Infinity`
-   * for a leader that is a majority by itself.
+   * The time at which the leader has had no majority of `voters` for `timeoutMs`, unless another voter fetches before.
+   * `Infinity` for a leader that is a majority by itself.
    */
   checkQuorumDeadlineMs(voters: VoterSet, self: ReplicaKey, timeoutMs: number): number {
     const needed = voters.majority - (voters.has(self) ? 1 : 0);
@@ -86,7 +89,7 @@ export class LeaderState {
     return (lastFetches[needed - 1] ?? this.startMs) + timeoutMs;
   }
 
-  /** The other voters, the most caught up first. */
+  /** The other voters, in descending order of their progress. */
   successors(voters: VoterSet, self: ReplicaKey): ReplicaKey[] {
     return voters.voters
       .filter(voter => voter.id !== self.id)
@@ -101,7 +104,7 @@ export class LeaderState {
     }
   }
 
-  /** Of the voter itself: a node of its id with another disk is not it. */
+  /** The progress of voter `id`. `undefined` if the replica with this id has another directory id than the voter. */
   voterProgress(id: number, voters: VoterSet): ReplicaProgress | undefined {
     const replica = this.replicas.get(id);
     return replica !== undefined && voters.has(replica.key) ? replica : undefined;

@@ -4,16 +4,17 @@ import type { ReplicatedLog } from './replicated-log.ts';
 import { decodeBatch, validBatches } from './raft-batch.ts';
 import { RecordsSnapshotReader } from './snapshot-file.ts';
 
-/** Bytes given to a listener at a time when it reads from the log. */
+/** The most bytes that are read from the log for one listener in one turn of the event loop. */
 const CATCH_UP_BYTES = 256 * 1024;
-/** Records given to a listener at a time when they are still in memory: it acts on them in the same turn. */
+/** The most records that a listener gets in one turn from memory. It processes them in the same turn. */
 const RECORDS_PER_TURN = 500;
 
-/** Where one listener is. */
+/** The position of one listener in the log. */
 export class ListenerContext {
   readonly listener: RaftListener;
-  /** Of the next batch to hear of. */
+  /** The base offset of the next batch for the listener. */
   nextOffset: Offset = 0;
+  /** A read of the log for this listener is under way. */
   reading = false;
   removed = false;
   private heardLeader: LeaderAndEpoch | undefined;
@@ -23,7 +24,7 @@ export class ListenerContext {
     this.listener = listener;
   }
 
-  /** Loads the newest snapshot if the log no longer has what comes next, or if nothing was heard yet. */
+  /** Loads the newest snapshot if the log no longer has the next batch, or if the listener is new. */
   maybeLoadSnapshot(log: ReplicatedLog): void {
     const id = log.latestSnapshotId();
     const isFirst = !this.started;
@@ -47,7 +48,10 @@ export class ListenerContext {
     this.listener.handleCommit(batches);
   }
 
-  /** `epochStartOffset`: where the epoch begins, if this node leads it. */
+  /**
+   * Tells the listener who leads, if that is new. `epochStartOffset` is the start of the epoch if this node leads it:
+   * the listener then has to hear all earlier batches first.
+   */
   maybeTellLeader(leader: LeaderAndEpoch, epochStartOffset: Offset | undefined): void {
     if (this.heardLeader?.epoch === leader.epoch && this.heardLeader.leaderId === leader.leaderId) return;
     if (epochStartOffset !== undefined && this.nextOffset <= epochStartOffset) return;
@@ -56,7 +60,7 @@ export class ListenerContext {
   }
 }
 
-/** The first of `batches`, one at least, as many as a listener gets in one turn of the event loop. */
+/** The first of `batches`, as many as a listener gets in one turn of the event loop, and at least one. */
 export function forOneTurn(batches: readonly CommittedBatch[]): readonly CommittedBatch[] {
   let records = 0;
   const end = batches.findIndex(batch => {
@@ -66,9 +70,7 @@ export function forOneTurn(batches: readonly CommittedBatch[]): readonly Committ
   return end === -1 ? batches : batches.slice(0, Math.max(1, end));
 }
 
-/**
- * The committed batches of the log from `startOffset` to `endOffset` (exclusive), a part of them at a time.
- */
+/** Reads committed batches from `startOffset` on, up to `endOffset` (exclusive) or {@link CATCH_UP_BYTES}. */
 export function readCommitted(
   log: ReplicatedLog,
   startOffset: Offset,

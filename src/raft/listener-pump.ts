@@ -4,21 +4,23 @@ import { forOneTurn, ListenerContext, readCommitted } from './listener-context.t
 import type { CommittedBatch, LeaderAndEpoch, RaftListener } from './raft-client.ts';
 import type { ReplicatedLog } from './replicated-log.ts';
 
-/** What listeners hear of, and whom it stops if one of them fails. */
+/** The driver, as {@link ListenerPump} uses it. */
 export interface ListenedQuorum {
-  /** Before it runs, and after, listeners hear of nothing. */
+  /** Listeners are called only while this is true. */
   isRunning(): boolean;
-  /** Exclusive; `undefined` until it is known after a start. */
+  /** Exclusive; `undefined` after a start, until the replica learns it. */
   highWatermark(): Offset | undefined;
   leaderAndEpoch(): LeaderAndEpoch;
-  /** Where the leader's epoch begins, while this node leads. */
+  /** The offset at which the current epoch begins; `undefined` unless this node leads. */
   epochStartOffset(): Offset | undefined;
+  /** Stops the driver for good: a listener has thrown, or the log cannot be read. */
   fail(error: unknown): void;
 }
 
 /**
- * Tells each listener, at its own pace, what is committed and who leads: what was appended lately from memory, the rest
- * from the log, a part of it in each turn of the event loop.
+ * Gives the committed batches to the listeners, and tells them who leads. Each listener gets a limited number of
+ * batches in a turn of the event loop and has a position of its own. Recent batches come from memory, older ones from
+ * the log.
  */
 export class ListenerPump {
   private readonly timers: Timers;
@@ -26,7 +28,7 @@ export class ListenerPump {
   private readonly quorum: ListenedQuorum;
   private readonly listeners = new Set<ListenerContext>();
   private scheduled = false;
-  /** Batches at the end of the log that some listener has not heard: a run without gaps. */
+  /** The batches at the end of the log that some listener has not got yet, without a gap. */
   private recent: CommittedBatch[] = [];
 
   constructor(timers: Timers, log: ReplicatedLog, quorum: ListenedQuorum) {
@@ -52,7 +54,7 @@ export class ListenerPump {
     for (const { listener } of this.listeners) listener.beginShutdown?.();
   }
 
-  // What becomes of the log.
+  // Changes of the log.
 
   appended(batch: CommittedBatch): void {
     this.recent.push(batch);
@@ -66,7 +68,7 @@ export class ListenerPump {
     this.recent = [];
   }
 
-  /** Has every listener hear what there is to hear, soon. */
+  /** Calls the listeners soon, in a later turn of the event loop. */
   schedule(): void {
     if (this.scheduled || !this.quorum.isRunning()) return;
     this.scheduled = true;
@@ -82,7 +84,7 @@ export class ListenerPump {
     });
   }
 
-  /** Brings a listener on by what is at hand, at most one read of the log. */
+  /** Gives a listener its next batches, with at most one read of the log. */
   private pump(context: ListenerContext): void {
     if (context.reading) return;
     context.maybeLoadSnapshot(this.log);
@@ -117,7 +119,7 @@ export class ListenerPump {
       })
       .catch((error: unknown) => {
         context.reading = false;
-        // A snapshot has taken its place meanwhile, which is what the listener gets instead.
+        // The batches were removed from the log during the read. The listener gets the snapshot in their place.
         if (context.nextOffset < this.log.startOffset) this.schedule();
         else this.quorum.fail(error);
       });

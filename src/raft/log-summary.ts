@@ -4,15 +4,15 @@ import type { ControlRecord } from './control-record.ts';
 import type { OffsetAndEpoch } from './raft-client.ts';
 import type { VoterSet } from './voter-set.ts';
 
-/** One batch, as the core sees it. What the data says is none of its business. */
+/** A batch of the log, as the core sees it: the core does not look into the data records. */
 export interface LogEntry {
   readonly baseOffset: Offset;
   /** Inclusive. */
   readonly lastOffset: Offset;
   readonly epoch: LeaderEpoch;
-  /** Of a control batch; empty for data. */
+  /** The records of a control batch; empty for a data batch. */
   readonly controls: readonly ControlRecord[];
-  /** The records of a data batch; the core only hands it on. */
+  /** The content of the batch for the driver. The core passes it on and never reads it. */
   readonly payload?: unknown;
 }
 
@@ -21,7 +21,10 @@ export interface EpochStart {
   readonly startOffset: Offset;
 }
 
-/** The voters from `offset` on. Offset -1: from the configuration or the snapshot that `format` wrote. */
+/**
+ * The voter set that the record at `offset` defines. Offset -1: it comes from the configuration, or from the snapshot
+ * that formatting wrote.
+ */
 export interface VoterSetAtOffset {
   readonly offset: Offset;
   readonly voters: VoterSet;
@@ -30,13 +33,13 @@ export interface VoterSetAtOffset {
 
 export interface LogSummaryInit {
   readonly startOffset: Offset;
-  /** Of the record before `startOffset`, which only a snapshot holds; 0 if the log starts at 0. */
+  /** The epoch of the record before `startOffset`, which only a snapshot holds; 0 if the log starts at 0. */
   readonly startEpoch: LeaderEpoch;
   readonly endOffset: Offset;
   /** Ascending. */
   readonly epochs: readonly EpochStart[];
   readonly latestSnapshotId: OffsetAndEpoch | undefined;
-  /** Ascending; the first stands for whatever lies before the others. */
+  /** Ascending by offset. The first one counts for all records before the second one. */
   readonly voterSets: readonly VoterSetAtOffset[];
 }
 
@@ -46,19 +49,20 @@ export function compareOffsetAndEpoch(a: OffsetAndEpoch, b: OffsetAndEpoch): num
 }
 
 /**
- * What the core has to know of its log: its bounds, where each epoch starts, and the voter sets in it. It
- * changes in the step that orders the change; {@link durableEndOffset} follows when the driver says that the
- * bytes are on disk.
+ * The part of the log that the core has to know: its bounds, the start of each epoch, and the voter sets. The step that
+ * orders a change of the log changes the summary at once. {@link durableEndOffset} follows when the driver reports a
+ * finished flush.
  */
 export class LogSummary {
   startOffset: Offset;
-  /** Of the record before {@link startOffset}. */
+  /** The epoch of the record before {@link startOffset}. */
   startEpoch: LeaderEpoch;
   endOffset: Offset;
   /** Everything below it has been fsynced. */
   durableEndOffset: Offset;
   /**
-   * How often the end was cut off. A flush that began before the last cut says nothing about what came after.
+   * How often records were removed from the end of the log. A flush that began before the last removal does not cover
+   * records that were appended after it.
    */
   truncations = 0;
   latestSnapshotId: OffsetAndEpoch | undefined;
@@ -76,7 +80,7 @@ export class LogSummary {
     invariant(this.voterSets.length > 0, 'voters', 'there is no first voter set');
   }
 
-  /** Of the last record, or of the snapshot that the log starts at; 0 for an empty one. */
+  /** The epoch of the last record, or of the snapshot if no record follows it; 0 for an empty log. */
   get lastEpoch(): LeaderEpoch {
     return this.epochs.at(-1)?.epoch ?? this.startEpoch;
   }
@@ -90,7 +94,7 @@ export class LogSummary {
     return this.voterSets.at(-1)!;
   }
 
-  /** The voter set as of the records below `offset`. */
+  /** The voter set that the records below `offset` define. */
   votersBelow(offset: Offset): VoterSetAtOffset {
     return this.voterSets.findLast(set => set.offset < offset) ?? this.voterSets[0]!;
   }
@@ -122,8 +126,8 @@ export class LogSummary {
   }
 
   /**
-   * Whether only a snapshot can bring a replica that is at `offset`, after a record of `epoch`, onto this
-   * log.
+   * Whether a replica needs a snapshot to continue on this log. `offset` is the end of its own log, `epoch` the epoch
+   * of its last record.
    */
   isBehindStart(offset: Offset, epoch: LeaderEpoch): boolean {
     if (this.startOffset === 0) return false;
@@ -151,7 +155,7 @@ export class LogSummary {
     return { epoch: Math.min(epoch, this.startEpoch), offset: this.startOffset };
   }
 
-  /** Removes everything at and above `offset`. */
+  /** Removes the records from `offset` on. */
   truncateTo(offset: Offset): void {
     if (offset >= this.endOffset) return;
     this.endOffset = offset;
@@ -161,7 +165,7 @@ export class LogSummary {
     this.voterSets = this.voterSets.filter((set, i) => i === 0 || set.offset < offset);
   }
 
-  /** The prefix below `offset` is gone; a snapshot stands for it. */
+  /** The records below `offset` were deleted, because a snapshot holds their content. */
   advanceStart(offset: Offset): void {
     invariant(
       offset >= this.startOffset && offset <= this.endOffset,
@@ -177,7 +181,7 @@ export class LogSummary {
     if (oldest > 0) this.voterSets = this.voterSets.slice(oldest);
   }
 
-  /** The snapshot takes the place of the whole log. */
+  /** The snapshot `id` replaces the whole log. */
   replaceBySnapshot(id: OffsetAndEpoch, voters: VoterSetAtOffset): void {
     this.startOffset = id.offset;
     this.startEpoch = id.epoch;

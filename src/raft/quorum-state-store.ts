@@ -1,23 +1,22 @@
 import type { Disk } from '../runtime/runtime.ts';
 import { isUuid, ZERO_UUID } from '../base/uuid.ts';
+import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { ElectionState } from './quorum-state.ts';
 import type { VoterSet } from './voter-set.ts';
 
-/** Keeps the election state over restarts. */
+/** Stores the election state, so that it survives a restart. */
 export interface QuorumStateStore {
   /** `undefined` if nothing was ever written. */
   read(): ElectionState | undefined;
-  /** Durable when it returns. */
+  /** The election state is durable when this returns. */
   write(election: ElectionState, kraftVersion: number, voters: VoterSet): void;
 }
 
 /**
- * The file `quorum-state` beside the metadata log: one line of JSON, `data_version` last. With
- * `kraft.version` 0 it is version 0, which names the voters and has no directory id of the vote; else version
- * 1:
+ * The file `quorum-state` in the directory of the metadata log: one line of JSON, with `data_version` as its last
+ * field. Version 0 is written with `kraft.version` 0. It lists the voters and has no `votedDirectoryId`. Version 1:
  *
- *
- * {"leaderId":1,"leaderEpoch":7,"votedId":-1,"votedDirectoryId":"AAAAAAAAAAAAAAAAAAAAAA","data_version":1}
+ *     {"leaderId":1,"leaderEpoch":7,"votedId":-1,"votedDirectoryId":"AAAAAAAAAAAAAAAAAAAAAA","data_version":1}
  */
 export class FileQuorumStateStore implements QuorumStateStore {
   private readonly disk: Disk;
@@ -28,14 +27,21 @@ export class FileQuorumStateStore implements QuorumStateStore {
     this.path = path;
   }
 
-  /** Throws an `Error` that names the file if it cannot be understood: to guess would be to vote twice. */
+  /**
+   * Throws a `KafkaError` that names the file if it is damaged. Without the file the node does not know its vote, and
+   * could vote a second time in the same epoch.
+   */
   read(): ElectionState | undefined {
     if (this.disk.statSync(this.path) === undefined) return undefined;
     const text = this.disk.readFileSync(this.path).toString('utf8');
     try {
       return parseElectionState(text);
     } catch (error) {
-      throw new Error(`${this.path} is damaged: ${error instanceof Error ? error.message : String(error)}`);
+      const text =
+        `${this.path} is damaged: ${error instanceof Error ? error.message : String(error)}. It says how this node has ` +
+        'voted, which nobody else knows: restore it from a backup, or take the node out of the quorum, empty its ' +
+        'directory and format it as a new one';
+      throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, text);
     }
   }
 

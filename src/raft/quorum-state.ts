@@ -4,8 +4,8 @@ import type { LeaderState } from './leader-state.ts';
 import { type ReplicaKey, sameReplica, type VoterSet } from './voter-set.ts';
 
 /**
- * What a replica is in its epoch. The epoch only grows; within one epoch a replica votes once and follows one
- * leader.
+ * The state of a replica in its current epoch. The epoch never decreases. Within one epoch a replica votes for one
+ * candidate and follows one leader.
  *
  * | from        | on                                                            | to                      |
  * |-------------|---------------------------------------------------------------|-------------------------|
@@ -22,15 +22,15 @@ import { type ReplicaKey, sameReplica, type VoterSet } from './voter-set.ts';
  * | Candidate   | a majority grants its vote                                    | Leader                  |
  * | Candidate   | a majority refuses (after a backoff), or election timeout     | Prospective             |
  * | Candidate   | learns the leader of its epoch                                | Follower                |
- * | Leader      | no majority has fetched for 1.5 fetch timeouts, or is told to | Resigned                |
- * | Follower    | fetch timeout, or nobody listens for its leader; as a voter   | Prospective             |
+ * | Leader      | no majority has fetched for 1.5 fetch timeouts; `resign`      | Resigned                |
+ * | Follower    | fetch timeout, or its leader's process has ended; as a voter  | Prospective             |
  * | Follower    | fetch timeout, as an observer                                 | Unattached              |
- * | Follower    | EndQuorumEpoch from its leader                                | Unattached, soon to run |
+ * | Follower    | EndQuorumEpoch from its leader                                | Unattached, runs soon   |
  * | Resigned    | election timeout, as a voter                                  | Prospective             |
  *
- * Voted is Unattached or Prospective with `votedKey`. An Observer is a replica that is not in the newest
- * voter set of its log: it is Unattached or Follower only, fetches like a follower, and never runs. A sole
- * voter skips the pre-vote and goes from any of these to Leader in one step.
+ * Voted means Unattached or Prospective with a `votedKey`. An observer is a replica that is not in the newest voter set
+ * of its log: it is only Unattached or Follower, and never runs for leader. A sole voter needs no votes of others, and
+ * goes from any state to Leader in one step.
  */
 export type EpochState =
   | UnattachedState
@@ -53,15 +53,16 @@ export interface ProspectiveState {
   readonly votedKey: ReplicaKey | undefined;
   readonly votes: VoteTally;
   readonly electionDeadlineMs: number;
-  /** Elections lost in a row: the backoff after the next one grows with it. */
+  /** The number of elections lost in a row. The backoff after a lost election grows with it. */
   readonly retries: number;
 }
 
 export interface CandidateState {
   readonly name: 'candidate';
   readonly votes: VoteTally;
-  /** Comes closer when a majority has refused. */
+  /** Set to an earlier time, the end of the backoff, when a majority has refused. */
   electionDeadlineMs: number;
+  /** A majority has refused its vote. */
   rejected: boolean;
   readonly retries: number;
 }
@@ -71,25 +72,36 @@ export interface FollowerState {
   readonly leaderId: number;
   readonly votedKey: ReplicaKey | undefined;
   fetchDeadlineMs: number;
-  /** A fetch from this leader has succeeded: pre-votes against it are refused. */
+  /** The leader has answered a fetch. From then on the follower refuses pre-votes. */
   hasFetched: boolean;
-  /** The snapshot being fetched. */
+  /**
+   * The snapshot that is being fetched, up to byte `position`. `installing`: it is complete, and the driver is putting
+   * it in place of the log.
+   */
   snapshot: { readonly id: OffsetAndEpoch; position: number; installing: boolean } | undefined;
 }
 
 export interface ResignedState {
   readonly name: 'resigned';
   readonly electionDeadlineMs: number;
+  /** The other voters, in descending order of their progress. */
   readonly preferredCandidates: readonly ReplicaKey[];
+  /** The voters that have answered EndQuorumEpoch. */
   readonly acknowledged: Set<number>;
 }
 
-/** What of it is in the `quorum-state` file: durable before anything that follows from it is said. */
+/** The content of the `quorum-state` file. It must be durable before the replica sends a message that depends on it. */
 export interface ElectionState {
   readonly epoch: LeaderEpoch;
   readonly leaderId: number | undefined;
   readonly votedKey: ReplicaKey | undefined;
 }
+
+/**
+ * The highest epoch that a replica takes over from a message. No quorum gets there by its own elections, and after the
+ * highest epoch that fits into a request there could be no further election.
+ */
+export const EPOCH_MAX = 0x7fff_0000;
 
 export const NO_ELECTION: ElectionState = { epoch: 0, leaderId: undefined, votedKey: undefined };
 
@@ -103,8 +115,8 @@ export function sameElection(a: ElectionState, b: ElectionState): boolean {
 }
 
 /**
- * Who was elected in the epoch, if it is known. A leader that has resigned stays the one that was elected: it
- * may not vote for another in that epoch, not after a restart either.
+ * The leader that was elected in the current epoch, if it is known. A leader that has resigned is still the elected
+ * one: it must not vote for another candidate in this epoch, not even after a restart.
  */
 export function electedLeaderOf(state: EpochState, nodeId: number): number | undefined {
   switch (state.name) {
@@ -120,7 +132,7 @@ export function electedLeaderOf(state: EpochState, nodeId: number): number | und
   }
 }
 
-/** The key that a replica has voted for in its epoch. */
+/** The candidate that the replica has voted for in its current epoch. */
 export function votedKeyOf(state: EpochState, self: ReplicaKey): ReplicaKey | undefined {
   switch (state.name) {
     case 'candidate':
@@ -134,7 +146,10 @@ export function votedKeyOf(state: EpochState, self: ReplicaKey): ReplicaKey | un
   }
 }
 
-/** Whether a vote of this epoch may go to `candidate`, whose log is at least as far as ours or not. */
+/**
+ * Whether the replica may vote for `candidate` in its current epoch. `logUpToDate`: the candidate's log is at least as
+ * far as the log of this replica.
+ */
 export function canGrantVote(
   state: EpochState,
   candidate: ReplicaKey,
@@ -157,7 +172,7 @@ export function canGrantVote(
   }
 }
 
-/** Who has answered an election, and how. */
+/** The answers of the voters in one election. */
 export class VoteTally {
   private readonly granted = new Set<number>();
   private readonly rejected = new Set<number>();
@@ -179,7 +194,7 @@ export class VoteTally {
     return voters.size - this.count(this.rejected, voters) < voters.majority;
   }
 
-  /** By ascending id. */
+  /** The voters that have granted their vote, in ascending order. */
   get grantedIds(): number[] {
     return [...this.granted].sort((a, b) => a - b);
   }

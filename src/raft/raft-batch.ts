@@ -12,7 +12,7 @@ interface BatchPosition {
   readonly timestamp: Timestamp;
 }
 
-/** A data batch: no keys, no headers, no producer, not compressed. */
+/** Encodes a data batch. It is not compressed, has no producer id, and its records have no keys and no headers. */
 export function encodeDataBatch(
   records: readonly Buffer[],
   { baseOffset, epoch, timestamp }: BatchPosition,
@@ -33,7 +33,7 @@ export function encodeControlBatch(
   });
 }
 
-/** The records of a batch. Values are views of its buffer. Throws `MalformedError`. */
+/** Decodes the records of a batch. Their values are views of its buffer. Throws `MalformedError`. */
 export function decodeBatch(batch: RecordBatch): CommittedBatch {
   const records: Buffer[] = [];
   const controlRecords: ControlRecord[] = [];
@@ -58,9 +58,7 @@ export function decodeBatch(batch: RecordBatch): CommittedBatch {
   };
 }
 
-/**
- * The whole batches of a buffer, each checked by its CRC (S2). Throws `MalformedError` for one that fails.
- */
+/** The complete batches of a buffer. Throws `MalformedError` for a batch that fails its CRC (S2). */
 export function* validBatches(buffer: Buffer): Generator<RecordBatch> {
   for (const batch of batchesOf(buffer)) {
     if (!batch.isValid()) throw new MalformedError(`the batch at offset ${batch.baseOffset} fails its CRC`);

@@ -1,7 +1,10 @@
 import type { LeaderEpoch, Offset, Timestamp } from '../base/int64.ts';
 import type { ControlRecord } from './control-record.ts';
 
-/** Names a snapshot: it holds everything below `offset`, whose last record was written in `epoch`. */
+/**
+ * The end of a log or of a snapshot, and the id of the snapshot: `offset` is the end, `epoch` that of the last record
+ * before it.
+ */
 export interface OffsetAndEpoch {
   /** Exclusive. */
   readonly offset: Offset;
@@ -9,13 +12,14 @@ export interface OffsetAndEpoch {
 }
 
 export interface LeaderAndEpoch {
-  /** `undefined` while nobody is known to lead. */
+  /** `undefined` while the leader is not known. */
   readonly leaderId: number | undefined;
   readonly epoch: LeaderEpoch;
 }
 
 /**
- * One batch of the metadata log below the high watermark, or of a snapshot. Either list of records is empty.
+ * A committed batch of the metadata log, or a batch of a snapshot. It has either data records or control records; the
+ * other list is empty.
  */
 export interface CommittedBatch {
   readonly baseOffset: Offset;
@@ -25,62 +29,62 @@ export interface CommittedBatch {
   /** When the leader appended it, ms since the epoch. */
   readonly appendTimestamp: Timestamp;
   readonly sizeInBytes: number;
-  /** Values of the data records, in order: the first has `baseOffset`, each next one offset more. */
+  /** The values of the data records, in offset order. The record at index i has the offset `baseOffset` + i. */
   readonly records: readonly Buffer[];
-  /** Decoded control records, in order, with offsets likewise. */
+  /** The decoded control records, with offsets in the same way. */
   readonly controlRecords: readonly ControlRecord[];
 }
 
-/** A whole snapshot, read once from its start. */
+/** A snapshot to read from its start to its end. */
 export interface SnapshotReader {
   readonly snapshotId: OffsetAndEpoch;
-  /** Append time of the last batch that the snapshot stands for. */
+  /** The append time of the last batch of the log whose content is in the snapshot. */
   readonly lastContainedLogTimestamp: Timestamp;
-  /**
-   * Data and control batches, the header and the footer not among them. Throws `MalformedError` for a damaged
-   * file.
-   */
+  /** The data and control batches without header and footer. Throws `MalformedError` for a damaged file. */
   batches(): Iterable<CommittedBatch>;
 }
 
-/** A snapshot being written. It exists for nobody before {@link freeze} is done. */
+/** A snapshot that is being written. It can be read when {@link freeze} is done, not before. */
 export interface SnapshotWriter {
   readonly snapshotId: OffsetAndEpoch;
-  /** Adds values of data records as one batch. */
+  /** Appends one batch with these values of data records. */
   append(records: readonly Buffer[]): void;
-  /** Ends it, makes it durable under its final name, and drops the log behind it as retention allows. */
+  /**
+   * Ends the snapshot and makes it durable under its final name. Then deletes the older snapshots and the records that
+   * retention no longer keeps.
+   */
   freeze(): Promise<void>;
-  /** Throws away what was written. No effect after {@link freeze}. */
+  /** Deletes the unfinished snapshot. No effect after {@link freeze}. */
   abort(): void;
 }
 
 /**
- * Who hears what the quorum has committed. Called from the driver, never from inside {@link RaftClient}
- * methods.
+ * Receives the committed records. Only {@link beginShutdown} is called while a {@link RaftClient} method runs; the
+ * driver makes all other calls in a turn of the event loop of their own.
  */
 export interface RaftListener {
-  /** Batches in offset order without a gap, all below the high watermark. */
+  /** The next committed batches, in offset order and without a gap. */
   handleCommit(batches: readonly CommittedBatch[]): void;
-  /** Everything heard so far is replaced by the snapshot's content; commits go on from its end offset. */
+  /** The snapshot replaces all records received so far. The next committed batch begins at its end offset. */
   handleLoadSnapshot(reader: SnapshotReader): void;
   /**
-   * The leader changed. The new leader itself hears it only after it has heard every batch of earlier epochs,
-   * so that its state is complete when it starts to answer.
+   * The leader or the epoch has changed. If this node is the new leader, its listeners have received all batches of
+   * earlier epochs before this call, so that their state is complete when they start to serve.
    */
   handleLeaderChange(leaderAndEpoch: LeaderAndEpoch): void;
-  /** The driver is stopping: nothing will be committed any more through this node. */
+  /** The driver is stopping. This node will not get another record committed. */
   beginShutdown?(): void;
 }
 
-/** What the rest of a node sees of the metadata quorum. */
+/** The metadata quorum, as the rest of a node uses it. */
 export interface RaftClient {
   readonly nodeId: number;
   leaderAndEpoch(): LeaderAndEpoch;
-  /** Everything below it is committed; exclusive. `undefined` until it is known after a start. */
+  /** All records below this offset are committed. `undefined` after a start, until this node learns it. */
   highWatermark(): Offset | undefined;
-  /** Of the log, scheduled appends not counted; exclusive. */
+  /** The end of the log, without scheduled appends; exclusive. */
   logEndOffset(): Offset;
-  /** Starts at the newest snapshot, or at the start of the log. */
+  /** The listener gets the newest snapshot first, or else all records from the start of the log. */
   register(listener: RaftListener): void;
   unregister(listener: RaftListener): void;
   /**
@@ -97,6 +101,6 @@ export interface RaftClient {
   latestSnapshotId(): OffsetAndEpoch | undefined;
   /** Gives up leadership of `epoch`; no effect if this node does not lead in it. */
   resign(epoch: LeaderEpoch): void;
-  /** Hands over leadership, writes what is staged, closes the log. */
+  /** Writes the scheduled appends, hands over leadership and closes the log. */
   shutdown(): Promise<void>;
 }

@@ -1,419 +1,314 @@
 import { invariant } from '../base/assert.ts';
+import type { LeaderEpoch, Offset } from '../base/int64.ts';
 import { Errors } from '../protocol/errors.ts';
+import { CurrentStep } from './current-step.ts';
+import { Elections } from './elections.ts';
+import { FollowerReplication } from './follower-replication.ts';
+import { LeaderReplication } from './leader-replication.ts';
 import type { LeaderState } from './leader-state.ts';
-import { compareOffsetAndEpoch } from './log-summary.ts';
+import type { LogSummary } from './log-summary.ts';
 import {
-  canGrantVote,
   type ElectionState,
+  EPOCH_MAX,
+  type EpochState,
   electedLeaderOf,
   sameElection,
   votedKeyOf,
 } from './quorum-state.ts';
-import type { RaftMessage, RaftRequest, RaftResponse, VoteRequest } from './raft-message.ts';
-import { emptyOutput } from './raft-replica.ts';
-import { RaftReplication } from './raft-replication.ts';
-import type { RaftEvent, Ready } from './ready.ts';
-import { planVoterChange, type VoterChange } from './voter-changes.ts';
-import { type ReplicaKey, sameReplica, type VoterNode } from './voter-set.ts';
+import { quorumStatus } from './quorum-status.ts';
+import type { LeaderAndEpoch } from './raft-client.ts';
+import type { RaftMessage, RaftResponse } from './raft-message.ts';
+import { RaftReplica } from './raft-replica.ts';
+import type { QuorumStatus, RaftCoreInit, RaftCoreOptions, RaftEvent, Ready } from './ready.ts';
+import type { VoterSet } from './voter-set.ts';
 
 /**
- * One replica of the metadata quorum (KRaft: KIP-595, 630, 853, 996) without effects: {@link step} takes an
- * event and the time, changes the state, and says what to do. See `quorum-state.ts` for the transitions and
- * `docs/RAFT.md` for the rest.
+ * One replica of the metadata quorum (KRaft: KIP-595, 630, 853, 996) without effects: {@link step} takes an event and
+ * the time, changes the state, and returns what to write and to send.
+ *
+ *     event ─> RaftCore ─┬─> Elections             votes, and who leads
+ *                        ├─> FollowerReplication   fetches from the leader
+ *                        └─> LeaderReplication     appends, serves fetches, high watermark
+ *                               │ all three change
+ *                               ├─> RaftReplica    epoch, state and log
+ *                               └─> CurrentStep    orders and messages ─> Ready
+ *
+ * `quorum-state.ts` has the table of transitions, `docs/RAFT.md` describes the whole.
  */
-export class RaftCore extends RaftReplication {
-  /** The first step. A sole voter comes out of it as the leader of a new epoch. */
+export class RaftCore {
+  readonly log: LogSummary;
+  private readonly replica: RaftReplica;
+  private readonly current: CurrentStep;
+  private readonly elections: Elections;
+  private readonly follower: FollowerReplication;
+  private readonly leader: LeaderReplication;
+  /** The election state that the driver has been told to persist, or has read at the start. */
+  private persisted: ElectionState;
+  private reportedLeader: LeaderAndEpoch = { leaderId: undefined, epoch: -1 };
+  private reportedHighWatermark: Offset | undefined;
+
+  /** Call {@link start} before anything else. */
+  constructor(options: RaftCoreOptions, init: RaftCoreInit, nowMs: number) {
+    this.current = new CurrentStep(options, nowMs);
+    this.replica = new RaftReplica(options, init, this.current);
+    this.log = this.replica.log;
+    this.elections = new Elections(this.replica, this.current);
+    this.follower = new FollowerReplication(this.replica, this.current, options);
+    this.leader = new LeaderReplication(this.replica, this.current, options, (offset, leader) =>
+      this.mayCommit(offset, leader),
+    );
+    this.persisted = init.election;
+  }
+
+  get epoch(): LeaderEpoch {
+    return this.replica.epoch;
+  }
+
+  get stateName(): EpochState['name'] {
+    return this.replica.state.name;
+  }
+
+  get isLeader(): boolean {
+    return this.replica.isLeader;
+  }
+
+  /** Exclusive; `undefined` after a start, until the replica learns it. */
+  get highWatermark(): Offset | undefined {
+    return this.replica.highWatermark;
+  }
+
+  get leaderAndEpoch(): LeaderAndEpoch {
+    return this.replica.leaderAndEpoch;
+  }
+
+  /** The offset at which the current epoch begins; `undefined` unless this replica leads. */
+  get epochStartOffset(): Offset | undefined {
+    const { state } = this.replica;
+    return state.name === 'leader' ? state.leader.epochStartOffset : undefined;
+  }
+
+  /** The newest voter set in the log, committed or not. */
+  get voters(): VoterSet {
+    return this.replica.voters;
+  }
+
+  get isVoter(): boolean {
+    return this.replica.isVoter;
+  }
+
+  /** False while this replica has resigned as leader and a voter has not acknowledged that yet. */
+  get hasHandedOver(): boolean {
+    const { state, self, voters } = this.replica;
+    if (state.name !== 'resigned') return true;
+    return voters.ids.every(id => id === self.id || state.acknowledged.has(id));
+  }
+
+  status(): QuorumStatus {
+    return quorumStatus(this.replica, this.current.nowMs);
+  }
+
+  /** The first step. It makes a sole voter the leader of a new epoch. */
   start(nowMs: number): Ready {
-    return this.run(nowMs, () => {});
+    return this.run(nowMs, undefined);
   }
 
   step(event: RaftEvent, nowMs: number): Ready {
-    return this.run(nowMs, () => this.handle(event));
+    return this.run(nowMs, event);
+  }
+
+  /**
+   * M5: the records of earlier epochs are committed only together with a record of the leader's own epoch. A method of
+   * its own, so that tests can replace it by a wrong rule.
+   */
+  protected mayCommit(offset: Offset, leader: LeaderState): boolean {
+    return offset > leader.epochStartOffset;
   }
 
   // The frame of a step.
 
-  private run(nowMs: number, action: () => void): Ready {
-    this.now = Math.max(this.now, nowMs);
-    this.out = emptyOutput();
-    const epochBefore = this.currentEpoch;
-    action();
-    this.requests.expire(this.now);
-    // Each timeout leads to a state whose deadline lies ahead, so this ends after a few rounds.
-    for (let round = 0; this.handleTimeouts(); round++)
+  private run(nowMs: number, event: RaftEvent | undefined): Ready {
+    const { current, replica } = this;
+    current.begin(nowMs);
+    const epochBefore = replica.epoch;
+    const refused = event === undefined ? undefined : this.handle(event);
+    current.requests.expire(current.nowMs);
+    // Each timeout leads to a state whose deadline lies in the future, so this ends after a few rounds.
+    for (let round = 0; this.handleTimeout(); round++)
       invariant(round < 8, 'liveness', 'timeouts chase each other');
     this.sendRequests();
-    invariant(this.currentEpoch >= epochBefore, 'M7', 'the epoch went back');
-    return this.finish();
+    invariant(replica.epoch >= epochBefore, 'M7', 'the epoch went back');
+    return this.finish(refused);
   }
 
-  private finish(): Ready {
-    const { out } = this;
+  /** Collects the orders of the step, and what has changed since the last `Ready`. */
+  private finish(refused: number | undefined): Ready {
+    const { current, replica } = this;
     const election: ElectionState = {
-      epoch: this.currentEpoch,
-      leaderId: electedLeaderOf(this.state, this.self.id),
-      votedKey: votedKeyOf(this.state, this.self),
+      epoch: replica.epoch,
+      leaderId: electedLeaderOf(replica.state, replica.self.id),
+      votedKey: votedKeyOf(replica.state, replica.self),
     };
     const mustPersist = !sameElection(election, this.persisted);
     if (mustPersist) this.persisted = election;
-    const leader = this.leaderAndEpoch;
+    const leader = replica.leaderAndEpoch;
     const leaderChanged =
       leader.leaderId !== this.reportedLeader.leaderId || leader.epoch !== this.reportedLeader.epoch;
     this.reportedLeader = leader;
-    const highWatermarkMoved = this.committed !== this.reportedHighWatermark;
-    this.reportedHighWatermark = this.committed;
+    const { highWatermark } = replica;
+    const highWatermarkMoved = highWatermark !== this.reportedHighWatermark;
+    this.reportedHighWatermark = highWatermark;
     return {
       persist: mustPersist ? election : undefined,
-      truncateTo: out.truncateTo,
-      appends: out.appends,
-      snapshotChunk: out.snapshotChunk,
-      messages: out.messages,
-      highWatermark: highWatermarkMoved ? this.committed : undefined,
+      truncateTo: current.truncateTo,
+      appends: current.appends,
+      snapshotChunk: current.snapshotChunk,
+      messages: current.messages,
+      highWatermark: highWatermarkMoved ? highWatermark : undefined,
       leaderAndEpoch: leaderChanged ? leader : undefined,
-      refused: out.refused,
+      refused,
       nextDeadlineMs: this.nextDeadlineMs(),
     };
   }
 
-  private handle(event: RaftEvent): void {
+  // What each state does as time passes.
+
+  /** Makes at most one transition that is due; returns whether there was one. */
+  private handleTimeout(): boolean {
+    const { state } = this.replica;
+    switch (state.name) {
+      case 'leader':
+        return this.leader.handleTimeout(state.leader);
+      case 'follower':
+        return this.follower.handleTimeout(state);
+      default:
+        return this.elections.handleTimeout(state);
+    }
+  }
+
+  private sendRequests(): void {
+    const { state } = this.replica;
+    switch (state.name) {
+      case 'leader':
+        this.leader.sendBeginQuorumEpoch(state.leader);
+        return;
+      case 'follower':
+        this.follower.sendFetch(state);
+        return;
+      case 'unattached':
+        this.follower.sendDiscovery();
+        return;
+      default:
+        this.elections.sendRequests(state);
+    }
+  }
+
+  private nextDeadlineMs(): number {
+    const { state } = this.replica;
+    switch (state.name) {
+      case 'leader':
+        return this.leader.nextDeadlineMs(state.leader);
+      case 'follower':
+        return this.follower.nextDeadlineMs(state);
+      case 'unattached':
+        return this.follower.nextDiscoveryMs(state);
+      default:
+        return this.elections.nextDeadlineMs(state);
+    }
+  }
+
+  // Events.
+
+  /** Returns Kafka's error code if the event is a change of the voters that cannot be made now. */
+  private handle(event: RaftEvent): number | undefined {
+    const { replica, current } = this;
     switch (event.type) {
       case 'tick':
-        return;
+        return undefined;
       case 'receive':
-        if (event.message.to === this.self.id) this.receive(event.message);
-        return;
+        if (event.message.to === replica.self.id) this.receive(event.message);
+        return undefined;
       case 'requestFailed':
-        if (this.requests.complete(event.peer, event.correlationId)) {
-          this.requests.pause(event.peer, this.now);
-          if (event.refused) this.onRefused(event.peer);
-        }
-        return;
+        if (!current.requests.complete(event.peer, event.correlationId)) return undefined;
+        current.pause(event.peer);
+        if (event.refused) this.follower.connectionRefused(event.peer);
+        return undefined;
       case 'resign':
-        if (this.isLeader && event.epoch === this.currentEpoch) this.becomeResigned();
-        return;
+        if (replica.isLeader && event.epoch === replica.epoch) replica.becomeResigned();
+        return undefined;
       case 'addVoter':
       case 'removeVoter':
       case 'updateVoter':
       case 'upgradeVoters':
-        this.out.refused = this.changeVoters(event);
-        return;
-      default:
-        this.handleLogEvent(event);
+        return this.leader.changeVoters(event);
+      case 'append':
+        this.leader.append(event.epoch, event.batches);
+        return undefined;
+      case 'flushed':
+        this.log.flushed(event.endOffset, event.truncations);
+        this.leader.maybeAdvanceHighWatermark();
+        return undefined;
+      case 'snapshotCreated':
+        replica.snapshotCreated(event.id);
+        return undefined;
+      case 'logStartAdvanced':
+        replica.logStartAdvanced(event.startOffset);
+        return undefined;
+      case 'snapshotInstalled':
+        this.follower.snapshotInstalled(event.id, event.voters);
+        return undefined;
+      case 'snapshotRefused':
+        this.follower.snapshotRefused();
+        return undefined;
     }
-  }
-
-  /**
-   * A leader that served this follower and that nobody listens for any more has ended: the rest of the fetch timeout
-   * would be waited for in vain. Where only this node is told so, the others refuse their pre-votes.
-   */
-  private onRefused(peer: number): void {
-    const { state } = this;
-    if (state.name !== 'follower' || state.leaderId !== peer || !state.hasFetched) return;
-    state.fetchDeadlineMs = Math.min(state.fetchDeadlineMs, this.now + this.electionBackoff(0));
   }
 
   private receive(message: RaftMessage): void {
     switch (message.type) {
       case 'vote':
-        this.handleVote(message);
+        this.elections.handleVote(message);
         return;
       case 'beginQuorumEpoch':
       case 'endQuorumEpoch':
-        this.handleQuorumEpoch(message);
+        this.elections.handleQuorumEpoch(message);
         return;
       case 'fetch':
-        this.handleFetch(message);
+        this.leader.handleFetch(message);
         return;
       case 'fetchSnapshot':
-        this.handleFetchSnapshot(message);
+        this.leader.handleFetchSnapshot(message);
         return;
       default:
-        if (this.requests.complete(message.from, message.correlationId)) this.handleResponse(message);
+        if (this.current.requests.complete(message.from, message.correlationId)) this.handleResponse(message);
     }
-  }
-
-  /** One transition that time asks for. Whether there was one. */
-  private handleTimeouts(): boolean {
-    const { state, now } = this;
-    switch (state.name) {
-      case 'unattached':
-      case 'resigned':
-        if (now < state.electionDeadlineMs && !this.voters.isOnly(this.self)) return false;
-        if (this.isVoter) this.becomeProspective(0);
-        else if (state.name === 'resigned')
-          this.enter(this.currentEpoch, this.unattached(this.self.id, undefined));
-        else return false;
-        return true;
-      case 'prospective':
-        if (!this.isVoter || now >= state.electionDeadlineMs || state.votes.isLost(this.voters)) {
-          const { leaderId, votedKey } = state;
-          if (leaderId === undefined || leaderId === this.self.id) {
-            this.enter(this.currentEpoch, this.unattached(leaderId, votedKey));
-          } else {
-            this.becomeFollower(this.currentEpoch, leaderId);
-          }
-          return true;
-        }
-        if (state.votes.isWon(this.voters)) {
-          this.becomeCandidate(state.retries);
-          return true;
-        }
-        return false;
-      case 'candidate':
-        if (state.votes.isWon(this.voters)) {
-          this.becomeLeader(state.votes);
-          return true;
-        }
-        if (!state.rejected && state.votes.isLost(this.voters)) {
-          state.rejected = true;
-          state.electionDeadlineMs = Math.min(
-            state.electionDeadlineMs,
-            now + this.electionBackoff(state.retries),
-          );
-        }
-        if (now < state.electionDeadlineMs) return false;
-        if (this.isVoter) this.becomeProspective(state.retries + 1);
-        else this.enter(this.currentEpoch, this.unattached(undefined, this.self));
-        return true;
-      case 'follower':
-        // One that is left alone by a record it has just fetched gives its leader the time to see it
-        // committed.
-        if (now < state.fetchDeadlineMs && (state.hasFetched || !this.voters.isOnly(this.self))) return false;
-        if (state.snapshot?.installing === true) return false;
-        if (this.isVoter) this.becomeProspective(0);
-        else this.enter(this.currentEpoch, this.unattached(state.leaderId, state.votedKey));
-        return true;
-      case 'leader':
-        this.expireParkedFetches(state.leader);
-        if (now < this.checkQuorumDeadline(state.leader)) return false;
-        this.becomeResigned();
-        return true;
-    }
-  }
-
-  private nextDeadlineMs(): number {
-    const { state } = this;
-    let deadline = Number.POSITIVE_INFINITY;
-    const consider = (atMs: number): void => {
-      if (atMs < deadline) deadline = atMs;
-    };
-    const readyAtMs = this.peersToAsk().map(peer => Math.max(this.requests.readyAtMs(peer.id), this.now + 1));
-    // A discovery asks one at a time.
-    if (state.name !== 'unattached') readyAtMs.forEach(consider);
-    else if (readyAtMs.length > 0) consider(Math.max(...readyAtMs));
-    switch (state.name) {
-      case 'unattached':
-        if (this.isVoter) consider(state.electionDeadlineMs);
-        break;
-      case 'resigned':
-      case 'prospective':
-      case 'candidate':
-        consider(state.electionDeadlineMs);
-        break;
-      case 'follower':
-        if (state.snapshot?.installing !== true) consider(state.fetchDeadlineMs);
-        break;
-      case 'leader':
-        consider(this.checkQuorumDeadline(state.leader));
-        if (this.voters.ids.some(id => id !== this.self.id)) consider(state.leader.beginDeadlineMs);
-        for (const { deadlineMs } of state.leader.parked.values()) consider(deadlineMs);
-        break;
-    }
-    return deadline;
-  }
-
-  // Requests that the state calls for.
-
-  /** Whom this state has something to ask, whether or not a request is in flight. */
-  private peersToAsk(): readonly ReplicaKey[] {
-    const { state } = this;
-    const others = (): VoterNode[] => this.voters.voters.filter(voter => voter.id !== this.self.id);
-    switch (state.name) {
-      case 'prospective':
-      case 'candidate':
-        return others().filter(voter => !state.votes.hasAnswered(voter.id));
-      case 'resigned':
-        return others().filter(voter => !state.acknowledged.has(voter.id));
-      case 'follower': {
-        // A fetch claims that what lies below it is on disk: it waits until that is so.
-        const busy = state.snapshot?.installing === true || this.log.durableEndOffset !== this.log.endOffset;
-        return busy
-          ? []
-          : [{ id: state.leaderId, directoryId: this.voters.get(state.leaderId)?.directoryId ?? '' }];
-      }
-      case 'unattached':
-        return this.discoveryTargets();
-      case 'leader':
-        return [];
-    }
-  }
-
-  /**
-   * An observer without a leader asks anyone who might know. A voter hears from its leader; it asks only the addresses
-   * it was given, as the voters that its log names may all be gone.
-   */
-  private discoveryTargets(): readonly ReplicaKey[] {
-    const bootstrapIds = this.options.bootstrapIds ?? [];
-    const ids = new Set(
-      this.isVoter ? bootstrapIds.filter(id => id < 0) : [...this.voters.ids, ...bootstrapIds],
-    );
-    ids.delete(this.self.id);
-    return Array.from(ids, id => ({ id, directoryId: '' }));
-  }
-
-  private sendRequests(): void {
-    const { state } = this;
-    if (state.name === 'leader') {
-      this.sendBeginQuorumEpoch(state.leader);
-      return;
-    }
-    const asked = this.peersToAsk();
-    let peers = asked.filter(peer => this.requests.isReady(peer.id, this.now));
-    if (state.name === 'unattached' && peers.length > 0) {
-      peers = peers.length < asked.length ? [] : [peers[this.options.random(peers.length)]!];
-    }
-    for (const peer of peers) {
-      switch (state.name) {
-        case 'prospective':
-        case 'candidate':
-          this.request(peer.id, {
-            type: 'vote',
-            epoch: this.currentEpoch,
-            candidate: this.self,
-            voter: { id: peer.id, directoryId: peer.directoryId },
-            lastEpoch: this.log.lastEpoch,
-            lastOffset: this.log.endOffset,
-            preVote: state.name === 'prospective',
-          });
-          break;
-        case 'resigned':
-          this.request(peer.id, {
-            type: 'endQuorumEpoch',
-            epoch: this.currentEpoch,
-            leaderId: this.self.id,
-            preferredCandidates: state.preferredCandidates,
-          });
-          break;
-        case 'unattached':
-        case 'follower':
-          this.requestFetch(peer.id, state.name === 'follower' ? state : undefined);
-          break;
-      }
-    }
-  }
-
-  private sendBeginQuorumEpoch(leader: LeaderState): void {
-    if (this.now < leader.beginDeadlineMs) return;
-    const silentSinceMs = this.now - this.options.fetchTimeoutMs / 2;
-    leader.beginDeadlineMs = this.now + this.options.fetchTimeoutMs / 2;
-    leader.forgetSilentObservers(this.voters, this.now);
-    for (const voter of this.voters.voters) {
-      if (voter.id === this.self.id || !this.requests.isReady(voter.id, this.now)) continue;
-      const lastFetchMs = leader.progress(voter.id)?.lastFetchMs ?? Number.NEGATIVE_INFINITY;
-      if (leader.acknowledged.has(voter.id) && lastFetchMs >= silentSinceMs) continue;
-      this.request(voter.id, {
-        type: 'beginQuorumEpoch',
-        epoch: this.currentEpoch,
-        leaderId: this.self.id,
-        voter: { id: voter.id, directoryId: voter.directoryId },
-      });
-    }
-  }
-
-  // Votes and quorum epochs.
-
-  private handleVote(request: VoteRequest): void {
-    const refuse = (error: number): void =>
-      this.respond(request, { type: 'voteResponse', ...this.answer(error), voteGranted: false });
-    if (request.epoch < this.currentEpoch) {
-      refuse(Errors.FENCED_LEADER_EPOCH);
-      return;
-    }
-    if (request.epoch > EPOCH_MAX || request.lastEpoch > request.epoch || request.lastOffset < 0) {
-      refuse(Errors.INVALID_REQUEST);
-      return;
-    }
-    if (request.epoch > this.currentEpoch) this.becomeUnattached(request.epoch);
-    if (!sameReplica(request.voter, this.self)) {
-      refuse(Errors.INVALID_VOTER_KEY);
-      return;
-    }
-    const logUpToDate =
-      compareOffsetAndEpoch({ offset: request.lastOffset, epoch: request.lastEpoch }, this.log.end) >= 0;
-    const voteGranted = canGrantVote(this.state, request.candidate, logUpToDate, request.preVote);
-    if (voteGranted && !request.preVote) {
-      const { state } = this;
-      if ((state.name === 'unattached' || state.name === 'prospective') && state.votedKey === undefined) {
-        this.state = { ...state, votedKey: request.candidate, electionDeadlineMs: this.electionDeadline() };
-      }
-    }
-    this.respond(request, { type: 'voteResponse', ...this.answer(Errors.NONE), voteGranted });
-  }
-
-  private handleQuorumEpoch(
-    request: Extract<RaftRequest, { type: 'beginQuorumEpoch' | 'endQuorumEpoch' }>,
-  ): void {
-    const begins = request.type === 'beginQuorumEpoch';
-    const type = begins ? 'beginQuorumEpochResponse' : 'endQuorumEpochResponse';
-    if (request.epoch < this.currentEpoch) {
-      this.respond(request, { type, ...this.answer(Errors.FENCED_LEADER_EPOCH) });
-      return;
-    }
-    if (request.epoch > EPOCH_MAX || request.leaderId !== request.from) {
-      this.respond(request, { type, ...this.answer(Errors.INVALID_REQUEST) });
-      return;
-    }
-    // Who leads is true for everyone, so it is taken in even where the request was meant for another
-    // incarnation.
-    if (!this.learn(request.leaderId, request.epoch, begins)) {
-      this.respond(request, { type, ...this.answer(Errors.INVALID_REQUEST) });
-      return;
-    }
-    const meantForUs = !begins || sameReplica(request.voter, this.self);
-    this.respond(request, { type, ...this.answer(meantForUs ? Errors.NONE : Errors.INVALID_VOTER_KEY) });
-    if (begins || this.state.name !== 'follower' || this.state.leaderId !== request.leaderId) return;
-    const { votedKey, leaderId } = this.state;
-    const position = request.preferredCandidates.findIndex(candidate => sameReplica(candidate, this.self));
-    // The most caught up runs at once; the others leave it time to win.
-    const delayMs =
-      position === 0 ? 0 : this.electionBackoff(position < 0 ? request.preferredCandidates.length : position);
-    this.enter(this.currentEpoch, {
-      name: 'unattached',
-      leaderId,
-      votedKey,
-      electionDeadlineMs: this.now + delayMs,
-    });
   }
 
   private handleResponse(response: RaftResponse): void {
-    const epochBefore = this.currentEpoch;
-    const stateBefore = this.state;
-    if (response.epoch > EPOCH_MAX || !this.learn(response.leaderId, response.epoch, false)) {
-      this.requests.pause(response.from, this.now);
+    const { replica, current } = this;
+    const epochBefore = replica.epoch;
+    const stateBefore = replica.state;
+    if (response.epoch > EPOCH_MAX || !replica.learnLeader(response.leaderId, response.epoch, false)) {
+      current.pause(response.from);
       return;
     }
-    if (this.currentEpoch !== epochBefore || this.state !== stateBefore) return;
-    if (response.error !== Errors.NONE && response.type !== 'voteResponse') {
-      if (response.error === Errors.SNAPSHOT_NOT_FOUND && this.state.name === 'follower') {
-        this.state.snapshot = undefined;
+    // The response was to a request of another state.
+    if (replica.epoch !== epochBefore || replica.state !== stateBefore) return;
+    if (response.type === 'voteResponse') {
+      this.elections.handleVoteResponse(response);
+      return;
+    }
+    if (response.error !== Errors.NONE) {
+      if (response.error === Errors.SNAPSHOT_NOT_FOUND && stateBefore.name === 'follower') {
+        stateBefore.snapshot = undefined;
       }
-      this.requests.pause(response.from, this.now);
+      current.pause(response.from);
       return;
     }
-    if (response.epoch !== this.currentEpoch && response.type !== 'voteResponse') return;
-    const { state } = this;
+    if (response.epoch === epochBefore) this.handleSuccess(response, stateBefore);
+  }
+
+  private handleSuccess(response: RaftResponse, state: EpochState): void {
+    const followsSender = state.name === 'follower' && response.from === state.leaderId;
     switch (response.type) {
-      case 'voteResponse':
-        if (state.name !== 'prospective' && state.name !== 'candidate') return;
-        // A voter that does not know pre-votes does not stand in the way of an election.
-        if (response.error === Errors.UNSUPPORTED_VERSION && state.name === 'prospective') {
-          state.votes.record(response.from, true);
-        } else if (response.error !== Errors.NONE && response.error !== Errors.INVALID_VOTER_KEY) {
-          this.requests.pause(response.from, this.now);
-        } else {
-          state.votes.record(response.from, response.voteGranted && response.error === Errors.NONE);
-        }
-        return;
       case 'beginQuorumEpochResponse':
         if (state.name === 'leader') state.leader.acknowledged.add(response.from);
         return;
@@ -421,35 +316,11 @@ export class RaftCore extends RaftReplication {
         if (state.name === 'resigned') state.acknowledged.add(response.from);
         return;
       case 'fetchResponse':
-        if (state.name === 'follower' && response.from === state.leaderId)
-          this.handleFetched(state, response);
-        else this.requests.pause(response.from, this.now);
+        if (followsSender) this.follower.handleFetchResponse(state, response);
+        else this.current.pause(response.from);
         return;
       case 'fetchSnapshotResponse':
-        if (state.name === 'follower' && response.from === state.leaderId) {
-          this.handleSnapshotFetched(state, response);
-          return;
-        }
+        if (followsSender) this.follower.handleFetchSnapshotResponse(state, response);
     }
   }
-
-  /** Kafka's error if the change cannot be made now. */
-  private changeVoters(change: VoterChange): number | undefined {
-    const { self, state, committed, log } = this;
-    const planned = planVoterChange(change, {
-      self,
-      leader: state.name === 'leader' ? state.leader : undefined,
-      highWatermark: committed,
-      current: log.voters,
-    });
-    if (typeof planned === 'number') return planned;
-    this.appendControls(planned);
-    return undefined;
-  }
 }
-
-/**
- * An epoch above it is not believed: no quorum comes so far by its elections, and at the largest that fits into a
- * request there could be none any more.
- */
-const EPOCH_MAX = 0x7fff_0000;

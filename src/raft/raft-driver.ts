@@ -1,17 +1,18 @@
 import { invariant } from '../base/assert.ts';
 import { add64, type LeaderEpoch, type Offset, type Timestamp } from '../base/int64.ts';
 import { LimitedLogger, type Logger } from '../base/logger.ts';
-import { errorName, Errors, KafkaError } from '../protocol/errors.ts';
+import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { Runtime, Timer } from '../runtime/runtime.ts';
-import type { ControlRecord } from './control-record.ts';
-import { type FetchedPayload, fetchedEntries } from './fetched-entries.ts';
+import { type AppendedPayload, encodeEntry } from './entry-encoder.ts';
 import { ListenerPump } from './listener-pump.ts';
+import { LocalSnapshots } from './local-snapshots.ts';
 import type { LogEntry } from './log-summary.ts';
+import { readLogSummary } from './log-summary-reader.ts';
+import { MessageReceiver } from './message-receiver.ts';
+import { MessageSender } from './message-sender.ts';
 import { NO_ELECTION } from './quorum-state.ts';
 import type { QuorumStateStore } from './quorum-state-store.ts';
-import { decodeBatch, encodeControlBatch, encodeDataBatch } from './raft-batch.ts';
 import type {
-  CommittedBatch,
   LeaderAndEpoch,
   OffsetAndEpoch,
   RaftClient,
@@ -23,25 +24,20 @@ import type { RaftMessage } from './raft-message.ts';
 import type { RaftTransport } from './raft-transport.ts';
 import type { AppendBatch, QuorumStatus, RaftCoreOptions, RaftEvent, Ready } from './ready.ts';
 import type { ReplicatedLog } from './replicated-log.ts';
-import { RecordsSnapshotWriter } from './snapshot-file.ts';
 import { type SnapshotChunk, SnapshotInstaller } from './snapshot-installer.ts';
+import { StepWatches } from './step-watches.ts';
+import { type VoterChangeOptions, VoterChangeRequest } from './voter-change-request.ts';
 import type { VoterChange } from './voter-changes.ts';
 import type { ReplicaKey, VoterNode, VoterSet } from './voter-set.ts';
-import { readVoterSets } from './voter-sets-in-log.ts';
 
 export interface RaftDriverOptions extends Omit<RaftCoreOptions, 'random' | 'firstCorrelationId'> {
-  /**
-   * From `controller.quorum.voters`; empty where the voters are in the log or in the snapshot that formatting
-   * wrote.
-   */
+  /** The voters of `controller.quorum.voters`. Empty if records in the log or in the formatted snapshot name them. */
   readonly staticVoters: VoterSet;
-  /** Bytes of record values in one batch. Kafka's limit is 8 MiB. */
+  /** The most bytes of record values in one batch. Kafka's limit, 8 MiB, if left out. */
   readonly maxBatchBytes?: number;
-  /** How often retention of snapshots and log is looked at, beside after each snapshot. */
+  /** How often old snapshots and the log behind them are removed. The same happens after each new snapshot. */
   readonly cleanIntervalMs?: number;
-  /**
-   * The driver has stopped for good: a write failed, or an invariant does not hold. The process should end.
-   */
+  /** Called when the driver has stopped for good, by a failed write or a broken invariant. The process should end. */
   readonly onFatal: (error: Error) => void;
 }
 
@@ -51,128 +47,177 @@ export interface RaftDriverParts {
   readonly transport: RaftTransport;
 }
 
-/** What a driver's log entries carry: values to encode, or a batch as the leader sent it. */
-type EntryPayload =
-  | { readonly type: 'values'; readonly values: readonly Buffer[]; readonly timestamp: Timestamp }
-  | FetchedPayload;
-
 const DEFAULT_MAX_BATCH_BYTES = 8 * 1024 * 1024;
-/** What may go into one FetchResponse, and into one FetchSnapshotResponse, whatever was asked for. */
-const FETCH_MAX_BYTES = 8 * 1024 * 1024;
-/** How often it is said again that the same peer sends what nobody can use. */
+/** The same error about the same peer is logged at most once in this time. */
 const LOG_PERIOD_MS = 30_000;
 
-/** How long a change of the voters may take, and what is waited for. */
-export interface VoterChangeOptions {
-  readonly timeoutMs: number;
-  /** False: the change is only begun when the promise resolves. */
-  readonly ackWhenCommitted: boolean;
-}
-
 /**
- * Does what the core orders, and owns the law of order: what must be durable is durable before anything is
- * said of it.
+ * Executes the orders of the core, in an order that keeps Raft's promises: a message is sent only when all that it
+ * states is durable.
  *
  *     scheduleAppend ─┐ (all of a turn)
  *     message ────────┼─> core.step ─> quorum-state fsynced ─> truncate, append ─> messages sent
  *     timer ──────────┘        ^                                     │
  *                              └── flushed <── one fsync at a time <─┘   then: high watermark, listeners
  *
- * Appends of one turn are one write; those that arrive during an fsync share the next one. A failed write or
- * fsync stops the driver: it is never tried again.
+ * All appends of one turn of the event loop are one write. Appends that arrive during an fsync share the next one. A
+ * failed write or fsync stops the driver and is never tried again.
  */
 export class RaftDriver implements RaftClient {
   private readonly runtime: Runtime;
   private readonly logger: Logger;
-  private readonly limitedLogger: LimitedLogger;
   private readonly options: RaftDriverOptions;
   private readonly log: ReplicatedLog;
   private readonly store: QuorumStateStore;
-  private readonly transport: RaftTransport;
+  private readonly sender: MessageSender;
+  private readonly receiver: MessageReceiver;
+  private readonly installer: SnapshotInstaller;
+  private readonly snapshots: LocalSnapshots;
+  private readonly listeners: ListenerPump;
+  private readonly watches: StepWatches;
+  private leaderListener: () => void = () => {};
   private core!: RaftCore;
   private phase: 'new' | 'running' | 'stopped' | 'failed' = 'new';
 
+  /** Events for the next steps. */
   private readonly events: RaftEvent[] = [];
   private stepping = false;
   private timer: Timer | undefined;
   private timerAtMs = Number.POSITIVE_INFINITY;
-  private cleanTimer: Timer | undefined;
 
+  /** Batches that {@link scheduleAppend} has accepted in this turn. */
   private staged: AppendBatch[] = [];
   private stagedRecords = 0;
+  /** The fsync that is under way. */
   private flush: Promise<void> | undefined;
-  private readonly installer: SnapshotInstaller;
-
-  /** Looked at after steps: each says whether it is done waiting. */
-  private readonly watches = new Set<() => boolean>();
-  private checkingWatches = false;
-  private leaderListener: () => void = () => {};
-
-  private readonly listeners: ListenerPump;
 
   constructor(runtime: Runtime, logger: Logger, options: RaftDriverOptions, parts: RaftDriverParts) {
+    const { log, store, transport } = parts;
     this.runtime = runtime;
     this.logger = logger.child('raft');
-    this.limitedLogger = new LimitedLogger(this.logger, () => this.nowMs(), LOG_PERIOD_MS);
     this.options = options;
-    this.log = parts.log;
-    this.store = parts.store;
-    this.transport = parts.transport;
-    this.installer = new SnapshotInstaller(parts.log, this.limitedLogger);
-    this.listeners = new ListenerPump(runtime.timers, parts.log, {
-      isRunning: () => this.isRunning,
-      highWatermark: () => this.core.highWatermark,
+    this.log = log;
+    this.store = store;
+    const limitedLogger = new LimitedLogger(this.logger, () => this.nowMs(), LOG_PERIOD_MS);
+    const fail = (error: unknown): void => this.fail(error);
+    const isRunning = (): boolean => this.isRunning;
+    const highWatermark = (): Offset | undefined => this.core.highWatermark;
+    this.sender = new MessageSender(log, transport, fail);
+    this.receiver = new MessageReceiver(limitedLogger);
+    this.installer = new SnapshotInstaller(log, limitedLogger);
+    this.snapshots = new LocalSnapshots(
+      runtime,
+      log,
+      {
+        isRunning,
+        highWatermark,
+        votersBelow: offset => this.core.log.votersBelow(offset),
+        dispatch: event => this.dispatch(event),
+        fail,
+      },
+      options.cleanIntervalMs,
+    );
+    this.listeners = new ListenerPump(runtime.timers, log, {
+      isRunning,
+      highWatermark,
       leaderAndEpoch: () => this.core.leaderAndEpoch,
       epochStartOffset: () => this.core.epochStartOffset,
-      fail: error => this.fail(error),
+      fail,
     });
+    this.watches = new StepWatches(runtime.timers);
   }
 
+  // Start and end.
+
   /**
-   * Reads the log's control records and takes part in the quorum from then on. A sole voter leads when the
-   * promise resolves; its listeners hear so once the start of its epoch is durable.
+   * Reads the control records of the log and joins the quorum. A sole voter leads when the promise resolves; its
+   * listeners hear of that when the start of its epoch is durable.
    */
   async start(): Promise<void> {
     invariant(this.phase === 'new', 'driver', 'started twice');
     const { log } = this;
-    if (log.truncateToLatestSnapshot())
-      this.logger.warn('the log was behind its newest snapshot and goes on from there');
-    const voterSets = await readVoterSets(log, this.options.staticVoters);
-    // What recovery found may be in the page cache only. The core takes it for durable, so it is made so.
-    await log.flush();
-    const election = this.store.read() ?? NO_ELECTION;
-    const first = log.epochStarts()[0];
-    const startEpoch =
-      first !== undefined && first.startOffset < log.startOffset
-        ? first.epoch
-        : (log.snapshotIds().find(id => id.offset === log.startOffset)?.epoch ?? 0);
     const { random } = this.runtime;
+    if (log.truncateToLatestSnapshot())
+      this.logger.warn(
+        'the newest snapshot is ahead of the log, which now begins at the end of this snapshot',
+      );
+    const summary = await readLogSummary(log, this.options.staticVoters);
+    // The core counts the whole log as durable at the start. Part of it may be in the page cache only.
+    await log.flush();
     this.core = new RaftCore(
       {
         ...this.options,
         random: bound => random.below(bound),
         firstCorrelationId: random.below(0x4000_0000),
       },
-      {
-        election,
-        log: {
-          startOffset: log.startOffset,
-          startEpoch,
-          endOffset: log.endOffset,
-          epochs: log.epochStarts(),
-          latestSnapshotId: log.latestSnapshotId(),
-          voterSets,
-        },
-      },
+      { election: this.store.read() ?? NO_ELECTION, log: summary },
       this.nowMs(),
     );
     this.phase = 'running';
-    this.scheduleClean();
+    this.snapshots.startCleaning();
     this.runSteps(() => this.core.start(this.nowMs()));
   }
 
+  async shutdown(): Promise<void> {
+    if (!this.isRunning) return;
+    this.listeners.beginShutdown();
+    this.appendStaged();
+    while (this.flush !== undefined) await this.flush;
+    if (!this.isRunning) return;
+    if (this.core.voters.size > 1 && this.core.isLeader) {
+      this.resign(this.core.epoch);
+      await this.handedOver();
+    }
+    if (!this.isRunning) return;
+    this.stop('stopped');
+    while (this.flush !== undefined) await this.flush;
+    await this.log.close();
+  }
+
+  /** Resolves when all voters know that this leader has resigned, when another one leads, or after a timeout. */
+  private handedOver(): Promise<void> {
+    return new Promise(resolve => {
+      const isDone = (): boolean => {
+        if (this.isRunning && !this.core.hasHandedOver) return false;
+        resolve();
+        return true;
+      };
+      this.watches.add(isDone, this.options.requestTimeoutMs, resolve);
+    });
+  }
+
+  private fail(error: unknown): void {
+    if (this.phase === 'failed' || this.phase === 'stopped') return;
+    this.stop('failed');
+    const cause = error instanceof Error ? error : new Error(String(error));
+    this.logger.error('the metadata quorum stops on this node', { error: cause.message });
+    this.listeners.beginShutdown();
+    this.options.onFatal(cause);
+  }
+
+  private stop(phase: 'stopped' | 'failed'): void {
+    this.phase = phase;
+    this.timer?.cancel();
+    this.snapshots.stopCleaning();
+    this.installer.close();
+    this.staged = [];
+    this.events.length = 0;
+    this.watches.check();
+  }
+
+  // The state of the quorum. Only `nodeId`, `hasStarted` and `isRunning` may be read before the start.
+
   get nodeId(): number {
     return this.options.self.id;
+  }
+
+  get hasStarted(): boolean {
+    return this.phase !== 'new';
+  }
+
+  /** Whether the driver has started, and has neither stopped nor failed. */
+  get isRunning(): boolean {
+    return this.phase === 'running';
   }
 
   leaderAndEpoch(): LeaderAndEpoch {
@@ -191,17 +236,7 @@ export class RaftDriver implements RaftClient {
     return this.core.status();
   }
 
-  /** Nothing may be asked before it has started. */
-  get hasStarted(): boolean {
-    return this.phase !== 'new';
-  }
-
-  /** Whether it has started, and neither stopped nor failed. */
-  get isRunning(): boolean {
-    return this.phase === 'running';
-  }
-
-  /** The newest in the log, committed or not. */
+  /** The newest voter set in the log, committed or not. */
   get voters(): VoterSet {
     return this.core.voters;
   }
@@ -210,33 +245,14 @@ export class RaftDriver implements RaftClient {
     return this.core.isVoter;
   }
 
-  /** The level of `kraft.version`: 1 if the voters are in the log and may change. */
+  /** The level of `kraft.version`. From level 1 on the voters are records in the log and may change. */
   get kraftVersion(): number {
     return this.core.log.voters.kraftVersion;
   }
 
-  /** Calls `listener` after each change of leader or epoch. There is one listener. */
+  /** Calls `listener` after each change of leader or epoch. Replaces the listener that was set before. */
   watchLeader(listener: () => void): void {
     this.leaderListener = listener;
-  }
-
-  /**
-   * Adds a voter, once it has caught up with this epoch and no other change is under way. Rejects with `KafkaError`:
-   * NOT_LEADER_OR_FOLLOWER, also if leadership was lost before the change was committed, which may yet be;
-   * UNSUPPORTED_VERSION if the voters are configuration; DUPLICATE_VOTER; REQUEST_TIMED_OUT.
-   */
-  addVoter(voter: VoterNode, options: VoterChangeOptions): Promise<void> {
-    return this.changeVoters({ type: 'addVoter', voter }, options);
-  }
-
-  /** Likewise. VOTER_NOT_FOUND; INVALID_REQUEST for the last voter. A leader that removes itself resigns afterwards. */
-  removeVoter(voter: ReplicaKey, options: VoterChangeOptions): Promise<void> {
-    return this.changeVoters({ type: 'removeVoter', voter }, options);
-  }
-
-  /** Replaces endpoints and versions of a voter. Likewise. */
-  updateVoter(voter: VoterNode, options: VoterChangeOptions): Promise<void> {
-    return this.changeVoters({ type: 'updateVoter', voter }, options);
   }
 
   register(listener: RaftListener): void {
@@ -247,8 +263,14 @@ export class RaftDriver implements RaftClient {
     this.listeners.unregister(listener);
   }
 
+  resign(epoch: LeaderEpoch): void {
+    this.dispatch({ type: 'resign', epoch });
+  }
+
+  // Appends and snapshots of this node.
+
   scheduleAppend(epoch: LeaderEpoch, records: readonly Buffer[]): Offset {
-    if (this.phase !== 'running' || !this.core.isLeader || epoch !== this.core.epoch) {
+    if (!this.isRunning || !this.core.isLeader || epoch !== this.core.epoch) {
       throw new KafkaError(
         Errors.NOT_LEADER_OR_FOLLOWER,
         `this node does not lead the metadata quorum in epoch ${epoch}`,
@@ -260,10 +282,10 @@ export class RaftDriver implements RaftClient {
     if (size > limit) {
       throw new KafkaError(
         Errors.RECORD_LIST_TOO_LARGE,
-        `${size} bytes of records in a batch, at most ${limit} may be`,
+        `the batch has ${size} bytes of records, and the limit is ${limit}`,
       );
     }
-    const payload: EntryPayload = {
+    const payload: AppendedPayload = {
       type: 'values',
       values: [...records],
       timestamp: this.runtime.clock.wallMs(),
@@ -275,196 +297,87 @@ export class RaftDriver implements RaftClient {
   }
 
   createSnapshot(id: OffsetAndEpoch, lastContainedLogTimestamp: Timestamp): SnapshotWriter | undefined {
-    const highWatermark = this.core.highWatermark ?? 0;
-    if (id.offset > highWatermark) {
-      throw new RangeError(`a snapshot at ${id.offset} is past the high watermark ${highWatermark}`);
-    }
-    const known = this.log.latestSnapshotId();
-    if (known !== undefined && known.offset >= id.offset) return undefined;
-    const end = this.log.endOffsetForEpoch(id.epoch);
-    if (end.epoch !== id.epoch || end.offset < id.offset) {
-      throw new RangeError(`offset ${id.offset} was not written in epoch ${id.epoch}`);
-    }
-    const raw = this.log.createSnapshot(id);
-    if (raw === undefined) return undefined;
-    const { voters, kraftVersion } = this.core.log.votersBelow(id.offset);
-    const header = { lastContainedLogTimestamp, kraftVersion, voters };
-    return new RecordsSnapshotWriter(
-      raw,
-      header,
-      () => this.runtime.clock.wallMs(),
-      () => {
-        this.dispatch({ type: 'snapshotCreated', id });
-        this.clean();
-      },
-    );
+    return this.snapshots.create(id, lastContainedLogTimestamp);
   }
 
   latestSnapshotId(): OffsetAndEpoch | undefined {
     return this.log.latestSnapshotId();
   }
 
+  // Changes of the voters.
+
   /**
-   * Raises `kraft.version`: `voters`, which are those of the configuration, are records from then on. Kafka's error if
-   * that cannot be done now; the records are appended when it returns.
+   * Adds a voter as soon as it has reached the leader's epoch and no other change is under way. Rejects with a
+   * `KafkaError`:
+   * - NOT_LEADER_OR_FOLLOWER, also if leadership is lost before the change is committed, which may still happen then;
+   * - UNSUPPORTED_VERSION if the voters are configuration;
+   * - DUPLICATE_VOTER;
+   * - REQUEST_TIMED_OUT.
+   */
+  addVoter(voter: VoterNode, options: VoterChangeOptions): Promise<void> {
+    return this.changeVoters({ type: 'addVoter', voter }, options);
+  }
+
+  /**
+   * Removes a voter; a leader that removes itself then resigns. Rejects as {@link addVoter}, and with VOTER_NOT_FOUND,
+   * or INVALID_REQUEST for the last voter.
+   */
+  removeVoter(voter: ReplicaKey, options: VoterChangeOptions): Promise<void> {
+    return this.changeVoters({ type: 'removeVoter', voter }, options);
+  }
+
+  /**
+   * Replaces the endpoints and the supported versions of a voter. Rejects as {@link addVoter}, and with
+   * VOTER_NOT_FOUND, or INVALID_REQUEST if the voter does not support the level of `kraft.version` in use.
+   */
+  updateVoter(voter: VoterNode, options: VoterChangeOptions): Promise<void> {
+    return this.changeVoters({ type: 'updateVoter', voter }, options);
+  }
+
+  /**
+   * Raises `kraft.version` and writes `voters`, the voters of the configuration, into the log as records. The records
+   * are appended, not yet committed, when it returns. Returns Kafka's error code if that cannot be done now.
    */
   upgradeVoters(voters: VoterSet, kraftVersion: number): number | undefined {
     return this.tryChange({ type: 'upgradeVoters', voters, kraftVersion });
   }
 
-  resign(epoch: LeaderEpoch): void {
-    this.dispatch({ type: 'resign', epoch });
-  }
-
-  /** A message from another replica. `records`: the bytes that came with a FetchResponse. */
-  receive(message: RaftMessage, records: Buffer | undefined): void {
-    this.warnOfSecondLeader(message);
-    if (message.type !== 'fetchResponse' || records === undefined) {
-      this.dispatch({ type: 'receive', message });
-      return;
-    }
-    const { entries, problem } = fetchedEntries(records);
-    if (problem !== undefined) {
-      const { from } = message;
-      this.limitedLogger.error(
-        `damaged ${from}`,
-        'the leader sent records that cannot be in a metadata log; what came before them is taken, the rest asked for ' +
-          'again. If it goes on, the disk of that node, or the network to it, damages data',
-        { from, offset: this.core.log.endOffset, problem },
-      );
-      // Nothing that it could go on with: it asks again after a pause, and after a fetch timeout for another leader.
-      if (entries.length === 0) {
-        this.requestFailed(message.from, message.correlationId);
-        return;
-      }
-    }
-    this.dispatch({ type: 'receive', message: { ...message, entries } });
-  }
-
-  /** The core goes by the leader it knows; somebody should look what this other node is. */
-  private warnOfSecondLeader({ type, from, leaderId, epoch }: RaftMessage & { leaderId?: number }): void {
-    const { leaderId: known, epoch: ours } = this.leaderAndEpoch();
-    if (leaderId === undefined || known === undefined || leaderId === known || epoch !== ours) return;
-    this.limitedLogger.error(
-      `second leader ${from}`,
-      'a node names another leader of this epoch than the one that this node follows, and is not believed: two nodes ' +
-        'have one id, or one of them has lost its quorum-state file',
-      { message: type, from, leaderId, known, epoch },
-    );
-  }
-
-  /**
-   * The transport could not send a request, or its connection closed before the response. `refused`: the peer's host
-   * says that nobody listens there.
-   */
-  requestFailed(peer: number, correlationId: number, refused = false): void {
-    this.dispatch({ type: 'requestFailed', peer, correlationId, refused });
-  }
-
-  async shutdown(): Promise<void> {
-    if (this.phase !== 'running') return;
-    this.listeners.beginShutdown();
-    this.appendStaged();
-    while (this.flush !== undefined) await this.flush;
-    if (this.phase !== 'running') return;
-    if (this.core.voters.size > 1 && this.core.isLeader) {
-      this.resign(this.core.epoch);
-      await this.handedOver();
-    }
-    if (this.phase !== 'running') return;
-    this.stop('stopped');
-    while (this.flush !== undefined) await this.flush;
-    await this.log.close();
-  }
-
-  /** Resolves when all voters know that this node has resigned, when one of them leads, or when it takes too long. */
-  private handedOver(): Promise<void> {
-    return new Promise(resolve => {
-      const watch = (): boolean => {
-        if (this.phase === 'running' && !this.core.hasHandedOver) return false;
-        timer.cancel();
-        resolve();
-        return true;
-      };
-      const timer = this.runtime.timers.after(this.options.requestTimeoutMs, () => {
-        this.watches.delete(watch);
-        resolve();
-      });
-      if (!watch()) this.watches.add(watch);
+  private changeVoters(change: VoterChange, options: VoterChangeOptions): Promise<void> {
+    const request = new VoterChangeRequest(change, options, {
+      core: this.core,
+      isRunning: () => this.isRunning,
+      tryChange: tried => this.tryChange(tried),
     });
+    return request.run(this.watches);
   }
 
-  // Changes of the voters.
-
-  private changeVoters(event: VoterChange, options: VoterChangeOptions): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const refuse = (code: number, why: string): void => reject(new KafkaError(code, why));
-      /** Of the record, once it is appended, and in which epoch. */
-      let appended: { readonly offset: Offset; readonly epoch: LeaderEpoch } | undefined;
-      const isDone = (): boolean => {
-        if (this.phase !== 'running') {
-          refuse(Errors.NOT_LEADER_OR_FOLLOWER, 'this node is stopping');
-          return true;
-        }
-        if (appended === undefined) {
-          const refused = this.tryChange(event);
-          if (refused === Errors.REQUEST_TIMED_OUT && this.isRunning) return false;
-          if (refused !== undefined) {
-            refuse(refused, `the quorum refuses this change of its voters: ${errorName(refused)}`);
-            return true;
-          }
-          const { core } = this;
-          appended = { offset: core.log.voters.offset, epoch: core.epoch };
-        }
-        if (this.core.epoch !== appended.epoch) {
-          refuse(Errors.NOT_LEADER_OR_FOLLOWER, 'leadership was lost before the change was committed');
-          return true;
-        }
-        if (options.ackWhenCommitted && (this.core.highWatermark ?? 0) <= appended.offset) {
-          if (this.core.isLeader) return false;
-          refuse(Errors.NOT_LEADER_OR_FOLLOWER, 'leadership was lost before the change was committed');
-          return true;
-        }
-        resolve();
-        return true;
-      };
-      const watch = (): boolean => {
-        const done = isDone();
-        if (done) timer.cancel();
-        return done;
-      };
-      const timer = this.runtime.timers.after(options.timeoutMs, () => {
-        if (!this.watches.delete(watch)) return;
-        refuse(
-          Errors.REQUEST_TIMED_OUT,
-          appended === undefined
-            ? 'another change of the voters is under way, or the new voter does not catch up'
-            : 'the change was not committed in time: it may yet be',
-        );
-      });
-      if (!watch()) this.watches.add(watch);
-    });
-  }
-
-  /** One attempt at a change of the voters: Kafka's error if it was refused. */
-  private tryChange(event: VoterChange): number | undefined {
+  /** Appends the records of the change if it can be made now. Returns Kafka's error code if not. */
+  private tryChange(change: VoterChange): number | undefined {
     let refused: number | undefined = Errors.NOT_LEADER_OR_FOLLOWER;
-    // Offsets were promised to what is staged.
+    // The staged batches come first in the log: scheduleAppend has returned their offsets.
     this.appendStaged();
-    if (this.phase !== 'running') return refused;
+    if (!this.isRunning) return refused;
     this.runSteps(() => {
-      const ready = this.core.step(event, this.nowMs());
+      const ready = this.core.step(change, this.nowMs());
       refused = ready.refused;
       return ready;
     });
     return refused;
   }
 
-  private checkWatches(): void {
-    if (this.checkingWatches || this.watches.size === 0) return;
-    this.checkingWatches = true;
-    for (const watch of this.watches) if (watch()) this.watches.delete(watch);
-    this.checkingWatches = false;
+  // Messages.
+
+  /** Takes a message from another replica. `records`: the bytes that came with a FetchResponse. */
+  receive(message: RaftMessage, records: Buffer | undefined): void {
+    this.dispatch(this.receiver.eventOf(message, records, this.core));
+  }
+
+  /**
+   * The transport could not send a request, or its connection closed before the response came. `refused`: the host of
+   * the peer refuses connections, so its process is not running.
+   */
+  requestFailed(peer: number, correlationId: number, refused = false): void {
+    this.dispatch({ type: 'requestFailed', peer, correlationId, refused });
   }
 
   // Steps.
@@ -474,32 +387,34 @@ export class RaftDriver implements RaftClient {
   }
 
   private dispatch(event: RaftEvent): void {
-    if (this.phase !== 'running') return;
+    if (!this.isRunning) return;
     this.events.push(event);
     if (!this.stepping) this.runSteps();
   }
 
-  /** Steps until no event is left. An effect of a step may add more. */
+  /** Runs steps until no event is left. The effects of a step may add events. */
   private runSteps(first?: () => Ready): void {
     this.stepping = true;
     try {
-      if (first !== undefined) this.process(first());
+      if (first !== undefined) this.execute(first());
       for (let event = this.events.shift(); event !== undefined; event = this.events.shift()) {
-        // Offsets were promised to what is staged: it goes before anything that the core itself may append.
+        // The staged batches go first: the core may append records of its own in this step, and scheduleAppend has
+        // returned the offsets of the batches.
         if (event.type !== 'append' && this.staged.length > 0) this.stepStaged();
-        this.process(this.core.step(event, this.nowMs()));
+        this.execute(this.core.step(event, this.nowMs()));
       }
     } catch (error) {
       this.fail(error);
     } finally {
       this.stepping = false;
     }
-    if (this.phase !== 'running') return;
+    if (!this.isRunning) return;
     this.startFlush();
     this.listeners.schedule();
-    this.checkWatches();
+    this.watches.check();
   }
 
+  /** Appends the staged batches now. Any event does that; a tick does nothing else. */
   private appendStaged(): void {
     if (this.staged.length > 0) this.dispatch({ type: 'tick' });
   }
@@ -508,20 +423,21 @@ export class RaftDriver implements RaftClient {
     const batches = this.staged;
     this.staged = [];
     this.stagedRecords = 0;
-    // Whoever scheduled them hears of the lost leadership, and that nothing of its epoch will be committed.
+    // Without leadership the batches are dropped. Listeners hear that this node no longer leads the epoch, and that
+    // means that these batches will not be committed.
     if (!this.core.isLeader) return;
-    this.process(this.core.step({ type: 'append', epoch: this.core.epoch, batches }, this.nowMs()));
+    this.execute(this.core.step({ type: 'append', epoch: this.core.epoch, batches }, this.nowMs()));
   }
 
-  private process(ready: Ready): void {
+  /** Executes the orders of a step. The order of the statements matters: see the comment on the class. */
+  private execute(ready: Ready): void {
     const { log, core } = this;
     if (ready.persist !== undefined) {
       this.store.write(ready.persist, core.log.voters.kraftVersion, core.voters);
     }
     if (ready.truncateTo !== undefined) {
-      const { truncateTo } = ready;
-      log.truncateToEndOffset(truncateTo);
-      this.listeners.truncatedTo(truncateTo);
+      log.truncateToEndOffset(ready.truncateTo);
+      this.listeners.truncatedTo(ready.truncateTo);
     }
     if (ready.appends.length > 0) this.append(ready.appends);
     if (ready.snapshotChunk !== undefined) this.writeSnapshotChunk(ready.snapshotChunk);
@@ -529,64 +445,48 @@ export class RaftDriver implements RaftClient {
     if (ready.leaderAndEpoch !== undefined) {
       this.logger.info('the metadata quorum has a new epoch or leader', { ...ready.leaderAndEpoch });
     }
-    for (const message of ready.messages) this.send(message);
+    for (const message of ready.messages) this.sender.send(message);
     this.setTimer(ready.nextDeadlineMs);
     if (ready.leaderAndEpoch !== undefined) this.leaderListener();
   }
 
+  /** Writes all entries at once. They are durable after the next flush. */
   private append(entries: readonly LogEntry[]): void {
     const { log, core } = this;
     const chunks: Buffer[] = [];
-    const asLeader = core.isLeader;
     for (const entry of entries) {
-      const batch = this.encode(entry);
-      chunks.push(batch.bytes);
-      this.listeners.appended(batch.committed);
+      const { bytes, batch } = encodeEntry(entry, this.runtime.clock);
+      chunks.push(bytes);
+      this.listeners.appended(batch);
     }
     const records = chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks);
-    if (asLeader && entries[0]!.baseOffset === core.epochStartOffset) log.initializeLeaderEpoch(core.epoch);
-    const range = asLeader
+    const { baseOffset } = entries[0]!;
+    if (core.isLeader && baseOffset === core.epochStartOffset) log.initializeLeaderEpoch(core.epoch);
+    const range = core.isLeader
       ? log.appendAsLeader(records, core.epoch)
       : log.appendAsFollower(records, core.epoch);
     invariant(
-      range.firstOffset === entries[0]!.baseOffset && range.lastOffset === entries.at(-1)!.lastOffset,
+      range.firstOffset === baseOffset && range.lastOffset === entries.at(-1)!.lastOffset,
       'M3',
       () => `the log took offsets ${range.firstOffset} to ${range.lastOffset}`,
     );
   }
 
-  private encode(entry: LogEntry): { bytes: Buffer; committed: CommittedBatch } {
-    const { baseOffset, lastOffset, epoch } = entry;
-    const payload = entry.payload as EntryPayload | undefined;
-    if (payload?.type === 'bytes')
-      return { bytes: payload.batch.bytes, committed: decodeBatch(payload.batch) };
-    const appendTimestamp = payload?.timestamp ?? this.runtime.clock.wallMs();
-    const position = { baseOffset, epoch, timestamp: appendTimestamp };
-    const values = payload?.values ?? [];
-    const controlRecords: readonly ControlRecord[] = entry.controls;
-    const bytes =
-      payload === undefined
-        ? encodeControlBatch(controlRecords, position)
-        : encodeDataBatch(values, position);
-    const committed: CommittedBatch = {
-      baseOffset,
-      lastOffset,
-      epoch,
-      appendTimestamp,
-      sizeInBytes: bytes.length,
-      records: values,
-      controlRecords,
-    };
-    return { bytes, committed };
+  private writeSnapshotChunk(chunk: SnapshotChunk): void {
+    const event = this.installer.write(chunk, this.core.leaderAndEpoch.leaderId);
+    if (event === undefined) return;
+    if (event.type === 'snapshotInstalled') this.listeners.replacedBySnapshot();
+    // The core must know of the new log before it handles any other event.
+    this.events.unshift(event);
   }
 
-  /** One fsync at a time; whatever is appended meanwhile waits for the next. */
+  /** Begins an fsync if the log has records that need one. There is one at a time. */
   private startFlush(): void {
     const summary = this.core.log;
-    if (this.flush !== undefined || this.phase !== 'running') return;
+    if (this.flush !== undefined || !this.isRunning) return;
     if (summary.durableEndOffset === summary.endOffset) return;
     const { endOffset, truncations } = summary;
-    const flush = this.log.flush().then(
+    this.flush = this.log.flush().then(
       () => {
         this.flush = undefined;
         this.dispatch({ type: 'flushed', endOffset, truncations });
@@ -596,50 +496,6 @@ export class RaftDriver implements RaftClient {
         this.fail(error);
       },
     );
-    this.flush = flush;
-  }
-
-  private send(message: RaftMessage): void {
-    if (message.type === 'fetchResponse' && message.readFrom !== undefined) {
-      const bytes = this.log.read(
-        message.readFrom,
-        Math.min(FETCH_MAX_BYTES, message.maxBytes ?? FETCH_MAX_BYTES),
-      );
-      if (Buffer.isBuffer(bytes)) this.transport.send(message, bytes);
-      else {
-        bytes
-          .catch(nothingIfGone)
-          .then(records => this.transport.send(message, records))
-          .catch(error => this.fail(error));
-      }
-      return;
-    }
-    if (message.type === 'fetchSnapshotResponse' && message.error === Errors.NONE) {
-      const raw = this.log.readSnapshot(message.snapshotId);
-      if (raw === undefined) {
-        this.transport.send({ ...message, error: Errors.SNAPSHOT_NOT_FOUND }, undefined);
-        return;
-      }
-      const bytes = raw.read(
-        message.position,
-        Math.min(
-          FETCH_MAX_BYTES,
-          message.maxBytes ?? FETCH_MAX_BYTES,
-          Math.max(0, raw.sizeInBytes - message.position),
-        ),
-      );
-      this.transport.send({ ...message, size: raw.sizeInBytes, bytes }, undefined);
-      raw.close();
-      return;
-    }
-    this.transport.send(message, undefined);
-  }
-
-  private writeSnapshotChunk(chunk: SnapshotChunk): void {
-    const event = this.installer.write(chunk, this.leaderAndEpoch().leaderId);
-    if (event === undefined) return;
-    if (event.type === 'snapshotInstalled') this.listeners.replacedBySnapshot();
-    this.events.unshift(event);
   }
 
   private setTimer(atMs: number): void {
@@ -647,57 +503,10 @@ export class RaftDriver implements RaftClient {
     this.timer?.cancel();
     this.timer = undefined;
     this.timerAtMs = atMs;
-    if (atMs === Number.POSITIVE_INFINITY || this.phase !== 'running') return;
+    if (atMs === Number.POSITIVE_INFINITY || !this.isRunning) return;
     this.timer = this.runtime.timers.after(Math.max(0, atMs - this.nowMs()), () => {
       this.timerAtMs = Number.POSITIVE_INFINITY;
       this.dispatch({ type: 'tick' });
     });
   }
-
-  // Snapshots behind us.
-
-  private scheduleClean(): void {
-    this.cleanTimer = this.runtime.timers.after(this.options.cleanIntervalMs ?? 60_000, () => {
-      this.clean();
-      if (this.phase === 'running') this.scheduleClean();
-    });
-  }
-
-  private clean(): void {
-    if (this.phase !== 'running') return;
-    try {
-      if (!this.log.maybeClean()) return;
-    } catch (error) {
-      this.fail(error);
-      return;
-    }
-    this.dispatch({ type: 'logStartAdvanced', startOffset: this.log.startOffset });
-  }
-
-  // Start and end.
-
-  private fail(error: unknown): void {
-    if (this.phase === 'failed' || this.phase === 'stopped') return;
-    this.stop('failed');
-    const cause = error instanceof Error ? error : new Error(String(error));
-    this.logger.error('the metadata quorum stops on this node', { error: cause.message });
-    this.listeners.beginShutdown();
-    this.options.onFatal(cause);
-  }
-
-  private stop(phase: 'stopped' | 'failed'): void {
-    this.phase = phase;
-    this.timer?.cancel();
-    this.cleanTimer?.cancel();
-    this.installer.close();
-    this.staged = [];
-    this.events.length = 0;
-    this.checkWatches();
-  }
-}
-
-/** Records that a change of leader has cut off, or a snapshot replaced, since it was decided to send them. */
-function nothingIfGone(error: unknown): Buffer {
-  if (error instanceof KafkaError && error.code === Errors.OFFSET_OUT_OF_RANGE) return Buffer.alloc(0);
-  throw error;
 }

@@ -4,10 +4,10 @@ import type { OffsetAndEpoch } from './raft-client.ts';
 import type { ReplicaKey } from './voter-set.ts';
 
 /**
- * What replicas say to each other, as the core sees it: the fields of Kafka's Vote (0-2), BeginQuorumEpoch,
- * EndQuorumEpoch, Fetch and FetchSnapshot that bear on the quorum, without topics, cluster id and endpoints,
- * which the transport adds and checks. A response names its request by `correlationId`, unique among the
- * requests of one incarnation of the sender; one that matches no request in flight is ignored.
+ * The messages between replicas, as the core sees them. They have the fields of Kafka's Vote (0-2), BeginQuorumEpoch,
+ * EndQuorumEpoch, Fetch and FetchSnapshot that the core needs; the transport adds and checks topics, cluster id and
+ * endpoints. A response has the `correlationId` of its request, which is unique among the requests of one run of the
+ * sender's process. The core ignores a response that matches no request in flight.
  */
 export type RaftMessage = RaftRequest | RaftResponse;
 
@@ -19,13 +19,13 @@ interface Envelope {
 
 export interface VoteRequest extends Envelope {
   readonly type: 'vote';
-  /** The epoch the candidate is in; with `preVote` the one it would leave. */
+  /** The epoch in which the candidate runs; in a pre-vote the epoch before that. */
   readonly epoch: LeaderEpoch;
   readonly candidate: ReplicaKey;
-  /** Whom it is meant for: a replica with another directory id refuses it (M12). */
+  /** The replica that is asked. A node with this id but another directory id refuses its vote (M12). */
   readonly voter: ReplicaKey;
   readonly lastEpoch: LeaderEpoch;
-  /** Log end offset of the candidate; exclusive. */
+  /** The candidate's log end offset; exclusive. */
   readonly lastOffset: Offset;
   readonly preVote: boolean;
 }
@@ -41,7 +41,7 @@ export interface EndQuorumEpochRequest extends Envelope {
   readonly type: 'endQuorumEpoch';
   readonly epoch: LeaderEpoch;
   readonly leaderId: number;
-  /** The most caught up first. */
+  /** The other voters, in descending order of their progress. */
   readonly preferredCandidates: readonly ReplicaKey[];
 }
 
@@ -49,13 +49,15 @@ export interface FetchRequest extends Envelope {
   readonly type: 'fetch';
   readonly epoch: LeaderEpoch;
   readonly replica: ReplicaKey;
-  /** Everything below it is durable at the replica. */
+  /** The offset of the first record that the replica wants. All records below it are on its disk. */
   readonly fetchOffset: Offset;
   readonly lastFetchedEpoch: LeaderEpoch;
-  /** The replica's own: a newer one is worth an answer without records. -1 if unknown. */
+  /** The high watermark that the replica knows; -1 for none. The leader answers at once if it has a higher one. */
   readonly highWatermark: Offset;
   readonly maxWaitMs: number;
-  /** Of records that it wants; the first batch comes whole. No limit of its own if left out. */
+  /**
+   * The most bytes of records to return, if there is a limit. The first batch is returned whole even if it is larger.
+   */
   readonly maxBytes?: number;
 }
 
@@ -64,9 +66,9 @@ export interface FetchSnapshotRequest extends Envelope {
   readonly epoch: LeaderEpoch;
   readonly replica: ReplicaKey;
   readonly snapshotId: OffsetAndEpoch;
-  /** Bytes. */
+  /** The position in the snapshot from which on it wants bytes. */
   readonly position: number;
-  /** That it wants. No limit of its own if left out. */
+  /** The most bytes to return, if there is a limit. */
   readonly maxBytes?: number;
 }
 
@@ -78,9 +80,9 @@ export type RaftRequest =
   | FetchSnapshotRequest;
 
 interface ResponseEnvelope extends Envelope {
-  /** Kafka's code. */
+  /** Kafka's error code. */
   readonly error: number;
-  /** What the sender knows of the leader. */
+  /** The leader that the sender knows. */
   readonly leaderId: number | undefined;
   readonly epoch: LeaderEpoch;
 }
@@ -102,15 +104,15 @@ export interface FetchResponse extends ResponseEnvelope {
   readonly type: 'fetchResponse';
   readonly highWatermark: Offset;
   readonly logStartOffset: Offset;
-  /** The logs part ways: what the leader has of the largest epoch not above the replica's. */
+  /** The logs differ: the largest epoch of the leader's log not above the replica's last epoch, and its end offset. */
   readonly divergingEpoch?: OffsetAndEpoch;
-  /** The log no longer holds what is asked for: this snapshot does. */
+  /** The leader's log no longer has the records. This snapshot replaces them. */
   readonly snapshotId?: OffsetAndEpoch;
-  /** Going out: whoever sends it reads the log from here and fills `entries`. */
+  /** Set by the sending core: the driver reads records from this offset on and sends them along. */
   readonly readFrom?: Offset;
-  /** Going out: what the request gave. */
+  /** Set by the sending core: `maxBytes` of the request, for the driver that reads the bytes. */
   readonly maxBytes?: number;
-  /** Coming in. */
+  /** Set by the receiving driver: the records that came along. */
   readonly entries?: readonly LogEntry[];
 }
 
@@ -118,9 +120,9 @@ export interface FetchSnapshotResponse extends ResponseEnvelope {
   readonly type: 'fetchSnapshotResponse';
   readonly snapshotId: OffsetAndEpoch;
   readonly position: number;
-  /** Going out: what the request gave. */
+  /** Set by the sending core: `maxBytes` of the request, for the driver that reads the bytes. */
   readonly maxBytes?: number;
-  /** Size of the snapshot in bytes and a part of it: filled by whoever sends it. */
+  /** The size of the whole snapshot in bytes. The sending driver sets it, and `bytes`. */
   readonly size?: number;
   readonly bytes?: Buffer;
 }

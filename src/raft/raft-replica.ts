@@ -1,104 +1,74 @@
 import { invariant } from '../base/assert.ts';
-import { add64, type LeaderEpoch, type Offset } from '../base/int64.ts';
+import { add64, type LeaderEpoch, max64, type Offset } from '../base/int64.ts';
 import { Errors } from '../protocol/errors.ts';
 import type { ControlRecord } from './control-record.ts';
+import type { CurrentStep, Unaddressed } from './current-step.ts';
 import { LeaderState } from './leader-state.ts';
 import { type LogEntry, LogSummary } from './log-summary.ts';
 import {
   type ElectionState,
   type EpochState,
   electedLeaderOf,
+  type UnattachedState,
   VoteTally,
   votedKeyOf,
 } from './quorum-state.ts';
-import type { LeaderAndEpoch } from './raft-client.ts';
-import type { FetchRequest, RaftMessage, RaftRequest, RaftResponse } from './raft-message.ts';
-import type { QuorumStatus, RaftCoreInit, RaftCoreOptions, Ready, ReplicaStatus } from './ready.ts';
-import { RequestManager } from './request-manager.ts';
+import type { LeaderAndEpoch, OffsetAndEpoch } from './raft-client.ts';
+import type { FetchResponse } from './raft-message.ts';
+import type { RaftCoreInit, RaftCoreOptions } from './ready.ts';
 import { type ReplicaKey, sameReplica, type VoterSet } from './voter-set.ts';
 
-/** Messages as they are made: the core adds sender and correlation id. */
-export type Outgoing<M> = M extends unknown ? Omit<M, 'from' | 'to' | 'correlationId'> : never;
-
-export interface Output {
-  truncateTo: Offset | undefined;
-  appends: LogEntry[];
-  snapshotChunk: Ready['snapshotChunk'];
-  messages: RaftMessage[];
-  refused: number | undefined;
-}
-
 /**
- * The state of a replica in the quorum and the ways it changes: see the table in `quorum-state.ts`. {@link
- * RaftReplication} brings the log from replica to replica; what leads to which change is {@link RaftCore}'s, which is
- * built on both.
+ * The state of one replica of the quorum: its epoch, its state in that epoch, its log and the high watermark. The
+ * other parts of the core read it here and change it through the methods below. The table in `quorum-state.ts` lists
+ * the transitions and their causes.
  */
-export abstract class RaftReplica {
+export class RaftReplica {
+  readonly self: ReplicaKey;
   readonly log: LogSummary;
-  protected readonly self: ReplicaKey;
-  protected readonly options: RaftCoreOptions;
-  protected readonly requests: RequestManager;
-  protected currentEpoch: LeaderEpoch;
-  protected state: EpochState;
-  protected committed: Offset | undefined;
-  protected persisted: ElectionState;
-  protected reportedLeader: LeaderAndEpoch;
-  protected reportedHighWatermark: Offset | undefined;
-  protected now: number;
-  protected out: Output = emptyOutput();
+  private readonly options: RaftCoreOptions;
+  private readonly step: CurrentStep;
+  private currentEpoch: LeaderEpoch;
+  private epochState: EpochState;
+  private committed: Offset | undefined;
 
-  /** Call {@link start} before anything else. */
-  constructor(options: RaftCoreOptions, init: RaftCoreInit, nowMs: number) {
+  constructor(options: RaftCoreOptions, init: RaftCoreInit, step: CurrentStep) {
     this.options = options;
+    this.step = step;
     this.self = options.self;
     this.log = new LogSummary(init.log);
-    this.requests = new RequestManager(
-      options.requestTimeoutMs,
-      options.retryBackoffMs,
-      options.firstCorrelationId ?? 0,
-    );
-    this.now = nowMs;
-    this.persisted = init.election;
     this.currentEpoch = Math.max(init.election.epoch, this.log.lastEpoch);
     const snapshotOffset = init.log.latestSnapshotId?.offset ?? 0;
     if (snapshotOffset > 0) this.committed = snapshotOffset;
-    this.state = this.initialState(init.election);
-    this.reportedLeader = { leaderId: undefined, epoch: -1 };
-  }
-
-  get nodeId(): number {
-    return this.self.id;
+    this.epochState = this.initialState(init.election);
   }
 
   get epoch(): LeaderEpoch {
     return this.currentEpoch;
   }
 
-  get stateName(): EpochState['name'] {
-    return this.state.name;
+  /** The state in the current epoch. A transition replaces the object. */
+  get state(): EpochState {
+    return this.epochState;
   }
 
   get isLeader(): boolean {
-    return this.state.name === 'leader';
+    return this.epochState.name === 'leader';
   }
 
-  /** Exclusive; `undefined` until it is known after a start. */
+  /** Exclusive; `undefined` after a start, until the replica learns it. */
   get highWatermark(): Offset | undefined {
     return this.committed;
   }
 
+  /** The leader as other nodes may be told: a leader that has resigned is none. */
   get leaderAndEpoch(): LeaderAndEpoch {
-    const elected = electedLeaderOf(this.state, this.self.id);
+    const elected = electedLeaderOf(this.epochState, this.self.id);
     const leads = elected !== undefined && (elected !== this.self.id || this.isLeader);
     return { leaderId: leads ? elected : undefined, epoch: this.currentEpoch };
   }
 
-  /** Where the leader's epoch begins, while this replica leads. */
-  get epochStartOffset(): Offset | undefined {
-    return this.state.name === 'leader' ? this.state.leader.epochStartOffset : undefined;
-  }
-
-  /** The newest in the log, committed or not. */
+  /** The newest voter set in the log, committed or not. */
   get voters(): VoterSet {
     return this.log.voters.voters;
   }
@@ -107,64 +77,59 @@ export abstract class RaftReplica {
     return this.voters.has(this.self);
   }
 
-  /** Whether this replica has nothing to tell the others any more: it has not resigned, or all voters know of it. */
-  get hasHandedOver(): boolean {
-    const { state } = this;
-    if (state.name !== 'resigned') return true;
-    return this.voters.ids.every(id => id === this.self.id || state.acknowledged.has(id));
+  // The log and the high watermark.
+
+  append(entry: LogEntry): void {
+    this.log.append(entry);
+    this.step.appends.push(entry);
   }
 
-  status(): QuorumStatus {
-    const { leaderId, epoch } = this.leaderAndEpoch;
-    const base = {
-      state: this.state.name,
-      leaderId,
-      epoch,
-      highWatermark: this.committed,
-      voters: this.voters,
-    };
-    if (this.state.name !== 'leader') return { ...base, replicas: [] };
-    const replicas: ReplicaStatus[] = [
-      {
-        ...this.self,
-        isVoter: this.isVoter,
-        logEndOffset: this.log.endOffset,
-        lastFetchMs: this.now,
-        lastCaughtUpMs: this.now,
-      },
-    ];
-    const { leader } = this.state;
-    for (const voter of this.voters.voters) {
-      if (voter.id === this.self.id || leader.voterProgress(voter.id, this.voters) !== undefined) continue;
-      replicas.push({
-        id: voter.id,
-        directoryId: voter.directoryId,
-        isVoter: true,
-        logEndOffset: -1,
-        lastFetchMs: -1,
-        lastCaughtUpMs: -1,
-      });
-    }
-    for (const replica of leader.allProgress()) {
-      replicas.push({
-        ...replica.key,
-        isVoter: this.voters.has(replica.key),
-        logEndOffset: replica.fetchOffset,
-        lastFetchMs: replica.lastFetchMs,
-        lastCaughtUpMs: replica.lastCaughtUpMs,
-      });
-    }
-    return { ...base, replicas };
+  /** Appends one control batch in the current epoch. */
+  appendControls(controls: readonly ControlRecord[]): void {
+    const baseOffset = this.log.endOffset;
+    const lastOffset = add64(baseOffset, controls.length - 1);
+    this.append({ baseOffset, lastOffset, epoch: this.currentEpoch, controls });
   }
 
-  // Transitions. See the table in quorum-state.ts.
+  /** Removes the records from `offset` on, none of which may be committed. Returns false if there are none. */
+  truncateTo(offset: Offset): boolean {
+    const floor = max64(this.committed ?? 0, this.log.startOffset);
+    invariant(offset >= floor, 'M4', () => `the leader's log parts from ours at ${offset}, below ${floor}`);
+    if (offset >= this.log.endOffset) return false;
+    this.log.truncateTo(offset);
+    this.step.truncateTo = offset;
+    return true;
+  }
 
-  protected initialState(election: ElectionState): EpochState {
-    // A log that is ahead of the file: the file is old or missing, and who was voted for in that epoch is not
-    // known.
+  /** Moves the high watermark to `offset` if that is higher; returns whether it was. */
+  raiseHighWatermark(offset: Offset): boolean {
+    if (offset < 0 || (this.committed !== undefined && offset <= this.committed)) return false;
+    this.committed = offset;
+    return true;
+  }
+
+  /** This node has written the snapshot `id` of its own log. */
+  snapshotCreated(id: OffsetAndEpoch): void {
+    invariant(id.offset <= (this.committed ?? -1), 'M8', 'a snapshot above the high watermark');
+    // A newer snapshot may have come from the leader while this one was written.
+    if (id.offset > (this.log.latestSnapshotId?.offset ?? -1)) this.log.latestSnapshotId = id;
+  }
+
+  /** This node has deleted the records below `startOffset`. */
+  logStartAdvanced(startOffset: Offset): void {
+    const covered = this.log.latestSnapshotId?.offset ?? -1;
+    invariant(startOffset <= covered, 'M8', 'no snapshot covers the prefix');
+    this.log.advanceStart(startOffset);
+  }
+
+  // Transitions.
+
+  private initialState(election: ElectionState): EpochState {
+    // The log has a later epoch than quorum-state: the file is old or missing, and this replica may have voted in that
+    // epoch for a candidate that it no longer knows.
     if (election.epoch < this.currentEpoch) return this.unattached(undefined, undefined);
     if (election.leaderId === this.self.id) {
-      // Leadership does not survive a crash: what was appended in this epoch may be gone from our disk.
+      // A leader does not go on leading after a crash: its disk may have lost records that it appended in this epoch.
       return {
         name: 'resigned',
         electionDeadlineMs: this.electionDeadline(),
@@ -173,11 +138,9 @@ export abstract class RaftReplica {
       };
     }
     if (election.votedKey !== undefined && sameReplica(election.votedKey, this.self) && this.isVoter) {
-      const votes = new VoteTally();
-      votes.record(this.self.id, true);
       return {
         name: 'candidate',
-        votes,
+        votes: this.ownVote(),
         electionDeadlineMs: this.electionDeadline(),
         rejected: false,
         retries: 0,
@@ -193,58 +156,78 @@ export abstract class RaftReplica {
       name: 'follower',
       leaderId,
       votedKey,
-      fetchDeadlineMs: this.now + this.options.fetchTimeoutMs,
+      fetchDeadlineMs: this.step.nowMs + this.options.fetchTimeoutMs,
       hasFetched: false,
       snapshot: undefined,
     };
   }
 
-  protected unattached(leaderId: number | undefined, votedKey: ReplicaKey | undefined): EpochState {
-    return { name: 'unattached', leaderId, votedKey, electionDeadlineMs: this.electionDeadline() };
+  private unattached(
+    leaderId: number | undefined,
+    votedKey: ReplicaKey | undefined,
+    electionDeadlineMs = this.electionDeadline(),
+  ): UnattachedState {
+    return { name: 'unattached', leaderId, votedKey, electionDeadlineMs };
   }
 
-  protected enter(epoch: LeaderEpoch, state: EpochState): void {
-    const previous = this.state;
+  private ownVote(): VoteTally {
+    const votes = new VoteTally();
+    votes.record(this.self.id, true);
+    return votes;
+  }
+
+  private enter(epoch: LeaderEpoch, state: EpochState): void {
+    const previous = this.epochState;
     if (previous.name === 'leader') {
       for (const { request } of previous.leader.parked.values()) {
-        this.respond(request, { ...this.fetchError(Errors.NOT_LEADER_OR_FOLLOWER), leaderId: undefined });
+        const response = this.fetchResponse(Errors.NOT_LEADER_OR_FOLLOWER);
+        this.step.respond(request, { ...response, leaderId: undefined });
       }
     }
     this.currentEpoch = epoch;
-    this.state = state;
-    this.requests.reset();
+    this.epochState = state;
+    this.step.requests.reset();
   }
 
-  protected becomeUnattached(epoch: LeaderEpoch): void {
+  /** Enters a later epoch, whose leader is not known. */
+  becomeUnattached(epoch: LeaderEpoch): void {
     this.enter(epoch, this.unattached(undefined, undefined));
   }
 
-  protected becomeFollower(epoch: LeaderEpoch, leaderId: number): void {
-    const votedKey = epoch === this.currentEpoch ? votedKeyOf(this.state, this.self) : undefined;
+  /**
+   * Stops following or running for leader within the current epoch. `leaderId` and `votedKey` are the elected leader
+   * and the vote of this epoch, which the replica must not forget. A voter runs for leader at `electionDeadlineMs`,
+   * or after a random election timeout if that is left out.
+   */
+  detach(leaderId: number | undefined, votedKey: ReplicaKey | undefined, electionDeadlineMs?: number): void {
+    this.enter(this.currentEpoch, this.unattached(leaderId, votedKey, electionDeadlineMs));
+  }
+
+  becomeFollower(epoch: LeaderEpoch, leaderId: number): void {
+    const votedKey = epoch === this.currentEpoch ? votedKeyOf(this.epochState, this.self) : undefined;
     this.enter(epoch, this.following(leaderId, votedKey));
   }
 
-  protected becomeProspective(retries: number): void {
+  /** Asks for pre-votes. A sole voter needs none and becomes the leader. `retries`: elections lost in a row. */
+  becomeProspective(retries: number): void {
     if (this.voters.isOnly(this.self)) {
       this.becomeCandidate(0);
       return;
     }
-    const votes = new VoteTally();
-    votes.record(this.self.id, true);
     this.enter(this.currentEpoch, {
       name: 'prospective',
-      leaderId: electedLeaderOf(this.state, this.self.id),
-      votedKey: votedKeyOf(this.state, this.self),
-      votes,
+      leaderId: electedLeaderOf(this.epochState, this.self.id),
+      votedKey: votedKeyOf(this.epochState, this.self),
+      votes: this.ownVote(),
       electionDeadlineMs: this.electionDeadline(),
       retries,
     });
   }
 
-  protected becomeCandidate(retries: number): void {
+  /** Runs for leader in the next epoch. A sole voter has won at once. */
+  becomeCandidate(retries: number): void {
     invariant(this.isVoter, 'M9', 'an observer runs for leader');
-    const votes = new VoteTally();
-    votes.record(this.self.id, true);
+    const votes = this.ownVote();
     this.enter(this.currentEpoch + 1, {
       name: 'candidate',
       votes,
@@ -255,23 +238,24 @@ export abstract class RaftReplica {
     if (votes.isWon(this.voters)) this.becomeLeader(votes);
   }
 
-  protected becomeLeader(votes: VoteTally): void {
-    const leader = new LeaderState(this.currentEpoch, this.log.endOffset, this.now);
+  /** Leads the current epoch, which begins in the log with a LeaderChange record. */
+  becomeLeader(votes: VoteTally): void {
+    const leader = new LeaderState(this.currentEpoch, this.log.endOffset, this.step.nowMs);
     this.enter(this.currentEpoch, { name: 'leader', leader });
     const { offset, voters, kraftVersion } = this.log.voters;
     const controls: ControlRecord[] = [
       { type: 'leaderChange', leaderId: this.self.id, voters: voters.ids, grantingVoters: votes.grantedIds },
     ];
-    // Voters that only the formatted snapshot names go into the log, from where the others learn them.
+    // Offset -1: only the snapshot that formatting wrote names the voters. Other replicas learn them from the log.
     if (offset === -1 && kraftVersion > 0) {
       controls.push({ type: 'kraftVersion', level: kraftVersion }, { type: 'voters', voters });
     }
     this.appendControls(controls);
   }
 
-  protected becomeResigned(): void {
-    invariant(this.state.name === 'leader', 'M1', 'only a leader resigns');
-    const preferredCandidates = this.state.leader.successors(this.voters, this.self);
+  becomeResigned(): void {
+    invariant(this.epochState.name === 'leader', 'M1', 'only a leader resigns');
+    const preferredCandidates = this.epochState.leader.successors(this.voters, this.self);
     this.enter(this.currentEpoch, {
       name: 'resigned',
       electionDeadlineMs: this.electionDeadline(),
@@ -280,11 +264,20 @@ export abstract class RaftReplica {
     });
   }
 
+  /** Records that this replica votes for `candidate` in the current epoch, if it has not voted in it yet. */
+  voteFor(candidate: ReplicaKey): void {
+    const state = this.epochState;
+    if (state.name !== 'unattached' && state.name !== 'prospective') return;
+    if (state.votedKey !== undefined) return;
+    this.epochState = { ...state, votedKey: candidate, electionDeadlineMs: this.electionDeadline() };
+  }
+
   /**
-   * Someone says who leads in `epoch`. `direct`: the leader itself does. False if this replica knows that another one
-   * leads: an epoch has one leader (M1), and whoever names a second one is wrong in what else it says too.
+   * Takes in that `leaderId` leads `epoch`, as a message says. `fromLeader`: the leader itself sent the message.
+   * Returns false if this replica knows another leader of that epoch. An epoch has one leader (M1), so the caller must
+   * not believe the rest of the message either.
    */
-  protected learn(leaderId: number | undefined, epoch: LeaderEpoch, direct: boolean): boolean {
+  learnLeader(leaderId: number | undefined, epoch: LeaderEpoch, fromLeader: boolean): boolean {
     if (epoch < this.currentEpoch || leaderId === this.self.id) return true;
     if (epoch > this.currentEpoch) {
       if (leaderId === undefined) this.becomeUnattached(epoch);
@@ -292,92 +285,45 @@ export abstract class RaftReplica {
       return true;
     }
     if (leaderId === undefined) return true;
-    const known = electedLeaderOf(this.state, this.self.id);
+    const known = electedLeaderOf(this.epochState, this.self.id);
     if (known !== undefined && known !== leaderId) return false;
-    if (this.state.name === 'follower') return true;
-    // A prospective has given up on the leader it knows: only the leader itself brings it back.
-    if (this.state.name === 'prospective' && known !== undefined && !direct) return true;
+    if (this.epochState.name === 'follower') return true;
+    // A prospective replica has lost contact to the leader it knows. Another replica that still names this leader does
+    // not restore the contact.
+    if (this.epochState.name === 'prospective' && known !== undefined && !fromLeader) return true;
     this.becomeFollower(epoch, leaderId);
     return true;
   }
 
   // Timeouts.
 
-  protected electionDeadline(): number {
-    return this.now + this.options.electionTimeoutMs + this.options.random(this.options.electionTimeoutMs);
+  /** The end of a new election timeout, which is random so that voters do not run at the same time. */
+  private electionDeadline(): number {
+    const { electionTimeoutMs, random } = this.options;
+    return this.step.nowMs + electionTimeoutMs + random(electionTimeoutMs);
   }
 
-  protected checkQuorumDeadline(leader: LeaderState): number {
-    return leader.checkQuorumDeadlineMs(this.voters, this.self, this.options.fetchTimeoutMs * 1.5);
-  }
-
-  /** Grows with the elections lost in a row, and differs between those who lost. */
-  protected electionBackoff(retries: number): number {
+  /** A random wait before the next election, in ms. Its upper bound doubles with each election lost in a row. */
+  electionBackoff(retries: number): number {
     const { retryBackoffMs, electionBackoffMaxMs, random } = this.options;
     const bound = Math.min(electionBackoffMaxMs, retryBackoffMs * 2 ** Math.min(retries + 1, 16));
     return 1 + random(Math.max(1, bound));
   }
 
-  protected request(to: number, message: Outgoing<RaftRequest>): void {
-    const correlationId = this.requests.send(to, this.now);
-    this.out.messages.push({ ...message, from: this.self.id, to, correlationId } as RaftRequest);
-  }
+  // Fields of responses.
 
-  protected respond(request: RaftRequest, message: Outgoing<RaftResponse>): void {
-    const { correlationId, from } = request;
-    this.out.messages.push({ ...message, from: this.self.id, to: from, correlationId } as RaftResponse);
-  }
-
-  protected answer(error: number): { error: number; leaderId: number | undefined; epoch: LeaderEpoch } {
+  /** The fields that every response has: the error code, and the leader that this replica knows. */
+  response(error: number): { error: number; leaderId: number | undefined; epoch: LeaderEpoch } {
     return { error, ...this.leaderAndEpoch };
   }
 
-  // Replication, the leader's side.
-
-  protected append(entry: LogEntry): void {
-    this.log.append(entry);
-    this.out.appends.push(entry);
-  }
-
-  protected appendControls(controls: readonly ControlRecord[]): void {
-    const baseOffset = this.log.endOffset;
-    const lastOffset = add64(baseOffset, controls.length - 1);
-    this.append({ baseOffset, lastOffset, epoch: this.currentEpoch, controls });
-    this.answerParkedFetches();
-  }
-
-  protected fetchError(error: number): Outgoing<Extract<RaftResponse, { type: 'fetchResponse' }>> {
+  /** A FetchResponse without records. */
+  fetchResponse(error: number): Unaddressed<FetchResponse> {
     return {
       type: 'fetchResponse',
-      ...this.answer(error),
+      ...this.response(error),
       highWatermark: this.committed ?? -1,
       logStartOffset: this.log.startOffset,
     };
   }
-
-  protected hasNews(request: FetchRequest): boolean {
-    return request.fetchOffset < this.log.endOffset || (this.committed ?? -1) > request.highWatermark;
-  }
-
-  protected respondFetch(request: FetchRequest): void {
-    const { fetchOffset, maxBytes } = request;
-    this.respond(request, {
-      ...this.fetchError(Errors.NONE),
-      ...(fetchOffset < this.log.endOffset ? { readFrom: fetchOffset } : {}),
-      ...(maxBytes === undefined ? {} : { maxBytes }),
-    });
-  }
-
-  protected answerParkedFetches(): void {
-    if (this.state.name !== 'leader') return;
-    for (const [id, { request }] of this.state.leader.parked) {
-      if (!this.hasNews(request)) continue;
-      this.state.leader.parked.delete(id);
-      this.respondFetch(request);
-    }
-  }
-}
-
-export function emptyOutput(): Output {
-  return { truncateTo: undefined, appends: [], snapshotChunk: undefined, messages: [], refused: undefined };
 }

@@ -1,14 +1,14 @@
 import type { RaftMessage } from './raft-message.ts';
 
 /**
- * Carries messages to other replicas. A node with one voter never uses it. Nothing is promised: a message may
- * be lost, and the core repeats requests whose answer does not come; where a failure is known,
- * `RaftDriver.requestFailed` makes that quicker.
+ * Sends messages to other replicas. It may lose messages: the core repeats a request that gets no response in time. A
+ * transport that notices a failure calls `RaftDriver.requestFailed`, so that the core does not have to wait for that. A
+ * quorum with one voter and no observers sends no messages.
  */
 export interface RaftTransport {
-  /** `records`: the bytes that go with a FetchResponse. Never fails visibly. */
+  /** Sends a message and never throws. `records`: the bytes that go with a FetchResponse. */
   send(message: RaftMessage, records: Buffer | undefined): void;
 }
 
-/** For a quorum of one. */
+/** The transport of a quorum with one voter. */
 export const noTransport: RaftTransport = { send() {} };

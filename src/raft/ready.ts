@@ -8,25 +8,28 @@ import type { ReplicaKey, VoterNode, VoterSet } from './voter-set.ts';
 export interface RaftCoreOptions {
   readonly self: ReplicaKey;
   /**
-   * Whom to ask for the leader beside the voters. Negative ids stand for addresses whose node is not known; a voter
-   * asks those too.
+   * Nodes that may know the leader, in addition to the voters. A negative id stands for an address whose node id is not
+   * known; voters ask these addresses too.
    */
   readonly bootstrapIds?: readonly number[];
-  /** Elections time out after one to two of these. */
+  /** An election times out after a random time between this and twice this. */
   readonly electionTimeoutMs: number;
   readonly electionBackoffMaxMs: number;
   readonly fetchTimeoutMs: number;
   readonly requestTimeoutMs: number;
   readonly retryBackoffMs: number;
-  /** How long a leader holds a fetch that it has nothing for. */
+  /** How long a leader may hold a fetch of this replica while there are no new records. */
   readonly fetchMaxWaitMs: number;
-  /** An integer in [0, bound). The only source of chance. */
+  /** Returns an integer in [0, bound). The core has no other source of randomness. */
   readonly random: (bound: number) => number;
-  /** Of the first request. Distinct between incarnations, where the transport may mix up their responses. */
+  /**
+   * The correlation id of the first request. It should differ from run to run of the process if the transport may
+   * deliver responses to requests of an earlier run.
+   */
   readonly firstCorrelationId?: number;
 }
 
-/** Kafka's defaults for all but the identity and the source of chance. */
+/** Kafka's default timeouts. */
 export const DEFAULT_TIMEOUTS = {
   electionTimeoutMs: 1000,
   electionBackoffMaxMs: 1000,
@@ -36,16 +39,13 @@ export const DEFAULT_TIMEOUTS = {
   fetchMaxWaitMs: 500,
 } as const;
 
-/** What a replica comes back with after a restart. */
+/** The durable state with which a replica starts. */
 export interface RaftCoreInit {
   readonly election: ElectionState;
   readonly log: LogSummaryInit;
 }
 
-/**
- * What an append is: control records are the core's own business, so a client's batch is data of some
- * records.
- */
+/** A data batch to append. Control batches come from the core itself. */
 export interface AppendBatch {
   readonly recordCount: number;
   readonly payload: unknown;
@@ -55,45 +55,46 @@ export type RaftEvent =
   /** Time has passed. */
   | { readonly type: 'tick' }
   | { readonly type: 'receive'; readonly message: RaftMessage }
-  /** A request to `peer` could not be sent, or its answer is not coming. `refused`: nobody listens where it was. */
+  /** The request to `peer` will get no response. `refused`: the host of `peer` refuses connections. */
   | {
       readonly type: 'requestFailed';
       readonly peer: number;
       readonly correlationId: number;
       readonly refused: boolean;
     }
-  /** Only while leading in `epoch`. */
+  /** Appends batches. Allowed only while this replica leads in `epoch`. */
   | { readonly type: 'append'; readonly epoch: LeaderEpoch; readonly batches: readonly AppendBatch[] }
-  /** Everything below `endOffset` is on disk. `truncations` is that of the log when the flush began. */
+  /** All records below `endOffset` are on disk. `truncations`: the value in `LogSummary` when the flush began. */
   | { readonly type: 'flushed'; readonly endOffset: Offset; readonly truncations: number }
-  /** A snapshot of the committed prefix is on disk. */
+  /** This node has written the snapshot `id` of its own log. */
   | { readonly type: 'snapshotCreated'; readonly id: OffsetAndEpoch }
-  /** The prefix of the log was deleted behind a snapshot. */
+  /** The records below `startOffset` were deleted; a snapshot holds their content. */
   | { readonly type: 'logStartAdvanced'; readonly startOffset: Offset }
-  /** The snapshot that was fetched is on disk and has replaced the log. */
+  /** The fetched snapshot is on disk and has replaced the log. `voters`: the voter set in it, if it has one. */
   | {
       readonly type: 'snapshotInstalled';
       readonly id: OffsetAndEpoch;
       readonly voters: VoterSetAtOffset | undefined;
     }
-  /** What was fetched is no snapshot. */
+  /** The fetched snapshot is invalid. */
   | { readonly type: 'snapshotRefused' }
+  /** Gives up leadership of `epoch`. No effect if this replica does not lead in it. */
   | { readonly type: 'resign'; readonly epoch: LeaderEpoch }
   | { readonly type: 'addVoter'; readonly voter: VoterNode }
   | { readonly type: 'removeVoter'; readonly voter: ReplicaKey }
-  /** Replaces endpoints and versions of a voter. */
+  /** Replaces the endpoints and the supported versions of a voter. */
   | { readonly type: 'updateVoter'; readonly voter: VoterNode }
-  /** Raises `kraft.version`: the same voters, as records from now on. */
+  /** Raises `kraft.version` and writes the voters of the configuration into the log as records. */
   | { readonly type: 'upgradeVoters'; readonly voters: VoterSet; readonly kraftVersion: number };
 
 /**
- * What to do after a step, in this order: `persist`, `truncateTo`, `appends` and `snapshotChunk` first;
- * `messages` only after `persist` is durable and the appends can be read back. A flush of the appends may
- * take its time: the core itself holds back what depends on it until it sees `flushed`.
+ * The orders of a step. The driver executes `persist`, `truncateTo`, `appends` and `snapshotChunk` in this order, and
+ * then sends `messages`. By then `persist` must be durable, and the appends must be readable. The appends need not be
+ * durable yet: the core sends no message that depends on their flush before it gets the event `flushed`.
  */
 export interface Ready {
   readonly persist: ElectionState | undefined;
-  /** Exclusive: records at and above it go. */
+  /** The new end of the log: the records from this offset on are removed. */
   readonly truncateTo: Offset | undefined;
   readonly appends: readonly LogEntry[];
   readonly snapshotChunk:
@@ -105,17 +106,17 @@ export interface Ready {
       }
     | undefined;
   readonly messages: readonly RaftMessage[];
-  /** If it has moved. */
+  /** The new high watermark; `undefined` if it has not moved. */
   readonly highWatermark: Offset | undefined;
-  /** If it has changed. */
+  /** The new leader and epoch; `undefined` if neither has changed. */
   readonly leaderAndEpoch: LeaderAndEpoch | undefined;
-  /** Kafka's error code of a change of the voters that was refused. */
+  /** Kafka's error code if the event was a change of the voters that cannot be made now. */
   readonly refused: number | undefined;
-  /** When the next `tick` is due, on the clock of `nowMs`; `Infinity` for never. */
+  /** The time, on the clock of `nowMs`, at which the core needs a `tick`; `Infinity` for never. */
   readonly nextDeadlineMs: number;
 }
 
-/** A view for DescribeQuorum and metrics. */
+/** The state of the quorum for DescribeQuorum and metrics. */
 export interface QuorumStatus {
   readonly state: string;
   readonly leaderId: number | undefined;
@@ -128,7 +129,8 @@ export interface QuorumStatus {
 export interface ReplicaStatus extends ReplicaKey {
   readonly isVoter: boolean;
   readonly logEndOffset: Offset;
-  /** On the clock of `nowMs`; -1 for never. The leader itself: now. */
+  /** The time of its last fetch, on the clock of `nowMs`; -1 if there was none. For the leader itself: now. */
   readonly lastFetchMs: number;
+  /** The time of its last fetch at the leader's log end offset, in the same way. */
   readonly lastCaughtUpMs: number;
 }

@@ -3,42 +3,39 @@ import type { EpochStart } from './log-summary.ts';
 import type { OffsetAndEpoch } from './raft-client.ts';
 
 /**
- * The metadata log as Raft needs it: batches of record format v2, and snapshots beside them. Appends can be
- * read back at once; they are durable after {@link flush}. All methods may throw an error of the disk, after
- * which the log is not used any more.
+ * The metadata log, as the driver uses it: batches of record format v2, and snapshots. Appended batches can be read at
+ * once and are durable after {@link flush}. Every method may throw an error of the disk; the driver then no longer uses
+ * the log.
  */
 export interface ReplicatedLog {
   readonly startOffset: Offset;
   /** Exclusive. */
   readonly endOffset: Offset;
-  /** Of the last record, or of the snapshot that the log starts at; 0 for an empty log. */
+  /** The epoch of the last record, or of the snapshot if no record follows it; 0 for an empty log. */
   readonly lastFetchedEpoch: LeaderEpoch;
   /** Ascending. */
   epochStarts(): readonly EpochStart[];
-  /** The largest epoch not above `epoch` that the log knows, and where it ends (exclusive). */
+  /** The largest epoch in the log that is not above `epoch`, and its end offset (exclusive). */
   endOffsetForEpoch(epoch: LeaderEpoch): OffsetAndEpoch;
 
-  /** A leader of `epoch` starts at the end of the log. */
+  /** Notes that `epoch` begins at the end of the log. Called before the leader's first append. */
   initializeLeaderEpoch(epoch: LeaderEpoch): void;
-  /**
-   * Appends whole batches, whose offsets are set to follow the end of the log. The buffer is the log's from
-   * then on.
-   */
+  /** Appends complete batches and sets their offsets to follow the end of the log. The log may keep the buffer. */
   appendAsLeader(records: Buffer, epoch: LeaderEpoch): LogAppendRange;
-  /** Appends whole batches as they are. `epoch` is that of the leader they came from. */
+  /** Appends complete batches of the leader unchanged. `epoch`: the leader's epoch. */
   appendAsFollower(records: Buffer, epoch: LeaderEpoch): LogAppendRange;
-  /** Makes everything below the present end durable. */
+  /** Makes all records that the log has now durable. */
   flush(): Promise<void>;
   /**
-   * Whole batches from the one that holds `startOffset` on, at least one if there is one, of about
-   * `maxBytes`. Empty at the end of the log.
+   * Reads complete batches, beginning with the one that has `startOffset`: about `maxBytes`, and at least one batch.
+   * The buffer is empty at the end of the log.
    */
   read(startOffset: Offset, maxBytes: number): Buffer | Promise<Buffer>;
-  /** Removes everything at and above `offset`, which is never below the high watermark. */
+  /** Removes the records from `offset` on. `offset` is never below the high watermark. */
   truncateToEndOffset(offset: Offset): void;
   /**
-   * Drops the whole log if the newest snapshot is ahead of it; it goes on from the snapshot's end. Whether it
-   * did.
+   * Removes all records if the newest snapshot is ahead of the log, which then begins at the end of the snapshot.
+   * Returns whether it did.
    */
   truncateToLatestSnapshot(): boolean;
   updateHighWatermark(offset: Offset): void;
@@ -46,46 +43,47 @@ export interface ReplicatedLog {
   /** Ascending. */
   snapshotIds(): readonly OffsetAndEpoch[];
   latestSnapshotId(): OffsetAndEpoch | undefined;
-  /** `undefined` if there is one with that id. */
+  /** Returns `undefined` if the snapshot exists already. */
   createSnapshot(id: OffsetAndEpoch): RawSnapshotWriter | undefined;
   readSnapshot(id: OffsetAndEpoch): RawSnapshotReader | undefined;
-  /**
-   * The log starts at the snapshot `id`: drops what lies before it, older snapshots too. Whether anything
-   * went.
-   */
+  /** Deletes the records and the snapshots before the snapshot `id`. Returns whether there were any. */
   deleteBeforeSnapshot(id: OffsetAndEpoch): boolean;
   /**
-   * Drops snapshots and log that retention no longer wants; the newest snapshot stays. Whether anything went.
+   * Deletes the snapshots and records that retention no longer keeps, but not the newest snapshot. Returns whether
+   * there were any.
    */
   maybeClean(): boolean;
   close(): Promise<void>;
 }
 
-/** Offsets of what was appended; `lastOffset` is inclusive. */
+/** The offsets of the appended records; both are inclusive. */
 export interface LogAppendRange {
   readonly firstOffset: Offset;
   readonly lastOffset: Offset;
 }
 
-/** The bytes of a snapshot on their way to the disk. */
+/** The file of a snapshot that is being written. */
 export interface RawSnapshotWriter {
   readonly id: OffsetAndEpoch;
   readonly sizeInBytes: number;
   append(bytes: Buffer): void;
-  /** Up to `length` bytes of what was appended. Not after it was frozen or closed. */
+  /** Reads up to `length` of the appended bytes. Not allowed after the snapshot was frozen or closed. */
   read(position: number, length: number): Buffer;
-  /** Durable and under its final name when the promise resolves, unless the log starts behind it by then. */
+  /**
+   * Ends the snapshot. It is durable and has its final name when the promise resolves. If the log begins after the end
+   * of the snapshot by then, the snapshot is dropped.
+   */
   freeze(): Promise<void>;
-  /** The same, before it returns. */
+  /** Does the same as {@link freeze} before it returns. */
   freezeSync(): void;
-  /** Removes what was written, unless it is frozen. */
+  /** Deletes the file, unless the snapshot is frozen. */
   close(): void;
 }
 
 export interface RawSnapshotReader {
   readonly id: OffsetAndEpoch;
   readonly sizeInBytes: number;
-  /** Up to `length` bytes. */
+  /** Reads up to `length` bytes. */
   read(position: number, length: number): Buffer;
   close(): void;
 }

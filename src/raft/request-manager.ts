@@ -3,7 +3,7 @@ interface InFlight {
   readonly deadlineMs: number;
 }
 
-/** At most one request at a time to each peer, with a timeout, and a pause after a failure. */
+/** Allows one request in flight to each peer, with a timeout, and a pause after a failure. */
 export class RequestManager {
   private readonly requestTimeoutMs: number;
   private readonly retryBackoffMs: number;
@@ -21,7 +21,7 @@ export class RequestManager {
     return !this.inFlight.has(peer) && (this.pausedUntilMs.get(peer) ?? 0) <= nowMs;
   }
 
-  /** Notes a request to `peer` and returns its correlation id. */
+  /** Records a request to `peer` as in flight and returns its correlation id. */
   send(peer: number, nowMs: number): number {
     const correlationId = this.nextCorrelationId;
     this.nextCorrelationId = (correlationId + 1) & 0x7fff_ffff;
@@ -30,30 +30,31 @@ export class RequestManager {
     return correlationId;
   }
 
-  /** Whether the response is to the request in flight. */
+  /** Returns whether `correlationId` is that of the request in flight, which is then no longer in flight. */
   complete(peer: number, correlationId: number): boolean {
     if (this.inFlight.get(peer)?.correlationId !== correlationId) return false;
     this.inFlight.delete(peer);
     return true;
   }
 
+  /** Allows no request to `peer` for the retry backoff, and forgets the one in flight. */
   pause(peer: number, nowMs: number): void {
     this.inFlight.delete(peer);
     this.pausedUntilMs.set(peer, nowMs + this.retryBackoffMs);
   }
 
-  /** Gives up on requests whose time is over. */
+  /** Forgets the requests that have timed out. */
   expire(nowMs: number): void {
     for (const [peer, { deadlineMs }] of this.inFlight) if (deadlineMs <= nowMs) this.inFlight.delete(peer);
   }
 
-  /** A new role has other things to say: what is in flight no longer matters. */
+  /** Forgets all requests and pauses. After a transition the replica sends other requests and needs no old response. */
   reset(): void {
     this.inFlight.clear();
     this.pausedUntilMs.clear();
   }
 
-  /** When something can be sent to `peer` again, if nothing else happens. */
+  /** When the next request to `peer` is allowed, if no response comes before. */
   readyAtMs(peer: number): number {
     return this.inFlight.get(peer)?.deadlineMs ?? this.pausedUntilMs.get(peer) ?? 0;
   }

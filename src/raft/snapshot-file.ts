@@ -8,26 +8,25 @@ import type { RawSnapshotReader, RawSnapshotWriter } from './replicated-log.ts';
 import type { VoterSet } from './voter-set.ts';
 
 /**
- * A snapshot is a run of record batches with offsets that count from 0 and have nothing to do with those of
- * the log:
+ * A snapshot consists of record batches. Their offsets count from 0 and are not offsets of the log:
  *
  *     control batch   SnapshotHeader; with kraft.version 1 or later also KRaftVersion and KRaftVoters
  *     data batches    metadata records
  *     control batch   SnapshotFooter
  *
- * All carry the epoch of the snapshot's id as their leader epoch.
+ * The leader epoch of every batch is the epoch in the id of the snapshot.
  */
 export interface SnapshotHeader {
-  /** 0 if there is none. */
+  /** The append time of the last batch of the log whose content is in the snapshot; 0 if there is none. */
   readonly lastContainedLogTimestamp: Timestamp;
   readonly kraftVersion: number;
   readonly voters: VoterSet | undefined;
 }
 
-/** Bytes read at a time; a larger batch is read as a whole. */
+/** Bytes in one read. A larger batch is read whole. */
 const READ_BYTES = 1024 * 1024;
 
-/** Encodes the parts of a snapshot, one batch after the other. */
+/** Encodes the batches of a snapshot, in order. */
 class SnapshotEncoder {
   private readonly epoch: number;
   private readonly wallMs: () => number;
@@ -68,9 +67,7 @@ class SnapshotEncoder {
   }
 }
 
-/**
- * A whole small snapshot: `bootstrap.checkpoint`, or the `0-0` that formatting writes for a dynamic quorum.
- */
+/** Encodes a small snapshot in memory, as the `0-0` that formatting writes. */
 export function encodeSnapshot(
   epoch: number,
   header: SnapshotHeader,
@@ -85,8 +82,8 @@ export function encodeSnapshot(
 }
 
 /**
- * Walks over all batches, header and footer included. Throws `MalformedError` for a batch that fails its CRC,
- * bytes that are no batch, or an end without a footer.
+ * Reads all batches, with header and footer. Throws `MalformedError` for a batch that fails its CRC, for bytes that are
+ * not a batch, and if the footer is missing.
  */
 export function* snapshotBatches(
   reader: Pick<RawSnapshotReader, 'sizeInBytes' | 'read'>,
@@ -118,7 +115,7 @@ export function* snapshotBatches(
   if (!ended) throw new MalformedError('the snapshot has no footer');
 }
 
-/** A buffer as a raw snapshot, to read what {@link encodeSnapshot} made. */
+/** Lets the functions of this file read the result of {@link encodeSnapshot}. */
 export function bufferSnapshot(bytes: Buffer): Pick<RawSnapshotReader, 'sizeInBytes' | 'read'> {
   return {
     sizeInBytes: bytes.length,
@@ -126,7 +123,7 @@ export function bufferSnapshot(bytes: Buffer): Pick<RawSnapshotReader, 'sizeInBy
   };
 }
 
-/** What the first batch of a snapshot says. */
+/** Reads the first batch of a snapshot, which has the header and the voters. */
 export function readSnapshotHeader(reader: Pick<RawSnapshotReader, 'sizeInBytes' | 'read'>): SnapshotHeader {
   let lastContainedLogTimestamp: Timestamp = 0;
   let kraftVersion = 0;
@@ -142,7 +139,7 @@ export function readSnapshotHeader(reader: Pick<RawSnapshotReader, 'sizeInBytes'
   return { lastContainedLogTimestamp, kraftVersion, voters };
 }
 
-/** Why this is no whole snapshot; `undefined` if it is one. */
+/** Reads a whole snapshot and returns why it is invalid; `undefined` if it is valid. */
 export function snapshotProblem(reader: Pick<RawSnapshotReader, 'sizeInBytes' | 'read'>): string | undefined {
   try {
     let isFirst = true;

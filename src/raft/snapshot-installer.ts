@@ -4,10 +4,10 @@ import type { RaftEvent, Ready } from './ready.ts';
 import type { RawSnapshotWriter, ReplicatedLog } from './replicated-log.ts';
 import { readSnapshotHeader, snapshotProblem } from './snapshot-file.ts';
 
-/** A piece of a snapshot, as the leader has sent it. Pieces come in order; one at 0 begins a snapshot anew. */
+/** A part of a snapshot, as the leader has sent it. The parts come in order; position 0 begins a new snapshot. */
 export type SnapshotChunk = NonNullable<Ready['snapshotChunk']>;
 
-/** Writes the snapshot that a leader sends, and puts it in the place of the log when it is whole. */
+/** Writes the snapshot that a leader sends, and replaces the log by it when it is complete. */
 export class SnapshotInstaller {
   private readonly log: ReplicatedLog;
   private readonly logger: LimitedLogger;
@@ -18,7 +18,7 @@ export class SnapshotInstaller {
     this.logger = logger;
   }
 
-  /** Gives what the core has to know: nothing before the last piece. `leaderId`: who sends it. */
+  /** Writes a part of the snapshot. After the last part it returns the event that tells the core the result. */
   write(chunk: SnapshotChunk, leaderId: number | undefined): RaftEvent | undefined {
     const { log } = this;
     if (chunk.position === 0) {
@@ -34,8 +34,8 @@ export class SnapshotInstaller {
       writer?.close();
       this.logger.error(
         'damaged snapshot',
-        'the leader sent a snapshot that cannot be read, and which is asked for again. If it goes on, the disk of that ' +
-          'node, or the network to it, damages data',
+        'the leader sent a damaged snapshot, and this node fetches it again. If this goes on, the disk of the leader or ' +
+          'the network to it damages data',
         { leaderId, ...chunk.id, problem },
       );
       return { type: 'snapshotRefused' };

@@ -6,23 +6,26 @@ import type { VoterSetAtOffset } from './log-summary.ts';
 import type { RaftEvent } from './ready.ts';
 import { type ReplicaKey, sameReplica, type VoterNode, type VoterSet } from './voter-set.ts';
 
-/** What asks for other voters, or for other words on them. */
+/** An event that changes the voter set. */
 export type VoterChange = Extract<
   RaftEvent,
   { type: 'addVoter' | 'removeVoter' | 'updateVoter' | 'upgradeVoters' }
 >;
 
-/** What a replica knows when it is asked for a change. */
+/** The state of the replica that plans a change. */
 export interface VoterChangeContext {
   readonly self: ReplicaKey;
-  /** `undefined` where this replica does not lead. */
+  /** `undefined` if this replica does not lead. */
   readonly leader: LeaderState | undefined;
   readonly highWatermark: Offset | undefined;
-  /** The newest in the log, committed or not. */
+  /** The newest voter set in the log, committed or not. */
   readonly current: VoterSetAtOffset;
 }
 
-/** The records that make the change, or Kafka's error code where it cannot be made (now). One voter at a time (M9). */
+/**
+ * Returns the records that make the change, or Kafka's error code if it cannot be made. REQUEST_TIMED_OUT: it may be
+ * possible later. There is one change at a time, of one voter (M9).
+ */
 export function planVoterChange(
   change: VoterChange,
   context: VoterChangeContext,
@@ -44,7 +47,10 @@ export function planVoterChange(
   }
 }
 
-/** Before the epoch's own start is committed, an uncommitted change of an earlier leader could still count. */
+/**
+ * Whether the first record of the leader's epoch is committed. Before that, a change of the voters by an earlier leader
+ * could be uncommitted and still take effect.
+ */
 function ownsItsEpoch(leader: LeaderState, { highWatermark }: VoterChangeContext): boolean {
   return (highWatermark ?? -1) > leader.epochStartOffset;
 }
@@ -56,7 +62,7 @@ function planAddition(
 ): readonly ControlRecord[] | number {
   if (voters.get(voter.id) !== undefined) return Errors.DUPLICATE_VOTER;
   const progress = leader.progress(voter.id);
-  // A voter that is far behind would hold up every commit: it has to have reached this epoch first.
+  // A voter that is far behind could delay every commit. It must have fetched up to this epoch first.
   if (progress === undefined || !sameReplica(progress.key, voter)) return Errors.REQUEST_TIMED_OUT;
   if (progress.fetchOffset <= leader.epochStartOffset) return Errors.REQUEST_TIMED_OUT;
   return [{ type: 'voters', voters: voters.with(voter) }];
@@ -72,7 +78,7 @@ function planRemoval(
   return [{ type: 'voters', voters: voters.without(key.id) }];
 }
 
-/** A voter's own endpoints or versions have changed. */
+/** Replaces the endpoints and the supported versions of a voter. */
 function planUpdate(
   voter: VoterNode,
   { current: { voters, kraftVersion } }: VoterChangeContext,
@@ -84,7 +90,7 @@ function planUpdate(
   return [{ type: 'voters', voters: voters.without(voter.id).with(voter) }];
 }
 
-/** Voters of the configuration become records, the same ones. */
+/** Writes the voters of the configuration as records. They must have the same ids. */
 function planUpgrade(
   voters: VoterSet,
   kraftVersion: number,

@@ -1,6 +1,6 @@
 import { type Uuid, ZERO_UUID } from '../base/uuid.ts';
 
-/** A replica of the quorum: node id, and the id of its metadata directory (ZERO_UUID if it is not known). */
+/** Identifies a replica: its node id, and the id of its metadata directory (ZERO_UUID if that is not known). */
 export interface ReplicaKey {
   readonly id: number;
   readonly directoryId: Uuid;
@@ -19,15 +19,15 @@ export interface VoterNode extends ReplicaKey {
   readonly maxKRaftVersion: number;
 }
 
-/** Whether two keys can be the same replica: an unknown directory id matches any. */
+/** Whether two keys may mean the same replica. An unknown directory id matches any other. */
 export function sameReplica(a: ReplicaKey, b: ReplicaKey): boolean {
   if (a.id !== b.id) return false;
   return a.directoryId === b.directoryId || a.directoryId === ZERO_UUID || b.directoryId === ZERO_UUID;
 }
 
 /**
- * Who may vote. Immutable. With `kraft.version` 0 the set is configuration (`controller.quorum.voters`) and
- * has no directory ids; with 1 it is a record in the log, changed by one voter at a time (KIP-853).
+ * The voters of the quorum. Immutable. With `kraft.version` 0 the set comes from `controller.quorum.voters` and has no
+ * directory ids. From level 1 on it is a record in the log, and changes by one voter at a time (KIP-853).
  */
 export class VoterSet {
   private readonly byId: ReadonlyMap<number, VoterNode>;
@@ -50,7 +50,7 @@ export class VoterSet {
     return this.byId.size;
   }
 
-  /** How many voters are a majority. */
+  /** The smallest number of voters that is a majority. */
   get majority(): number {
     return Math.floor(this.byId.size / 2) + 1;
   }
@@ -68,7 +68,7 @@ export class VoterSet {
     return this.byId.get(id);
   }
 
-  /** Whether `replica` is a voter. A wiped disk has a new directory id and is none (M12). */
+  /** Whether `replica` is a voter. A voter whose disk was replaced has a new directory id and is not one (M12). */
   has(replica: ReplicaKey): boolean {
     const voter = this.byId.get(replica.id);
     return (

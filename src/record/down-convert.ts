@@ -1,3 +1,4 @@
+import { MalformedError } from '../base/byte-reader.ts';
 import { add64, type Offset } from '../base/int64.ts';
 import { CompressionType } from '../compression/compression-type.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
@@ -25,8 +26,8 @@ export interface DownConversion {
  *
  * Goes on until the result has `maxBytes`, but converts one batch at least; each batch may take `maxBatchBytes`
  * without compression, before and after. Throws UNSUPPORTED_COMPRESSION_TYPE for the first batch under zstd, which
- * the old formats do not know; where one comes later the result ends before it. Throws `MalformedError` for a batch
- * that is corrupt or past its limit.
+ * the old formats do not know, and `MalformedError` if that batch is corrupt or past its limit. Where a later batch is
+ * at fault the result ends before it.
  */
 export function downConvert(
   records: Buffer,
@@ -39,22 +40,26 @@ export function downConvert(
   let bytes = 0;
   let recordCount = 0;
   let nextOffset = firstOffset;
-  for (const batch of batchesOf(records)) {
-    if (bytes >= maxBytes) break;
-    if (!batch.isControlBatch) {
-      if (batch.compressionType === CompressionType.ZSTD) {
-        if (bytes > 0) break;
-        throw new KafkaError(
-          Errors.UNSUPPORTED_COMPRESSION_TYPE,
-          `the batch at offset ${batch.baseOffset} is compressed with zstd, which message format v${magic} does not know`,
-        );
+  try {
+    for (const batch of batchesOf(records)) {
+      if (bytes >= maxBytes) break;
+      if (!batch.isControlBatch) {
+        if (batch.compressionType === CompressionType.ZSTD) {
+          if (bytes > 0) break;
+          throw new KafkaError(
+            Errors.UNSUPPORTED_COMPRESSION_TYPE,
+            `the batch at offset ${batch.baseOffset} is compressed with zstd, which message format v${magic} does not know`,
+          );
+        }
+        const set = convertBatch(batch, magic, firstOffset, maxBatchBytes);
+        parts.push(set.bytes);
+        bytes += set.bytes.length;
+        recordCount += set.recordCount;
       }
-      const set = convertBatch(batch, magic, firstOffset, maxBatchBytes);
-      parts.push(set.bytes);
-      bytes += set.bytes.length;
-      recordCount += set.recordCount;
+      nextOffset = add64(batch.lastOffset, 1);
     }
-    nextOffset = add64(batch.lastOffset, 1);
+  } catch (error) {
+    if (bytes === 0 || !(error instanceof MalformedError)) throw error;
   }
   return { records: parts.length === 1 ? parts[0]! : Buffer.concat(parts, bytes), recordCount, nextOffset };
 }

@@ -145,13 +145,12 @@ export class RecordBatchBuilder {
         : compressRecords(uncompressed, compression, options);
     const logAppendTime = options.timestampType === TimestampType.LOG_APPEND_TIME;
     writeBatchHeader(buffer, {
-      ...options,
-      baseOffset: this.baseOffset,
-      compression,
       lastOffsetDelta: lastOffset === undefined ? this.lastOffsetDelta : diff64(lastOffset, this.baseOffset),
       baseTimestamp: this.baseTimestamp ?? NO_TIMESTAMP,
       maxTimestamp: logAppendTime ? (options.logAppendTime ?? NO_TIMESTAMP) : this.maxTimestamp,
       count: this.records,
+      // Last: a property behind a spread takes more time than the rest of a small batch.
+      ...options,
     });
     return buffer;
   }

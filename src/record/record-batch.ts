@@ -52,8 +52,11 @@ export const TRANSACTIONAL_MASK = 0x10;
 export const CONTROL_MASK = 0x20;
 export const DELETE_HORIZON_MASK = 0x40;
 
-/** What the records of one batch may take after decompression where the caller names no limit: 128 MiB. */
-export const DEFAULT_MAX_DECOMPRESSED_BYTES = 128 * 1024 * 1024;
+/**
+ * What the records of one batch may take after decompression where the caller names no limit: 1 GiB, the most that
+ * `batch.decompressed.max.bytes` lets into a log.
+ */
+export const DEFAULT_MAX_DECOMPRESSED_BYTES = 1024 * 1024 * 1024;
 
 /**
  * A batch of the format v2 as a view over bytes: fields are read from the buffer when asked for, and written into it.

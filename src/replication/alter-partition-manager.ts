@@ -79,6 +79,8 @@ export class AlterPartitionManager {
   private readonly options: AlterPartitionManagerOptions;
   /** By topic id and partition: those that are sent, and those that wait for the next request. */
   private readonly waiting = new Map<string, Waiting>();
+  /** The changes of ISRs that were made since the start, and those that the controller did not take. */
+  readonly counts = { expands: 0, shrinks: 0, failures: 0 };
   private isScheduled = false;
   private isInFlight = false;
   private closed = false;

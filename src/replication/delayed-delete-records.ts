@@ -27,9 +27,12 @@ export interface DeleteRecordsOptions {
   readonly timeoutMs: number;
   /** Throws UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER. */
   readonly partition: (topicPartition: TopicPartition) => Partition;
-  /** Writes the log start offsets in these log directories, so that they outlive the process. */
-  readonly persist: (logDirs: ReadonlySet<string>) => void;
+  /** Writes the log start offsets in these log directories. When it resolves they outlive the process. */
+  readonly persist: (logDirs: ReadonlySet<string>) => Promise<void>;
 }
+
+/** Stands for the checkpoints among the indexes of the entries that are waited for. */
+const CHECKPOINTS = -1;
 
 /**
  * A DeleteRecords request (KIP-107). The log start offsets here move at once and are written to their checkpoints; then
@@ -68,11 +71,35 @@ export class DelayedDeleteRecords {
         this.fail(index, error);
       }
     }
-    // Before anybody is told: a process that is killed may not bring back what was said to be gone (S6).
-    if (logDirs.size > 0) this.options.persist(logDirs);
-    for (const [index, { partition, offset }] of deleted) this.wait(index, partition, offset);
-    if (this.cancels.size === 0) this.onComplete(this.results);
-    else this.timer = this.options.timers.after(Math.max(0, this.options.timeoutMs), () => this.expire());
+    if (deleted.size > 0) {
+      this.timer = this.options.timers.after(Math.max(0, this.options.timeoutMs), () => this.expire());
+      this.persist(logDirs, deleted);
+    } else this.onComplete(this.results);
+  }
+
+  /** Before anybody is told: a process that is killed may not bring back what was said to be gone (S6). */
+  private persist(
+    logDirs: ReadonlySet<string>,
+    deleted: ReadonlyMap<number, { partition: Partition; offset: Offset }>,
+  ): void {
+    this.cancels.set(CHECKPOINTS, () => {
+      for (const [index, { partition }] of deleted) this.onTimeout(index, partition);
+    });
+    void this.options.persist(logDirs).then(() => {
+      if (!this.cancels.has(CHECKPOINTS)) return;
+      for (const [index, { partition, offset }] of deleted) this.wait(index, partition, offset);
+      this.done(CHECKPOINTS);
+    });
+  }
+
+  private onTimeout(index: number, partition: Partition): void {
+    const result = this.results[index]!;
+    try {
+      result.lowWatermark = partition.lowWatermark;
+      result.errorCode = Errors.REQUEST_TIMED_OUT;
+    } catch (error) {
+      this.fail(index, error);
+    }
   }
 
   private partitionOf({ topicPartition }: DeleteRecordsEntry): Partition {
@@ -115,7 +142,7 @@ export class DelayedDeleteRecords {
   private expire(): void {
     for (const [index, cancel] of this.cancels) {
       cancel();
-      this.results[index]!.errorCode = Errors.REQUEST_TIMED_OUT;
+      if (index !== CHECKPOINTS) this.results[index]!.errorCode = Errors.REQUEST_TIMED_OUT;
     }
     this.cancels.clear();
     this.onComplete(this.results);

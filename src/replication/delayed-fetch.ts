@@ -6,39 +6,53 @@ import type { TargetRead } from './fetch-target.ts';
 /** One read of everything that a fetch asks for and that is due. */
 export interface FetchRead {
   readonly reads: readonly TargetRead[];
-  /** Of all partitions. */
+  /** Of all partitions. Where records are still on disk it is an estimate. */
   readonly sizeInBytes: number;
   /** There is something to tell that waiting would only delay: an error, a divergence. */
   readonly mustAnswer: boolean;
+  /** Some of the records have to be read from disk. */
+  readonly isCold: boolean;
+}
+
+/** Where a {@link DelayedFetch} gets its records from. */
+export interface FetchSteps {
+  read(): FetchRead;
+  /** Reads from disk what `read` has found there. It may stop when `isOver`: nobody waits for it any more. */
+  load(read: FetchRead, isOver: () => boolean): Promise<FetchRead>;
 }
 
 /**
- * A fetch that found less than its `minBytes`. It costs nothing while nothing happens: partitions wake it when more can
- * be read of them. It looks again once a turn at most, since one turn writes to many partitions.
+ * A fetch that found less than its `minBytes`, or whose records are on disk. It costs nothing while nothing happens:
+ * partitions wake it when more can be read of them. It looks again once a turn at most, since one turn writes to many
+ * partitions.
  */
 export class DelayedFetch {
   private readonly timers: Timers;
   private readonly context: FetchContext;
   private readonly minBytes: number;
-  private readonly read: () => FetchRead;
+  private readonly steps: FetchSteps;
   private readonly onComplete: (read: FetchRead) => void;
   private readonly timer: Timer;
   private isScheduled = false;
+  private isLoading = false;
+  /** Something has happened while records were read from disk. */
+  private hasProgress = false;
+  private isExpired = false;
   private isDone = false;
 
   constructor(
     timers: Timers,
     context: FetchContext,
     params: Pick<FetchParams, 'minBytes' | 'maxWaitMs' | 'ignoresHighWatermark'>,
-    read: () => FetchRead,
+    steps: FetchSteps,
     onComplete: (read: FetchRead) => void,
   ) {
     this.timers = timers;
     this.context = context;
     this.minBytes = params.minBytes;
-    this.read = read;
+    this.steps = steps;
     this.onComplete = onComplete;
-    this.timer = timers.after(params.maxWaitMs, () => this.finish(this.read()));
+    this.timer = timers.after(Math.max(0, params.maxWaitMs), () => this.expire());
     const { ignoresHighWatermark } = params;
     context.listen(progress => {
       if (progress !== 'highWatermark' || !ignoresHighWatermark) this.lookSoon();
@@ -46,14 +60,20 @@ export class DelayedFetch {
   }
 
   private lookSoon(): void {
-    if (this.isScheduled || this.isDone) return;
+    if (this.isLoading) this.hasProgress = true;
+    if (this.isScheduled || this.isLoading || this.isDone) return;
     this.isScheduled = true;
     this.timers.soon(() => {
       this.isScheduled = false;
-      if (this.isDone) return;
-      const read = this.read();
+      if (this.isDone || this.isLoading) return;
+      const read = this.steps.read();
       if (read.mustAnswer || read.sizeInBytes >= this.minBytes) this.finish(read);
     });
+  }
+
+  private expire(): void {
+    this.isExpired = true;
+    if (!this.isDone && !this.isLoading) this.finish(this.steps.read());
   }
 
   /** Ends the wait without an answer: the client is gone. */
@@ -69,8 +89,23 @@ export class DelayedFetch {
     this.context.listen(undefined);
   }
 
-  private finish(read: FetchRead): void {
+  /** Answers with `read`, when what is on disk of it has been read. */
+  finish(read: FetchRead): void {
+    if (read.isCold) void this.load(read);
+    else this.complete(read);
+  }
+
+  private async load(read: FetchRead): Promise<void> {
+    this.isLoading = true;
+    this.hasProgress = false;
+    const loaded = await this.steps.load(read, () => this.isDone);
+    this.isLoading = false;
     if (this.isDone) return;
+    if (loaded.sizeInBytes > 0 || loaded.mustAnswer || this.isExpired) this.complete(loaded);
+    else if (this.hasProgress) this.lookSoon();
+  }
+
+  private complete(read: FetchRead): void {
     this.end();
     this.onComplete(read);
   }

@@ -1,6 +1,6 @@
 import type { Int64, Offset, Timestamp } from '../base/int64.ts';
-import type { LogAppendInfo } from '../log/log-append-info.ts';
-import { RecordValidationError } from '../log/log-validator.ts';
+import type { LogAppendInfo } from '../log/append/log-append-info.ts';
+import { RecordValidationError } from '../log/append/log-validator.ts';
 import { Errors, errorCodeOf, KafkaError } from '../protocol/errors.ts';
 import type { Timer, Timers } from '../runtime/runtime.ts';
 import { type Partition, requiredOffset } from './partition.ts';
@@ -58,16 +58,26 @@ export class DelayedProduce {
   private readonly timeoutMs: number;
   private readonly results: PartitionAppendResult[];
   private readonly onComplete: AppendCallback;
+  private readonly onWritten: (() => void) | undefined;
   private readonly waiting: boolean[] = [];
+  private unwritten = 0;
   /** One more than the waits until {@link seal}: it keeps the first of several from completing all. */
   private pending = 1;
   private timer: Timer | undefined;
 
-  constructor(timers: Timers, acks: number, timeoutMs: number, onComplete: AppendCallback) {
+  /** `onWritten` is called when all records are in the log of this broker; again if others are added after that. */
+  constructor(
+    timers: Timers,
+    acks: number,
+    timeoutMs: number,
+    onComplete: AppendCallback,
+    onWritten?: () => void,
+  ) {
     this.timers = timers;
     this.acks = acks;
     this.timeoutMs = timeoutMs;
     this.onComplete = onComplete;
+    this.onWritten = onWritten;
     this.results = [];
   }
 
@@ -100,7 +110,9 @@ export class DelayedProduce {
 
   private follow(index: number, partition: Partition, info: LogAppendInfo): void {
     this.waiting[index] = true;
+    this.unwritten++;
     info.onWritten(error => {
+      if (--this.unwritten === 0) this.onWritten?.();
       if (error !== undefined) this.complete(index, error);
       else if (this.acks !== -1) this.complete(index, undefined);
       else this.awaitReplicas(index, partition, info);

@@ -1,6 +1,6 @@
 import type { BrokerEpoch, Int64, LeaderEpoch, Offset } from '../base/int64.ts';
 import type { Uuid } from '../base/uuid.ts';
-import type { AbortedTransaction, FetchDataInfo, FetchIsolation } from '../log/fetch-data-info.ts';
+import type { AbortedTransaction, FetchDataInfo, FetchIsolation } from '../log/read/fetch-data-info.ts';
 
 /** The replica id of whoever is no replica. */
 export const CONSUMER = -1;
@@ -25,6 +25,8 @@ export interface FetchParams {
    * since an answer for each would double the requests of replication, unless consumers read from them.
    */
   readonly ignoresHighWatermark: boolean;
+  /** Whether the consumer may read a topic; left out where everybody may read everything. */
+  readonly mayRead?: ((topic: string) => boolean) | undefined;
 }
 
 /** What a fetch asks of one partition. */

@@ -1,12 +1,13 @@
 import type { Offset } from '../base/int64.ts';
 import type { Logger } from '../base/logger.ts';
-import type { FetchDataInfo, FetchIsolation } from '../log/fetch-data-info.ts';
+import type { FetchDataInfo, FetchIsolation } from '../log/read/fetch-data-info.ts';
 import { type TopicPartition, topicPartitionKey } from '../log/topic-partition.ts';
 import type { UnifiedLog } from '../log/unified-log.ts';
 import type { ClusterImage } from '../metadata/cluster-image.ts';
 import { Errors, errorCodeOf, KafkaError } from '../protocol/errors.ts';
-import type { Clock } from '../runtime/runtime.ts';
+import type { Clock, Runtime, Timers } from '../runtime/runtime.ts';
 import type { FetchRead } from './delayed-fetch.ts';
+import { isInMemory, loadFetch } from './fetch-loader.ts';
 import {
   CONSUMER,
   type FetchParams,
@@ -20,6 +21,7 @@ import type { Partition } from './partition.ts';
 import type { FetchSource } from './replica.ts';
 import { rackAwareReplica } from './replica-selector.ts';
 import { isThrottledReplica, type ReplicationQuota } from './replication-quota.ts';
+import type { TopicTraffic } from './topic-traffic.ts';
 
 /** What a {@link FetchReader} reads from. */
 export interface FetchReaderOptions {
@@ -30,6 +32,8 @@ export interface FetchReaderOptions {
   /** Consumers are sent to replicas in their rack. */
   readonly selectsByRack: () => boolean;
   readonly leaderQuota: ReplicationQuota;
+  /** Of all topics. */
+  readonly traffic: TopicTraffic;
 }
 
 const NO_DATA: Pick<FetchPartitionResult, 'data' | 'abortedTransactions' | 'divergingEpoch'> = {
@@ -49,30 +53,48 @@ const NO_DATA: Pick<FetchPartitionResult, 'data' | 'abortedTransactions' | 'dive
  */
 export class FetchReader {
   private readonly clock: Clock;
+  private readonly timers: Timers;
   private readonly logger: Logger;
   private readonly options: FetchReaderOptions;
 
-  constructor(clock: Clock, logger: Logger, options: FetchReaderOptions) {
+  constructor({ clock, timers }: Runtime, logger: Logger, options: FetchReaderOptions) {
     this.clock = clock;
+    this.timers = timers;
     this.logger = logger;
     this.options = options;
   }
 
-  /** Reads the targets that are due, until `maxBytes` are full; those that have nothing to tell are settled. */
-  readAll(params: FetchParams, context: FetchContext): FetchRead {
+  /**
+   * Reads `targets`, until `maxBytes` are full; those that have nothing to tell are settled. `sizeBefore` is what the
+   * answer has already.
+   */
+  readAll(
+    params: FetchParams,
+    context: FetchContext,
+    targets: readonly FetchTarget[] = context.due(),
+    sizeBefore = 0,
+  ): FetchRead {
     const reads: TargetRead[] = [];
-    let sizeInBytes = 0;
+    let sizeInBytes = sizeBefore;
     let mustAnswer = false;
-    for (const target of context.due()) {
+    let isCold = false;
+    for (const target of targets) {
       const left = params.maxBytes - sizeInBytes;
-      if (left <= 0 && !context.isFull) break;
+      if (left <= 0 && !context.isFull) {
+        if (params.replicaId === CONSUMER) break;
+        // The answer is full, but others may wait to hear how far the follower is.
+        if (!target.isNamed) continue;
+      }
       const result = this.readOne(params, context.source, target, left, sizeInBytes === 0);
       if (result.isAtEnd && !context.isFull && !target.isNews(result)) {
         context.settle(target);
         continue;
       }
       reads.push({ target, result });
-      sizeInBytes += result.data?.sizeInBytes ?? 0;
+      if (result.data !== undefined) {
+        sizeInBytes += result.data.sizeInBytes;
+        isCold ||= !isInMemory(result.data);
+      }
       mustAnswer ||=
         result.errorCode !== Errors.NONE ||
         result.divergingEpoch !== undefined ||
@@ -81,7 +103,24 @@ export class FetchReader {
         // Somebody may wait for all replicas to have deleted records.
         (params.replicaId !== CONSUMER && target.isNewStart(result));
     }
-    return { reads, sizeInBytes, mustAnswer };
+    return { reads, sizeInBytes, mustAnswer, isCold };
+  }
+
+  /** Reads from disk what {@link readAll} has found there, and from other partitions where that is little. */
+  load(
+    params: FetchParams,
+    context: FetchContext,
+    read: FetchRead,
+    isOver: () => boolean,
+  ): Promise<FetchRead> {
+    return loadFetch(read, {
+      timers: this.timers,
+      isSession: !context.isFull,
+      maxBytes: params.maxBytes,
+      due: () => context.due(),
+      readMore: (targets, sizeInBytes) => this.readAll(params, context, targets, sizeInBytes),
+      isOver,
+    });
   }
 
   private readOne(
@@ -93,6 +132,7 @@ export class FetchReader {
   ): FetchPartitionResult {
     const { wanted } = target;
     if (wanted.topic === undefined) return failedFetch(Errors.UNKNOWN_TOPIC_ID);
+    if (params.mayRead?.(wanted.topic) === false) return failedFetch(Errors.TOPIC_AUTHORIZATION_FAILED);
     const topicPartition = { topic: wanted.topic, partition: wanted.partition };
     try {
       const partition = this.options.partition(topicPartition);
@@ -167,6 +207,7 @@ export class FetchReader {
         fetchOffset,
         logStartOffset,
         brokerEpoch: params.replicaEpoch,
+        currentLeaderEpoch: wanted.currentLeaderEpoch,
         nowMs: this.clock.monotonicMs(),
         leaderEndOffset: log.logEndOffset,
         source,
@@ -183,12 +224,29 @@ export class FetchReader {
     return this.options.leaderQuota.isExceeded();
   }
 
-  /** Counts what is sent to throttled replicas. */
+  private count(
+    topic: TopicTraffic | undefined,
+    isConsumer: boolean,
+    errorCode: number,
+    sizeInBytes: number,
+  ): void {
+    for (const traffic of [topic, this.options.traffic]) {
+      if (traffic === undefined) continue;
+      traffic.fetchRequests++;
+      if (errorCode !== Errors.NONE) traffic.failedFetchRequests++;
+      if (isConsumer) traffic.bytesOut += sizeInBytes;
+      else traffic.replicationBytesOut += sizeInBytes;
+    }
+  }
+
+  /** Counts what is sent, and what of it goes to throttled replicas. */
   recordSent(params: FetchParams, reads: readonly TargetRead[]): void {
-    if (params.replicaId === CONSUMER) return;
+    const isConsumer = params.replicaId === CONSUMER;
     for (const { target, result } of reads) {
       const { partition } = target;
       const sizeInBytes = result.data?.sizeInBytes ?? 0;
+      this.count(partition?.traffic, isConsumer, result.errorCode, sizeInBytes);
+      if (isConsumer) continue;
       if (sizeInBytes === 0 || partition === undefined) continue;
       const throttled = partition.log?.config.leaderReplicationThrottledReplicas ?? [];
       if (throttled.length === 0 || partition.isInSync(params.replicaId)) continue;
@@ -217,7 +275,7 @@ function positionsOf(log: UnifiedLog) {
 
 function resultOf(log: UnifiedLog, data: FetchDataInfo, isAtEnd: boolean): FetchPartitionResult {
   const { abortedTransactions } = data;
-  return { ...positionsOf(log), data, abortedTransactions, divergingEpoch: undefined, isAtEnd };
+  return { data, abortedTransactions, divergingEpoch: undefined, ...positionsOf(log), isAtEnd };
 }
 
 /** Where the fetcher's log parts from ours, if the epoch of its last record says that it does (KIP-595). */

@@ -290,9 +290,10 @@ export class FetchSessions {
     if (sessionEpoch !== FINAL_EPOCH && sessionEpoch !== INITIAL_EPOCH)
       return this.incremental(request, names);
     if (sessionId !== NO_SESSION) this.remove(this.sessions.get(sessionId));
-    const wanted = request.partitions.map(requested => resolve(requested, usesTopicIds, names));
+    const partitions = withoutRepeats(request.partitions, usesTopicIds);
+    const wanted = partitions.map(requested => resolve(requested, usesTopicIds, names));
     return new FullFetch(wanted, request.replicaId !== CONSUMER, targets =>
-      sessionEpoch === INITIAL_EPOCH ? this.create(request, targets) : NO_SESSION,
+      sessionEpoch === INITIAL_EPOCH ? this.create({ ...request, partitions }, targets) : NO_SESSION,
     );
   }
 
@@ -359,6 +360,25 @@ export class FetchSessions {
     }
     return false;
   }
+}
+
+/** One entry for each partition, as in Apache Kafka: the last of several, in the place of the first. */
+function withoutRepeats(
+  partitions: readonly RequestedPartition[],
+  usesTopicIds: boolean,
+): readonly RequestedPartition[] {
+  if (partitions.length < 2) return partitions;
+  const seen = new Map<string, Set<number>>();
+  for (const { topic, topicId, partition } of partitions) {
+    const name = usesTopicIds ? topicId : topic;
+    let indexes = seen.get(name);
+    if (indexes === undefined) seen.set(name, (indexes = new Set()));
+    if (indexes.has(partition)) {
+      return [...new Map(partitions.map(each => [keyOf(each, usesTopicIds), each])).values()];
+    }
+    indexes.add(partition);
+  }
+  return partitions;
 }
 
 function refused(errorCode: number): FetchContext {

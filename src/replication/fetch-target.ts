@@ -1,4 +1,4 @@
-import type { Int64 } from '../base/int64.ts';
+import type { Int64, LeaderEpoch, Offset } from '../base/int64.ts';
 import { Errors } from '../protocol/errors.ts';
 import type { FetchPartition, FetchPartitionResult } from './fetch-params.ts';
 import type { Partition } from './partition.ts';
@@ -10,6 +10,16 @@ export interface FetchTargetOwner {
   onTargetProgress(target: FetchTarget, progress: PartitionProgress): void;
 }
 
+/** Records of a target that are on their way from the disk. */
+export interface PendingLoad {
+  readonly fetchOffset: Offset;
+  readonly leaderEpoch: LeaderEpoch;
+  /** Never rejects: a failure is in the result. */
+  readonly read: Promise<TargetRead>;
+  /** An answer has gone without it. */
+  isLate: boolean;
+}
+
 /**
  * A partition that somebody fetches: what is asked of it, what was told, and the replica here that it is read from.
  * In a session it lives as long as the session names it.
@@ -19,6 +29,8 @@ export class FetchTarget implements PartitionWatcher {
   owner: FetchTargetOwner;
   /** The request at hand names it, and its follower's state has not been updated yet. */
   isNamed = true;
+  /** In a session: the read from disk that is under way, or that came too late for an answer. */
+  pendingLoad: PendingLoad | undefined;
   private highWatermark: Int64 = -1;
   private logStartOffset: Int64 = -1;
   private watched: Partition | undefined;

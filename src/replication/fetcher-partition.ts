@@ -1,4 +1,4 @@
-import { type LeaderEpoch, max64, min64, type Offset } from '../base/int64.ts';
+import { diff64, type LeaderEpoch, max64, min64, type Offset } from '../base/int64.ts';
 import type { Logger } from '../base/logger.ts';
 import type { UnifiedLog } from '../log/unified-log.ts';
 import type { FetchResponse } from '../protocol/messages/01-fetch.ts';
@@ -29,8 +29,15 @@ export class FetcherPartition {
   failures = 0;
   /** It has got records of this leader in this epoch. */
   hasAppended = false;
+  /**
+   * Where the log starts as far as that is on the disk; `undefined` if it is all there. The leader counts on what a
+   * fetch says of the start, also after this process was killed.
+   */
+  savedStartOffset: Offset | undefined;
   /** How often the leader has said that these are not in its log. */
   contradictions = 0;
+  /** The committed records that this replica lacked when the leader last answered. */
+  lag = 0;
   /** Its log was cut below the high watermark: only the leader knows what is committed now. */
   private isUnclean = false;
 
@@ -68,10 +75,23 @@ export class FetcherPartition {
   /** What the leader says of committed records and of where the log starts. Whether the start has moved. */
   onLeaderOffsets(highWatermark: Offset, logStartOffset: Offset): boolean {
     const { log } = this;
+    this.lag = Math.max(0, diff64(highWatermark, log.logEndOffset));
     const committed = min64(highWatermark, log.logEndOffset);
     if (this.isUnclean) log.updateHighWatermark(max64(committed, log.logStartOffset));
     else if (committed > log.highWatermark) log.maybeIncrementHighWatermark(committed);
     const start = min64(logStartOffset, log.highWatermark);
+    return log.maybeIncrementLogStartOffset(start, 'the log start of the leader');
+  }
+
+  /**
+   * The leader's log starts at `leaderStart`: what is below it was committed, and counts for nobody any more. Whether
+   * the start of our log has moved. It ends where it did.
+   */
+  followLogStart(leaderStart: Offset): boolean {
+    const { log } = this;
+    const start = min64(leaderStart, log.logEndOffset);
+    if (start <= log.logStartOffset) return false;
+    if (start > log.highWatermark) log.maybeIncrementHighWatermark(start);
     return log.maybeIncrementLogStartOffset(start, 'the log start of the leader');
   }
 

@@ -3,7 +3,12 @@ import type { Logger } from '../base/logger.ts';
 import type { ClusterImage } from '../metadata/cluster-image.ts';
 import type { Clock } from '../runtime/runtime.ts';
 import type { AlterPartitionManager } from './alter-partition-manager.ts';
-import type { Partition } from './partition.ts';
+
+/** A partition whose ISR may change. */
+export interface IsrOwner {
+  maybeShrinkIsr(): void;
+  maybeExpandIsrs(): void;
+}
 
 /** What all partitions of a broker share. */
 export interface PartitionContext {
@@ -17,5 +22,5 @@ export interface PartitionContext {
   /** `replica.lag.time.max.ms` */
   replicaLagTimeMaxMs(): number;
   /** Looks at the ISR of the partition again in a while. */
-  checkIsrLater(partition: Partition): void;
+  checkIsrLater(partition: IsrOwner): void;
 }

@@ -1,9 +1,11 @@
-import type { LeaderEpoch, Offset } from '../base/int64.ts';
+import { diff64, type LeaderEpoch, type Offset } from '../base/int64.ts';
+import { logCause, type LogFields } from '../base/logger.ts';
+import type { Uuid } from '../base/uuid.ts';
+import type { TopicPartition } from '../log/topic-partition.ts';
 import type { PartitionRegistration } from '../metadata/partition-registration.ts';
 import { Errors, errorName } from '../protocol/errors.ts';
 import type { AlterPartitionResult } from './alter-partition-manager.ts';
-import type { Partition } from './partition.ts';
-import type { PartitionContext } from './partition-context.ts';
+import type { IsrOwner, PartitionContext } from './partition-context.ts';
 import {
   type BrokerState,
   committedState,
@@ -13,16 +15,31 @@ import {
 } from './partition-state.ts';
 import type { Replica } from './replica.ts';
 
+/** The partition whose ISR it is. */
+export interface LedPartition extends IsrOwner {
+  readonly topicPartition: TopicPartition;
+  readonly topicId: Uuid;
+  readonly name: string;
+  readonly leaderEpoch: LeaderEpoch;
+  readonly leaderEpochStartOffset: Offset | undefined;
+  readonly isLeader: boolean;
+  readonly isUnderReplicated: boolean;
+  readonly log: { readonly highWatermark: Offset; readonly logEndOffset: Offset } | undefined;
+  readonly remoteReplicas: Iterable<Replica>;
+  replica(brokerId: number): Replica | undefined;
+  onIsrCommitted(): void;
+}
+
 /**
  * The ISR of a partition, as the controller has decided it; and on the leader the proposals to change it, one at a
  * time. See {@link PartitionState} for what holds meanwhile.
  */
 export class PartitionIsr {
-  private readonly partition: Partition;
+  private readonly partition: LedPartition;
   private readonly context: PartitionContext;
   private current: PartitionState;
 
-  constructor(partition: Partition, context: PartitionContext, registration: PartitionRegistration) {
+  constructor(partition: LedPartition, context: PartitionContext, registration: PartitionRegistration) {
     this.partition = partition;
     this.context = context;
     this.current = committedState(registration.isr, registration.partitionEpoch);
@@ -33,8 +50,33 @@ export class PartitionIsr {
   }
 
   /** The metadata say what the ISR is: what was proposed before is decided. */
-  adopt({ isr, partitionEpoch }: PartitionRegistration): void {
+  adopt({ isr, partitionEpoch, leader }: PartitionRegistration): void {
+    if (leader === this.context.localId && this.current.kind === 'committed') {
+      const removed = this.current.isr.filter(brokerId => !isr.includes(brokerId));
+      if (removed.length > 0) this.noteRemoval(removed, isr);
+    }
     this.current = committedState(isr, partitionEpoch);
+  }
+
+  /** The controller takes brokers out of every ISR at once. One line for each partition would flood the log. */
+  private noteRemoval(removed: readonly number[], isr: readonly number[]): void {
+    const { cluster, logger } = this.context;
+    const reasons = removed.map(brokerId => {
+      const broker = cluster().broker(brokerId);
+      if (broker === undefined) return `broker ${brokerId} is not registered`;
+      if (broker.inControlledShutdown) return `broker ${brokerId} is being stopped`;
+      return broker.fenced
+        ? `broker ${brokerId} is fenced: it has not sent heartbeats`
+        : `broker ${brokerId} has no replica any more, or was fenced for a moment`;
+    });
+    const { topicPartition, name } = this.partition;
+    logCause(
+      logger,
+      { type: 'topic', name: topicPartition.topic },
+      'the controller has shrunk an ISR',
+      { partition: name, to: isr, reasons },
+      'debug',
+    );
   }
 
   /** It would never get into the ISR if the high watermark ran away from it. */
@@ -87,10 +129,14 @@ export class PartitionIsr {
       brokerId !== localId && this.partition.replica(brokerId)?.isCaughtUp(end, nowMs, lagMaxMs) !== true;
     const isr = state.isr.filter(brokerId => !isLagging(brokerId));
     if (isr.length === state.isr.length) return;
-    this.propose(pendingShrinkState(state), isr);
+    const late = state.isr.filter(isLagging).map(brokerId => {
+      const replica = this.partition.replica(brokerId);
+      return replica === undefined ? `broker ${brokerId} has not fetched` : lagOf(replica, end, nowMs);
+    });
+    this.propose(pendingShrinkState(state), isr, { late, 'replica.lag.time.max.ms': lagMaxMs });
   }
 
-  private propose(pending: PartitionState, isr: readonly number[]): void {
+  private propose(pending: PartitionState, isr: readonly number[], reason: LogFields = {}): void {
     const { topicPartition, topicId, leaderEpoch, log, name } = this.partition;
     const isAccepted = this.context.alterPartitions.submit(
       {
@@ -108,9 +154,10 @@ export class PartitionIsr {
       return;
     }
     this.current = pending;
-    const { logger } = this.context;
-    logger.info(pending.kind === 'pendingExpand' ? 'expanding an ISR' : 'shrinking an ISR', {
+    const message = pending.kind === 'pendingExpand' ? 'expanding an ISR' : 'shrinking an ISR';
+    logCause(this.context.logger, { type: 'topic', name: topicPartition.topic }, message, {
       partition: name,
+      ...reason,
       from: pending.isr,
       to: isr,
       highWatermark: log?.highWatermark,
@@ -140,6 +187,10 @@ export class PartitionIsr {
     leaderEpoch: LeaderEpoch,
     result: AlterPartitionResult,
   ): void {
+    const { counts } = this.context.alterPartitions;
+    if (!('isr' in result)) counts.failures++;
+    else if (pending.kind === 'pendingExpand') counts.expands++;
+    else counts.shrinks++;
     if (!this.partition.isLeader || leaderEpoch !== this.partition.leaderEpoch) return;
     if ('isr' in result) {
       const isNewer = result.leaderEpoch === leaderEpoch && result.partitionEpoch > this.state.partitionEpoch;
@@ -162,4 +213,13 @@ export class PartitionIsr {
       error: errorName(errorCode),
     });
   }
+}
+
+/** How late a follower is, for people. */
+function lagOf(replica: Replica, leaderEndOffset: Offset, nowMs: number): string {
+  const { brokerId, logEndOffset } = replica;
+  if (logEndOffset === -1) return `broker ${brokerId} has not fetched from this leader`;
+  const lateMs = Math.round(nowMs - replica.lastCaughtUpMs(leaderEndOffset));
+  const since = Number.isFinite(lateMs) ? ` and was last in sync ${lateMs} ms ago` : '';
+  return `broker ${brokerId} is ${diff64(leaderEndOffset, logEndOffset)} records behind${since}`;
 }

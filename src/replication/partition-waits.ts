@@ -90,6 +90,11 @@ export class PartitionWaits {
     this.tell('role');
   }
 
+  /** The leader is the same in a new epoch: whoever reads with the old one has to be told. */
+  onLeaderEpoch(): void {
+    this.tell('role');
+  }
+
   private tell(progress: PartitionProgress): void {
     for (const watcher of this.watchers) watcher.onPartitionProgress(progress);
     for (const watcher of this.followerWatchers) watcher.onPartitionProgress(progress);

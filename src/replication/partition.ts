@@ -1,11 +1,11 @@
 import { invariant } from '../base/assert.ts';
 import { add64, type LeaderEpoch, min64, type Offset, type ProducerId } from '../base/int64.ts';
 import type { Uuid } from '../base/uuid.ts';
-import type { LogAppendInfo } from '../log/log-append-info.ts';
-import type { LogOffsetsListener } from '../log/log-offsets-listener.ts';
+import type { LogAppendInfo } from '../log/append/log-append-info.ts';
+import type { LogOffsetsListener } from '../log/unified-log.ts';
 import { type TopicPartition, topicPartitionKey } from '../log/topic-partition.ts';
 import type { AppendOptions, UnifiedLog } from '../log/unified-log.ts';
-import type { VerificationGuard } from '../log/verification-guard.ts';
+import type { VerificationGuard } from '../log/append/verification-guard.ts';
 import type { PartitionRegistration } from '../metadata/partition-registration.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { PartitionContext } from './partition-context.ts';
@@ -14,6 +14,7 @@ import type { PartitionState } from './partition-state.ts';
 import { type HighWatermarkCallback, PartitionWaits, type PartitionWatcher } from './partition-waits.ts';
 import { type LowWatermarkCallback, LowWatermarkWaits } from './low-watermark-waits.ts';
 import { type FollowerFetch, Replica } from './replica.ts';
+import { TopicTraffic } from './topic-traffic.ts';
 
 /**
  * A replica of a partition on this broker: its role as the controller decided it, its log, what a leader knows of its
@@ -26,10 +27,14 @@ import { type FollowerFetch, Replica } from './replica.ts';
  *     └──── markOffline(error) ─────┴────────────────────────────────────────┘
  *                   waits end with NOT_LEADER_OR_FOLLOWER or KAFKA_STORAGE_ERROR
  * ```
+ *
+ * A leader that stays leader in a new epoch keeps its log, so waits for the high watermark go on (R4).
  */
 export class Partition implements LogOffsetsListener {
   readonly topicPartition: TopicPartition;
   readonly topicId: Uuid;
+  /** Counts the traffic of all partitions of the topic. */
+  readonly traffic: TopicTraffic;
   private readonly context: PartitionContext;
   private current: PartitionRegistration;
   private readonly isr: PartitionIsr;
@@ -38,6 +43,8 @@ export class Partition implements LogOffsetsListener {
   private readonly replicas = new Map<number, Replica>();
   /** The log end offset when this leader epoch began; undefined where this broker does not lead. */
   private epochStartOffset: Offset | undefined;
+  /** The first of the leader epochs in which this broker has led without a break. */
+  private firstLeaderEpoch: LeaderEpoch = 0;
   /** The log end offset that followers have been measured against. */
   private knownEndOffset: Offset = 0;
   private readonly waits = new PartitionWaits();
@@ -48,9 +55,11 @@ export class Partition implements LogOffsetsListener {
     topicId: Uuid,
     context: PartitionContext,
     registration: PartitionRegistration,
+    traffic = new TopicTraffic(),
   ) {
     this.topicPartition = topicPartition;
     this.topicId = topicId;
+    this.traffic = traffic;
     this.context = context;
     this.current = registration;
     this.isr = new PartitionIsr(this, context, registration);
@@ -171,19 +180,23 @@ export class Partition implements LogOffsetsListener {
     const isNewEpoch = isNewLeader || leaderEpoch !== this.current.leaderEpoch;
     if (!isNewEpoch && partitionEpoch < this.isr.state.partitionEpoch) return;
     const isSameState = !isNewEpoch && partitionEpoch === this.isr.state.partitionEpoch;
+    // In an epoch that this broker never heard of, the followers may have been cut to the log of another leader.
+    const knowsFollowers = !isNewLeader && leaderEpoch - this.current.leaderEpoch <= 1;
     this.current = registration;
     this.attach(log);
     if (!isSameState) this.isr.adopt(registration);
     this.updateReplicas(registration);
     if (isNewEpoch) {
-      // Who waits for the low watermark goes on: what the followers have deleted is known across epochs.
-      this.waits.onRole(() => this.movedError());
+      if (isNewLeader) {
+        this.firstLeaderEpoch = leaderEpoch;
+        this.waits.onRole(() => this.movedError());
+      } else this.waits.onLeaderEpoch();
       log.assignEpochStartOffset(leaderEpoch, log.stagedEndOffset);
       this.epochStartOffset = log.stagedEndOffset;
       this.knownEndOffset = log.logEndOffset;
       const nowMs = this.context.clock.monotonicMs();
       for (const replica of this.replicas.values()) {
-        replica.reset(nowMs, isNewLeader, registration.isr.includes(replica.brokerId), log.logEndOffset);
+        replica.reset(nowMs, !knowsFollowers, registration.isr.includes(replica.brokerId), log.logEndOffset);
       }
     }
     this.maybeIncrementHighWatermark();
@@ -308,12 +321,13 @@ export class Partition implements LogOffsetsListener {
 
   /**
    * Calls `callback` when the high watermark has come to `offset`, with NOT_ENOUGH_REPLICAS_AFTER_APPEND if the ISR has
-   * become too small by then; or with another error when it never will under the leader of `leaderEpoch` (R7).
+   * become too small by then; or with another error when this broker does not lead any more, or has not led all the
+   * time since `leaderEpoch`, in which the records were appended (R7).
    */
   awaitHighWatermark(offset: Offset, leaderEpoch: LeaderEpoch, callback: HighWatermarkCallback): void {
     const log = this.localLog;
     if (this.offlineError !== undefined) callback(this.offlineError);
-    else if (log === undefined || !this.isLeader || leaderEpoch !== this.current.leaderEpoch) {
+    else if (log === undefined || !this.isLeader || leaderEpoch < this.firstLeaderEpoch) {
       callback(this.movedError());
     } else if (log.highWatermark >= offset) callback(this.tooFewReplicas());
     else this.waits.awaitHighWatermark(offset, callback);
@@ -408,14 +422,14 @@ export class Partition implements LogOffsetsListener {
 
   /**
    * A follower has fetched, and so has all below its fetch offset. It may join the ISR by that, and the high watermark
-   * may move. Throws NOT_LEADER_OR_FOLLOWER for an earlier life of the broker (R10), UNKNOWN_LEADER_EPOCH for one that
-   * is no replica as far as is known here: its metadata may be newer.
+   * may move. Throws NOT_LEADER_OR_FOLLOWER for an earlier life of the broker (R10), and for one that is no replica as
+   * far as is known here; UNKNOWN_LEADER_EPOCH if that one names the leader epoch: its metadata may be newer.
    */
   updateFollowerFetchState(brokerId: number, fetch: FollowerFetch): void {
     const replica = this.replicas.get(brokerId);
     if (replica === undefined) {
       throw new KafkaError(
-        Errors.UNKNOWN_LEADER_EPOCH,
+        fetch.currentLeaderEpoch === -1 ? Errors.NOT_LEADER_OR_FOLLOWER : Errors.UNKNOWN_LEADER_EPOCH,
         `broker ${brokerId} is no replica of ${this.name} in leader epoch ${this.current.leaderEpoch}`,
       );
     }

@@ -1,5 +1,5 @@
 import type { Logger } from '../base/logger.ts';
-import type { LogManager } from '../log/log-manager.ts';
+import type { LogManager } from '../log/directories/log-manager.ts';
 import type { UnifiedLog } from '../log/unified-log.ts';
 import type { Runtime, Timer } from '../runtime/runtime.ts';
 import type { Partition } from './partition.ts';
@@ -152,6 +152,8 @@ export class ReplicaAlterLogDirsManager {
   /** Whether the move is done. */
   private async step(move: Move): Promise<boolean> {
     const { current, future } = move;
+    // A step before this one may have left something to write.
+    await future.settled();
     if (future.isShortOfSpace) {
       await this.pause(RETRY_MS);
       return false;

@@ -9,6 +9,7 @@ import type { LeaderEndPoint } from './leader-end-point.ts';
 import type { Partition } from './partition.ts';
 import { ReplicaFetcher } from './replica-fetcher.ts';
 import type { ReplicationQuota } from './replication-quota.ts';
+import type { TopicTraffic } from './topic-traffic.ts';
 
 export interface ReplicaFetcherManagerOptions {
   readonly brokerId: number;
@@ -18,7 +19,9 @@ export interface ReplicaFetcherManagerOptions {
   /** Of the throttled replicas of this broker, over all its fetchers. */
   readonly quota: ReplicationQuota;
   /** Writes the log start offsets in these log directories, so that they outlive the process. */
-  readonly persistLogStartOffsets: (logDirs: ReadonlySet<string>) => void;
+  readonly persistLogStartOffsets: (logDirs: ReadonlySet<string>) => Promise<void>;
+  /** Of all topics. */
+  readonly traffic: TopicTraffic;
 }
 
 interface Assignment {
@@ -49,6 +52,11 @@ export class ReplicaFetcherManager {
   /** The count of fetchers that have partitions, or had until just now. */
   get size(): number {
     return this.fetchers.size;
+  }
+
+  /** The committed records that each replica lacks which follows another broker. */
+  *lags(): Iterable<[partition: Partition, lag: number]> {
+    for (const [partition, { state }] of this.assignments) yield [partition, state.lag];
   }
 
   /** Fetches `partition` from its leader from now on; from nobody if it has none. */

@@ -1,3 +1,4 @@
+import { releaseMemory } from '../base/counted-memory.ts';
 import type { BrokerEpoch, Offset } from '../base/int64.ts';
 import { LimitedLogger, type Logger } from '../base/logger.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
@@ -11,6 +12,7 @@ import type { FetchedPartition, FetcherPartition } from './fetcher-partition.ts'
 import { FetcherSession } from './fetcher-session.ts';
 import type { LeaderEndPoint } from './leader-end-point.ts';
 import { isThrottledReplica, type ReplicationQuota } from './replication-quota.ts';
+import type { TopicTraffic } from './topic-traffic.ts';
 
 export interface ReplicaFetcherOptions {
   readonly brokerId: number;
@@ -18,7 +20,9 @@ export interface ReplicaFetcherOptions {
   readonly config: () => KafkaConfig;
   readonly quota: ReplicationQuota;
   /** Writes the log start offsets in these log directories, so that they outlive the process. */
-  readonly persistLogStartOffsets: (logDirs: ReadonlySet<string>) => void;
+  readonly persistLogStartOffsets: (logDirs: ReadonlySet<string>) => Promise<void>;
+  /** Of all topics. */
+  readonly traffic: TopicTraffic;
 }
 
 type RequestedPartition = NonNullable<
@@ -34,8 +38,12 @@ const FIRST_VERSION_OF_REPLICA_STATE = 15;
 /** The wait after a first failure, ms; it doubles up to `replica.fetch.backoff.ms`. */
 const BACKOFF_MIN_MS = 50;
 const LOG_PERIOD_MS = 10_000;
+/** A log directory that takes longer than this to write something holds up its own partitions only. */
+const SLOW_DISK_MS = 100;
 /** How often a partition looks whether there is room again in its log directory. */
 const ROOM_PERIOD_MS = 1_000;
+/** How often a leader is asked where its logs start, for partitions that are not fetched for want of room. */
+const LOG_START_PERIOD_MS = 5_000;
 
 /**
  * Follows one leader for some of the partitions that it leads. There is one fetch at a time; the next one is sent as
@@ -62,13 +70,18 @@ export class ReplicaFetcher {
   private readonly changed = new Set<FetcherPartition>();
   /** Those that the session has and that are not fetched any more. */
   private readonly forgotten = new Map<string, FetcherPartition>();
-  private readonly timers = new Set<Timer>();
-  /** Log directories where a log starts elsewhere than before, and no checkpoint says so yet. */
-  private readonly unsavedStarts = new Set<string>();
+  /** Of the partitions that are left out for a while. */
+  private readonly timers = new Map<FetcherPartition, Timer>();
+  /** Of the fetches that wait for a disk. */
+  private readonly diskTimers = new Set<Timer>();
+  /** Partitions whose log starts elsewhere than before, and no checkpoint is being written that says so. */
+  private readonly unsavedStarts = new Set<FetcherPartition>();
   private backoffTimer: Timer | undefined;
   private failures = 0;
   /** Partitions that are not left out for a while. */
   private fetching = 0;
+  private logStartsAskedMs = Number.NEGATIVE_INFINITY;
+  private mustAskLogStarts = false;
   private isBusy = false;
   private isScheduled = false;
   private closed = false;
@@ -130,8 +143,9 @@ export class ReplicaFetcher {
   close(): void {
     this.closed = true;
     this.backoffTimer?.cancel();
-    for (const timer of this.timers) timer.cancel();
+    for (const timer of [...this.timers.values(), ...this.diskTimers]) timer.cancel();
     this.timers.clear();
+    this.diskTimers.clear();
     for (const partition of this.partitions.values()) partition.status = 'removed';
     this.partitions.clear();
     this.endPoint.close();
@@ -156,11 +170,17 @@ export class ReplicaFetcher {
   }
 
   private fetch(): void {
-    if (this.isBusy || this.closed || this.backoffTimer !== undefined || this.fetching === 0) return;
+    if (this.isBusy || this.closed || this.backoffTimer !== undefined) return;
+    if (this.mustAskLogStarts) {
+      this.mustAskLogStarts = false;
+      this.isBusy = true;
+      void this.followLogStarts().then(() => this.next());
+      return;
+    }
+    if (this.fetching === 0) return;
     if (this.unsavedStarts.size > 0) {
-      // The leader counts on what a fetch says of it, also after this process was killed.
-      this.options.persistLogStartOffsets(this.unsavedStarts);
-      this.unsavedStarts.clear();
+      this.saveStarts();
+      return;
     }
     const body = this.nextRequest();
     this.isBusy = true;
@@ -178,6 +198,29 @@ export class ReplicaFetcher {
         response => this.onResponse(response),
         error => this.onFailure(error),
       );
+  }
+
+  /** Writes where logs start, then fetches. Partitions on other disks do not wait for a slow one. */
+  private saveStarts(): void {
+    const starts = new Map(Array.from(this.unsavedStarts, state => [state, state.log.logStartOffset]));
+    const logDirs = new Set(Array.from(this.unsavedStarts, state => state.log.logDirectory));
+    this.unsavedStarts.clear();
+    this.isBusy = true;
+    const goOn = (): void => {
+      if (!this.diskTimers.delete(timer)) return;
+      timer.cancel();
+      this.next();
+    };
+    const timer = this.runtime.timers.after(SLOW_DISK_MS, goOn);
+    this.diskTimers.add(timer);
+    void this.options.persistLogStartOffsets(logDirs).then(() => {
+      for (const [state, offset] of starts) {
+        state.savedStartOffset = state.log.logStartOffset === offset ? undefined : offset;
+        if (state.status === 'fetching') this.changed.add(state);
+      }
+      goOn();
+      this.schedule();
+    });
   }
 
   /** Full: all partitions. Incremental: those that have changed, and those to forget. */
@@ -202,7 +245,7 @@ export class ReplicaFetcher {
         currentLeaderEpoch: state.leaderEpoch,
         fetchOffset: state.fetchOffset,
         lastFetchedEpoch: state.lastFetchedEpoch,
-        logStartOffset: state.log.logStartOffset,
+        logStartOffset: state.savedStartOffset ?? state.log.logStartOffset,
         partitionMaxBytes,
       });
     }
@@ -281,6 +324,24 @@ export class ReplicaFetcher {
       void this.resolveOutOfRange(outOfRange).then(() => round.end());
     }
     round.end();
+    if (round.appending.size > 0) this.leaveSlowOnes(round);
+    releaseFrameOf(response);
+  }
+
+  /** Partitions whose append takes long are left out until it is written: those on other disks do not wait for them. */
+  private leaveSlowOnes(round: Round): void {
+    const timer = this.runtime.timers.after(SLOW_DISK_MS, () => {
+      this.diskTimers.delete(timer);
+      for (const state of round.appending) {
+        round.appending.delete(state);
+        this.leaveOut(state);
+        round.end();
+      }
+    });
+    this.diskTimers.add(timer);
+    round.onAppended = () => {
+      if (this.diskTimers.delete(timer)) timer.cancel();
+    };
   }
 
   /** Undefined for what was not asked for as it is now: the partition has moved meanwhile. */
@@ -344,22 +405,33 @@ export class ReplicaFetcher {
 
   private append(state: FetcherPartition, fetched: FetchedPartition, records: Buffer, round: Round): void {
     const { log } = state;
-    if (lacksRoom(state)) log.checkSpace();
+    if (lacksRoom(state)) {
+      // What the leader has deleted may make room here.
+      this.takeOffsets(state, fetched);
+      log.checkSpace();
+    }
     const info = log.appendAsFollower(records);
     round.begin();
+    round.appending.add(state);
     log.writeStaged();
     info.onWritten(error => {
+      const isInTime = round.appending.delete(state);
+      if (!isInTime) this.resume(state);
       if (state.status === 'fetching') {
         if (error !== undefined) this.onPartitionFailure(state, error);
         else this.onAppended(state, fetched, records.length);
       }
+      if (!isInTime) return;
+      if (round.appending.size === 0) round.onAppended?.();
       round.end();
     });
   }
 
   private takeOffsets(state: FetcherPartition, { highWatermark, logStartOffset }: FetchedPartition): void {
+    const { logStartOffset: before } = state.log;
     if (!state.onLeaderOffsets(highWatermark, logStartOffset)) return;
-    this.unsavedStarts.add(state.log.logDirectory);
+    state.savedStartOffset ??= before;
+    this.unsavedStarts.add(state);
     // The leader may wait to hear of it.
     this.changed.add(state);
   }
@@ -367,6 +439,8 @@ export class ReplicaFetcher {
   private onAppended(state: FetcherPartition, fetched: FetchedPartition, bytes: number): void {
     this.changed.add(state);
     state.hasAppended = true;
+    state.partition.traffic.replicationBytesIn += bytes;
+    this.options.traffic.replicationBytesIn += bytes;
     try {
       this.takeOffsets(state, fetched);
     } catch (error) {
@@ -417,30 +491,75 @@ export class ReplicaFetcher {
 
   /** Leaves the partition out of fetches for a while. */
   private pause(state: FetcherPartition, delayMs: number): void {
-    if (state.status !== 'fetching') return;
+    if (this.leaveOut(state)) this.resumeLater(state, delayMs);
+  }
+
+  /** Leaves the partition out of fetches until {@link resume}. Whether it was in them. */
+  private leaveOut(state: FetcherPartition): boolean {
+    if (state.status !== 'fetching') return false;
     this.fetching--;
     state.status = 'waiting';
     this.leaveSession(state);
-    this.resumeLater(state, delayMs);
+    return true;
   }
 
   /** What there is no room for is not fetched. The leader takes the replica out of the ISR, as any that is behind. */
   private resumeLater(state: FetcherPartition, delayMs: number): void {
     const timer = this.runtime.timers.after(delayMs, () => {
-      this.timers.delete(timer);
-      if (state.status === 'waiting' && lacksRoom(state)) this.resumeLater(state, ROOM_PERIOD_MS);
-      else this.resume(state);
+      this.timers.delete(state);
+      if (state.status !== 'waiting') return;
+      if (!lacksRoom(state)) this.resume(state);
+      else {
+        this.resumeLater(state, ROOM_PERIOD_MS);
+        this.askLogStarts();
+      }
     });
-    this.timers.add(timer);
+    this.timers.set(state, timer);
   }
 
   private resume(state: FetcherPartition): void {
     if (state.status !== 'waiting') return;
+    this.timers.get(state)?.cancel();
+    this.timers.delete(state);
     state.status = 'fetching';
     this.fetching++;
     this.forgotten.delete(keyOf(state));
     this.changed.add(state);
     this.schedule();
+  }
+
+  // Want of room.
+
+  private askLogStarts(): void {
+    const nowMs = this.runtime.clock.monotonicMs();
+    if (nowMs - this.logStartsAskedMs < LOG_START_PERIOD_MS) return;
+    this.logStartsAskedMs = nowMs;
+    this.mustAskLogStarts = true;
+    this.schedule();
+  }
+
+  /**
+   * A partition that is not fetched for want of room would not hear that its leader has deleted records, which may be
+   * what makes room. One whose log start has moved is fetched once, so that the leader hears of that.
+   */
+  private async followLogStarts(): Promise<void> {
+    const states = [...this.partitions.values()].filter(each => each.status === 'waiting' && lacksRoom(each));
+    if (states.length === 0) return;
+    try {
+      const starts = await this.leaderOffsets(states, EARLIEST);
+      for (const state of states) {
+        const start = starts.get(state);
+        if (state.status !== 'waiting' || start === undefined || start instanceof KafkaError) continue;
+        const { logStartOffset: before } = state.log;
+        if (!state.followLogStart(start.offset)) continue;
+        state.savedStartOffset ??= before;
+        this.unsavedStarts.add(state);
+        this.resume(state);
+      }
+    } catch (error) {
+      // They are asked for again in a while.
+      this.logger.debug('a leader does not say where its logs start', { error: String(error) });
+    }
   }
 
   // Out of range.
@@ -478,6 +597,11 @@ export class ReplicaFetcher {
     if (leaderEnd < log.logEndOffset) {
       state.truncate(leaderEnd, this.logger);
     } else if (leaderStart > log.logEndOffset) {
+      if (log.hasNoRoom) {
+        // To begin anew takes files. What has to go first may make room for them.
+        state.followLogStart(leaderStart);
+        log.checkSpace();
+      }
       this.logger.warn('a replica starts again: the leader has deleted all that it had, and more', {
         partition: state.partition.name,
         logEndOffset: log.logEndOffset,
@@ -537,8 +661,23 @@ const EXPECTED_ERRORS: ReadonlySet<number> = new Set([
   Errors.OFFSET_NOT_AVAILABLE,
 ]);
 
+/** All records of an answer are in the memory of its frame. What was appended of them has a use of its own. */
+function releaseFrameOf({ responses }: Infer<typeof FetchResponse>): void {
+  for (const { partitions } of responses) {
+    for (const { records } of partitions) {
+      if (records === null || records.length === 0) continue;
+      releaseMemory(records);
+      return;
+    }
+  }
+}
+
 /** What one answer has set going: the next request is sent when all of it is done. */
 class Round {
+  /** The partitions that it has brought records which are not written yet. */
+  readonly appending = new Set<FetcherPartition>();
+  /** Called when there are no such partitions any more. */
+  onAppended: (() => void) | undefined;
   private readonly onDone: () => void;
   /** One is the handling of the answer itself. */
   private pending = 1;

@@ -1,7 +1,8 @@
 import { type Offset, parseInt64 } from '../base/int64.ts';
 import type { Logger } from '../base/logger.ts';
 import type { Uuid } from '../base/uuid.ts';
-import type { LogManager } from '../log/log-manager.ts';
+import type { LogAppendInfo } from '../log/append/log-append-info.ts';
+import type { LogManager } from '../log/directories/log-manager.ts';
 import { type TopicPartition, topicPartitionKey } from '../log/topic-partition.ts';
 import type { AppendOptions, UnifiedLog } from '../log/unified-log.ts';
 import { DirectoryId } from '../metadata/directory-id.ts';
@@ -15,19 +16,20 @@ import {
   type DeleteRecordsCallback,
   type DeleteRecordsEntry,
 } from './delayed-delete-records.ts';
-import { DelayedFetch, type FetchRead } from './delayed-fetch.ts';
+import { DelayedFetch, type FetchRead, type FetchSteps } from './delayed-fetch.ts';
 import { type AppendCallback, DelayedProduce } from './delayed-produce.ts';
 import type { FetchParams } from './fetch-params.ts';
 import { FetchReader } from './fetch-reader.ts';
 import { type FetchContext, FetchSessions } from './fetch-session.ts';
 import type { TargetRead } from './fetch-target.ts';
 import { Partition } from './partition.ts';
-import type { PartitionContext } from './partition-context.ts';
+import type { IsrOwner, PartitionContext } from './partition-context.ts';
 import { ReplicaAlterLogDirsManager } from './replica-alter-log-dirs.ts';
 import { ReplicaFetcherManager } from './replica-fetcher-manager.ts';
 import type { ReplicaManagerOptions } from './replication-options.ts';
 import { RACK_AWARE_REPLICA_SELECTOR } from './replica-selector.ts';
 import { ReplicationQuota } from './replication-quota.ts';
+import { TopicTraffic } from './topic-traffic.ts';
 import {
   type TransactionalAppend,
   TransactionalAppends,
@@ -69,6 +71,7 @@ interface HostedTopic {
   readonly id: Uuid;
   readonly name: string;
   readonly partitions: Map<number, Partition>;
+  readonly traffic: TopicTraffic;
 }
 
 /** The replicas of this broker: appends and reads by clients and followers, and the roles that metadata gives them. */
@@ -85,10 +88,12 @@ export class ReplicaManager {
   private isrTimer: Timer | undefined;
   private isrRetryTimer: Timer | undefined;
   /** Those whose proposal the controller has refused, or that could not make one yet. */
-  private readonly isrRetries = new Set<Partition>();
+  private readonly isrRetries = new Set<IsrOwner>();
   readonly fetchSessions: FetchSessions;
   /** The followers' side. */
   readonly fetchers: ReplicaFetcherManager;
+  /** The traffic of all topics, also of those that are gone. */
+  readonly traffic = new TopicTraffic();
   /** Moves between log directories. */
   readonly moves: ReplicaAlterLogDirsManager;
   /** Where replicas are to be made that are not here yet, by partition: AlterReplicaLogDirs may come first. */
@@ -127,12 +132,13 @@ export class ReplicaManager {
       samples: config().int('replication.quota.window.num'),
       sampleMs: config().int('replication.quota.window.size.seconds') * 1_000,
     };
-    this.reader = new FetchReader(runtime.clock, logger, {
+    this.reader = new FetchReader(runtime, logger, {
       brokerId,
       partition: topicPartition => this.partitionOrThrow(topicPartition),
       cluster: () => metadata().cluster,
       selectsByRack: () => this.selectsByRack,
       leaderQuota: new ReplicationQuota(runtime.clock, window, () => throttledRate(options, 'leader')),
+      traffic: this.traffic,
     });
     this.transactionalAppends = new TransactionalAppends(runtime, options.transactionVerifier, () => ({
       backoffMs: config().int('add.partitions.to.txn.retry.backoff.ms'),
@@ -148,6 +154,7 @@ export class ReplicaManager {
       leaderEndPoint: options.leaderEndPoint,
       quota: new ReplicationQuota(runtime.clock, window, () => throttledRate(options, 'follower')),
       persistLogStartOffsets: logDirs => logManager.checkpointStartOffsets(logDirs),
+      traffic: this.traffic,
     });
     this.moves = new ReplicaAlterLogDirsManager(runtime, logger, {
       logManager,
@@ -194,7 +201,7 @@ export class ReplicaManager {
     });
   }
 
-  private checkIsrLater(partition: Partition): void {
+  private checkIsrLater(partition: IsrOwner): void {
     this.isrRetries.add(partition);
     if (this.isrRetries.size > 1) return;
     this.isrRetryTimer = this.runtime.timers.after(ISR_RETRY_MS, () => {
@@ -229,11 +236,22 @@ export class ReplicaManager {
     for (const topic of this.topics.values()) yield* topic.partitions.values();
   }
 
+  /** The changes of ISRs since the start. */
+  get isrChanges(): Readonly<AlterPartitionManager['counts']> {
+    return this.alterPartitions.counts;
+  }
+
+  /** The traffic of each topic with a replica here, since that came. */
+  *trafficByTopic(): Iterable<[topic: string, traffic: TopicTraffic]> {
+    for (const { name, traffic } of this.topics.values()) yield [name, traffic];
+  }
+
   // Appending.
 
   /**
    * Appends to several partitions. `onComplete` gets a result for each entry, in their order, when all are written and,
    * under acks=all, replicated, or when `timeoutMs` is over. The synchronous half is done when this returns.
+   * `onWritten` is called when all are written here.
    */
   appendRecords(
     entries: readonly AppendEntry[],
@@ -241,8 +259,9 @@ export class ReplicaManager {
     timeoutMs: number,
     options: AppendOptions,
     onComplete: AppendCallback,
+    onWritten?: () => void,
   ): void {
-    const produce = new DelayedProduce(this.runtime.timers, acks, timeoutMs, onComplete);
+    const produce = new DelayedProduce(this.runtime.timers, acks, timeoutMs, onComplete, onWritten);
     for (const entry of entries) this.append(entry, acks, options, produce);
     produce.seal();
   }
@@ -259,9 +278,12 @@ export class ReplicaManager {
         throw new KafkaError(Errors.INVALID_RECORD, 'the request holds no record batch for this partition');
       }
       const partition = this.partitionOrThrow(topicPartition);
-      produce.add(partition, partition.appendAsLeader(records, acks, options));
+      const info = partition.appendAsLeader(records, acks, options);
+      this.countAppend(partition.traffic, info);
+      produce.add(partition, info);
     } catch (error) {
       if (!(error instanceof KafkaError)) this.logUnexpected(topicPartition, error);
+      this.countFailedAppend(topicPartition, records, error);
       produce.addFailure(error, refusal === undefined ? this.logStartOffsetFor(topicPartition, error) : -1);
     }
   }
@@ -276,8 +298,9 @@ export class ReplicaManager {
     timeoutMs: number,
     request: TransactionalRequest,
     onComplete: AppendCallback,
+    onWritten?: () => void,
   ): void {
-    const produce = new DelayedProduce(this.runtime.timers, acks, timeoutMs, onComplete);
+    const produce = new DelayedProduce(this.runtime.timers, acks, timeoutMs, onComplete, onWritten);
     const appends: TransactionalAppend[] = [];
     for (const entry of entries) {
       const { topicPartition, records, batch } = entry;
@@ -299,9 +322,11 @@ export class ReplicaManager {
         append: verificationGuard => {
           try {
             const info = partition.appendAsLeader(records, acks, { origin: 'client', verificationGuard });
+            this.countAppend(partition.traffic, info);
             produce.begin(index, partition, info);
           } catch (error) {
             if (!(error instanceof KafkaError)) this.logUnexpected(topicPartition, error);
+            this.countFailedAppend(topicPartition, records, error);
             produce.refuse(index, error, this.logStartOffsetFor(topicPartition, error));
           }
         },
@@ -310,6 +335,25 @@ export class ReplicaManager {
     }
     this.transactionalAppends.submit(request, appends);
     produce.seal();
+  }
+
+  private countAppend(topic: TopicTraffic, { recordCount, validBytes }: LogAppendInfo): void {
+    for (const traffic of [topic, this.traffic]) {
+      traffic.produceRequests++;
+      traffic.messagesIn += recordCount;
+      traffic.bytesIn += validBytes;
+    }
+  }
+
+  private countFailedAppend({ topic }: TopicPartition, records: Buffer | null, error: unknown): void {
+    const code = errorCodeOf(error);
+    const isTooLarge = code === Errors.MESSAGE_TOO_LARGE || code === Errors.RECORD_LIST_TOO_LARGE;
+    for (const traffic of [this.topics.get(topic)?.traffic, this.traffic]) {
+      if (traffic === undefined) continue;
+      traffic.produceRequests++;
+      traffic.failedProduceRequests++;
+      if (isTooLarge) traffic.bytesRejected += records?.length ?? 0;
+    }
   }
 
   /** Kafka tells the log start offset with an error, unless the error is one of these. */
@@ -350,8 +394,8 @@ export class ReplicaManager {
   // Reading.
 
   /**
-   * Reads the partitions of `context` that are due. `onComplete` gets what was read as soon as `minBytes` are there or
-   * `maxWaitMs` are over. Returns a function that ends the wait without an answer.
+   * Reads the partitions of `context` that are due. `onComplete` gets what was read, in memory, as soon as `minBytes`
+   * are there or `maxWaitMs` are over. Returns a function that ends the wait without an answer.
    */
   fetch(
     params: FetchParams,
@@ -362,15 +406,20 @@ export class ReplicaManager {
       this.reader.recordSent(params, read.reads);
       onComplete(read.reads);
     };
-    const read = (): FetchRead => this.reader.readAll(params, context);
-    const first = read();
+    const first = this.reader.readAll(params, context);
     const { minBytes, maxWaitMs } = params;
     const isEmpty = context.isFull && first.reads.length === 0;
-    if (first.mustAnswer || first.sizeInBytes >= minBytes || maxWaitMs <= 0 || isEmpty) {
+    const isEnough = first.mustAnswer || first.sizeInBytes >= minBytes || maxWaitMs <= 0 || isEmpty;
+    if (isEnough && !first.isCold) {
       complete(first);
       return undefined;
     }
-    const delayed = new DelayedFetch(this.runtime.timers, context, params, read, complete);
+    const steps: FetchSteps = {
+      read: () => this.reader.readAll(params, context),
+      load: (read, isOver) => this.reader.load(params, context, read, isOver),
+    };
+    const delayed = new DelayedFetch(this.runtime.timers, context, params, steps, complete);
+    if (isEnough) delayed.finish(first);
     return () => delayed.cancel();
   }
 
@@ -414,11 +463,17 @@ export class ReplicaManager {
       }
       // Images share what has not changed.
       if (partition?.registration === registration && partition.log !== undefined) continue;
-      topic ??= { id: image.id, name: image.name, partitions: new Map() };
+      topic ??= { id: image.id, name: image.name, partitions: new Map(), traffic: new TopicTraffic() };
       this.topics.set(image.name, topic);
       if (partition === undefined) {
         const topicPartition: TopicPartition = { topic: topic.name, partition: index };
-        partition = new Partition(topicPartition, topic.id, this.partitionContext, registration);
+        partition = new Partition(
+          topicPartition,
+          topic.id,
+          this.partitionContext,
+          registration,
+          topic.traffic,
+        );
         topic.partitions.set(index, partition);
       }
       this.applyPartition(partition, registration, () => this.openLog(partition, registration, config));

@@ -1,4 +1,4 @@
-import { type BrokerEpoch, max64, type Offset } from '../base/int64.ts';
+import { type BrokerEpoch, type LeaderEpoch, max64, type Offset } from '../base/int64.ts';
 
 const UNKNOWN: Offset = -1;
 
@@ -16,6 +16,8 @@ export interface FollowerFetch {
   readonly logStartOffset: Offset;
   /** -1 where the version of Fetch has none. */
   readonly brokerEpoch: BrokerEpoch;
+  /** The leader epoch that the follower believes in; -1 if it does not say. */
+  readonly currentLeaderEpoch: LeaderEpoch;
   /** Monotonic, ms. */
   readonly nowMs: number;
   /** Of the leader, at this moment. */
@@ -52,7 +54,7 @@ export class Replica {
   }
 
   /**
-   * A new leader epoch. What is known of the log stays if the leader stays. A member of the ISR has from `nowMs` on the
+   * A new leader epoch. What is known of the replica's log is forgotten with `isNewLeader`. A member of the ISR has from `nowMs` on the
    * whole time that a follower may lag.
    */
   reset(nowMs: number, isNewLeader: boolean, isInSync: boolean, leaderEndOffset: Offset): void {

@@ -10,6 +10,12 @@ export interface Runtime {
   readonly disk: Disk;
   readonly network: Network;
   readonly executor: Executor;
+  /** Left out where no server can be asked by HTTP. */
+  readonly http?: HttpClient | undefined;
+  /** Left out where nobody can be answered by HTTP. */
+  readonly httpServer?: HttpServer | undefined;
+  /** Left out where the process is not that of one node. */
+  readonly process?: ProcessStats | undefined;
 }
 
 export interface Clock {
@@ -44,9 +50,10 @@ export interface DiskError extends Error {
 
 /**
  * `read`: exists, read only. `write`: read and write, created if missing. `create`: read and write, EEXIST if it is
- * there. `existing`: read and write, ENOENT if missing.
+ * there. `create-private`: as `create`, and only the owner of the process may read the file. `existing`: read and write,
+ * ENOENT if missing.
  */
-export type OpenMode = 'read' | 'write' | 'create' | 'existing';
+export type OpenMode = 'read' | 'write' | 'create' | 'create-private' | 'existing';
 
 /** An open file. Positions and sizes are bytes. Writes give all bytes or throw. */
 export interface DiskFile {
@@ -84,6 +91,8 @@ export interface DiskLock {
 
 /** The file system. Paths are absolute. All methods throw {@link DiskError}. */
 export interface Disk {
+  /** How many operations off the event loop run at the same time; the others wait for one of them to end. */
+  readonly parallelOperations: number;
   openSync(path: string, mode: OpenMode): DiskFile;
   /** Whole content of a small file. */
   readFileSync(path: string): Buffer;
@@ -106,6 +115,8 @@ export interface Disk {
   removeTree(path: string): Promise<void>;
   /** fsync of a directory: creations, renames and removals in it are durable. */
   syncDirectorySync(path: string): void;
+  /** {@link syncDirectorySync} off the event loop. `path` is looked up before this returns. */
+  syncDirectory(path: string): Promise<void>;
   /** Total and usable bytes of the file system that holds `path`. */
   spaceSync(path: string): { totalBytes: number; usableBytes: number };
   /**
@@ -129,14 +140,48 @@ export class LockedError extends Error {
   }
 }
 
+export type TlsVersion = 'TLSv1.2' | 'TLSv1.3';
+
+/** The TLS settings of a listener, and of connections to it. Keys and certificates are PEM. */
+export interface TlsSettings {
+  /** Not encrypted; `undefined` for connections without a client certificate. */
+  readonly privateKey: string | undefined;
+  /** The certificate of the key, followed by those of its issuers. */
+  readonly certificateChain: string | undefined;
+  /** The trusted certificates of peers and authorities. `undefined`: the public authorities that Node knows. */
+  readonly trustedCertificates: string | undefined;
+  readonly minVersion: TlsVersion;
+  readonly maxVersion: TlsVersion;
+  /** OpenSSL's names, separated by colons; `undefined` for the defaults of Node. */
+  readonly cipherSuites: string | undefined;
+  /** Whether clients need a certificate. `requested`: they may have none, but not an untrusted one. */
+  readonly clientAuthentication: 'none' | 'requested' | 'required';
+  /** Whether a connection requires that the listener's certificate is valid for its host name. */
+  readonly checksServerName: boolean;
+}
+
+/** The peer of a TLS connection. */
+export interface TlsPeer {
+  /** Its certificate, X.509 in DER; `undefined` if it has none. */
+  readonly certificate: Buffer | undefined;
+}
+
 /** One end of a byte stream. */
 export interface Socket {
+  /**
+   * Carries out the TLS handshake. Only connections to a listener with TLS have this method. It must be called once,
+   * before anything is read or written. Rejects with the reason if the connection is closed first.
+   */
+  readonly handshake?: (() => Promise<TlsPeer>) | undefined;
   readonly remoteAddress: string;
   readonly remotePort: number;
   readonly localAddress: string;
   readonly localPort: number;
-  /** One gathered write; the chunks may not be changed afterwards. */
-  write(chunks: readonly Uint8Array[]): void;
+  /**
+   * One gathered write. The chunks may not be changed until `onWritten` is called, which is never if the connection
+   * closes before.
+   */
+  write(chunks: readonly Uint8Array[], onWritten?: () => void): void;
   /** Bytes handed to {@link write} that the peer's side has not taken yet. */
   readonly bufferedBytes: number;
   pause(): void;
@@ -169,11 +214,96 @@ export interface ListenOptions {
   readonly host: string;
   readonly port: number;
   readonly backlog: number;
+  /**
+   * Other processes may listen at the same port if they say so too: a connection goes to any of them. Without it, and
+   * where the system or this version of Node cannot do it, the port is taken for them (EADDRINUSE).
+   */
+  readonly isShared?: boolean;
+  /** Returns the settings for a new connection. Left out for a listener without TLS. */
+  readonly tls?: (() => TlsSettings) | undefined;
+}
+
+export interface ConnectOptions {
+  readonly host: string;
+  readonly port: number;
+  /** For connecting and the TLS handshake together. */
+  readonly timeoutMs: number;
+  readonly tls?: TlsSettings | undefined;
+  /** The host name that the peer's certificate must be valid for, if it is not `host`. */
+  readonly serverName?: string | undefined;
 }
 
 export interface Network {
   listen(options: ListenOptions, onConnection: (socket: Socket) => void): Promise<ServerSocket>;
-  connect(options: { host: string; port: number; timeoutMs: number }): Promise<Socket>;
+  /** Resolves when the connection is open and the TLS handshake, if there is one, is complete. */
+  connect(options: ConnectOptions): Promise<Socket>;
+  /**
+   * The IP addresses that connections to a host may go to, in their order. Rejects if the name is not known. Left out
+   * where hosts have no other names.
+   */
+  lookUp?(host: string): Promise<readonly string[]>;
+  /** Rejects with the reason if the settings cannot be used. A network without TLS does not have this method. */
+  checkTls?(settings: TlsSettings): Promise<void>;
+}
+
+export interface HttpRequest {
+  /** `http:` or `https:`. */
+  readonly url: string;
+  readonly method: 'GET' | 'POST';
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body?: string | undefined;
+  /** From the call to the last byte of the answer. */
+  readonly timeoutMs: number;
+  /** The largest body of an answer. */
+  readonly maxBytes: number;
+  /** For `https:`. Left out: the server needs a certificate of a public authority. */
+  readonly tls?: TlsSettings | undefined;
+}
+
+export interface HttpAnswer {
+  readonly status: number;
+  readonly body: Buffer;
+}
+
+/** Asks servers by HTTP. Redirects are not followed: they are answers like any other. */
+export interface HttpClient {
+  /** Rejects if there is no whole answer in time, or if it is too large. */
+  ask(request: HttpRequest): Promise<HttpAnswer>;
+}
+
+export interface HttpResponse {
+  readonly status: number;
+  readonly contentType: string;
+  /** One text, or parts that are asked for as the client takes them. */
+  readonly body: string | AsyncIterable<string>;
+}
+
+/** Answers GET requests by HTTP. */
+export interface HttpServer {
+  /** `answer` gets the path of a request, without what follows a `?`. Rejects with the error of the network. */
+  listen(
+    address: { readonly host: string; readonly port: number },
+    answer: (path: string) => HttpResponse,
+  ): Promise<ServerSocket>;
+}
+
+/** How busy the process is. */
+export interface ProcessStats {
+  /** User and system time since the start, in seconds. */
+  cpuSeconds(): number;
+  memory(): {
+    readonly residentBytes: number;
+    readonly heapUsedBytes: number;
+    readonly externalBytes: number;
+  };
+  /** When the process has started, ms since the epoch. */
+  readonly startedMs: number;
+  /** The time for which the event loop has worked, and for which it has waited, in ms since the start. */
+  eventLoop(): { readonly activeMs: number; readonly idleMs: number };
+  /**
+   * How late timers were since the last call, in ms. The first call begins to measure and returns zeros.
+   */
+  timerDelays(): { readonly meanMs: number; readonly p99Ms: number; readonly maxMs: number };
 }
 
 /** What a task of an {@link Executor} may reach besides its input. */

@@ -2,7 +2,7 @@ import type { Logger } from '../base/logger.ts';
 import type { DynamicBrokerConfig } from '../config/dynamic-broker-config.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 
-/** Has a node use what the metadata sets for it, and says what that changes. Secrets are not shown. */
+/** Applies the configuration from the metadata to a node, and logs each changed key. Secret values are not logged. */
 export function applyDynamicConfig(
   logger: Logger,
   config: DynamicBrokerConfig,

@@ -1,86 +1,135 @@
+import type { CauseJournal } from '../base/cause-journal.ts';
 import { LimitedLogger, type Logger } from '../base/logger.ts';
 import { NetworkClient } from '../client/network-client.ts';
+import { SaslLogin } from '../client/sasl-login.ts';
 import { prepareCodecs } from '../compression/codecs.ts';
 import { DynamicBrokerConfig } from '../config/dynamic-broker-config.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
+import { currentConsumerGroupConfig } from '../coordinator/group/consumer/consumer-group-config.ts';
 import { groupCoordinatorConfigOf } from '../coordinator/group/group-coordinator-config.ts';
+import { currentShareGroupConfig } from '../coordinator/group/share/share-group-config.ts';
+import { currentStreamsGroupConfig } from '../coordinator/group/streams/streams-group-config.ts';
 import { GroupCoordinator } from '../coordinator/group-coordinator.ts';
+import { shareCoordinatorConfigOf } from '../coordinator/share/share-coordinator-config.ts';
+import { ShareCoordinator } from '../coordinator/share-coordinator.ts';
 import { ProducerIdManager } from '../coordinator/transaction/producer-id-manager.ts';
 import { transactionCoordinatorConfigOf } from '../coordinator/transaction/transaction-coordinator-config.ts';
 import { TransactionCoordinator } from '../coordinator/transaction-coordinator.ts';
 import { cleanerConfigOf } from '../log/cleaner/cleaner-config.ts';
-import { LogManager } from '../log/log-manager.ts';
+import { LogManager } from '../log/directories/log-manager.ts';
 import { FeatureName } from '../metadata/features.ts';
 import { MetadataImage } from '../metadata/metadata-image.ts';
 import { InternalTopic } from '../metadata/topic-name.ts';
+import { ApiKeys } from '../protocol/api-keys.ts';
 import { AlterPartitionRequest, AlterPartitionResponse } from '../protocol/messages/56-alter-partition.ts';
 import { RemoteLeaderEndPoint } from '../replication/leader-end-point.ts';
 import { ReplicaManager } from '../replication/replica-manager.ts';
 import { brokerEndPoint } from '../replication/replication-options.ts';
-import type { Runtime } from '../runtime/runtime.ts';
-import { checkAdvertisedListeners } from './advertised-listener-check.ts';
-import { AssignmentsManager } from './assignments-manager.ts';
-import { AutoTopicCreator } from './auto-topic-creator.ts';
-import { BrokerLifecycleManager } from './broker-lifecycle-manager.ts';
+import type { Runtime, TlsSettings } from '../runtime/runtime.ts';
+import { checkAdvertisedListeners } from './broker/advertised-listener-check.ts';
+import { AssignmentsManager } from './broker/assignments-manager.ts';
+import { AutoTopicCreator } from './broker/auto-topic-creator.ts';
+import { BrokerLifecycleManager } from './broker/broker-lifecycle-manager.ts';
 import { applyDynamicConfig } from './apply-dynamic-config.ts';
-import { BrokerMetadataPublisher } from './broker-metadata-publisher.ts';
+import { BrokerMetadataPublisher } from './broker/broker-metadata-publisher.ts';
 import type { BrokerServices } from './broker-services.ts';
-import type { BrokerToControllerChannel } from './broker-to-controller-channel.ts';
+import type { BrokerToControllerChannel } from './broker/broker-to-controller-channel.ts';
 import { allocateProducerIds, createTopicsOnDemand } from './controller-requests.ts';
 import type { ControllerServer } from './controller-server.ts';
-import { ForwardingManager } from './forwarding-manager.ts';
-import { AdvertisedApis, HandlerTable } from './handler-table.ts';
-import { brokerHandlers } from './handlers/index.ts';
-import { connectionRateLimits, listenerLimits } from './listener-limits.ts';
-import { registeredListener, supportedFeatures } from './node-endpoints.ts';
-import { ReplicaPartitionWriter } from './partition-writer.ts';
-import { type RequestInterceptor, RequestRouter } from './request-router.ts';
+import { BrokerMetrics } from './metrics/broker-metrics.ts';
+import type { NodeMetrics } from './metrics/node-metrics.ts';
+import type { RequestMetrics } from './metrics/request-metrics.ts';
+import { openLogFilesMax } from './network/descriptor-limit.ts';
+import { clientFields, noteChanges } from './broker/administrative-causes.ts';
+import { fixedPartitionCount } from './broker/fixed-partition-count.ts';
+import { EndOffsetReader } from './broker/end-offset-reader.ts';
+import { ForwardingManager } from './broker/forwarding-manager.ts';
+import { AdvertisedApis, HandlerTable } from './handlers/handler-table.ts';
+import { brokerHandlers, ownHandlers } from './handlers/index.ts';
+import { InternalTopicGrowth } from './broker/internal-topic-growth.ts';
+import { BootstrapListeners } from './network/bootstrap-listeners.ts';
+import { connectionRateLimits, listenerLimits } from './network/listener-limits.ts';
+import { registeredListener, supportedFeatures } from './quorum/node-endpoints.ts';
+import { TlsConfigCheck } from './broker/tls-config-check.ts';
+import { ReplicaPartitionWriter } from './broker/partition-writer.ts';
+import { type RequestInterceptor, RequestRouter } from './network/request-router.ts';
 import type { RuntimeLoggerManager } from './runtime-logger-manager.ts';
 import { QuotaManagers } from './quotas/quota-managers.ts';
+import { DefaultStatePersister } from './share/default-state-persister.ts';
+import { createSharePartitions } from './share/share-partitions.ts';
 import type { NodeIdentity, SharedServer } from './shared-server.ts';
-import { SocketServer } from './socket-server.ts';
-import { TransactionChannels } from './transaction-channels.ts';
+import { SaslListener } from './network/sasl-listener.ts';
+import { SocketServer } from './network/socket-server.ts';
+import type { TlsStores } from './network/tls-stores.ts';
+import { ClientTelemetry } from './telemetry/client-telemetry.ts';
+import { TransactionChannels } from './transactions/transaction-channels.ts';
 
-/** Requests in flight have this long to be answered when the broker stops. */
+/** The time that requests in progress have to complete when the broker stops. */
 const STOP_GRACE_MS = 2_000;
-/** The controller has this long to let the broker go. A sole broker is let go at once. */
+/** The longest time to wait for the controller's permission to stop. A single broker gets it immediately. */
 const CONTROLLED_SHUTDOWN_MS = 30_000;
-/** A controller that does not answer for this long is not waited for: the quorum may be gone for good. */
+/** The longest time to wait for it if no controller answers: the quorum may be gone for good. */
 const CONTROLLED_SHUTDOWN_SILENCE_MS = 5_000;
-/** The same where too few voters can be reached for there to be one: this is the last node of a cluster to stop. */
+/**
+ * The longest time to wait for it if too few voters can be reached to elect a controller. This is the case when the
+ * last node of a cluster stops.
+ */
 const CONTROLLED_SHUTDOWN_HOPELESS_MS = 1_500;
 const ALTER_PARTITION_TIMEOUT_MS = 60_000;
 const LOG_PERIOD_MS = 10_000;
-/** The largest answer to a fetch of records: a leader sends a batch that is larger than what was asked for whole. */
+/**
+ * Accept answers to Fetch of any size, because a leader returns the first batch whole even if it is larger than
+ * requested.
+ */
 const FETCH_FRAME_MAX_BYTES = 0x7fff_ffff;
+/** The largest answer of a share coordinator: of 1,000 partitions with thousands of state batches each. */
+const SHARE_STATE_FRAME_MAX_BYTES = 0x1000_0000;
 
-/** From its version 2 on a heartbeat names cordoned directories. */
+/** The largest answer about the ends of partitions: it has a few bytes for each of them. */
+const END_OFFSETS_FRAME_MAX_BYTES = 0x400_0000;
+
+/** Heartbeats can name cordoned log directories from version 2 of this API on. */
 const BROKER_HEARTBEAT_API = 63;
+/** Without a listener for metrics nobody would see what clients push. Apache Kafka does not ask them then either. */
+const TELEMETRY_APIS: ReadonlySet<number> = new Set([
+  ApiKeys.GET_TELEMETRY_SUBSCRIPTIONS,
+  ApiKeys.PUSH_TELEMETRY,
+]);
 const ALTER_PARTITION = { request: AlterPartitionRequest, response: AlterPartitionResponse };
 
 export interface BrokerServerOptions {
   readonly loggers: RuntimeLoggerManager;
+  readonly causes: CauseJournal;
   readonly interceptRequest: RequestInterceptor | undefined;
-  /** The node cannot go on. */
+  readonly tls: TlsStores;
+  /** Undefined if nobody wants metrics. */
+  readonly metrics: NodeMetrics | undefined;
+  /** Undefined if nobody measures requests. */
+  readonly requests: RequestMetrics | undefined;
+  /** Called after a failure that the node cannot recover from. */
   readonly onFatal: (error: Error) => void;
 }
 
-/** What a broker has from its start to its stop. */
+/** The parts of a running broker. They are created at start and closed at stop. */
 interface BrokerParts {
   readonly services: BrokerServices;
   readonly lifecycle: BrokerLifecycleManager;
   readonly assignments: AssignmentsManager;
   readonly socketServer: SocketServer;
+  readonly bootstrapListeners: BootstrapListeners;
+  readonly metrics: BrokerMetrics | undefined;
   readonly transactionChannels: TransactionChannels;
+  readonly shareStatePersister: DefaultStatePersister;
+  readonly endOffsets: EndOffsetReader;
   readonly channels: readonly BrokerToControllerChannel[];
 }
 
 /**
- * The broker of a node: logs and their replicas, coordinators, the listeners of clients and other brokers. It registers
- * with the active controller, wherever that is, and acts on the metadata that the node reads.
+ * The broker of a node: its logs and replicas, its coordinators, and the listeners for clients and other brokers. It
+ * registers with the active controller and applies the metadata that the node reads.
  */
 export class BrokerServer {
-  /** By listener name. */
+  /** The ports in use, by listener name. */
   readonly ports = new Map<string, number>();
   private readonly runtime: Runtime;
   private readonly staticConfig: KafkaConfig;
@@ -93,7 +142,7 @@ export class BrokerServer {
   private metadata: () => MetadataImage = () => MetadataImage.EMPTY;
   private parts: BrokerParts | undefined;
   private isLoading = false;
-  /** Logs that are being loaded are not closed under those who load them. */
+  /** Settles when the logs are loaded. They must not be closed before. */
   private loading: Promise<void> = Promise.resolve();
   private stopping = false;
 
@@ -118,28 +167,33 @@ export class BrokerServer {
     this.logManager = this.createLogManager();
   }
 
-  /** What handlers work with; `undefined` before the broker has its parts and after its stop. */
+  /** The services for request handlers; `undefined` until the broker is created and after its stop. */
   get services(): BrokerServices | undefined {
     return this.parts?.services;
   }
 
-  /** What the start waits for now, in words. */
+  /** A description of the event that the start is waiting for. */
   get waitsFor(): string | undefined {
     if (this.parts !== undefined) return this.parts.lifecycle.waitsFor;
     return this.isLoading ? 'logs are being loaded' : "the cluster's metadata is being read";
   }
 
-  /** Throws `LockedError`. */
+  /** What this broker lacks to be ready, once it is started. Only a node with metrics knows. */
+  readinessProblems(): string[] {
+    return this.parts?.metrics?.readinessProblems() ?? [];
+  }
+
+  /** Locks the log directories. Throws `LockedError`. */
   lockDirectories(): void {
     this.logManager.lockDirectories();
   }
 
-  /** Resolves when the controller has let the broker in and requests are served. */
+  /** Starts the broker. Resolves when the controller has unfenced it and requests are served. */
   async start(shared: SharedServer, controllerServer: ControllerServer | undefined): Promise<void> {
     const { logManager } = this;
-    // Compiled beside the rest: loading logs needs no codec; coordinators, which read records, come later.
+    // Load the codecs while the logs are loaded. Only the coordinators need them, which start later.
     const codecsReady = prepareCodecs();
-    // A log is loaded with the configuration of its topic. The image is the one that this node has read last.
+    // Each log needs the configuration of its topic, so read the metadata first.
     await shared.loader.whenCaughtUp();
     if (this.stopping) return;
     this.metadata = () => shared.loader.image();
@@ -149,28 +203,35 @@ export class BrokerServer {
     await this.loading;
     await codecsReady;
     if (this.stopping) return;
-    const { services, lifecycle, socketServer, publisher, listen } = this.createParts(
-      shared,
-      controllerServer,
-    );
+    const parts = this.createParts(shared, controllerServer);
+    const { services, lifecycle, assignments, socketServer, metrics } = parts;
+    const { publisher, internalTopicGrowth, listen } = parts;
     await listen();
     if (this.stopping) return;
-    // The controller of this node, if it has one, answers when an image is published: after these have acted on it.
+    // A controller in this process answers requests when an image is published. Add all publishers before it, so that
+    // they have applied the image by then.
     shared.loader.addPublisher(lifecycle, controllerServer?.lastPublisher);
     await lifecycle.start(() => {
+      shared.loader.addPublisher(assignments, lifecycle);
       shared.loader.addPublisher(services.quotas, lifecycle);
       shared.loader.addPublisher(publisher, lifecycle);
+      shared.loader.addPublisher(internalTopicGrowth, lifecycle);
     });
     if (this.stopping) return;
     services.replicaManager.startup();
     this.logManager.startCleaner();
+    await parts.bootstrapListeners.open(this.staticConfig.bootstrapListeners);
     socketServer.serve();
+    metrics?.start();
     if (!this.staticConfig.advertisesDialledAddress) this.checkAdvertised();
   }
 
-  /** Beside everything else: the start does not wait for it. */
+  /** Checks the advertised addresses in the background. The start does not wait for it. */
   private checkAdvertised(): void {
-    const addresses = this.advertised().map(({ name, host, port }) => ({ listenerName: name, host, port }));
+    const addresses = this.advertised().map(({ name, host, port }) => {
+      const tls = this.options.tls.client(name)?.();
+      return { listenerName: name, host, port, tls };
+    });
     checkAdvertisedListeners(this.runtime, this.logger, this.identity, addresses);
   }
 
@@ -178,12 +239,15 @@ export class BrokerServer {
     return this.staticConfig.advertisedListeners.map(endPoint => registeredListener(endPoint, this.ports));
   }
 
-  /** Has the controller take leaderships away, then closes listeners, coordinators and replicas. */
+  /** Moves all leaderships to other brokers, then closes listeners, coordinators and replicas. */
   async stop(): Promise<void> {
     this.stopping = true;
     const { parts } = this;
     if (parts === undefined) return;
     const { services, lifecycle, assignments, socketServer, transactionChannels, channels } = parts;
+    const { shareStatePersister, endOffsets } = parts;
+    // From now on, clients that bootstrap reach the other brokers of the machine.
+    await parts.bootstrapListeners.close();
     if (this.staticConfig.boolean('controlled.shutdown.enable')) {
       await lifecycle.controlledShutdown({
         totalMs: CONTROLLED_SHUTDOWN_MS,
@@ -192,24 +256,30 @@ export class BrokerServer {
         isHopeless: () => services.quorum.isMajorityUnreachable(),
       });
     }
+    parts.metrics?.close();
     lifecycle.close();
     assignments.close();
     await socketServer.stop(STOP_GRACE_MS);
     services.transactionCoordinator.shutdown();
     transactionChannels.close();
+    services.sharePartitions.shutdown();
+    shareStatePersister.close();
+    endOffsets.close();
+    services.shareCoordinator.shutdown();
     services.groupCoordinator.shutdown();
     await services.replicaManager.shutdown();
     for (const channel of channels) channel.close();
   }
 
-  /** The last of this broker: its logs are closed and their directories are left to others. */
+  /** Closes the logs and releases the locks of their directories. The last step of a stop. */
   async closeLogs(): Promise<void> {
     await this.loading.catch(() => {
-      // Whoever has started the broker hears of it.
+      // The caller of {@link start} gets the error.
     });
     const { previousBrokerEpoch } = this.logManager;
     const brokerEpoch = this.parts?.lifecycle.brokerEpoch ?? -1;
-    // A life that never registered has written nothing: the logs are still those of the life before.
+    // If this process never registered, it has not changed the logs. Keep the broker epoch of the previous process
+    // then.
     await this.logManager.shutdown(brokerEpoch === -1 ? previousBrokerEpoch : brokerEpoch);
     this.parts = undefined;
   }
@@ -222,6 +292,7 @@ export class BrokerServer {
       configOf: topic => dynamicConfig.logConfig(this.metadata().configs.topic(topic)),
       directoryIds: this.identity.directoryIds,
       unreadable: this.identity.unreadable,
+      maxOpenFiles: openLogFilesMax(this.runtime.disk),
       flushSchedulerIntervalMs: config.long('log.flush.scheduler.interval.ms'),
       flushOffsetCheckpointMs: config.int('log.flush.offset.checkpoint.interval.ms'),
       flushStartOffsetCheckpointMs: config.int('log.flush.start.offset.checkpoint.interval.ms'),
@@ -262,7 +333,13 @@ export class BrokerServer {
       () => lifecycle.brokerEpoch,
     );
 
-    const transactionChannels = new TransactionChannels(runtime, logger, staticConfig, () => services);
+    const transactionChannels = new TransactionChannels(
+      runtime,
+      logger,
+      staticConfig,
+      this.interBrokerTls(),
+      () => services,
+    );
     const replicaManager = new ReplicaManager(runtime, logger, logManager, {
       brokerId: nodeId,
       topicConfig: topic => dynamicConfig.logConfig(metadata().configs.topic(topic)),
@@ -272,7 +349,7 @@ export class BrokerServer {
       leaderEndPoint: (leaderId, fetcherId) =>
         new RemoteLeaderEndPoint(
           leaderId,
-          this.fetcherClient(fetcherId),
+          this.interBrokerClient(`fetcher-${fetcherId}`, FETCH_FRAME_MAX_BYTES),
           () => brokerEndPoint(metadata(), leaderId, staticConfig.interBrokerListenerName),
           () => staticConfig.int('replica.socket.timeout.ms'),
         ),
@@ -283,11 +360,26 @@ export class BrokerServer {
         assignments.assign(topicId, partition, directoryId),
     });
     const writer = new ReplicaPartitionWriter(replicaManager, transactionChannels.verifier);
+    const shareStatePersister = this.createShareStatePersister(() => services);
+    const endOffsets = new EndOffsetReader({
+      nodeId,
+      metadata,
+      replicaManager,
+      addressOf: id => brokerEndPoint(metadata(), id, staticConfig.interBrokerListenerName),
+      client: this.interBrokerClient('end-offsets', END_OFFSETS_FRAME_MAX_BYTES),
+      requestTimeoutMs: () => requestTimeoutMs,
+    });
     const groupCoordinator = new GroupCoordinator(runtime, logger, {
       config: groupCoordinatorConfigOf(staticConfig),
+      consumerConfig: currentConsumerGroupConfig(() => dynamicConfig.current),
+      shareConfig: currentShareGroupConfig(() => dynamicConfig.current),
+      sharePersister: shareStatePersister,
+      endOffsets: partitions => endOffsets.read(partitions),
+      streamsConfig: currentStreamsGroupConfig(() => dynamicConfig.current),
+      metadata,
       writer,
       reader: writer,
-      partitionCount: () => metadata().topics.topic(InternalTopic.CONSUMER_OFFSETS)?.partitions.length,
+      partitionCount: fixedPartitionCount(() => metadata().topics.topic(InternalTopic.CONSUMER_OFFSETS)),
     });
     const transactionCoordinator = new TransactionCoordinator(runtime, logger, {
       config: transactionCoordinatorConfigOf(staticConfig),
@@ -297,39 +389,74 @@ export class BrokerServer {
       producerIds: new ProducerIdManager(() =>
         allocateProducerIds(controllerChannel, nodeId, lifecycle.brokerEpoch, requestTimeoutMs),
       ),
-      partitionCount: () => metadata().topics.topic(InternalTopic.TRANSACTION_STATE)?.partitions.length,
+      partitionCount: fixedPartitionCount(() => metadata().topics.topic(InternalTopic.TRANSACTION_STATE)),
       transactionVersion: () => metadata().features.level(FeatureName.TRANSACTION_VERSION),
     });
-    const topicCreator = new AutoTopicCreator(
-      names => createTopicsOnDemand(controllerChannel, names, staticConfig, requestTimeoutMs),
-      this.limitedLogger,
-    );
-    const handlers = new HandlerTable(brokerHandlers);
+    const shareCoordinator = new ShareCoordinator(runtime, logger, {
+      config: shareCoordinatorConfigOf(staticConfig),
+      metadata,
+      writer,
+      reader: writer,
+      partitionCount: fixedPartitionCount(() => metadata().topics.topic(InternalTopic.SHARE_GROUP_STATE)),
+    });
+    const sharePartitions = createSharePartitions(runtime, logger, {
+      nodeId,
+      dynamicConfig,
+      metadata,
+      replicaManager,
+      persister: shareStatePersister,
+      controllerChannel,
+      interBrokerListenerName: staticConfig.interBrokerListenerName,
+      client: this.interBrokerClient('dead-letters', SHARE_STATE_FRAME_MAX_BYTES),
+    });
+    const topicCreator = new AutoTopicCreator(names => {
+      const brokerCount = metadata().cluster.brokers.size;
+      return createTopicsOnDemand(controllerChannel, names, staticConfig, brokerCount, requestTimeoutMs);
+    }, this.limitedLogger);
+    const handlers = new HandlerTable([...brokerHandlers, ...ownHandlers]);
     const quotas = new QuotaManagers(runtime.clock, logger, staticConfig, connectionRateLimits(staticConfig));
+    const tlsCheck = new TlsConfigCheck(nodeId, this.options.tls, dynamicConfig, metadata);
     const services: BrokerServices = {
       runtime,
       logger,
       loggers: this.options.loggers,
       nodeId,
       clusterId,
-      // Heartbeats keep that channel connected.
-      apis: new AdvertisedApis(handlers, () => heartbeatChannel.controllerVersions()),
+      // Heartbeats keep the connection of this channel open, so it always knows the controller's versions.
+      apis: new AdvertisedApis(
+        handlers,
+        () => heartbeatChannel.controllerVersions(),
+        this.options.metrics === undefined ? TELEMETRY_APIS : undefined,
+      ),
       get config() {
         return dynamicConfig.current;
       },
       metadata,
       kraftVersion: () => shared.kraftVersion.level,
       quorum,
+      authorizer: shared.authorizer,
       quotas,
       controllerChannel,
       forwarding: new ForwardingManager(forwardingChannel, controllerServer?.services, {
         defaultTimeoutMs: requestTimeoutMs,
+        checkOf: (apiKey, request) => tlsCheck.of(apiKey, request),
+        onAnswer: (...answered) => noteChanges(this.options.causes, ...answered),
       }),
-      autoCreateTopics: names => topicCreator.request(names),
+      causes: this.options.causes,
+      autoCreateTopics: (names, client, create) =>
+        topicCreator.request(names, client && clientFields(client), create),
+      topicCreationFailure: name => topicCreator.failureOf(name),
       replicaManager,
       logManager,
       groupCoordinator,
       transactionCoordinator,
+      shareCoordinator,
+      shareStatePersister,
+      clientTelemetry: new ClientTelemetry(runtime, {
+        configs: () => metadata().configs,
+        maxBytes: () => dynamicConfig.current.int('telemetry.max.bytes'),
+      }),
+      sharePartitions,
     };
     const publisher = new BrokerMetadataPublisher(logger, dynamicConfig, {
       nodeId,
@@ -337,6 +464,7 @@ export class BrokerServer {
       replicaManager,
       groupCoordinator,
       transactionCoordinator,
+      shareCoordinator,
     });
     const socketServer = new SocketServer(
       runtime,
@@ -347,23 +475,60 @@ export class BrokerServer {
     const router = new RequestRouter(handlers, services, this.limitedLogger, {
       intercept: this.options.interceptRequest,
       requestQuota: quotas.request,
+      metrics: this.options.requests,
     });
+    const metrics =
+      this.options.metrics &&
+      new BrokerMetrics(this.options.metrics, services, socketServer, this.interBrokerTls());
     dynamicConfig.subscribe(config => {
       socketServer.setConnectionLimits(listenerLimits(runtime, config));
       quotas.connections.setLimits(connectionRateLimits(config));
       logManager.onConfigChanged();
       lifecycle.onConfigChanged();
+      this.options.tls.update(config);
       replicaManager.onConfigChanged();
     });
     const channels = [controllerChannel, forwardingChannel, heartbeatChannel];
-    this.parts = { services, lifecycle, assignments, socketServer, transactionChannels, channels };
-    return { ...this.parts, publisher, listen: () => this.listen(socketServer, router) };
+    this.parts = {
+      services,
+      lifecycle,
+      assignments,
+      socketServer,
+      bootstrapListeners: new BootstrapListeners(runtime, logger, socketServer),
+      metrics,
+      transactionChannels,
+      shareStatePersister,
+      endOffsets,
+      channels,
+    };
+    const internalTopicGrowth = new InternalTopicGrowth(
+      runtime,
+      logger,
+      controllerChannel,
+      staticConfig,
+      nodeId,
+    );
+    return {
+      ...this.parts,
+      publisher,
+      internalTopicGrowth,
+      listen: () => this.listen(socketServer, router, services),
+    };
   }
 
-  /** Binds the listeners; connections wait until the broker serves. */
-  private async listen(socketServer: SocketServer, router: RequestRouter<BrokerServices>): Promise<void> {
-    for (const { listenerName, host, port } of this.staticConfig.brokerListeners) {
-      const endpoint = { listenerName, kind: 'broker' as const, host, port };
+  /** Binds the listeners. Connections are accepted, but not served until the start is complete. */
+  private async listen(
+    socketServer: SocketServer,
+    router: RequestRouter<BrokerServices>,
+    services: BrokerServices,
+  ): Promise<void> {
+    const { tls: stores } = this.options;
+    await stores.confirm(this.dynamicConfig.current);
+    for (const endPoint of this.staticConfig.brokerListeners) {
+      const { listenerName, host, port } = endPoint;
+      const sasl = SaslListener.of(endPoint, services);
+      const tls = stores.listener(listenerName);
+      const endpoint = { listenerName, kind: 'broker' as const, host, port, sasl, tls };
       this.ports.set(listenerName, await socketServer.listen(endpoint, router));
     }
   }
@@ -374,7 +539,7 @@ export class BrokerServer {
     return new BrokerLifecycleManager(this.runtime, this.logger, channel, {
       brokerId: nodeId,
       clusterId,
-      // Asked for when the listeners are bound.
+      // Called after the listeners are bound, when the ports are known.
       registration: () => ({
         brokerId: nodeId,
         clusterId,
@@ -395,12 +560,36 @@ export class BrokerServer {
     });
   }
 
-  private fetcherClient(fetcherId: number): NetworkClient {
+  /** `broker` returns the services of the broker. It is not called before they exist. */
+  private createShareStatePersister(broker: () => BrokerServices): DefaultStatePersister {
+    const { runtime, logger, staticConfig, identity } = this;
+    const metadata = () => broker().metadata();
+    return new DefaultStatePersister(runtime, logger, {
+      nodeId: identity.nodeId,
+      coordinatorOf: key => {
+        const topic = metadata().topics.topic(InternalTopic.SHARE_GROUP_STATE);
+        if (topic === undefined) broker().autoCreateTopics([InternalTopic.SHARE_GROUP_STATE]);
+        return topic?.partitions[broker().shareCoordinator.partitionFor(key)]?.leader;
+      },
+      addressOf: id => brokerEndPoint(metadata(), id, staticConfig.interBrokerListenerName),
+      hasPartition: (topicId, partition) => metadata().topics.partitionById(topicId, partition) !== undefined,
+      client: this.interBrokerClient('share-state-persister', SHARE_STATE_FRAME_MAX_BYTES),
+      coordinator: () => broker().shareCoordinator,
+    });
+  }
+
+  private interBrokerClient(purpose: string, maxFrameBytes: number): NetworkClient {
     const { runtime, logger, staticConfig: config, identity } = this;
     return new NetworkClient(runtime, logger, {
-      clientId: `broker-${identity.nodeId}-fetcher-${fetcherId}`,
+      clientId: `broker-${identity.nodeId}-${purpose}`,
       connectTimeoutMs: config.long('socket.connection.setup.timeout.ms'),
-      maxFrameBytes: FETCH_FRAME_MAX_BYTES,
+      maxFrameBytes,
+      tls: this.interBrokerTls(),
+      sasl: SaslLogin.at(runtime, logger, config, config.interBrokerListenerName),
     });
+  }
+
+  private interBrokerTls(): (() => TlsSettings) | undefined {
+    return this.options.tls.client(this.staticConfig.interBrokerListenerName);
   }
 }

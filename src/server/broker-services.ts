@@ -1,21 +1,43 @@
+import type { CauseJournal } from '../base/cause-journal.ts';
 import type { GroupCoordinator } from '../coordinator/group-coordinator.ts';
+import type { ShareStatePersister } from '../coordinator/share/share-state-persister.ts';
+import type { ShareCoordinator } from '../coordinator/share-coordinator.ts';
 import type { TransactionCoordinator } from '../coordinator/transaction-coordinator.ts';
-import type { LogManager } from '../log/log-manager.ts';
+import type { LogManager } from '../log/directories/log-manager.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
-import type { BrokerToControllerChannel } from './broker-to-controller-channel.ts';
-import type { ForwardingManager } from './forwarding-manager.ts';
+import type { CreateTopics } from './broker/auto-topic-creator.ts';
+import type { SharePartitionManager } from '../share/share-partition-manager.ts';
+import type { BrokerToControllerChannel } from './broker/broker-to-controller-channel.ts';
+import type { ForwardingManager } from './broker/forwarding-manager.ts';
+import type { RequestContext } from './network/request-context.ts';
 import type { NodeServices } from './node-services.ts';
+import type { ClientTelemetry } from './telemetry/client-telemetry.ts';
 
-/** The parts of a running broker that the handlers of its listeners work with. */
+/** The parts of a running broker that request handlers use. */
 export interface BrokerServices extends NodeServices {
-  /** This broker's own requests to the active controller. */
+  /** Sends this broker's own requests to the active controller. */
   readonly controllerChannel: BrokerToControllerChannel;
-  /** Requests of clients that the active controller must decide. */
+  /** Forwards requests of clients to the active controller. */
   readonly forwarding: ForwardingManager;
-  /** Has the controller create topics that somebody asked for, in its own time. Names that it works on are left out. */
-  autoCreateTopics(names: readonly string[]): void;
+  /** What this broker has decided of late, and why. */
+  readonly causes: CauseJournal;
+  /**
+   * Asks the controller in the background to create topics that `client`, or this broker itself, needs. Ignores topics
+   * whose creation is in progress. `create`: how, if not with the default settings and the rights of this broker.
+   */
+  autoCreateTopics(names: readonly string[], client?: RequestContext, create?: CreateTopics): void;
+  /** The reason why the last {@link autoCreateTopics} of a topic failed; `undefined` if it did not fail. */
+  topicCreationFailure(name: string): string | undefined;
   readonly replicaManager: ReplicaManager;
   readonly logManager: LogManager;
   readonly groupCoordinator: GroupCoordinator;
   readonly transactionCoordinator: TransactionCoordinator;
+  /** Keeps the state of share groups for the partitions of `__share_group_state` that this broker leads. */
+  readonly shareCoordinator: ShareCoordinator;
+  /** Asks the share coordinators of the cluster, this broker's included. */
+  readonly shareStatePersister: ShareStatePersister;
+  /** The metrics that clients push. */
+  readonly clientTelemetry: ClientTelemetry;
+  /** Share groups on the partitions that this broker leads. */
+  readonly sharePartitions: SharePartitionManager;
 }

@@ -1,19 +1,19 @@
 import type { BrokerEpoch } from '../base/int64.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
-import { internalTopic } from '../controller/internal-topics.ts';
+import { internalReplicationFactor, internalTopic } from '../controller/internal-topics.ts';
 import type { ProducerIdBlock } from '../coordinator/transaction/producer-id-manager.ts';
-import { Errors, KafkaError } from '../protocol/errors.ts';
+import { Errors, errorName, KafkaError } from '../protocol/errors.ts';
 import { CreateTopicsRequest, CreateTopicsResponse } from '../protocol/messages/19-create-topics.ts';
 import {
   AllocateProducerIdsRequest,
   AllocateProducerIdsResponse,
 } from '../protocol/messages/67-allocate-producer-ids.ts';
-import type { BrokerToControllerChannel } from './broker-to-controller-channel.ts';
+import type { BrokerToControllerChannel } from './broker/broker-to-controller-channel.ts';
 
 const CREATE_TOPICS = { request: CreateTopicsRequest, response: CreateTopicsResponse };
 const ALLOCATE_PRODUCER_IDS = { request: AllocateProducerIdsRequest, response: AllocateProducerIdsResponse };
 
-/** Asks the controller for producer ids that are this broker's alone. Rejects with `KafkaError`. */
+/** Requests a block of producer ids for this broker from the controller. Rejects with `KafkaError`. */
 export async function allocateProducerIds(
   channel: BrokerToControllerChannel,
   brokerId: number,
@@ -32,21 +32,32 @@ export async function allocateProducerIds(
 }
 
 /**
- * Has the controller create topics that somebody wants to use, with the defaults of the cluster; Kafka's own with their
- * settings. Gives what was wrong with each name, `undefined` for one that is there now, or was already.
+ * Asks the controller to create topics with the default settings of the cluster; internal topics get their own
+ * settings, for `brokerCount` registered brokers. Returns the error for each name, or `undefined` if the topic exists
+ * now.
  */
 export async function createTopicsOnDemand(
   channel: BrokerToControllerChannel,
   names: Iterable<string>,
   config: KafkaConfig,
+  brokerCount: number,
   timeoutMs: number,
 ): Promise<Map<string, KafkaError | undefined>> {
-  const topics = Array.from(new Set(names), name => internalTopic(name, config) ?? plainTopic(name));
+  const topics = Array.from(
+    new Set(names),
+    name => internalTopic(name, config, brokerCount) ?? plainTopic(name),
+  );
   const answer = await channel.send(CREATE_TOPICS, { topics, timeoutMs }, { timeoutMs });
   return new Map(
     answer.topics.map(({ name, errorCode, errorMessage }) => {
       const isThere = errorCode === Errors.NONE || errorCode === Errors.TOPIC_ALREADY_EXISTS;
-      return [name, isThere ? undefined : new KafkaError(errorCode, errorMessage ?? undefined)];
+      if (isThere) return [name, undefined];
+      const replication = internalReplicationFactor(name, config, brokerCount);
+      const isFactor = errorCode === Errors.INVALID_REPLICATION_FACTOR && replication !== undefined;
+      const remedy = isFactor
+        ? `. The factor is that of ${replication.key}: lower it, or start more brokers`
+        : '';
+      return [name, new KafkaError(errorCode, `${errorMessage ?? errorName(errorCode)}${remedy}`)];
     }),
   );
 }

@@ -1,28 +1,35 @@
+import { join } from 'node:path';
 import { LimitedLogger, type Logger, silentLogger } from '../base/logger.ts';
-import type { HostAndPort } from '../config/listeners.ts';
+import type { EndPoint, HostAndPort } from '../config/listeners.ts';
 import { DynamicBrokerConfig } from '../config/dynamic-broker-config.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { Policies } from '../controller/policies.ts';
 import { QuorumController } from '../controller/quorum-controller.ts';
-import { readBootstrapMetadata } from '../metadata/bootstrap-metadata.ts';
+import { BOOTSTRAP_CHECKPOINT, readBootstrapMetadata } from '../metadata/bootstrap-metadata.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { VoterEndpoint } from '../raft/voter-set.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { applyDynamicConfig } from './apply-dynamic-config.ts';
-import type { BrokerToControllerChannel } from './broker-to-controller-channel.ts';
-import { ControllerRegistrationManager } from './controller-registration-manager.ts';
+import type { BrokerToControllerChannel } from './broker/broker-to-controller-channel.ts';
+import { ControllerRegistrationManager } from './quorum/controller-registration-manager.ts';
 import type { ControllerServices } from './controller-services.ts';
-import { HandlerTable } from './handler-table.ts';
+import { HandlerTable } from './handlers/handler-table.ts';
 import { controllerHandlers } from './handlers/index.ts';
-import { connectionRateLimits, listenerLimits } from './listener-limits.ts';
-import { registeredListener, supportedFeatures } from './node-endpoints.ts';
+import { connectionRateLimits, listenerLimits } from './network/listener-limits.ts';
+import { controllerMetrics } from './metrics/controller-metrics.ts';
+import type { NodeMetrics } from './metrics/node-metrics.ts';
+import type { RequestMetrics } from './metrics/request-metrics.ts';
+import { METADATA_DIRECTORY } from './quorum/metadata-log-names.ts';
+import { registeredListener, supportedFeatures } from './quorum/node-endpoints.ts';
+import { FIRST_SNAPSHOT_FILE } from './quorum/snapshot-files.ts';
 import { QuotaManagers } from './quotas/quota-managers.ts';
-import { type RequestInterceptor, RequestRouter } from './request-router.ts';
+import { type RequestInterceptor, RequestRouter } from './network/request-router.ts';
 import type { RuntimeLoggerManager } from './runtime-logger-manager.ts';
 import type { SharedServer } from './shared-server.ts';
-import { SocketServer } from './socket-server.ts';
+import { SaslListener } from './network/sasl-listener.ts';
+import { SocketServer } from './network/socket-server.ts';
 
-/** Requests in flight have this long to be answered when the controller stops. */
+/** The time that requests in progress have to complete when the controller stops. */
 const STOP_GRACE_MS = 2_000;
 const LOG_PERIOD_MS = 10_000;
 
@@ -30,16 +37,20 @@ export interface ControllerServerOptions {
   readonly loggers: RuntimeLoggerManager;
   readonly interceptRequest: RequestInterceptor | undefined;
   readonly policies: Policies | undefined;
+  /** Undefined if nobody wants metrics. */
+  readonly metrics: NodeMetrics | undefined;
+  /** Undefined if nobody measures requests. */
+  readonly requests: RequestMetrics | undefined;
 }
 
 /**
- * The controller of a node: decides over the metadata while the node leads the quorum, and serves what members of the
- * quorum, brokers and administrators ask at the controller listeners. These open before the quorum has formed, since
- * it forms through them; what only the active controller decides is answered NOT_CONTROLLER until then.
+ * The controller of a node. It decides on changes of the metadata while the node leads the quorum, and serves voters,
+ * brokers and administrators on the controller listeners. The listeners open before there is a quorum, because the
+ * quorum forms through them. Until then, requests to the active controller are answered with NOT_CONTROLLER.
  */
 export class ControllerServer {
   readonly services: ControllerServices;
-  /** By listener name. */
+  /** The ports in use, by listener name. */
   readonly ports = new Map<string, number>();
   private readonly config: KafkaConfig;
   private readonly shared: SharedServer;
@@ -59,7 +70,7 @@ export class ControllerServer {
     config: KafkaConfig,
     logger: Logger,
     shared: SharedServer,
-    { loggers, interceptRequest, policies }: ControllerServerOptions,
+    { loggers, interceptRequest, policies, metrics, requests }: ControllerServerOptions,
   ) {
     const { identity, loader, network, raft } = shared;
     const { nodeId, clusterId } = identity;
@@ -67,15 +78,22 @@ export class ControllerServer {
     this.logger = logger;
     this.config = config;
     this.shared = shared;
+    const bootstrapFiles = [join(METADATA_DIRECTORY, FIRST_SNAPSHOT_FILE), BOOTSTRAP_CHECKPOINT].map(file =>
+      join(config.metadataLogDir, file),
+    );
+    const readBootstrap = () => readBootstrapMetadata(runtime.disk, bootstrapFiles);
+    // An empty metadata log needs these files as soon as the node leads the quorum, so report errors in them now.
+    if (shared.hasEmptyLog) readBootstrap();
     const controller = new QuorumController(runtime, logger, raft, loader, {
       config,
       clusterId,
-      bootstrapRecords: readBootstrapMetadata(runtime.disk, config.metadataLogDir),
+      bootstrapRecords: readBootstrap,
       kraftVersion: {
         finalized: () => network.membership.finalizedKRaftVersion(),
         upgrade: (level, validateOnly) => network.membership.upgradeKRaftVersion(level, validateOnly),
       },
       voterIds: () => raft.voters.ids,
+      replicaIds: () => raft.status().replicas.map(replica => replica.id),
       policies,
     });
     this.controller = controller;
@@ -95,9 +113,11 @@ export class ControllerServer {
       metadata: () => loader.image(),
       kraftVersion: () => shared.kraftVersion.level,
       quorum: shared.quorum,
+      authorizer: shared.authorizer,
       quotas,
       controller,
-      raft: network,
+      raft: network.requests,
+      membership: network.membership,
     };
     const limitedLogger = new LimitedLogger(
       logger.child('requests'),
@@ -107,6 +127,7 @@ export class ControllerServer {
     this.router = new RequestRouter(handlers, this.services, limitedLogger, {
       intercept: interceptRequest,
       requestQuota: quotas.request,
+      metrics: requests,
     });
     this.socketServer = new SocketServer(
       runtime,
@@ -114,7 +135,10 @@ export class ControllerServer {
       listenerLimits(runtime, config),
       quotas.connections,
     );
-    // It answers when an image is published, and so comes after all others of this node.
+    metrics?.addSocketServer(this.socketServer);
+    metrics?.registry.add(controllerMetrics(controller, () => loader.image()));
+    // The controller answers requests when an image is published, so all other publishers of this node must come before
+    // it.
     loader.addPublisher(controller);
     loader.addPublisher(quotas, controller);
     loader.addPublisher(this.configPublisher(dynamicConfig, quotas), controller);
@@ -129,8 +153,9 @@ export class ControllerServer {
     dynamicConfig.subscribe(config => {
       socketServer.setConnectionLimits(listenerLimits(runtime, config));
       connections.setLimits(connectionRateLimits(config));
+      shared.tls.update(config);
     });
-    // A broker in this process says what has changed.
+    // If the process also has a broker, the broker logs the changes.
     const quiet = dynamicConfig.staticConfig.processRoles.has('broker') ? silentLogger : logger;
     return {
       name: 'controller-config',
@@ -140,32 +165,43 @@ export class ControllerServer {
     };
   }
 
-  /** The publisher that answers requests when metadata is published: others of the node are told before it. */
+  /** The publisher that answers requests when metadata is published. Other publishers must be added before it. */
   get lastPublisher(): QuorumController {
     return this.controller;
   }
 
-  /** Binds the listeners; connections wait for {@link serve}. */
+  /** Binds the listeners. Connections are not served until {@link serve}. */
   async listen(): Promise<void> {
-    for (const { listenerName, host, port } of this.config.controllerListeners) {
-      const endpoint = { listenerName, kind: 'controller' as const, host, port };
+    for (const endPoint of this.config.controllerListeners) {
+      const { listenerName, host, port } = endPoint;
+      const sasl = SaslListener.of(endPoint, this.services);
+      const tls = this.shared.tls.listener(listenerName);
+      const endpoint = { listenerName, kind: 'controller' as const, host, port, sasl, tls };
       this.ports.set(listenerName, await this.socketServer.listen(endpoint, this.router));
     }
   }
 
-  /** Where other nodes reach this controller. */
+  /** The addresses at which other nodes reach this controller. */
   endpoints(): VoterEndpoint[] {
     return this.registeredListeners().map(({ name, host, port }) => ({ name, host, port }));
   }
 
-  /** Where this process reaches its own controller listener, whatever it advertises. */
+  /** The address at which this process reaches its own controller listener, independent of the advertised one. */
   ownAddress(): HostAndPort {
-    const { listenerName, host } = this.config.controllerListeners[0]!;
+    const { controllerListeners, controllerListenerNames, advertisedControllerListeners } = this.config;
+    // Nodes connect to the first of `controller.listener.names`, wherever `listeners` has it.
+    const isUsed = ({ listenerName }: EndPoint): boolean => listenerName === controllerListenerNames[0];
+    const { listenerName, host } = controllerListeners.find(isUsed) ?? controllerListeners[0]!;
     const isWildcard = host === '' || host === '0.0.0.0' || host === '::';
-    return { host: isWildcard ? '127.0.0.1' : host, port: this.ports.get(listenerName)! };
+    return {
+      host: isWildcard ? '127.0.0.1' : host,
+      port: this.ports.get(listenerName)!,
+      // The certificate is valid for the advertised host.
+      serverName: (advertisedControllerListeners.find(isUsed) ?? advertisedControllerListeners[0]!).host,
+    };
   }
 
-  /** Takes requests, and registers this controller when there is a quorum. */
+  /** Starts to serve requests, and registers this controller as soon as there is a quorum. */
   serve(): void {
     const { runtime, logger, shared } = this;
     const { nodeId, incarnationId } = shared.identity;
@@ -185,12 +221,12 @@ export class ControllerServer {
     this.socketServer.serve();
   }
 
-  /** Resolves when this node has read the metadata that the quorum has committed. */
+  /** Resolves when this node has read all committed metadata. */
   whenCaughtUp(): Promise<void> {
     return this.whenPublished;
   }
 
-  /** After the node has left the quorum. */
+  /** Closes the listeners. Call it after the node has left the quorum. */
   async stop(): Promise<void> {
     this.channel?.close();
     this.controller.close();

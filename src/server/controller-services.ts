@@ -1,11 +1,14 @@
 import type { QuorumController } from '../controller/quorum-controller.ts';
 import type { NodeServices } from './node-services.ts';
-import type { RaftNetwork } from './raft-network.ts';
+import type { QuorumMembership } from './quorum/quorum-membership.ts';
+import type { QuorumRequests } from './quorum/quorum-requests.ts';
 
-/** The parts of a controller that the handlers of its listeners work with. */
+/** The parts of a running controller that request handlers use. */
 export interface ControllerServices extends NodeServices {
-  /** Rejects with NOT_CONTROLLER while another node is the active controller. */
+  /** Its operations reject with NOT_CONTROLLER unless this node is the active controller. */
   readonly controller: QuorumController;
-  /** Serves what members of the quorum ask each other. */
-  readonly raft: RaftNetwork;
+  /** Handles the requests of other members of the quorum. */
+  readonly raft: QuorumRequests;
+  /** Handles requests for the membership of the quorum. */
+  readonly membership: QuorumMembership;
 }

@@ -3,26 +3,39 @@ import { ByteWriter } from '../base/byte-writer.ts';
 import { codecOf } from '../protocol/codec.ts';
 import { DefaultPrincipalData } from '../protocol/records/data.ts';
 
-/**
- * A principal as Kafka's default principal builder passes it on between nodes: the version of its layout (int16), then
- * that of `DefaultPrincipalData`. `principal` is `Type:name`, and the name may hold colons.
- */
-export function serializePrincipal(principal: string): Buffer {
+/** The parts of a principal in the form `Type:name`. The name may contain colons. */
+export function principalParts(principal: string): { readonly type: string; readonly name: string } {
   const colon = principal.indexOf(':');
+  return { type: principal.slice(0, colon), name: principal.slice(colon + 1) };
+}
+
+/** Who sent a request that is passed on. */
+export interface ForwardedPrincipal {
+  readonly principal: string;
+  /** Whether the client has logged in with a delegation token. */
+  readonly isTokenAuthenticated?: boolean | undefined;
+}
+
+/**
+ * Serializes a principal as Kafka's default principal builder does for forwarded requests: the version of
+ * `DefaultPrincipalData` (int16), then its fields.
+ */
+export function serializePrincipal({ principal, isTokenAuthenticated }: ForwardedPrincipal): Buffer {
   const version = DefaultPrincipalData.maxVersion;
   const writer = new ByteWriter();
   writer.int16(version);
   codecOf(DefaultPrincipalData, version).encode(writer, {
-    type: principal.slice(0, colon),
-    name: principal.slice(colon + 1),
-    tokenAuthenticated: false,
+    ...principalParts(principal),
+    tokenAuthenticated: isTokenAuthenticated === true,
   });
   return Buffer.concat(writer.chunks());
 }
 
-/** Throws `MalformedError`, or `RangeError` for a version of the layout that is not known. */
-export function deserializePrincipal(bytes: Buffer): string {
+/**
+ * Reads a principal from {@link serializePrincipal}. Throws `MalformedError`, or `RangeError` for an unknown version.
+ */
+export function deserializePrincipal(bytes: Buffer): ForwardedPrincipal {
   const reader = new ByteReader(bytes);
-  const { type, name } = codecOf(DefaultPrincipalData, reader.int16()).decode(reader);
-  return `${type}:${name}`;
+  const { type, name, tokenAuthenticated } = codecOf(DefaultPrincipalData, reader.int16()).decode(reader);
+  return { principal: `${type}:${name}`, isTokenAuthenticated: tokenAuthenticated };
 }

@@ -1,30 +1,38 @@
+import { CauseJournal } from '../base/cause-journal.ts';
 import type { Logger } from '../base/logger.ts';
 import { LoggingController } from '../base/logging-controller.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { Policies } from '../controller/policies.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
+import { isNoRoom } from '../log/directories/log-dir-space.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { BrokerServer } from './broker-server.ts';
 import type { BrokerServices } from './broker-services.ts';
 import { ControllerServer } from './controller-server.ts';
 import type { ControllerServices } from './controller-services.ts';
-import type { QuorumAccess } from './quorum-access.ts';
-import type { RequestInterceptor } from './request-router.ts';
+import type { QuorumAccess } from './quorum/quorum-access.ts';
+import { quorumMetrics } from './metrics/controller-metrics.ts';
+import { NodeMetrics } from './metrics/node-metrics.ts';
+import { RequestMetrics, type RequestSpans } from './metrics/request-metrics.ts';
+import type { RequestInterceptor } from './network/request-router.ts';
 import { RuntimeLoggerManager } from './runtime-logger-manager.ts';
 import { loadIdentity, type NodeIdentity, SharedServer } from './shared-server.ts';
 import { StartupWatch } from './startup-watch.ts';
+import { TlsStores } from './network/tls-stores.ts';
 
 export interface KafkaRaftServerOptions {
-  /** Asked before each request is handled, on every listener: see {@link RequestInterceptor}. */
+  /** Called before each request is handled, on every listener. See {@link RequestInterceptor}. */
   readonly interceptRequest?: RequestInterceptor;
   /**
-   * Has the levels of the given logger, its root. Left out: the node makes one over that logger, which lets everything
-   * through until somebody changes a level.
+   * Manages the log levels of the given logger. By default the node creates one, which logs everything until a level is
+   * changed.
    */
   readonly logging?: LoggingController;
-  /** What the controller asks before topics are created and configurations set. */
+  /** The policies that the controller applies to new topics and changed configurations. */
   readonly policies?: Policies | undefined;
+  /** Gets each request that has ended, to trace it. */
+  readonly spans?: RequestSpans | undefined;
 }
 
 /**
@@ -34,8 +42,8 @@ export interface KafkaRaftServerOptions {
  * start   directories locked and checked ─ metadata log opened ─ controller listener bound ─ quorum joined ┐
  *           ┌──────────────────────────────────────────────────────────────────────────────────────────────┘
  *           ├ controller: metadata read ─ registered
- *           └ broker: metadata read ─ logs loaded ─ listeners bound ─ registered ─ let in ─ requests served
- * stop    broker: let go by the controller ─ listeners and coordinators closed
+ *           └ broker: metadata read ─ logs loaded ─ listeners bound ─ registered ─ unfenced ─ requests served
+ * stop    broker: leaderships moved to others ─ listeners and coordinators closed
  *           ─ leadership of the quorum handed over ─ controller listener closed ─ logs closed, locks released
  * ```
  */
@@ -45,6 +53,12 @@ export class KafkaRaftServer {
   private readonly logger: Logger;
   private readonly options: KafkaRaftServerOptions;
   private readonly loggers: RuntimeLoggerManager;
+  private readonly causes: CauseJournal;
+  private readonly tls: TlsStores;
+  /** Undefined if requests are neither counted nor traced. */
+  private readonly requests: RequestMetrics | undefined;
+  /** Undefined if `metrics.listener` has no value. */
+  private readonly metrics: NodeMetrics | undefined;
   private shared: SharedServer | undefined;
   private controllerServer: ControllerServer | undefined;
   private brokerServer: BrokerServer | undefined;
@@ -54,7 +68,7 @@ export class KafkaRaftServer {
   private reportFailure: (error: Error) => void = () => {};
   private rejectStart: (error: unknown) => void = () => {};
 
-  /** Resolves with the cause when the node has failed for good and is stopping: the process should end. */
+  /** Resolves with the error if the node fails permanently and stops. The process should then exit. */
   readonly failed: Promise<Error> = new Promise(resolve => {
     this.reportFailure = resolve;
   });
@@ -64,21 +78,39 @@ export class KafkaRaftServer {
     this.config = config;
     const logging = options.logging ?? new LoggingController(logger, 'DEBUG');
     this.logger = logging.root;
+    this.causes = new CauseJournal(() => runtime.clock.wallMs());
+    logging.causes = this.causes;
     this.loggers = new RuntimeLoggerManager(config.nodeId, logging);
     this.options = options;
+    this.tls = new TlsStores(runtime, this.logger);
+    const { metricsListener } = config;
+    const { spans } = options;
+    if (metricsListener !== undefined || spans !== undefined) {
+      this.requests = new RequestMetrics(runtime.clock, spans);
+    }
+    this.metrics =
+      metricsListener &&
+      new NodeMetrics(runtime, this.logger, metricsListener, this.tls, this.requests!, () =>
+        this.readinessProblems(),
+      );
   }
 
-  /** The port of a listener, which its configuration may have left open; `undefined` before it is bound. */
+  /** The port at which metrics are published; `undefined` if they are not. */
+  get metricsPort(): number | undefined {
+    return this.metrics?.port;
+  }
+
+  /** The port in use for a listener; `undefined` before it is bound. */
   port(listenerName: string): number | undefined {
     return this.brokerServer?.ports.get(listenerName) ?? this.controllerServer?.ports.get(listenerName);
   }
 
-  /** What handlers of the broker's listeners work with; `undefined` without a broker, or before it has its parts. */
+  /** The services for request handlers of the broker; `undefined` without a broker, and until it is created. */
   get services(): BrokerServices | undefined {
     return this.brokerServer?.services;
   }
 
-  /** What handlers of the controller's listeners work with; `undefined` without a controller, or before the start. */
+  /** The services for request handlers of the controller; `undefined` without a controller, and before the start. */
   get controllerServices(): ControllerServices | undefined {
     return this.controllerServer?.services;
   }
@@ -87,22 +119,23 @@ export class KafkaRaftServer {
     return this.shared?.quorum;
   }
 
-  /** The parts that both roles share; `undefined` before the start and after the stop. */
+  /** The parts that broker and controller share; `undefined` before the start and after the stop. */
   get sharedServer(): SharedServer | undefined {
     return this.shared;
   }
 
-  /** The latest committed metadata that this node has seen; `undefined` before the start and after the stop. */
+  /** The latest committed metadata image of this node; `undefined` before the start and after the stop. */
   metadata(): MetadataImage | undefined {
     return this.shared?.loader.image();
   }
 
   /**
-   * Resolves when the node does its work: a broker when the controller has let it in and requests are served, a
-   * controller when it has read the metadata. Without a quorum it waits, and says every few seconds what is missing.
+   * Starts the node. Resolves when a broker is unfenced and serves requests, and a controller has read the metadata.
+   * Waits if there is no quorum, and logs every few seconds what is missing.
    *
-   * Rejects with `LockedError`, `MetaPropertiesError`, errors of the disk or the network, or `KafkaError` where the
-   * cluster does not take the node; what was started is stopped then. BROKER_NOT_AVAILABLE: {@link stop} was called.
+   * Rejects with `LockedError`, `MetaPropertiesError`, disk or network errors, or with the `KafkaError` with which the
+   * cluster refuses the node, after stopping everything that was started. Rejects with BROKER_NOT_AVAILABLE if
+   * {@link stop} was called.
    */
   async start(): Promise<void> {
     if (this.phase !== 'new') throw new Error('a node is started once');
@@ -115,7 +148,7 @@ export class KafkaRaftServer {
       await Promise.race([this.startParts(), interrupted]);
     } catch (error) {
       await this.stop();
-      throw error;
+      throw this.explained(error);
     }
     this.phase = 'started';
     this.watch?.close();
@@ -130,29 +163,41 @@ export class KafkaRaftServer {
     });
   }
 
-  /** Resolves when everything is on disk and closed. Calls after the first wait for it. */
+  /** Stops the node. Resolves when everything is on disk and closed. Can be called several times. */
   stop(): Promise<void> {
     this.stopped ??= this.stopParts();
     return this.stopped;
   }
 
   private async startParts(): Promise<void> {
-    const { runtime, config, logger, loggers, options } = this;
+    const { runtime, config, logger, loggers, options, metrics, requests } = this;
     const identity = loadIdentity(runtime, logger, config);
+    const { tls } = this;
+    await tls.load(config);
+    if (this.isStopping()) return;
+    await metrics?.listen();
+    if (this.isStopping()) return;
     if (config.processRoles.has('broker')) {
       this.brokerServer = new BrokerServer(runtime, config, logger, identity, {
         loggers,
+        causes: this.causes,
         interceptRequest: options.interceptRequest,
+        tls,
+        metrics,
+        requests,
         onFatal: error => this.fail(error),
       });
       this.brokerServer.lockDirectories();
     }
     const shared = this.openShared(identity);
+    metrics?.registry.add(quorumMetrics(shared.quorum, () => shared.loader.image()));
     if (config.processRoles.has('controller')) {
       this.controllerServer = new ControllerServer(runtime, config, logger, shared, {
         loggers,
         interceptRequest: options.interceptRequest,
         policies: options.policies,
+        metrics,
+        requests,
       });
     }
     const { brokerServer, controllerServer } = this;
@@ -169,10 +214,42 @@ export class KafkaRaftServer {
     await Promise.all([controllerServer?.whenCaughtUp(), brokerServer?.start(shared, controllerServer)]);
   }
 
+  /**
+   * Adds an explanation to the error of a full disk, which does not name the disk. The start cannot succeed until
+   * somebody frees space.
+   */
+  private explained(error: unknown): unknown {
+    if (!isNoRoom(error)) return error;
+    const { metadataLogDir, logDirs } = this.config;
+    const directories = [...new Set([metadataLogDir, ...logDirs])].map(directory => {
+      try {
+        return `${directory} (${this.runtime.disk.spaceSync(directory).usableBytes} bytes are free)`;
+      } catch {
+        return directory;
+      }
+    });
+    const text =
+      `a disk is full, and a start has to write some small files: ${directories.join(', ')}. Free 10 MB there, of what ` +
+      'is not the data of this node, and start again: it then deletes the records whose retention is over. ' +
+      `(${(error as Error).message})`;
+    return new KafkaError(Errors.KAFKA_STORAGE_ERROR, text);
+  }
+
+  /** What the node lacks to be ready; nothing if it is. */
+  private readinessProblems(): string[] {
+    if (this.phase === 'stopping') return ['the node stops'];
+    if (this.phase !== 'started') return [this.brokerServer?.waitsFor ?? 'the node starts'];
+    return this.brokerServer?.readinessProblems() ?? [];
+  }
+
   private openShared(identity: NodeIdentity): SharedServer {
     const { runtime, config, logger } = this;
     const locked = this.brokerServer === undefined ? [] : config.logDirs;
-    const shared = new SharedServer(runtime, logger, config, identity, locked, error => this.fail(error));
+    const shared = new SharedServer(runtime, logger, config, identity, {
+      directoriesLocked: locked,
+      tls: this.tls,
+      onFatal: error => this.fail(error),
+    });
     this.shared = shared;
     return shared;
   }
@@ -186,12 +263,14 @@ export class KafkaRaftServer {
     this.phase = 'stopping';
     this.rejectStart(new KafkaError(Errors.BROKER_NOT_AVAILABLE, 'the node stops before it has started'));
     this.watch?.close();
+    this.tls.close();
     const { brokerServer, controllerServer, shared } = this;
     await this.stopPart('broker', () => brokerServer?.stop());
     await this.stopPart('metadata quorum', () => shared?.stop());
     await this.stopPart('controller', () => controllerServer?.stop());
     await this.stopPart('logs', () => brokerServer?.closeLogs());
     await this.stopPart('metadata directory lock', () => shared?.releaseLock());
+    await this.stopPart('metrics', () => this.metrics?.close());
     this.brokerServer = undefined;
     this.controllerServer = undefined;
     this.shared = undefined;
@@ -202,11 +281,11 @@ export class KafkaRaftServer {
     try {
       await run();
     } catch (error) {
-      this.logger.error('a part of the node did not stop well', { part, error: String(error) });
+      this.logger.error('a part of the node could not be stopped cleanly', { part, error: String(error) });
     }
   }
 
-  /** A failure that the node cannot live with. */
+  /** Stops the node after a permanent failure. */
   private fail(error: Error): void {
     this.logger.error('the node stops because of a failure', { error: error.message });
     this.reportFailure(error);

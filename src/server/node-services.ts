@@ -3,29 +3,32 @@ import type { Uuid } from '../base/uuid.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import type { ServedApi } from './handler.ts';
-import type { QuorumAccess } from './quorum-access.ts';
+import type { Authorizer } from './authorizer.ts';
+import type { ServedApi } from './handlers/served-api.ts';
+import type { QuorumAccess } from './quorum/quorum-access.ts';
 import type { QuotaManagers } from './quotas/quota-managers.ts';
 import type { RuntimeLoggerManager } from './runtime-logger-manager.ts';
 
-/** What handlers of brokers and of controllers both work with. */
+/** The parts of a node that request handlers of both brokers and controllers use. */
 export interface NodeServices {
   readonly runtime: Runtime;
   readonly logger: Logger;
-  /** The levels of the loggers of this node, the same for both of its roles. */
+  /** The log levels of this node, shared by broker and controller. */
   readonly loggers: RuntimeLoggerManager;
-  /** With what was set while the cluster runs. It changes between calls. */
+  /** The configuration, including the changes made while the cluster runs. It can differ from call to call. */
   readonly config: KafkaConfig;
   readonly nodeId: number;
-  /** 22 characters, as `meta.properties` has it. */
+  /** The cluster id from `meta.properties`: a UUID of 22 characters. */
   readonly clusterId: Uuid;
-  /** The APIs that are served on this kind of listener, in the order of their keys. */
+  /** The APIs that are served on this kind of listener, ordered by API key. */
   readonly apis: { all(): Iterable<ServedApi> };
-  /** The latest committed metadata that this node has seen. It changes between calls: take it once a request. */
+  /** The latest committed metadata image of this node. It can differ from call to call, so call it once per request. */
   metadata(): MetadataImage;
-  /** The level of the feature `kraft.version`, which the image does not have. */
+  /** The level of the feature `kraft.version`, which is not part of the metadata image. */
   kraftVersion(): number;
   readonly quorum: QuorumAccess;
-  /** What clients may use, and what they do use. */
+  /** Undefined if no authorizer is configured. Handlers ask it through their `Rights`. */
+  readonly authorizer: Authorizer | undefined;
+  /** The quotas of clients and their current usage. */
   readonly quotas: QuotaManagers;
 }

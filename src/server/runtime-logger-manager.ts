@@ -13,9 +13,9 @@ import type { IncrementalAlterConfigsRequest } from '../protocol/messages/44-inc
 type AlteredResource = IncrementalAlterConfigsRequest['resources'][number];
 
 /**
- * The loggers of this node as clients see and change them: the resource BROKER_LOGGER (KIP-412), whose name is the id
- * of the node, whose keys are the names of loggers, and whose values are levels. Nothing of it is metadata: each node
- * answers for itself, and forgets what was set when it stops.
+ * Lets clients read and change the log levels of this node (KIP-412): the resource type is BROKER_LOGGER, the resource
+ * name is the node id, the keys are logger names, and the values are levels. The levels are not part of the metadata.
+ * Each node has its own, and loses the changes when it stops.
  */
 export class RuntimeLoggerManager {
   private readonly nodeId: number;
@@ -28,7 +28,7 @@ export class RuntimeLoggerManager {
     this.logger = logging.root;
   }
 
-  /** All loggers. Throws INVALID_REQUEST where `resourceName` is not this node. */
+  /** Returns the levels of all loggers. Throws INVALID_REQUEST if `resourceName` is not the id of this node. */
   describe(resourceName: string): DescribedConfig[] {
     this.checkNodeId(resourceName);
     return Array.from(this.logging.all(), ([name, value]) => ({
@@ -44,8 +44,8 @@ export class RuntimeLoggerManager {
   }
 
   /**
-   * Does what a resource of IncrementalAlterConfigs asks for, all of it or nothing. Throws INVALID_CONFIG for a logger
-   * that does not exist and for a value that is no level, INVALID_REQUEST for what cannot be asked for at all.
+   * Applies one resource of IncrementalAlterConfigs, completely or not at all. Throws INVALID_CONFIG for an unknown
+   * logger or level, and INVALID_REQUEST for unsupported operations.
    */
   alter({ resourceName, configs }: AlteredResource, validateOnly: boolean): void {
     checkAlterations(configs);
@@ -62,7 +62,7 @@ export class RuntimeLoggerManager {
   }
 
   private checkNodeId(resourceName: string): void {
-    // What Integer.parseInt takes: Apache Kafka finds itself under 01 and +1 too.
+    // Apache Kafka uses Integer.parseInt, so it accepts 01 and +1 as the node id 1.
     if (!/^[+-]?\d{1,10}$/.test(resourceName)) {
       throw invalidRequest(`the loggers of a node go by its id, and '${resourceName}' is none`);
     }
@@ -96,7 +96,7 @@ export class RuntimeLoggerManager {
   }
 }
 
-/** Throws INVALID_REQUEST for a key that comes twice, and for null where a value must be. */
+/** Throws INVALID_REQUEST for a duplicate key, and for null where a value is required. */
 function checkAlterations(configs: AlteredResource['configs']): void {
   const seen = new Set<string>();
   for (const { name } of configs) {

@@ -2,46 +2,62 @@ import { join } from 'node:path';
 import type { Logger } from '../base/logger.ts';
 import { randomUuid, type Uuid, ZERO_UUID } from '../base/uuid.ts';
 import { NetworkClient } from '../client/network-client.ts';
+import { SaslLogin } from '../client/sasl-login.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { HostAndPort } from '../config/listeners.ts';
 import { logConfigOf } from '../config/topic-config.ts';
 import { LOCK_FILE } from '../log/log-file-names.ts';
-import { loadMetaProperties, MetaPropertiesError, writeMetaProperties } from '../log/meta-properties.ts';
+import {
+  loadMetaProperties,
+  MetaPropertiesError,
+  writeMetaProperties,
+} from '../log/directories/meta-properties.ts';
 import { MetadataLoader } from '../metadata/metadata-loader.ts';
 import { SnapshotGenerator } from '../metadata/snapshot-generator.ts';
 import { FileQuorumStateStore } from '../raft/quorum-state-store.ts';
 import { RaftDriver } from '../raft/raft-driver.ts';
 import type { VoterEndpoint } from '../raft/voter-set.ts';
 import type { DiskLock, Runtime } from '../runtime/runtime.ts';
-import { BrokerToControllerChannel } from './broker-to-controller-channel.ts';
-import { KafkaMetadataLog } from './kafka-metadata-log.ts';
-import { KRaftVersionListener } from './kraft-version-listener.ts';
-import { QUORUM_STATE_FILE } from './metadata-log-names.ts';
-import type { QuorumAccess } from './quorum-access.ts';
-import { RaftNetwork } from './raft-network.ts';
+import { Authorizer } from './authorizer.ts';
+import { BrokerToControllerChannel } from './broker/broker-to-controller-channel.ts';
+import { KafkaMetadataLog } from './quorum/kafka-metadata-log.ts';
+import { KRaftVersionListener } from './quorum/kraft-version-listener.ts';
+import { QUORUM_STATE_FILE } from './quorum/metadata-log-names.ts';
+import type { QuorumAccess } from './quorum/quorum-access.ts';
+import { RaftNetwork } from './quorum/raft-network.ts';
+import type { TlsStores } from './network/tls-stores.ts';
+import { describeUnownedData, findUnownedData } from './unowned-data.ts';
 
-/** How long a leader of the quorum holds a fetch that it has nothing for. */
+/** The longest time for which a leader of the quorum holds a Fetch if there are no new records. */
 const RAFT_FETCH_MAX_WAIT_MS = 500;
-/** Before the active controller is looked for again, where nothing tells of another one. */
+/** The pause before another attempt to reach the active controller, if no new leader becomes known. */
 const CHANNEL_BACKOFF_MS = 50;
 
-/** Whose this process is, as its disks say. */
+/** This node's identity, read from the `meta.properties` of its log directories. */
 export interface NodeIdentity {
   readonly nodeId: number;
-  /** 22 characters, as `meta.properties` has it. */
+  /** The cluster id from `meta.properties`: a UUID of 22 characters. */
   readonly clusterId: Uuid;
-  /** By log directory; that of the metadata log among them. */
+  /** The directory ids by the path of the log directory, including the one of the metadata log. */
   readonly directoryIds: ReadonlyMap<string, Uuid>;
-  /** Log directories whose disk fails at the start. */
+  /** Log directories whose disk fails at start, with the error. */
   readonly unreadable: ReadonlyMap<string, Error>;
-  /** Tells this process from the node's earlier ones. */
+  /** A random id that distinguishes this process from earlier ones of the same node. */
   readonly incarnationId: Uuid;
 }
 
+export interface SharedServerOptions {
+  /** The log directories that the broker has locked. */
+  readonly directoriesLocked: readonly string[];
+  readonly tls: TlsStores;
+  /** Called after a failure that the node cannot recover from. */
+  readonly onFatal: (error: Error) => void;
+}
+
 /**
- * What the broker and the controller of one process share: the identity on its disks, the metadata log with its part in
- * the quorum, and the loader that makes images of it. A node that is only a broker observes the quorum and keeps a copy
- * of the log likewise.
+ * The parts that the broker and the controller of one process share: the node's identity, the metadata log with its
+ * replica of the quorum, and the loader that builds metadata images. A node without a controller follows the quorum as
+ * an observer, and also has a copy of the log.
  */
 export class SharedServer {
   readonly identity: NodeIdentity;
@@ -49,46 +65,60 @@ export class SharedServer {
   readonly raft: RaftDriver;
   readonly loader: MetadataLoader;
   readonly kraftVersion = new KRaftVersionListener();
-  /** Where the active controller is; where that is this process, the address that needs no name to be resolved. */
+  /** Undefined if no authorizer is configured. */
+  readonly authorizer: Authorizer | undefined;
+  /**
+   * The state of the quorum. If the active controller is in this process, its endpoint is a local address that needs no
+   * name resolution.
+   */
   readonly quorum: QuorumAccess;
+  readonly tls: TlsStores;
   private readonly runtime: Runtime;
   private readonly logger: Logger;
   private readonly config: KafkaConfig;
+  /** Whether the metadata log of this node has never had any records. */
+  readonly hasEmptyLog: boolean;
   private readonly lock: DiskLock | undefined;
   private ownAddress: HostAndPort | undefined;
   private phase: 'open' | 'running' | 'stopped' = 'open';
 
   /**
-   * Opens the metadata log. `directoriesLocked`: those that the broker has locked. Throws `LockedError`, errors of the
-   * disk.
+   * Opens the metadata log. Throws `LockedError` and disk errors.
    */
   constructor(
     runtime: Runtime,
     logger: Logger,
     config: KafkaConfig,
     identity: NodeIdentity,
-    directoriesLocked: readonly string[],
-    onFatal: (error: Error) => void,
+    { directoriesLocked, tls, onFatal }: SharedServerOptions,
   ) {
     const { metadataLogDir } = config;
     this.runtime = runtime;
     this.logger = logger;
     this.config = config;
     this.identity = identity;
+    this.tls = tls;
     this.lock = directoriesLocked.includes(metadataLogDir)
       ? undefined
       : runtime.disk.lockSync(join(metadataLogDir, LOCK_FILE));
     try {
       const log = openMetadataLog(runtime, logger, config);
+      this.hasEmptyLog = log.endOffset === 0;
       const directoryId = identity.directoryIds.get(metadataLogDir) ?? ZERO_UUID;
-      this.network = new RaftNetwork(runtime, logger, config, { clusterId: identity.clusterId, directoryId });
+      this.network = new RaftNetwork(
+        runtime,
+        logger,
+        config,
+        { clusterId: identity.clusterId, directoryId },
+        tls.client(config.controllerListenerNames[0]),
+      );
       this.raft = new RaftDriver(
         runtime,
         logger,
         {
           self: { id: identity.nodeId, directoryId },
-          staticVoters: this.network.staticVoters,
-          bootstrapIds: this.network.bootstrapIds,
+          staticVoters: this.network.members.staticVoters,
+          bootstrapIds: this.network.members.bootstrapIds,
           electionTimeoutMs: config.int('controller.quorum.election.timeout.ms'),
           electionBackoffMaxMs: config.int('controller.quorum.election.backoff.max.ms'),
           fetchTimeoutMs: config.int('controller.quorum.fetch.timeout.ms'),
@@ -109,6 +139,11 @@ export class SharedServer {
     }
     this.quorum = this.quorumFromHere();
     this.loader = new MetadataLoader(logger, this.raft);
+    if (config.string('authorizer.class.name') !== '') {
+      this.authorizer = new Authorizer(logger, config);
+      // First, so that the other publishers act on metadata whose ACLs are in force.
+      this.loader.addPublisher(this.authorizer);
+    }
     this.loader.addPublisher(
       new SnapshotGenerator(runtime, logger, this.raft, {
         maxBytesBetweenSnapshots: config.long('metadata.log.max.record.bytes.between.snapshots'),
@@ -118,8 +153,8 @@ export class SharedServer {
   }
 
   /**
-   * Takes part in the quorum. `endpoints`: where other nodes reach the controller of this process, `ownAddress`: where
-   * it does so itself; none if it has no controller.
+   * Joins the quorum. `endpoints`: the addresses at which other nodes reach the controller of this process;
+   * `ownAddress`: the address at which the process itself does. A node without a controller has none.
    */
   async start(endpoints: readonly VoterEndpoint[], ownAddress: HostAndPort | undefined): Promise<void> {
     this.phase = 'running';
@@ -130,22 +165,26 @@ export class SharedServer {
     this.raft.register(this.loader);
   }
 
-  /** A way to the active controller with connections of its own. `clientId` names it to the other side. */
+  /**
+   * Creates a channel to the active controller with its own connections. `clientId` identifies it to the controller.
+   */
   controllerChannel(clientId: string): BrokerToControllerChannel {
     const { runtime, logger, config } = this;
     const client = new NetworkClient(runtime, logger, {
       clientId,
       connectTimeoutMs: config.long('socket.connection.setup.timeout.ms'),
       maxFrameBytes: config.int('socket.request.max.bytes'),
+      tls: this.tls.client(config.controllerListenerNames[0]),
+      sasl: SaslLogin.at(runtime, logger, config, config.controllerListenerNames[0]),
     });
     return new BrokerToControllerChannel(runtime, logger, client, this.quorum, {
       retryBackoffMs: CHANNEL_BACKOFF_MS,
-      // Several attempts fit into a session, so that one lost answer does not end it.
+      // Several attempts fit into one session, so that a single lost answer does not end the session.
       attemptTimeoutMs: Math.ceil(config.int('broker.session.timeout.ms') / 3),
     });
   }
 
-  /** Hands over leadership, if this node has it, and leaves the quorum. */
+  /** Resigns as leader if necessary, and leaves the quorum. */
   async stop(): Promise<void> {
     if (this.phase === 'running') await this.raft.shutdown();
     this.phase = 'stopped';
@@ -153,39 +192,44 @@ export class SharedServer {
   }
 
   private quorumFromHere(): QuorumAccess {
-    const { network, identity } = this;
+    const { identity } = this;
+    const { members } = this.network;
     return {
-      leaderAndEpoch: () => network.leaderAndEpoch(),
+      leaderAndEpoch: () => members.leaderAndEpoch(),
       leaderEndpoint: () => {
-        const { leaderId } = network.leaderAndEpoch();
+        const { leaderId } = members.leaderAndEpoch();
         const own = this.ownAddress;
         if (leaderId === identity.nodeId && own !== undefined) return { id: leaderId, ...own };
-        return network.leaderEndpoint();
+        return members.leaderEndpoint();
       },
-      voterEndpoints: () => network.voterEndpoints(),
-      isMajorityUnreachable: () => network.isMajorityUnreachable(),
-      onLeaderChange: listener => network.onLeaderChange(listener),
-      status: () => network.status(),
+      voterEndpoints: () => members.voterEndpoints(),
+      isMajorityUnreachable: () => members.isMajorityUnreachable(),
+      onLeaderChange: listener => members.onLeaderChange(listener),
+      status: () => members.status(),
     };
   }
 
-  /** After everything else has stopped: another process may take the directories from here on. */
+  /** Releases the lock of the metadata log directory, after everything else has stopped. */
   releaseLock(): void {
     this.lock?.release();
   }
 }
 
 /**
- * Reads whose the directories of this node are. A directory that is new beside formatted ones becomes this node's.
- * Throws `MetaPropertiesError`.
+ * Reads and checks the identity of this node from all of its log directories. Formats new directories if others are
+ * formatted already. Throws `MetaPropertiesError`.
  */
 export function loadIdentity(runtime: Runtime, logger: Logger, config: KafkaConfig): NodeIdentity {
   const { nodeId, metadataLogDir, logDirs } = config;
   const { disk, random } = runtime;
   const ensemble = loadMetaProperties(disk, new Set([metadataLogDir, ...logDirs]), nodeId);
   const { clusterId } = ensemble;
+  const newId = (): Uuid => randomUuid(size => random.bytes(size));
   if (ensemble.unformatted.includes(metadataLogDir)) {
-    // A voter that has forgotten its votes could vote twice.
+    const data = findUnownedData(disk, metadataLogDir);
+    if (data?.hasMetadataLog === true)
+      throw new MetaPropertiesError(describeUnownedData(disk, metadataLogDir, data, config, newId));
+    // Never format the directory of a metadata log automatically: a voter that has lost its votes could vote twice.
     throw new MetaPropertiesError(
       `${metadataLogDir}: not formatted, while other directories of this node are. The metadata log of node ${nodeId} ` +
         'was here: mount its disk again, or remove the node from the quorum and format all of its directories',
@@ -195,20 +239,28 @@ export function loadIdentity(runtime: Runtime, logger: Logger, config: KafkaConf
   if (failure !== undefined) throw failure;
   const directoryIds = new Map(ensemble.directoryIds);
   for (const logDir of ensemble.unformatted) {
-    const directoryId = randomUuid(size => random.bytes(size));
+    const directoryId = newId();
     try {
       disk.makeDirectorySync(logDir);
       writeMetaProperties(disk, logDir, { clusterId, nodeId, directoryId });
     } catch (error) {
-      // The log manager finds it offline too, and goes on with the others.
+      // The log manager will get the same error and take this directory offline.
       logger.error('a new log directory cannot be written to', { logDir, error: String(error) });
       continue;
     }
     directoryIds.set(logDir, directoryId);
-    logger.info('took a new log directory into use', { logDir, directoryId });
+    const partitions = findUnownedData(disk, logDir)?.partitions.length ?? 0;
+    if (partitions === 0) logger.info('formatted a new log directory', { logDir, directoryId });
+    else {
+      logger.warn('a log directory had lost its meta.properties: it stays in use with a new directory id', {
+        logDir,
+        directoryId,
+        partitions,
+      });
+    }
   }
   const { unreadable } = ensemble;
-  const incarnationId = randomUuid(size => random.bytes(size));
+  const incarnationId = newId();
   return { nodeId, clusterId, directoryIds, unreadable, incarnationId };
 }
 
@@ -222,5 +274,6 @@ function openMetadataLog(runtime: Runtime, logger: Logger, config: KafkaConfig):
     segmentMs: config.long('metadata.log.segment.ms'),
     retentionBytes: config.long('metadata.max.retention.bytes'),
     retentionMs: config.long('metadata.max.retention.ms'),
+    isObserver: !config.processRoles.has('controller'),
   });
 }

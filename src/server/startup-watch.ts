@@ -1,5 +1,6 @@
 import type { Logger } from '../base/logger.ts';
 import { NetworkClient } from '../client/network-client.ts';
+import { SaslLogin } from '../client/sasl-login.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { HostAndPort } from '../config/listeners.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
@@ -8,25 +9,25 @@ import type { Runtime, Timer } from '../runtime/runtime.ts';
 import type { SharedServer } from './shared-server.ts';
 
 export interface StartupWatchOptions {
-  /** What the broker of this node waits for, in words; `undefined` if it waits for nothing. */
+  /** Returns a description of the event that the broker is waiting for; `undefined` if there is none. */
   readonly waitsFor: () => string | undefined;
-  /** The node can never start as it is. */
+  /** Called if the node can never start with its current configuration. */
   readonly onFatal: (error: Error) => void;
 }
 
-/** A controller that this node needs, and what came of asking it. */
+/** A controller that this node needs, with the result of a connection attempt. */
 export interface ProbedController extends HostAndPort {
-  /** `undefined` for one of `controller.quorum.bootstrap.servers`. */
+  /** The node id; `undefined` for an address from `controller.quorum.bootstrap.servers`. */
   readonly id: number | undefined;
-  /** This node itself is not asked. */
+  /** Whether this is the node itself, to which no attempt is made. */
   readonly isSelf: boolean;
-  /** Of the controller, if it has answered. */
+  /** The cluster id that the controller has returned. */
   readonly clusterId?: string;
-  /** Why it cannot be reached. */
+  /** The reason why the controller cannot be reached. */
   readonly problem?: string;
 }
 
-/** Most starts are done before the first look. */
+/** The time before the first check. Most starts are complete by then. */
 const FIRST_LOOK_MS = 2_000;
 const PERIOD_MS = 5_000;
 const PROBE_TIMEOUT_MS = 1_500;
@@ -36,8 +37,8 @@ const ENDPOINT_TYPE_MAX_VERSION = 1;
 const DESCRIBE_CLUSTER = { request: DescribeClusterRequest, response: DescribeClusterResponse };
 
 /**
- * While a node starts: says every few seconds what it waits for. Where that is the quorum, it asks the controllers one
- * by one, to tell which are missing and why, and whether they are of another cluster.
+ * Logs every few seconds what the start of a node is waiting for. If that is the quorum, it connects to each controller
+ * to find out which ones are missing, and whether they belong to another cluster.
  */
 export class StartupWatch {
   private readonly runtime: Runtime;
@@ -65,6 +66,8 @@ export class StartupWatch {
       clientId: `node-${config.nodeId}-startup`,
       connectTimeoutMs: PROBE_TIMEOUT_MS,
       maxFrameBytes: config.int('socket.request.max.bytes'),
+      tls: shared.tls.client(config.controllerListenerNames[0]),
+      sasl: SaslLogin.at(runtime, this.logger, config, config.controllerListenerNames[0]),
     });
   }
 
@@ -86,7 +89,7 @@ export class StartupWatch {
         },
         (error: unknown) => {
           if (this.closed) return;
-          this.logger.error('cannot tell what the start waits for', { error: String(error) });
+          this.logger.error('cannot determine what the start is waiting for', { error: String(error) });
           this.lookLater(PERIOD_MS);
         },
       );
@@ -146,7 +149,7 @@ export class StartupWatch {
   }
 }
 
-/** The system's name of the failure if there is one, which is what administrators look for. */
+/** Returns the system's error code if there is one, since administrators search for it; else the message. */
 function problemOf(error: unknown): string {
   const message = error instanceof Error ? error.message : String(error);
   return /\bE[A-Z]{3,}\b/.exec(message)?.[0] ?? message;
@@ -156,7 +159,10 @@ function nameOf({ id, host, port }: ProbedController): string {
   return id === undefined ? `the controller at ${host}:${port}` : `controller ${id} at ${host}:${port}`;
 }
 
-/** What keeps a node from finding a quorum, in words. `leaderId`: of the leader whose metadata is not there yet. */
+/**
+ * Describes why a node cannot find a quorum. `leaderId`: the leader, if one is known but its metadata has not arrived
+ * yet.
+ */
 export function quorumText(
   controllers: readonly ProbedController[],
   clusterId: string,
@@ -183,8 +189,8 @@ export function quorumText(
 }
 
 /**
- * Says of which other cluster the controllers are, if that is certain: a majority of them is of one that is not this
- * node's. One stray controller among those of this node's cluster is its own problem.
+ * Returns an error text if a majority of the controllers belongs to the same other cluster. If only a few do, their
+ * configuration is wrong, not that of this node.
  */
 export function otherCluster(
   controllers: readonly ProbedController[],

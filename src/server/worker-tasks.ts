@@ -1,7 +1,13 @@
 import { CLEANER_TASK, CLEANER_TASK_LOCATION } from '../log/cleaner/cleaner-task.ts';
-import type { TaskLocation } from '../runtime/node/node-executor.ts';
+import { SCAN_BATCH_TASK, SCAN_BATCH_TASK_LOCATION } from '../log/append/large-batches.ts';
+import { READ_TLS_TASK, READ_TLS_TASK_LOCATION } from '../security/tls/read-tls-task.ts';
+import { READ_KEYS_TASK, READ_KEYS_TASK_LOCATION } from '../share/record-keys.ts';
+import type { TaskLocation } from '../runtime/node/worker-task.ts';
 
-/** What the worker threads of a server are to know. */
-export const WORKER_TASKS: ReadonlyMap<string, TaskLocation> = new Map([
+/** The tasks that worker threads of a server can run. */
+export const WORKER_TASKS: ReadonlyMap<string, TaskLocation> = new Map<string, TaskLocation>([
   [CLEANER_TASK, CLEANER_TASK_LOCATION],
+  [SCAN_BATCH_TASK, SCAN_BATCH_TASK_LOCATION],
+  [READ_TLS_TASK, READ_TLS_TASK_LOCATION],
+  [READ_KEYS_TASK, READ_KEYS_TASK_LOCATION],
 ]);

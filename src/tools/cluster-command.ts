@@ -3,7 +3,7 @@ import type { AdminClient } from './admin/admin-client.ts';
 import { decommission } from './admin/decommission.ts';
 import { rebalance } from './admin/rebalance.ts';
 import { printStatus } from './admin/status.ts';
-import { BOOTSTRAP_OPTION, withAdmin } from './admin/with-admin.ts';
+import { ADMIN_OPTIONS, type AdminArguments, withAdmin } from './admin/with-admin.ts';
 import { startCluster } from './cluster-start.ts';
 import { type ToolContext, ToolError } from './tool-context.ts';
 
@@ -23,8 +23,8 @@ const CONCURRENCY_OPTION = {
 
 /** `odradek cluster start|status|rebalance|decommission`. */
 export function clusterCommand(yargs: Argv, context: ToolContext, done: (exitCode: number) => void): Argv {
-  const ask = async (bootstrap: string, run: (admin: AdminClient) => Promise<void>): Promise<void> => {
-    await withAdmin(context, bootstrap, run);
+  const ask = async (cluster: AdminArguments, run: (admin: AdminClient) => Promise<void>): Promise<void> => {
+    await withAdmin(context, cluster, run);
     done(0);
   };
   return yargs
@@ -32,25 +32,31 @@ export function clusterCommand(yargs: Argv, context: ToolContext, done: (exitCod
       'start [directory]',
       'start the nodes of a directory of configurations on this machine, one process each',
       args =>
-        args.positional('directory', {
-          type: 'string',
-          default: 'config/cluster',
-          describe: 'Holds a .properties file for each node',
-        }),
-      args => startCluster(context, args.directory, done),
+        args
+          .positional('directory', {
+            type: 'string',
+            default: 'config/cluster',
+            describe: 'Holds a .properties file for each node',
+          })
+          .option('secure', {
+            type: 'boolean',
+            default: false,
+            describe: 'Start another cluster from them, with TLS and logins; it is kept in data/secure',
+          }),
+      args => startCluster(context, args, done),
     )
     .command(
       'status',
       'show brokers, racks, controllers, leaders and replicas that are not in sync',
-      args => args.option('bootstrap-server', BOOTSTRAP_OPTION).option('json', JSON_OPTION),
-      args => ask(args.bootstrapServer, admin => printStatus(context, admin, args.json)),
+      args => args.options(ADMIN_OPTIONS).option('json', JSON_OPTION),
+      args => ask(args, admin => printStatus(context, admin, args.json)),
     )
     .command(
       'rebalance',
       'plan how replicas and leaders are spread evenly, and move them if that is wanted',
       args =>
         args
-          .option('bootstrap-server', BOOTSTRAP_OPTION)
+          .options(ADMIN_OPTIONS)
           .option('execute', {
             type: 'boolean',
             default: false,
@@ -60,7 +66,7 @@ export function clusterCommand(yargs: Argv, context: ToolContext, done: (exitCod
           .option('throttle', THROTTLE_OPTION)
           .option('concurrency', CONCURRENCY_OPTION)
           .check(checkLimits),
-      args => ask(args.bootstrapServer, admin => rebalance(context, admin, args)),
+      args => ask(args, admin => rebalance(context, admin, args)),
     )
     .command(
       'decommission <node>',
@@ -68,7 +74,7 @@ export function clusterCommand(yargs: Argv, context: ToolContext, done: (exitCod
       args =>
         args
           .positional('node', { type: 'number', demandOption: true, describe: 'The id of the broker' })
-          .option('bootstrap-server', BOOTSTRAP_OPTION)
+          .options(ADMIN_OPTIONS)
           .option('throttle', THROTTLE_OPTION)
           .option('concurrency', CONCURRENCY_OPTION)
           .option('remove-voter', {
@@ -77,7 +83,7 @@ export function clusterCommand(yargs: Argv, context: ToolContext, done: (exitCod
             describe: 'Take it out of the metadata quorum too, if it is a controller',
           })
           .check(checkLimits),
-      args => ask(args.bootstrapServer, admin => decommission(context, admin, args.node, args)),
+      args => ask(args, admin => decommission(context, admin, args.node, args)),
     )
     .demandCommand(1, 'a subcommand is needed: start, status, rebalance or decommission')
     .strict();

@@ -1,15 +1,17 @@
+import { createRequire } from 'node:module';
 import { hostname } from 'node:os';
-import yargs from 'yargs';
 import { NodeRuntime } from '../runtime/node/node-runtime.ts';
-import { serverCommand } from './server-command.ts';
+import { isSystemError } from '../runtime/system-error.ts';
+import { runQuickly } from './command/nouns.ts';
 import { type ToolContext, ToolError } from './tool-context.ts';
 
-/* The `odradek` command. Only the subcommand that was asked for is loaded: a node starts the sooner. */
+/* The `odradek` command as a program. What is imported here is loaded by every command. */
 
 const context: ToolContext = {
   runtime: new NodeRuntime(),
   workingDirectory: process.cwd(),
   hostName: hostname(),
+  environment: process.env,
   terminal: process.stdout.isTTY === true,
   print: line => process.stdout.write(`${line}\n`),
   complain: line => process.stderr.write(`${line}\n`),
@@ -21,27 +23,27 @@ const exit = (exitCode: number): void => {
   process.stdout.write('', () => process.stderr.write('', () => process.exit()));
 };
 
-try {
-  await yargs(process.argv.slice(2))
-    .scriptName('odradek')
-    .usage('$0 <command>\n\nA broker server that speaks the protocol of Apache Kafka.')
-    .command('server', 'start or stop a node', args => serverCommand(args, context, exit))
-    .command('storage', 'format or look at the directories of a node', async args =>
-      (await import('./storage-command.ts')).storageCommand(args, context, exit),
-    )
-    .command('config', 'look at a configuration', async args =>
-      (await import('./config-command.ts')).configCommand(args, context, exit),
-    )
-    .command('cluster', 'start, look at and even out a cluster', async args =>
-      (await import('./cluster-command.ts')).clusterCommand(args, context, exit),
-    )
-    .demandCommand(1, 'a command is needed: server, storage, config or cluster')
-    .strict()
-    .fail((message, error) => {
-      throw error ?? new ToolError(`${message}\nUse --help to see what there is.`);
-    })
-    .parseAsync();
-} catch (error) {
-  context.complain(error instanceof ToolError ? error.message : ((error as Error).stack ?? String(error)));
-  exit(1);
+async function run(args: readonly string[]): Promise<void> {
+  if (args[0]?.startsWith('kafka-') === true) {
+    const { runNamedTool } = await import('./kafka/tools.ts');
+    return exit(await runNamedTool(context, args));
+  }
+  // Without a command a broker is started, with options for that if there are any.
+  if (args.length === 0 || /^(-[pd]|--(port|data-dir|memory))\b/.test(args[0]!)) {
+    const { runHere } = await import('./start-here.ts');
+    return await runHere(context, args, exit);
+  }
+  const exitCode = await runQuickly(context, args);
+  if (exitCode !== undefined) return exit(exitCode);
+  const { runOdradek } = await import('./odradek-command.ts');
+  // yargs would take the version of the package in whose folder the program runs.
+  const { version } = createRequire(import.meta.url)('../../package.json') as { version: string };
+  await runOdradek(args, version, context, exit);
 }
+
+/** Resolves when the command has ended or the server has started. */
+export const done = run(process.argv.slice(2)).catch((error: unknown) => {
+  const isAnswer = error instanceof ToolError || isSystemError(error);
+  context.complain(isAnswer ? (error as Error).message : ((error as Error).stack ?? String(error)));
+  exit(1);
+});

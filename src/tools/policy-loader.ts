@@ -1,7 +1,7 @@
 import { extname, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Logger } from '../base/logger.ts';
-import { formatConfigMessage } from '../config/config-loader.ts';
+import { formatConfigMessage } from '../config/config-message.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { AlterConfigPolicy, CreateTopicPolicy, Policies } from '../controller/policies.ts';
 import { createRunWithin } from '../runtime/node/run-within.ts';

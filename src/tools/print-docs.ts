@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { NodeRuntime } from '../runtime/node/node-runtime.ts';
-import { protocolDocument } from '../server/print-protocol.ts';
+import { protocolDocument } from '../server/handlers/print-protocol.ts';
 import { configurationDocument } from './configuration-document.ts';
 
 /* Prints the documents that come from the code into a directory: `node dist/tools/print-docs.js docs`. */

@@ -1,20 +1,21 @@
-import { join } from 'node:path';
 import type { Argv } from 'yargs';
+import { memoryPool } from '../base/counted-memory.ts';
 import { LimitedLogger, type Logger } from '../base/logger.ts';
 import { type LoggerLevel, LoggingController } from '../base/logging-controller.ts';
 import { randomUuid } from '../base/uuid.ts';
-import { formatConfigMessage } from '../config/config-loader.ts';
+import { formatConfigMessage } from '../config/config-message.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
-import { LOCK_FILE } from '../log/log-file-names.ts';
-import { MetaPropertiesError, readMetaProperties } from '../log/meta-properties.ts';
+import { MetaPropertiesError, readMetaProperties } from '../log/directories/meta-properties.ts';
 import { KafkaError } from '../protocol/errors.ts';
 import { NodeRuntime, type NodeRuntimeOptions } from '../runtime/node/node-runtime.ts';
 import { createPinoLogger } from '../runtime/node/pino-logger.ts';
 import { LockedError } from '../runtime/runtime.ts';
 import type { KafkaRaftServer } from '../server/kafka-raft-server.ts';
 import { loadPolicies } from './policy-loader.ts';
-import { formatStorage } from './storage-formatter.ts';
-import { loadConfig, OVERRIDE_OPTION, type ToolContext, ToolError } from './tool-context.ts';
+import { stopServers } from './server-stop.ts';
+import { formatStorage, refuseUnownedData } from './storage-formatter.ts';
+import { loadConfig, OVERRIDE_OPTION } from './configuration-files.ts';
+import { hasColors, type ToolContext, ToolError } from './tool-context.ts';
 
 const LOG_FORMATS = ['text', 'json'] as const;
 
@@ -52,39 +53,55 @@ export function serverCommand(yargs: Argv, context: ToolContext, done: (exitCode
             default: context.terminal ? ('text' as const) : ('json' as const),
             describe: 'Lines for people, or one JSON object a line',
           }),
-      args => startServer(context, args, done),
+      async args => {
+        await startServer(context, loadConfig(context, args.config, args.override), args, done);
+      },
     )
     .command(
-      'stop [config]',
-      'stop the node of a configuration, or all nodes of this user on this machine',
+      'stop [node]',
+      'stop the node of a configuration or data directory',
       args =>
         args
-          .positional('config', { type: 'string', describe: 'The configuration file of the node' })
+          .positional('node', {
+            type: 'string',
+            describe: 'Its configuration file, or one of its directories',
+          })
+          .option('all', {
+            type: 'boolean',
+            default: false,
+            describe: 'Stop all nodes of this user on this machine',
+          })
+          .option('node-id', { type: 'number', describe: 'Stop those of them that have this node.id' })
+          .option('process-role', {
+            type: 'string',
+            describe: 'Stop those of them that have these process.roles',
+          })
+          .option('signal', { type: 'string', default: 'TERM', describe: 'The signal to send' })
           .option('timeout', { type: 'number', default: 60, describe: 'Seconds to wait for the end of it' }),
-      async args => done(await stopServer(context, args.config, args.timeout * 1000)),
+      async args => done(await stopServers(context, args)),
     )
     .demandCommand(1, 'a subcommand is needed: start or stop')
     .strict();
 }
 
-interface StartOptions {
-  /** The path of the configuration. */
-  readonly config: string;
-  readonly override: readonly string[];
+export interface StartOptions {
   readonly formatIfNew: boolean;
   /** A key of {@link LOG_LEVELS}. */
   readonly logLevel: string;
   readonly logFormat: (typeof LOG_FORMATS)[number];
 }
 
-async function startServer(
+/** Starts a node, which then ends the process by itself. Resolves to whether it runs. */
+export async function startServer(
   context: ToolContext,
+  { config, warnings }: ReturnType<typeof loadConfig>,
   options: StartOptions,
   done: (exitCode: number) => void,
-): Promise<void> {
-  const { config, warnings } = loadConfig(context, options.config, options.override);
+): Promise<boolean> {
+  // Set by tests of this project.
+  if (context.environment['ODRADEK_OVERWRITE_FREED_MEMORY'] === '1') memoryPool.overwritesFreed = true;
   const logging = new LoggingController(
-    createPinoLogger({ terminal: options.logFormat === 'text' }),
+    createPinoLogger({ terminal: options.logFormat === 'text', colors: hasColors(context) }),
     LOG_LEVELS.get(options.logLevel)!,
   );
   const logger = logging.root;
@@ -96,9 +113,11 @@ async function startServer(
     // Other commands need not load the server.
     const { KafkaRaftServer } = await import('../server/kafka-raft-server.ts');
     const { WORKER_TASKS } = await import('../server/worker-tasks.ts');
+    const { requestSpans } = await import('../server/metrics/request-spans.ts');
     const server = new KafkaRaftServer(serverRuntime(logger, WORKER_TASKS), config, logger, {
       logging,
       policies,
+      spans: await requestSpans(context.runtime.clock, logger, config.nodeId),
     });
     isStopping = stopOnSignals(server, logger, done);
     process.on('uncaughtException', error => {
@@ -107,9 +126,11 @@ async function startServer(
     });
     await server.start();
     server.failed.then(() => server.stop()).then(() => done(1));
+    return true;
   } catch (error) {
     // A stop ends a start under way, and says itself how it went.
     if (!isStopping()) throw startFailure(error);
+    return false;
   }
 }
 
@@ -136,6 +157,7 @@ function prepareStorage(
   const directories = [...new Set([config.metadataLogDir, ...config.logDirs])];
   if (directories.some(directory => readMetaProperties(context.runtime.disk, directory) !== undefined))
     return;
+  refuseUnownedData(context.runtime, config, directories, false);
   if (!formatIfNew) {
     throw new ToolError(
       `${directories.join(', ')}: not formatted. Format once with 'bin/kafka-storage.sh format --standalone ` +
@@ -191,74 +213,4 @@ function stopOnSignals(
   process.on('SIGTERM', stop);
   process.on('SIGINT', stop);
   return () => stopping;
-}
-
-const POLL_MS = 50;
-
-async function stopServer(
-  context: ToolContext,
-  path: string | undefined,
-  timeoutMs: number,
-): Promise<number> {
-  const pids =
-    path === undefined ? runningServers(context) : holders(context, loadConfig(context, path).config);
-  const running = pids.filter(pid => signal(pid, 'SIGTERM'));
-  if (running.length === 0) {
-    context.complain('No odradek server to stop');
-    return 1;
-  }
-  const deadline = context.runtime.clock.monotonicMs() + timeoutMs;
-  for (const pid of running) {
-    while (signal(pid, 0)) {
-      if (context.runtime.clock.monotonicMs() >= deadline) {
-        throw new ToolError(`process ${pid} has not ended within ${timeoutMs / 1000} s`);
-      }
-      await new Promise<void>(resolve => context.runtime.timers.after(POLL_MS, resolve));
-    }
-    context.print(`Stopped process ${pid}`);
-  }
-  return 0;
-}
-
-/** The processes that hold the directories of a node. */
-function holders(context: ToolContext, config: KafkaConfig): number[] {
-  const pids = new Set<number>();
-  for (const directory of [config.metadataLogDir, ...config.logDirs]) {
-    try {
-      context.runtime.disk.lockSync(join(directory, LOCK_FILE)).release();
-    } catch (error) {
-      if (error instanceof LockedError && error.holderPid !== undefined) pids.add(error.holderPid);
-    }
-  }
-  return [...pids];
-}
-
-/** Servers among the processes of this machine, where the system lists them as Linux does. */
-function runningServers(context: ToolContext): number[] {
-  const { disk } = context.runtime;
-  if (disk.statSync('/proc/self/cmdline') === undefined) {
-    throw new ToolError('give the configuration file of the server to stop');
-  }
-  const pids: number[] = [];
-  for (const { name } of disk.readDirectorySync('/proc')) {
-    if (!/^\d+$/.test(name) || Number(name) === process.pid) continue;
-    try {
-      const words = disk.readFileSync(`/proc/${name}/cmdline`).toString('latin1').split('\0');
-      const at = words.findIndex(word => /(^|\/)odradek(\.mjs|\.js)?$/.test(word));
-      if (at >= 0 && words[at + 1] === 'server' && words[at + 2] === 'start') pids.push(Number(name));
-    } catch {
-      // It has ended meanwhile.
-    }
-  }
-  return pids;
-}
-
-/** Whether the process was there to get the signal; 0 only asks. */
-function signal(pid: number, name: 'SIGTERM' | 0): boolean {
-  try {
-    process.kill(pid, name);
-    return true;
-  } catch (error) {
-    return (error as { code?: string }).code === 'EPERM' && name === 0;
-  }
 }

@@ -1,9 +1,11 @@
 import type { Argv } from 'yargs';
-import { isUuid, METADATA_TOPIC_ID, randomUuid, ZERO_UUID } from '../base/uuid.ts';
-import { parseHostAndPort } from '../config/listeners.ts';
-import { MetaPropertiesError, readMetaProperties } from '../log/meta-properties.ts';
-import { FormatError, formatStorage, type InitialVoters, type ListedVoter } from './storage-formatter.ts';
-import { loadConfig, type ToolContext, ToolError } from './tool-context.ts';
+import { METADATA_TOPIC_ID, randomUuid, ZERO_UUID } from '../base/uuid.ts';
+import { MetaPropertiesError, readMetaProperties } from '../log/directories/meta-properties.ts';
+import { parseListedVoters } from './format-arguments.ts';
+import { parseScramArgument } from './scram-argument.ts';
+import { FormatError, formatStorage, type InitialVoters } from './storage-formatter.ts';
+import { loadConfig } from './configuration-files.ts';
+import { type ToolContext, ToolError } from './tool-context.ts';
 
 /** `odradek storage format|info|random-uuid`, with the flags of `kafka-storage.sh`. */
 export function storageCommand(yargs: Argv, context: ToolContext, done: (exitCode: number) => void): Argv {
@@ -61,25 +63,35 @@ export function storageCommand(yargs: Argv, context: ToolContext, done: (exitCod
             type: 'string',
             describe: 'The first voters, each as id@host:port:directory',
           })
-          .option('add-scram', { alias: 'S', type: 'string', array: true, nargs: 1, hidden: true })
+          .option('add-scram', {
+            alias: 'S',
+            type: 'string',
+            array: true,
+            nargs: 1,
+            default: [],
+            describe: 'A first user, as SCRAM-SHA-256=[name=alice,password=secret]',
+          })
           // yargs would read --no-initial-controllers as the absence of --initial-controllers.
           .parserConfiguration({ 'boolean-negation': false }),
       args => {
-        if (args.addScram !== undefined)
-          throw new ToolError('--add-scram: this version has no SASL listeners');
         const { config } = loadConfig(context, args.config);
         const { formatted, metadataVersion } = attempt(() =>
           formatStorage(context.runtime, config, {
             clusterId: checkedClusterId(args.clusterId),
             releaseVersion: args.releaseVersion,
             features: parseFeatures(args.feature),
+            credentials: args.addScram.map(text =>
+              parseScramArgument(text, size => context.runtime.random.bytes(size)),
+            ),
             initialVoters: initialVoters(args),
             ignoreFormatted: args.ignoreFormatted,
           }),
         );
         if (formatted.length === 0) context.print('All of the log directories are already formatted.');
+        const isVoter = args.standalone || args.initialControllers !== undefined;
+        const metadataKind = isVoter ? 'dynamic metadata voter directory' : 'metadata directory';
         for (const directory of formatted) {
-          const kind = directory === config.metadataLogDir ? 'metadata directory' : 'data directory';
+          const kind = directory === config.metadataLogDir ? metadataKind : 'data directory';
           context.print(`Formatting ${kind} ${directory} with metadata.version ${metadataVersion}.`);
         }
         done(0);
@@ -101,7 +113,43 @@ export function storageCommand(yargs: Argv, context: ToolContext, done: (exitCod
       context.print(randomUuid(size => context.runtime.random.bytes(size)));
       done(0);
     })
-    .demandCommand(1, 'a subcommand is needed: format, info or random-uuid')
+    .command(
+      'version-mapping',
+      'print the levels of features that come with a release',
+      args =>
+        args.option('release-version', {
+          alias: 'r',
+          type: 'string',
+          describe: 'As 4.1-IV0; the newest if left out',
+        }),
+      async args => {
+        const { versionMapping } = await import('./kafka/feature-levels.ts');
+        for (const line of versionMapping(args.releaseVersion)) context.print(line);
+        done(0);
+      },
+    )
+    .command(
+      'feature-dependencies',
+      'print what levels of features need',
+      args =>
+        args.option('feature', {
+          alias: 'f',
+          type: 'string',
+          array: true,
+          nargs: 1,
+          demandOption: true,
+          describe: 'feature=level; any number of times',
+        }),
+      async args => {
+        const { featureDependencies } = await import('./kafka/feature-levels.ts');
+        for (const line of args.feature.flatMap(featureDependencies)) context.print(line);
+        done(0);
+      },
+    )
+    .demandCommand(
+      1,
+      'a subcommand is needed: format, info, random-uuid, version-mapping or feature-dependencies',
+    )
     .strict();
 }
 
@@ -138,16 +186,7 @@ function initialVoters(args: {
   if (args.standalone) return { kind: 'standalone' };
   if (args.noInitialControllers) return { kind: 'none' };
   if (args.initialControllers === undefined) return { kind: 'fixed' };
-  return { kind: 'listed', voters: args.initialControllers.split(',').map(parseListedVoter) };
-}
-
-function parseListedVoter(text: string): ListedVoter {
-  const [, id, address, directoryId] = /^(\d{1,9})@(.+):([^:]+)$/.exec(text.trim()) ?? [];
-  const parsed = address === undefined ? undefined : parseHostAndPort(address);
-  if (parsed === undefined || !parsed.ok || !isUuid(directoryId!)) {
-    throw new ToolError(`--initial-controllers: '${text}' is not of the form id@host:port:directory`);
-  }
-  return { id: Number(id), ...parsed.value, directoryId: directoryId! };
+  return { kind: 'listed', voters: parseListedVoters(args.initialControllers) };
 }
 
 function printInfo(context: ToolContext, path: string): number {

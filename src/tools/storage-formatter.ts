@@ -5,35 +5,32 @@ import { LOCK_FILE } from '../log/log-file-names.ts';
 import {
   META_PROPERTIES_FILE,
   type MetaProperties,
+  MetaPropertiesError,
   readMetaProperties,
   writeMetaProperties,
-} from '../log/meta-properties.ts';
-import {
-  BOOTSTRAP_CHECKPOINT,
-  encodeBootstrapCheckpoint,
-  featureLevelRecords,
-} from '../metadata/bootstrap-metadata.ts';
+} from '../log/directories/meta-properties.ts';
+import { featureLevelRecords } from '../metadata/bootstrap-metadata.ts';
 import {
   defaultFeatureLevels,
-  defaultKRaftVersion,
   FeatureName,
   requiredMetadataVersion,
   SUPPORTED_FEATURES,
 } from '../metadata/features.ts';
+import type { MetadataRecord } from '../metadata/metadata-record.ts';
 import {
   METADATA_VERSION_LATEST,
   METADATA_VERSIONS,
   metadataVersionNamed,
   metadataVersionOf,
+  metadataVersionSupports,
 } from '../metadata/metadata-version.ts';
+import { encodeMetadataRecord } from '../metadata/metadata-record-serde.ts';
 import { encodeSnapshot } from '../raft/snapshot-file.ts';
 import { type VoterNode, VoterSet } from '../raft/voter-set.ts';
 import type { DiskLock, Runtime } from '../runtime/runtime.ts';
-import { METADATA_DIRECTORY } from '../server/metadata-log-names.ts';
-import { snapshotFileName } from '../server/snapshot-files.ts';
-
-/** The snapshot before the first record of the metadata log: it says who votes. */
-const FIRST_SNAPSHOT_FILE = snapshotFileName({ offset: 0, epoch: 0 });
+import { METADATA_DIRECTORY } from '../server/quorum/metadata-log-names.ts';
+import { FIRST_SNAPSHOT_FILE } from '../server/quorum/snapshot-files.ts';
+import { describeUnownedData, findUnownedData } from '../server/unowned-data.ts';
 
 /** Who the first voters are. `fixed`: those of `controller.quorum.voters`. */
 export type InitialVoters =
@@ -52,10 +49,12 @@ export interface ListedVoter {
 
 export interface FormatOptions {
   readonly clusterId: string;
-  /** `4.3` or `4.3-IV0`; the newest if it is not given. */
+  /** `4.4` or `4.4-IV2`; the newest if it is not given. */
   readonly releaseVersion?: string | undefined;
   /** Levels of features other than those that come with the release. */
   readonly features?: ReadonlyMap<string, number>;
+  /** Records of users who can log in from the start. */
+  readonly credentials?: readonly MetadataRecord[];
   readonly initialVoters: InitialVoters;
   /** Leaves formatted directories alone; otherwise they are an error. */
   readonly ignoreFormatted: boolean;
@@ -72,18 +71,22 @@ export class FormatError extends Error {
 export interface FormatResult {
   /** Directories that were formatted now. */
   readonly formatted: readonly string[];
-  /** `4.3-IV0` */
+  /** `4.4-IV2` */
   readonly metadataVersion: string;
 }
 
 /**
- * Makes the directories of a node ready for its first start, with the files that Kafka's tool writes:
- * `bootstrap.checkpoint` (feature levels for a new cluster), the first snapshot of the metadata log (its voters) unless
- * they are fixed by configuration, and last `meta.properties`, which marks the directory as formatted.
+ * Makes the directories of a node ready for its first start, with the files that Kafka's tool writes. A controller gets
+ * the first snapshot of the metadata log, which holds the voters, unless they are fixed by configuration, and the first
+ * metadata records: feature levels and credentials. Last comes `meta.properties`, which marks the directory as formatted.
+ * Throws {@link FormatError}, and {@link MetaPropertiesError} for directories that are another's or hold data.
  */
 export function formatStorage(runtime: Runtime, config: KafkaConfig, options: FormatOptions): FormatResult {
   const { disk } = runtime;
-  const levels = featureLevels(options);
+  const levels = featureLevels(config, options);
+  if (options.credentials?.length && !metadataVersionSupports.scram(levels.metadataVersion)) {
+    throw new FormatError('--add-scram needs metadata.version 3.5-IV2 or later');
+  }
   checkVoters(config, options.initialVoters);
   const directories = [...new Set([config.metadataLogDir, ...config.logDirs])];
   const locks: DiskLock[] = [];
@@ -93,6 +96,7 @@ export function formatStorage(runtime: Runtime, config: KafkaConfig, options: Fo
       locks.push(disk.lockSync(join(directory, LOCK_FILE)));
     }
     const fresh = directories.filter(directory => !isFormatted(runtime, config, options, directory));
+    refuseUnownedData(runtime, config, fresh, fresh.length < directories.length);
     for (const directory of fresh) formatDirectory(runtime, config, options, levels, directory);
     return { formatted: fresh, metadataVersion: metadataVersionOf(levels.metadataVersion)!.name };
   } finally {
@@ -108,7 +112,7 @@ interface Levels {
 }
 
 /** The feature levels of a new cluster. */
-function featureLevels(options: FormatOptions): Levels {
+function featureLevels(config: KafkaConfig, options: FormatOptions): Levels {
   const { releaseVersion, features = new Map() } = options;
   const named =
     releaseVersion === undefined
@@ -145,9 +149,14 @@ function featureLevels(options: FormatOptions): Levels {
     if (level === 0) records.delete(name);
     else records.set(name, level);
   }
-  const kraftVersion = features.get(FeatureName.KRAFT_VERSION) ?? defaultKRaftVersion(metadataVersion);
-  if (options.initialVoters.kind === 'standalone' || options.initialVoters.kind === 'listed') {
-    if (kraftVersion === 0) throw new FormatError('voters in the metadata log need kraft.version=1');
+  // At level 1 the voters are in the metadata log, whatever metadata.version is.
+  const kraftVersion = config.quorumVoters.length > 0 ? 0 : 1;
+  if ((features.get(FeatureName.KRAFT_VERSION) ?? kraftVersion) !== kraftVersion) {
+    throw new FormatError(
+      kraftVersion === 1
+        ? 'voters in the metadata log need kraft.version=1'
+        : 'controller.quorum.voters is set: its voters are fixed, which is kraft.version=0',
+    );
   }
   // metadata.version comes first, the others by name.
   const [first, ...others] = [...records];
@@ -216,6 +225,26 @@ function isFormatted(
   return true;
 }
 
+/**
+ * Formatting a directory that has lost its `meta.properties` would begin a new cluster over the data in it. Beside other
+ * directories of the node the data of partitions is no obstacle: it belongs to the same cluster, and is used again.
+ * Throws {@link MetaPropertiesError}.
+ */
+export function refuseUnownedData(
+  { disk, random }: Runtime,
+  config: KafkaConfig,
+  directories: readonly string[],
+  isBesideOthers: boolean,
+): void {
+  for (const directory of directories) {
+    const data = findUnownedData(disk, directory);
+    if (data === undefined || (isBesideOthers && !data.hasMetadataLog)) continue;
+    throw new MetaPropertiesError(
+      describeUnownedData(disk, directory, data, config, () => randomUuid(size => random.bytes(size))),
+    );
+  }
+}
+
 function formatDirectory(
   runtime: Runtime,
   config: KafkaConfig,
@@ -230,16 +259,16 @@ function formatDirectory(
   const directoryId = own?.directoryId ?? randomUuid(size => runtime.random.bytes(size));
 
   const now = (): number => clock.wallMs();
-  disk.replaceFileSync(
-    join(directory, BOOTSTRAP_CHECKPOINT),
-    encodeBootstrapCheckpoint(featureLevelRecords(levels.records), now),
-  );
-  const voters = isMetadataDirectory ? firstVoters(config, options.initialVoters, directoryId) : undefined;
-  if (voters !== undefined) {
+  if (isMetadataDirectory && config.processRoles.has('controller')) {
+    const voters = firstVoters(config, options.initialVoters, directoryId);
     const metadataDirectory = join(directory, METADATA_DIRECTORY);
     disk.makeDirectorySync(metadataDirectory);
     const header = { lastContainedLogTimestamp: now(), kraftVersion: levels.kraftVersion, voters };
-    disk.replaceFileSync(join(metadataDirectory, FIRST_SNAPSHOT_FILE), encodeSnapshot(0, header, [], now));
+    const records = [...featureLevelRecords(levels.records), ...(options.credentials ?? [])];
+    disk.replaceFileSync(
+      join(metadataDirectory, FIRST_SNAPSHOT_FILE),
+      encodeSnapshot(0, header, [records.map(encodeMetadataRecord)], now),
+    );
   }
   const properties: MetaProperties = { clusterId: options.clusterId, nodeId: config.nodeId, directoryId };
   writeMetaProperties(disk, directory, properties);

@@ -1,14 +1,5 @@
 import { resolve } from 'node:path';
-import {
-  type ConfigInput,
-  ConfigError,
-  type ConfigMessage,
-  formatConfigMessage,
-  loadKafkaConfig,
-} from '../config/config-loader.ts';
-import type { KafkaConfig } from '../config/kafka-config.ts';
-import { parsePropertiesFile, type PropertiesFile } from '../config/properties-file.ts';
-import type { Disk, Runtime } from '../runtime/runtime.ts';
+import type { Runtime } from '../runtime/runtime.ts';
 
 /** What a command has of the process it runs in. */
 export interface ToolContext {
@@ -16,12 +7,34 @@ export interface ToolContext {
   /** Absolute. */
   readonly workingDirectory: string;
   readonly hostName: string;
+  readonly environment: Readonly<Record<string, string | undefined>>;
   /** Whether the standard output is a terminal. */
   readonly terminal: boolean;
   /** A line on the standard output. */
   print(line: string): void;
   /** A line on the standard error output. */
   complain(line: string): void;
+  /** Those of the process if left out. */
+  readonly streams?: ToolStreams | undefined;
+}
+
+/** What commands that read or write records have of the process. */
+export interface ToolStreams {
+  /** The standard input. */
+  readonly input: AsyncIterable<Buffer>;
+  /** Whether somebody types the input. */
+  readonly isTyped: boolean;
+  /** Writes to the standard output. Resolves to false if nobody reads it any more. */
+  write(bytes: Buffer): Promise<boolean>;
+  /** Calls `action` when the user wants the command to end (Ctrl-C), in place of ending it. */
+  onInterrupt(action: () => void): void;
+}
+
+/** Whether output may have colours: on a terminal unless NO_COLOR is set, elsewhere if FORCE_COLOR is. */
+export function hasColors({ terminal, environment }: ToolContext): boolean {
+  const { NO_COLOR = '', FORCE_COLOR = '', TERM } = environment;
+  if (NO_COLOR !== '' || FORCE_COLOR === '0') return false;
+  return FORCE_COLOR !== '' || (terminal && TERM !== 'dumb');
 }
 
 /** A failure that a person can do something about: its message is all that is printed. */
@@ -32,56 +45,17 @@ export class ToolError extends Error {
   }
 }
 
-/** Reads a properties file that the command line names. */
-function readPropertiesFile(context: ToolContext, path: string): PropertiesFile {
-  const absolute = resolve(context.workingDirectory, path);
-  return parsePropertiesFile(path, readFile(context.runtime.disk, absolute, path));
+/** Reads a file in UTF-8 that the command line names. */
+export function readTextFile(context: ToolContext, path: string): string {
+  return readFile(context, path).toString('utf8');
 }
 
-function readFile(disk: Disk, absolute: string, shown: string): Buffer {
+/** Reads a file that the command line names. */
+export function readFile(context: ToolContext, path: string): Buffer {
   try {
-    return disk.readFileSync(absolute);
+    return context.runtime.disk.readFileSync(resolve(context.workingDirectory, path));
   } catch (error) {
     const { code, message } = error as { code?: string; message: string };
-    throw new ToolError(code === 'ENOENT' ? `${shown}: there is no such file` : `${shown}: ${message}`);
-  }
-}
-
-/** The option of commands that read a configuration: `--override key=value`, any number of times. */
-export const OVERRIDE_OPTION = {
-  type: 'string',
-  array: true,
-  nargs: 1,
-  default: [] as string[],
-  describe: 'key=value that counts more than the file',
-} as const;
-
-/** What the configuration of a node is read from. Overrides are `key=value`. */
-export function configInput(context: ToolContext, path: string, overrides: readonly string[]): ConfigInput {
-  return {
-    file: readPropertiesFile(context, path),
-    overrides: overrides.map(parseOverride),
-    workingDirectory: context.workingDirectory,
-    hostName: context.hostName,
-  };
-}
-
-function parseOverride(text: string): [string, string] {
-  const equals = text.indexOf('=');
-  if (equals <= 0) throw new ToolError(`--override ${text}: it must be key=value`);
-  return [text.slice(0, equals).trim(), text.slice(equals + 1)];
-}
-
-/** Loads the configuration of a node; all that is wrong with it is one {@link ToolError}. */
-export function loadConfig(
-  context: ToolContext,
-  path: string,
-  overrides: readonly string[] = [],
-): { config: KafkaConfig; warnings: readonly ConfigMessage[] } {
-  try {
-    return loadKafkaConfig(configInput(context, path, overrides));
-  } catch (error) {
-    if (!(error instanceof ConfigError)) throw error;
-    throw new ToolError(error.problems.map(formatConfigMessage).join('\n'));
+    throw new ToolError(code === 'ENOENT' ? `${path}: there is no such file` : `${path}: ${message}`);
   }
 }

@@ -31,6 +31,22 @@ describe('a byte writer and a byte reader', () => {
     );
   });
 
+  it('agree on messages that are taken from one writer, the large ones too', () => {
+    const writer = new ByteWriter(16);
+    const taken = [3, 5_000, 40].map(size => {
+      writer.int32(size);
+      writer.chunk(Buffer.alloc(size, size));
+      writer.int8(1);
+      return writer.take();
+    });
+    expect(taken.map(bytes => [bytes.length, bytes.readInt32BE(0), bytes[4], bytes.at(-1)])).toEqual([
+      [8, 3, 3, 1],
+      [5_005, 5_000, 5_000 % 256, 1],
+      [45, 40, 40, 1],
+    ]);
+    expect(writer.size).toBe(0);
+  });
+
   it('end a varint after 5 bytes and a varlong after 10', () => {
     expect(() => new ByteReader(Buffer.alloc(12, 0xff)).uvarint()).toThrow(MalformedError);
     expect(() => new ByteReader(Buffer.from([0x80, 0x80, 0x80, 0x80, 0x10])).uvarint()).toThrow(

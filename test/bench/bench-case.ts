@@ -1,5 +1,6 @@
 import type { BrokerProcess } from '../support/broker-process.ts';
 import type { ClusterProcess } from '../support/cluster-process.ts';
+import type { TlsAccess } from './tls-listener.ts';
 
 /** How long and how much: `full` for figures that count, `quick` to see that everything runs. */
 export interface Scale {
@@ -59,6 +60,8 @@ interface Round {
 
 export interface BenchContext extends Round {
   readonly broker: BrokerProcess;
+  /** For a case that says `hasTls`. */
+  readonly tls: TlsAccess | undefined;
   /** Memory that the broker uses once all garbage is collected; for a case that says `looksAtLiveMemory`. */
   liveBytes(): Promise<number>;
 }
@@ -80,6 +83,8 @@ export interface BenchCase extends CaseInfo {
   readonly properties?: Readonly<Record<string, string>>;
   /** Has a probe loaded into the broker, which costs some of its time to start. */
   readonly looksAtLiveMemory?: boolean;
+  /** The broker has a listener with TLS beside its usual ones. */
+  readonly hasTls?: boolean;
   run(context: BenchContext): Promise<Figures>;
 }
 
@@ -90,4 +95,9 @@ export interface ClusterBenchCase extends CaseInfo {
   runOnCluster(context: ClusterBenchContext): Promise<Figures>;
 }
 
-export type AnyBenchCase = BenchCase | ClusterBenchCase;
+/** A case of this broker alone: of a part in the process of the bench, or of processes that it starts itself. */
+export interface PartCase extends CaseInfo {
+  runPart(scale: Scale): Figures | Promise<Figures>;
+}
+
+export type AnyBenchCase = BenchCase | ClusterBenchCase | PartCase;

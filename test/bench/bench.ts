@@ -1,8 +1,9 @@
 import { cpus } from 'node:os';
 import { parseArgs } from 'node:util';
-import { apacheKafka } from '../support/apache-kafka.ts';
+import { apacheKafka, SHIPPED_FLAGS } from '../support/apache-kafka.ts';
 import { type BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
+import { releasedOdradek } from '../support/released-odradek.ts';
 import { ClusterProcess, combinedNodes } from '../support/cluster-process.ts';
 import { javaLiveBytes, LiveMemory } from '../support/live-memory.ts';
 import { odradek } from '../support/odradek-process.ts';
@@ -16,38 +17,53 @@ import {
   type Scale,
 } from './bench-case.ts';
 import { CASES } from './cases.ts';
+import { tlsListener } from './tls-listener.ts';
 
 /**
- * Compares this broker with Apache Kafka 4.3.0 on the same machine: both run in turn, each in a new directory, with
+ * Compares this broker with Apache Kafka 4.4.0 on the same machine: both run in turn, each in a new directory, with
  * the same client; the order changes from round to round. A figure is the median of its rounds, and its ratio is
- * ours divided by Apache Kafka's. Only ratios of one run count: machines differ and are noisy.
+ * ours divided by Apache Kafka's, or by that of an earlier version of ours. Only ratios of one run count: machines differ and are noisy.
  */
 const USAGE = `npm run bench -- [--only CASE]... [--rounds N] [--quick | --share X] [--json] [--broker odradek|apache-kafka]
+--against release: beside the first release of Odradek instead of Apache Kafka
 --share X: as the full scale, with X times as many records and bytes; for a case that takes long
 cases: ${CASES.map(({ name }) => name).join(', ')}
 `;
+
+type Against = 'apache-kafka' | 'release';
 
 interface FigureRow extends FigureInfo {
   readonly case: string;
   readonly figure: string;
   readonly odradek?: number;
   readonly apacheKafka?: number;
+  readonly release?: number;
   readonly ratio?: number;
   /** Whether the bar is met; undefined where there is none. */
   readonly met?: boolean;
 }
 
 async function runRound(launch: BrokerLaunch, bench: AnyBenchCase, scale: Scale): Promise<Figures> {
+  if ('runPart' in bench) return bench.runPart(scale);
   if ('runOnCluster' in bench) return runClusterRound(launch, bench, scale);
   const folder = temporaryFolder(`bench-${bench.name}`);
-  const properties = bench.properties ?? {};
+  const tls = bench.hasTls ? await tlsListener(folder.path) : undefined;
+  const properties = { ...tls?.options.properties, ...bench.properties };
   const memory = launch.name === 'odradek' ? new LiveMemory(folder.path) : undefined;
   const probed = bench.looksAtLiveMemory ? (memory?.watched(launch) ?? launch) : launch;
-  const broker = await BrokerProcess.create(probed, { workDirectory: folder.path, properties });
+  const options = { ...tls?.options, workDirectory: folder.path, properties };
+  const broker = await BrokerProcess.create(probed, options);
   const liveBytes = (): Promise<number> => memory?.bytesOf(broker.pid) ?? javaLiveBytes(broker.pid);
   try {
     const startMs = await broker.start();
-    return await bench.run({ broker, liveBytes, scale, workDirectory: folder.path, startMs });
+    return await bench.run({
+      broker,
+      tls: tls?.access,
+      liveBytes,
+      scale,
+      workDirectory: folder.path,
+      startMs,
+    });
   } finally {
     await broker.dispose();
     folder.remove();
@@ -82,20 +98,21 @@ function median(values: readonly number[]): number | undefined {
   return sorted.length % 2 === 1 ? upper : (upper + (sorted[middle - 1] ?? upper)) / 2;
 }
 
-function rowsOf(bench: AnyBenchCase, rounds: Map<string, Figures[]>): FigureRow[] {
+function rowsOf(bench: AnyBenchCase, rounds: Map<string, Figures[]>, against: Against): FigureRow[] {
   return Object.entries(bench.figures).map(([figure, info]) => {
     const medianOf = (name: string) =>
       median((rounds.get(name) ?? []).map(figures => figures[figure] ?? Number.NaN));
     const ours = medianOf('odradek');
-    const theirs = medianOf('apache-kafka-4.3.0');
+    const theirs = medianOf([...rounds.keys()].find(name => name !== 'odradek') ?? '');
     const ratio = ours !== undefined && theirs !== undefined && theirs !== 0 ? ours / theirs : undefined;
-    const met = meetsBars(info, ours, ratio);
+    // The bars of ratios are about Apache Kafka.
+    const met = meetsBars(info, ours, against === 'release' ? undefined : ratio);
     return {
       case: bench.name,
       figure,
       ...info,
       ...(ours === undefined ? {} : { odradek: ours }),
-      ...(theirs === undefined ? {} : { apacheKafka: theirs }),
+      ...(theirs === undefined ? {} : { [against === 'release' ? 'release' : 'apacheKafka']: theirs }),
       ...(ratio === undefined ? {} : { ratio }),
       ...(met === undefined ? {} : { met }),
     };
@@ -130,10 +147,11 @@ function formatBar(row: FigureRow): string {
 
 function printRows(bench: AnyBenchCase, rows: readonly FigureRow[]): void {
   const lines = [`\n${bench.name}: ${bench.about}`];
-  const head = ['', 'Apache Kafka', 'Odradek', 'ratio', 'bar', ''];
+  const isRelease = rows.some(({ release }) => release !== undefined);
+  const head = ['', isRelease ? 'first release' : 'Apache Kafka', 'Odradek', 'ratio', 'bar', ''];
   const table = rows.map(row => [
     `${row.figure} (${row.unit})`,
-    formatNumber(row.apacheKafka),
+    formatNumber(row.apacheKafka ?? row.release),
     formatNumber(row.odradek),
     row.ratio === undefined ? '-' : row.ratio.toFixed(2),
     formatBar(row),
@@ -164,6 +182,7 @@ async function main(): Promise<number> {
       share: { type: 'string' },
       json: { type: 'boolean', default: false },
       broker: { type: 'string' },
+      against: { type: 'string', default: 'apache-kafka' },
       help: { type: 'boolean', default: false },
     },
   });
@@ -171,20 +190,32 @@ async function main(): Promise<number> {
   const unknown = only.filter(name => !CASES.some(bench => bench.name === name));
   const rounds = Number(values.rounds ?? (values.quick ? 1 : 3));
   const share = Number(values.share ?? FULL.share);
-  if (values.help || unknown.length > 0 || !Number.isInteger(rounds) || rounds < 1 || !(share > 0)) {
+  const against = (['apache-kafka', 'release'] as const).find(name => name === values.against);
+  if (
+    values.help ||
+    against === undefined ||
+    unknown.length > 0 ||
+    !Number.isInteger(rounds) ||
+    rounds < 1 ||
+    !(share > 0)
+  ) {
     say(unknown.length > 0 ? `no such case: ${unknown.join(', ')}\n${USAGE}` : USAGE);
     return values.help ? 0 : 2;
   }
   const scale = values.quick ? QUICK : { ...FULL, share };
+  const cases = CASES.filter(({ name }) => only.length === 0 || only.includes(name));
   const launches: BrokerLaunch[] = [];
-  if (values.broker !== 'odradek') launches.push(await apacheKafka('4.3.0'));
+  if (values.broker !== 'odradek' && !cases.every(bench => 'runPart' in bench)) {
+    launches.push(await (against === 'release' ? releasedOdradek() : apacheKafka('4.4.0', SHIPPED_FLAGS)));
+  }
   if (values.broker !== 'apache-kafka') launches.push(odradek());
   const rows: FigureRow[] = [];
   let failures = 0;
-  for (const bench of CASES.filter(({ name }) => only.length === 0 || only.includes(name))) {
-    const figures = new Map<string, Figures[]>(launches.map(({ name }) => [name, []]));
+  for (const bench of cases) {
+    const takingPart = launches.filter(({ name }) => name === 'odradek' || !('runPart' in bench));
+    const figures = new Map<string, Figures[]>(takingPart.map(({ name }) => [name, []]));
     for (let round = 0; round < rounds; round++) {
-      for (const launch of round % 2 === 0 ? launches : [...launches].reverse()) {
+      for (const launch of round % 2 === 0 ? takingPart : [...takingPart].reverse()) {
         say(`${bench.name}, round ${round + 1} of ${rounds}: ${launch.name}`);
         try {
           figures.get(launch.name)?.push(await runRound(launch, bench, scale));
@@ -194,7 +225,7 @@ async function main(): Promise<number> {
         }
       }
     }
-    const caseRows = rowsOf(bench, figures);
+    const caseRows = rowsOf(bench, figures, against);
     rows.push(...caseRows);
     if (!values.json) printRows(bench, caseRows);
   }

@@ -5,12 +5,18 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { answersMetadata } from '../support/broker-process.ts';
 import { compileJava } from '../support/client-tools.ts';
 import { runCommand } from '../support/run-command.ts';
+import { acl } from './acl-case.ts';
 import type { AnyBenchCase, BenchCase, FigureInfo, Figures } from './bench-case.ts';
 import { createServingTopics, load, waitForLeaders } from './bench-client.ts';
 import { CLUSTER_CASES } from './cluster-cases.ts';
 import { compaction } from './compaction-case.ts';
+import { GROUP_CASES } from './group-cases.ts';
 import { CLIENT_FLAGS, consumerPerformance, producerPerformance, type ProducerShape } from './kafka-tools.ts';
 import { plainBatch, produceFrame } from './load-generator.ts';
+import { metrics } from './metrics-case.ts';
+import { RAW, rawFetch, rawProduce } from './raw-cases.ts';
+import { hostScale } from './scale-case.ts';
+import { TLS_CASES } from './tls-cases.ts';
 import { TRANSACTION_CASES } from './transaction-cases.ts';
 
 const GB = 1e9;
@@ -55,69 +61,6 @@ function producerCase(
   };
 }
 
-const RAW = { topic: 'raw', connections: 4, window: 5, recordBytes: 100, recordsPerRequest: 160 } as const;
-
-const rawProduce: BenchCase = {
-  name: 'raw-produce',
-  about: 'prebuilt requests of 160 records of 100 B, acks=all, 4 connections, 5 in flight on each',
-  figures: {
-    throughput: { unit: 'MB/s', better: 'more', barRatio: 2 },
-    'broker CPU': { unit: 's/GB', better: 'less', barRatio: 1 / 3 },
-    'latency p50': { unit: 'ms', better: 'less' },
-    'latency p99': { unit: 'ms', better: 'less', barRatio: 1 },
-    'latency p99.9': { unit: 'ms', better: 'less' },
-    'resident memory': { unit: 'MB', better: 'less' },
-  },
-  async run({ broker, scale }) {
-    await createServingTopics(broker.port, [RAW.topic], RAW.connections);
-    const options = {
-      ...RAW,
-      kind: 'produce',
-      port: broker.port,
-      maxBytes: Number.MAX_SAFE_INTEGER,
-    } as const;
-    await load({ ...options, maxSeconds: scale.warmUpSeconds });
-    const cpuBefore = broker.cpuSeconds();
-    const result = await load({ ...options, maxSeconds: scale.seconds });
-    const cpu = broker.cpuSeconds() - cpuBefore;
-    return {
-      throughput: result.bytes / MB / result.seconds,
-      'broker CPU': cpu / (result.bytes / GB),
-      'latency p50': result.p50Ms,
-      'latency p99': result.p99Ms,
-      'latency p99.9': result.p999Ms,
-      'resident memory': broker.residentBytes() / MB,
-    };
-  },
-};
-
-const rawFetch: BenchCase = {
-  name: 'raw-fetch',
-  about: 'fetches of up to 1 MiB from the start of 1 GB, 4 connections',
-  figures: {
-    throughput: { unit: 'MB/s', better: 'more' },
-    'broker CPU': { unit: 's/GB', better: 'less' },
-    'latency p50': { unit: 'ms', better: 'less' },
-    'latency p99': { unit: 'ms', better: 'less' },
-  },
-  async run({ broker, scale }) {
-    await createServingTopics(broker.port, [RAW.topic], RAW.connections);
-    const options = { ...RAW, port: broker.port, maxSeconds: 120 };
-    await load({ ...options, kind: 'produce', maxBytes: GB * scale.share });
-    const fetch = { ...options, kind: 'fetch', maxBytes: Number.MAX_SAFE_INTEGER } as const;
-    await load({ ...fetch, maxSeconds: scale.warmUpSeconds });
-    const cpuBefore = broker.cpuSeconds();
-    const result = await load({ ...fetch, maxSeconds: scale.seconds });
-    const cpu = broker.cpuSeconds() - cpuBefore;
-    return {
-      throughput: result.bytes / MB / result.seconds,
-      'broker CPU': cpu / (result.bytes / GB),
-      'latency p50': result.p50Ms,
-      'latency p99': result.p99Ms,
-    };
-  },
-};
-
 const consume: BenchCase = {
   name: 'consume',
   about: 'ConsumerPerformance over 100 B records in 6 partitions',
@@ -156,7 +99,7 @@ const latency: BenchCase = {
   },
   async run({ broker, scale }) {
     await createServingTopics(broker.port, ['latency'], 1);
-    const classPath = await compileJava('latency', '4.3.0');
+    const classPath = await compileJava('latency', '4.4.0');
     const seconds = [`${scale.warmUpSeconds * 2}`, `${scale.seconds * 2}`];
     const args = [...CLIENT_FLAGS, '-cp', classPath, 'Main', broker.bootstrap, 'latency', '1000', ...seconds];
     const { stdout } = await runCommand('java', args, { timeoutMs: 180_000 });
@@ -321,6 +264,7 @@ export const CASES: readonly AnyBenchCase[] = [
     { recordsPerSecond: 1.4, cpu: 0.5 },
   ),
   rawProduce,
+  hostScale,
   rawFetch,
   consume,
   latency,
@@ -329,6 +273,10 @@ export const CASES: readonly AnyBenchCase[] = [
   manyPartitions,
   connections,
   compaction,
+  ...TLS_CASES,
+  acl,
+  metrics,
   ...TRANSACTION_CASES,
+  ...GROUP_CASES,
   ...CLUSTER_CASES,
 ];

@@ -4,13 +4,13 @@ import { runCommand } from '../support/run-command.ts';
 /** The client gets Kafka's usual heap and the second compiler: it must not be what is measured. */
 export const CLIENT_FLAGS: readonly string[] = ['-Xmx512M', '-Xms512M', '-XX:+UseG1GC'];
 
-/** Runs a tool of Apache Kafka 4.3.0 and returns what it printed. */
+/** Runs a tool of Apache Kafka 4.4.0 and returns what it printed. */
 export async function kafkaTool(
   mainClass: string,
   args: readonly string[],
   timeoutMs = 300_000,
 ): Promise<string> {
-  const libraries = await fetchApacheKafka('4.3.0');
+  const libraries = await fetchApacheKafka('4.4.0');
   const command = [...CLIENT_FLAGS, '-cp', `${libraries}/*`, `org.apache.kafka.tools.${mainClass}`, ...args];
   return (await runCommand('java', command, { timeoutMs })).stdout;
 }
@@ -46,10 +46,8 @@ export async function producerPerformance(
     '--record-size',
     `${shape.recordBytes}`,
   ];
-  const properties = ['acks=all', ...(shape.config ?? [])].flatMap(property => [
-    '--command-property',
-    property,
-  ]);
+  // The tool takes them behind one flag: of several flags only the last one counts.
+  const properties = ['--command-property', 'acks=all', ...(shape.config ?? [])];
   const pace = ['--throughput', `${shape.throughput ?? -1}`];
   const output = await kafkaTool('ProducerPerformance', [
     ...args,

@@ -1,4 +1,5 @@
 import { connect, type Socket } from 'node:net';
+import * as tls from 'node:tls';
 import { ByteReader } from '../../src/base/byte-reader.ts';
 import { ByteWriter } from '../../src/base/byte-writer.ts';
 import { codecOf } from '../../src/protocol/codec.ts';
@@ -15,9 +16,11 @@ import { batch } from '../oracle/raw-batch.ts';
 export interface LoadOptions {
   readonly kind: 'produce' | 'fetch';
   readonly port: number;
+  readonly hasTls?: boolean;
   readonly topic: string;
-  /** Connection n works on partition n. */
+  /** Connection n works on partition n, or on the nth of {@link partitions}. */
   readonly connections: number;
+  readonly partitions?: readonly number[];
   /** Requests in flight on one connection. */
   readonly window: number;
   readonly recordBytes: number;
@@ -135,6 +138,14 @@ export function open(port: number): Promise<Socket> {
   });
 }
 
+export function openTls(port: number): Promise<Socket> {
+  return new Promise((resolve, reject) => {
+    const options = { port, host: '127.0.0.1', rejectUnauthorized: false };
+    const socket = tls.connect(options, () => resolve(socket));
+    socket.on('error', reject);
+  });
+}
+
 /** Runs the load and measures it. Rejects on the first answer with an error code. */
 export async function runLoad(options: LoadOptions): Promise<LoadResult> {
   const records = plainBatch(options.recordBytes, options.recordsPerRequest);
@@ -143,7 +154,7 @@ export async function runLoad(options: LoadOptions): Promise<LoadResult> {
   const startedAt = performance.now();
   const deadline = startedAt + options.maxSeconds * 1000;
   const run = async (partition: number) => {
-    const socket = await open(options.port);
+    const socket = await (options.hasTls === true ? openTls : open)(options.port);
     await new Promise<void>((resolve, reject) => {
       const sentAt: number[] = [];
       let inFlight = 0;
@@ -184,7 +195,8 @@ export async function runLoad(options: LoadOptions): Promise<LoadResult> {
       for (let i = 0; i < window; i++) send();
     });
   };
-  await Promise.all(Array.from({ length: options.connections }, (_, partition) => run(partition)));
+  const { partitions } = options;
+  await Promise.all(Array.from({ length: options.connections }, (_, n) => run(partitions?.[n] ?? n)));
   const seconds = (performance.now() - startedAt) / 1000;
   latencies.sort((a, b) => a - b);
   const at = (share: number) =>

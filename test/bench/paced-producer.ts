@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { Channel, checkProduced, open, plainBatch, produceFrame } from './load-generator.ts';
+import { Channel, checkProduced, open, openTls, plainBatch, produceFrame } from './load-generator.ts';
 
 const EVERY_MS = 5;
 const RECORDS = 10;
@@ -32,8 +32,8 @@ export class PacedProducer {
     });
   }
 
-  static async start(port: number, topic: string): Promise<PacedProducer> {
-    return new PacedProducer(topic, await open(port));
+  static async start(port: number, topic: string, { hasTls = false } = {}): Promise<PacedProducer> {
+    return new PacedProducer(topic, await (hasTls ? openTls(port) : open(port)));
   }
 
   private take(answer: Buffer): void {

@@ -49,7 +49,7 @@ async function transactionalLoad(
   { bootstrap }: BrokerProcess,
   options: TransactionalLoad,
 ): Promise<TransactionalResult> {
-  const classPath = await compileJava('transactional-load', '4.3.0');
+  const classPath = await compileJava('transactional-load', '4.4.0');
   const { producers, recordsPerTransaction, abortEvery, warmUpSeconds, seconds, transactions } = options;
   const numbers = [
     PARTITIONS,

@@ -300,7 +300,8 @@ describe('a connection of NetworkClient', () => {
     harness.socket.receive(bytes);
     const received = (await request).responses[0]!.partitions[0]!.records!;
     expect(received.equals(records)).toBe(true);
-    expect(received.buffer.byteLength).toBe(bytes.length - 4);
+    const memory = Buffer.from(received.buffer);
+    expect(memory.subarray(0, bytes.length - 4).equals(bytes.subarray(4))).toBe(true);
   });
 });
 
@@ -403,6 +404,18 @@ describe('a connection that fails', () => {
   });
 });
 
+describe('an answer with bytes behind its body', () => {
+  it('is read as if it ended with the body', async () => {
+    const harness = new Harness();
+    const request = harness.heartbeat();
+    await harness.handshake();
+    const whole = answer(HeartbeatResponse, 4, { errorCode: 27 }, headerOf(harness.last).correlationId);
+    harness.socket.receive(framed(Buffer.concat([whole.subarray(4), Buffer.alloc(3)])));
+    expect((await request).errorCode).toBe(27);
+    expect(harness.socket.destroyed).toBe(false);
+  });
+});
+
 describe('a hostile peer', () => {
   const attacks: readonly [string, (written: Buffer) => Buffer][] = [
     ['a frame above the limit', () => Buffer.from('7fffffff', 'hex')],
@@ -417,13 +430,6 @@ describe('a hostile peer', () => {
       written => {
         const whole = answer(HeartbeatResponse, 4, { errorCode: 0 }, headerOf(written).correlationId);
         return framed(whole.subarray(4, whole.length - 3));
-      },
-    ],
-    [
-      'bytes behind the body',
-      written => {
-        const whole = answer(HeartbeatResponse, 4, { errorCode: 0 }, headerOf(written).correlationId);
-        return framed(Buffer.concat([whole.subarray(4), Buffer.alloc(3)]));
       },
     ],
   ];

@@ -191,7 +191,7 @@ export class Bank {
     [role = '', ...args]: readonly string[],
     say: (words: string[]) => void,
   ): Promise<RunningCommand> {
-    const classPath = await compileJava('bank', '4.3.0');
+    const classPath = await compileJava('bank', '4.4.0');
     const { proxy, seconds } = this.options;
     const bootstrap = proxy?.bootstrap ?? this.cluster.bootstrap;
     const command = startCommand(

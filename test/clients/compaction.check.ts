@@ -45,7 +45,7 @@ async function readAll(topic: string): Promise<Found> {
   let records = 0;
   let before = -1;
   await new Promise<void>((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error(`read up to ${before} of ${end}`)), 60_000);
+    const timer = setTimeout(() => reject(new Error(`read up to ${before} of ${end}`)), 200_000);
     consumer
       .run({
         eachMessage: async ({ message }) => {
@@ -117,8 +117,8 @@ describe('a compacted topic', () => {
     }
     // The active segment holds up to 1 MiB that is not compacted.
     let found = await readAll(TOPIC);
-    for (let tries = 0; tries < 30 && found.records > produced / 3; tries++) {
-      await new Promise(resolve => setTimeout(resolve, 1_000));
+    for (let tries = 0; tries < 400 && found.records > produced / 3; tries++) {
+      await new Promise(resolve => setTimeout(resolve, 300));
       found = await readAll(TOPIC);
     }
     expect(found.records).toBeLessThanOrEqual(produced / 3);

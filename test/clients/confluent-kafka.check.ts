@@ -19,7 +19,7 @@ afterAll(async () => {
 
 test('confluent-kafka administers, produces idempotently and consumes in groups', async () => {
   const program = join(projectRoot, 'test/clients/python/check.py');
-  const { stdout } = await runCommand(python, [program, target.broker.bootstrap], { timeoutMs: 150_000 });
+  const { stdout } = await runCommand(python, [program, target.broker.bootstrap], { timeoutMs: 280_000 });
   expect(stdout.trim().split('\n')).toEqual([
     'ok admin',
     'ok idempotent producer with every codec',

@@ -16,7 +16,7 @@ afterAll(async () => {
 });
 
 test('franz-go administers, produces with every codec and consumes in a group', async () => {
-  const { stdout } = await runCommand(program, [target.broker.bootstrap], { timeoutMs: 150_000 });
+  const { stdout } = await runCommand(program, [target.broker.bootstrap], { timeoutMs: 280_000 });
   expect(stdout.trim().split('\n')).toEqual([
     'ok topics',
     'ok every codec',

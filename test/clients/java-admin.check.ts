@@ -12,10 +12,10 @@ afterAll(async () => {
   await target?.dispose();
 });
 
-test('the Admin client of Kafka 4.3 learns from the broker what Apache Kafka 4.3 tells it', async () => {
-  const { stdout } = await runJava('admin', '4.3.0', [target.broker.bootstrap, 'admin'], {
-    timeoutMs: 150_000,
+test('the Admin client of Kafka 4.4 learns from the broker what Apache Kafka 4.4 tells it', async () => {
+  const { stdout } = await runJava('admin', '4.4.0', [target.broker.bootstrap, 'admin'], {
+    timeoutMs: 280_000,
   });
-  // Recorded from Apache Kafka: TARGET=apache-kafka-4.3.0 npm run test:clients -- java-admin -u
+  // Recorded from Apache Kafka: TARGET=apache-kafka-4.4.0 npm run test:clients -- java-admin -u
   await expect(stdout).toMatchFileSnapshot('java/admin/expected.tsv');
 });

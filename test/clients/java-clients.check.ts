@@ -1,15 +1,27 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type StartedTarget, startTarget, targetName } from '../support/broker-target.ts';
-import { atLeast, JAVA_CLIENT_VERSIONS, type JavaClientVersion, runJava } from '../support/client-tools.ts';
+import { atLeast, JAVA_CLIENT_VERSIONS, type JavaClientVersion } from '../support/client-tools.ts';
+import { KafkaToolDriver } from './kafka-tool-driver.ts';
 import { createTopic, expectContiguous, type PrintedRecord, tabbedLines } from './records.ts';
 
 const PARTITIONS = 3;
 const RECORDS_PER_CODEC = 200;
+const NEWEST = '4.4.0';
+/** Written by the newest client. One that predates zstd is told so (UNSUPPORTED_COMPRESSION_TYPE): it is left out. */
+const NEW_TOPIC = 'new-to-old';
+const NEW_CODECS = ['none', 'gzip', 'snappy', 'lz4'];
 
 let target: StartedTarget;
+/** Runs the programs of the client that is under test. */
+let programs: KafkaToolDriver;
 
 beforeAll(async () => {
   target = await startTarget('java');
+  await createTopic(target.broker.bootstrap, NEW_TOPIC, PARTITIONS);
+  programs = await KafkaToolDriver.ofClient(NEWEST);
+  for (const codec of NEW_CODECS)
+    await produce(NEWEST, NEW_TOPIC, `new-${codec}`, `compression.type=${codec}`);
+  await programs.close();
 });
 
 afterAll(async () => {
@@ -18,7 +30,7 @@ afterAll(async () => {
 
 /** Apache Kafka 4.x refuses clients older than 2.1; our broker and Apache Kafka 3.9 do not. */
 const versions = JAVA_CLIENT_VERSIONS.filter(
-  version => targetName() !== 'apache-kafka-4.3.0' || atLeast(version, '2.1'),
+  version => !targetName().startsWith('apache-kafka-4') || atLeast(version, '2.1'),
 );
 
 function codecsOf(version: JavaClientVersion): string[] {
@@ -34,7 +46,7 @@ async function produce(
   ...config: string[]
 ): Promise<void> {
   const args = [target.broker.bootstrap, topic, `${PARTITIONS}`, `${RECORDS_PER_CODEC}`, label, ...config];
-  const { stdout } = await runJava('producer', version, args);
+  const stdout = await programs.runProgram('producer', version, args);
   expect(tabbedLines(stdout), `acknowledgements of ${label}`).toHaveLength(RECORDS_PER_CODEC);
 }
 
@@ -52,7 +64,7 @@ async function consumeInTwoLives(version: JavaClientVersion, topic: string, coun
   // The first life ends behind a poll: on a slow machine one may bring all that there is.
   const config = atLeast(version, '0.10') ? ['max.poll.records=20'] : [];
   const args = [target.broker.bootstrap, topic, group, `${count}`, ...config];
-  const { stdout } = await runJava('consumer', version, args);
+  const stdout = await programs.runProgram('consumer', version, args);
   const lines = tabbedLines(stdout);
   const inGroup = parseRecords(lines.filter(([life]) => life === '1' || life === '2'));
   const secondLife = lines.filter(([life]) => life === '2');
@@ -77,7 +89,12 @@ describe.each(versions)('Java client %s', version => {
   const total = codecsOf(version).length * RECORDS_PER_CODEC;
 
   beforeAll(async () => {
+    programs = await KafkaToolDriver.ofClient(version);
     await createTopic(target.broker.bootstrap, topic, PARTITIONS);
+  });
+
+  afterAll(async () => {
+    await programs.close();
   });
 
   test('produces with every codec that it knows', async () => {
@@ -91,10 +108,10 @@ describe.each(versions)('Java client %s', version => {
   });
 
   test.runIf(atLeast(version, '0.10.1'))('finds offsets by beginning, end and time', async () => {
-    const lookUp = async (timestamp: number) =>
-      tabbedLines(
-        (await runJava('offsets', version, [target.broker.bootstrap, topic, `${timestamp}`])).stdout,
-      ).map(line => line.map(Number));
+    const lookUp = async (timestamp: number) => {
+      const args = [target.broker.bootstrap, topic, `${timestamp}`];
+      return tabbedLines(await programs.runProgram('offsets', version, args)).map(line => line.map(Number));
+    };
     const early = await lookUp(1);
     expect(early).toHaveLength(PARTITIONS);
     expect(early.reduce((sum, [, , end = 0]) => sum + end, 0)).toBe(total);
@@ -114,7 +131,7 @@ describe.each(versions)('Java client %s', version => {
 
   test.runIf(atLeast(version, '0.11') && !atLeast(version, '4.0'))('administers topics', async () => {
     const name = `admin-${version}`;
-    const { stdout } = await runJava('admin-basic', version, [target.broker.bootstrap, name]);
+    const stdout = await programs.runProgram('admin-basic', version, [target.broker.bootstrap, name]);
     expect(tabbedLines(stdout)).toEqual([
       ['nodes', '1'],
       ['listed', 'true'],
@@ -127,24 +144,14 @@ describe.each(versions)('Java client %s', version => {
       ['listed after deletion', 'false'],
     ]);
   });
-});
 
-test('what the newest client wrote with any codec, the oldest consumers read', async () => {
-  const topic = 'new-to-old';
-  const readers = versions.filter(version => atLeast(version, '0.9') && !atLeast(version, '4.0'));
-  await createTopic(target.broker.bootstrap, topic, PARTITIONS);
-  // A client that predates zstd is told so by the broker (UNSUPPORTED_COMPRESSION_TYPE), so zstd is left out.
-  const codecs = ['none', 'gzip', 'snappy', 'lz4'];
-  for (const codec of codecs) {
-    const label = `new-${codec}`;
-    await produce('4.3.0', topic, label, `compression.type=${codec}`);
-  }
-  const count = codecs.length * RECORDS_PER_CODEC;
-  for (const version of readers) {
-    const args = [target.broker.bootstrap, topic, `new-to-old-${version}`, `${count}`];
-    const { stdout } = await runJava('consumer', version, args);
-    const read = parseRecords(tabbedLines(stdout).filter(([life]) => life !== 'seek'));
+  const isOlder = atLeast(version, '0.9') && !atLeast(version, '4.0');
+  test.runIf(isOlder)('reads what the newest client wrote with any codec', async () => {
+    const count = NEW_CODECS.length * RECORDS_PER_CODEC;
+    const args = [target.broker.bootstrap, NEW_TOPIC, `${NEW_TOPIC}-${version}`, `${count}`];
+    const lines = tabbedLines(await programs.runProgram('consumer', version, args));
+    const read = parseRecords(lines.filter(([life]) => life !== 'seek'));
     expectContiguous(read);
-    expect(new Set(read.map(record => record.value)).size, `read by ${version}`).toBe(count);
-  }
+    expect(new Set(read.map(record => record.value)).size).toBe(count);
+  });
 });

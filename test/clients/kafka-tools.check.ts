@@ -3,26 +3,35 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { runKafkaTool } from '../support/apache-kafka.ts';
 import { type StartedTarget, startTarget, targetName, temporaryFolder } from '../support/broker-target.ts';
-import type { CommandOptions } from '../support/run-command.ts';
+import { KafkaToolDriver } from './kafka-tool-driver.ts';
 
 const TOPIC = 'tools';
 const folder = temporaryFolder('tools');
 
 let target: StartedTarget;
+let tools: KafkaToolDriver;
 
 beforeAll(async () => {
   target = await startTarget('kafka-tools');
+  tools = await KafkaToolDriver.start();
 });
 
 afterAll(async () => {
+  await tools?.close();
   await target?.dispose();
   folder.remove();
 });
 
-/** Runs a tool of Apache Kafka 4.3 with `--bootstrap-server`. Returns its standard output. */
-async function tool(mainClass: string, args: string[], options: CommandOptions = {}): Promise<string> {
+/** Runs a tool of Apache Kafka 4.4 with `--bootstrap-server`. Returns its standard output. */
+function tool(mainClass: string, args: string[], input?: string): Promise<string> {
   const withServer = ['--bootstrap-server', target.broker.bootstrap, ...args];
-  return (await runKafkaTool(`org.apache.kafka.tools.${mainClass}`, withServer, options)).stdout;
+  return tools.runWell(`org.apache.kafka.tools.${mainClass}`, withServer, input);
+}
+
+/** As {@link tool}, for one that does a part of its work when its process ends. */
+async function alone(mainClass: string, args: string[]): Promise<string> {
+  const withServer = ['--bootstrap-server', target.broker.bootstrap, ...args];
+  return (await runKafkaTool(`org.apache.kafka.tools.${mainClass}`, withServer)).stdout;
 }
 
 /** Of each partition of the topic, in their order. `time` as ListOffsets has it. */
@@ -31,12 +40,7 @@ async function offsetsOf(topic: string, time: string): Promise<number[]> {
   return lines.map(line => Number(line.split(':')[2]));
 }
 
-async function configTool(args: string[]): Promise<string> {
-  const withServer = ['--bootstrap-server', target.broker.bootstrap, ...args];
-  return (await runKafkaTool('kafka.admin.ConfigCommand', withServer)).stdout;
-}
-
-describe('the command-line tools of Apache Kafka 4.3', () => {
+describe('the command-line tools of Apache Kafka 4.4', () => {
   test('TopicCommand creates, lists, describes, grows and deletes', async () => {
     const topics = (...args: string[]) => tool('TopicCommand', args);
     const created = await topics(
@@ -66,20 +70,32 @@ describe('the command-line tools of Apache Kafka 4.3', () => {
 
   test('ConfigCommand alters and describes topic and broker configurations', async () => {
     const entity = ['--entity-type', 'topics', '--entity-name', TOPIC];
-    await configTool(['--alter', ...entity, '--add-config', 'retention.ms=777,max.message.bytes=2000000']);
-    await configTool(['--alter', ...entity, '--delete-config', 'max.message.bytes']);
-    const described = await configTool(['--describe', ...entity]);
+    await tool('ConfigCommand', [
+      '--alter',
+      ...entity,
+      '--add-config',
+      'retention.ms=777,max.message.bytes=2000000',
+    ]);
+    await tool('ConfigCommand', ['--alter', ...entity, '--delete-config', 'max.message.bytes']);
+    const described = await tool('ConfigCommand', ['--describe', ...entity]);
     expect(described).toMatch(
       /retention\.ms=777 sensitive=false synonyms=\{DYNAMIC_TOPIC_CONFIG:retention\.ms=777/,
     );
     expect(described).not.toContain('max.message.bytes');
-    const all = await configTool(['--describe', '--all', '--entity-type', 'brokers', '--entity-name', '1']);
+    const all = await tool('ConfigCommand', [
+      '--describe',
+      '--all',
+      '--entity-type',
+      'brokers',
+      '--entity-name',
+      '1',
+    ]);
     expect(all).toContain('num.partitions=1');
   });
 
   test('ConsoleProducer and ConsoleConsumer pass keys and values through', async () => {
     const property = ['--reader-property', 'parse.key=true', '--reader-property', 'key.separator=:'];
-    await tool('ConsoleProducer', ['--topic', TOPIC, ...property], { input: 'a:one\nb:two\nc:three\n' });
+    await tool('ConsoleProducer', ['--topic', TOPIC, ...property], 'a:one\nb:two\nc:three\n');
     const printKeys = ['--formatter-property', 'print.key=true', '--formatter-property', 'key.separator=:'];
     const limits = ['--max-messages', '3', '--timeout-ms', '30000'];
     const group = ['--group', 'console', '--from-beginning'];
@@ -112,7 +128,7 @@ describe('the command-line tools of Apache Kafka 4.3', () => {
 
   test('DeleteRecordsCommand deletes up to an offset and up to the high watermark, and names what it cannot', async () => {
     await tool('TopicCommand', ['--create', '--topic', 'shrinking', '--partitions', '2']);
-    await tool('ConsoleProducer', ['--topic', 'shrinking'], { input: 'a\nb\nc\nd\n' });
+    await tool('ConsoleProducer', ['--topic', 'shrinking'], 'a\nb\nc\nd\n');
     const sizes = await offsetsOf('shrinking', '-1');
     const full = sizes.indexOf(Math.max(...sizes));
     const remove = async (...offsets: [partition: number, offset: number][]) => {
@@ -132,7 +148,7 @@ describe('the command-line tools of Apache Kafka 4.3', () => {
 
   test('VerifiableProducer and VerifiableConsumer agree on every record', async () => {
     await tool('TopicCommand', ['--create', '--topic', 'verified', '--partitions', '3']);
-    const produced = await tool('VerifiableProducer', [
+    const produced = await alone('VerifiableProducer', [
       '--topic',
       'verified',
       '--max-messages',
@@ -142,7 +158,7 @@ describe('the command-line tools of Apache Kafka 4.3', () => {
     ]);
     const sends = jsonLines(produced).filter(({ name }) => name === 'producer_send_success');
     expect(sends).toHaveLength(2000);
-    const consumed = await tool('VerifiableConsumer', [
+    const consumed = await alone('VerifiableConsumer', [
       '--topic',
       'verified',
       '--group-id',

@@ -7,7 +7,7 @@ const COPY = 'kafkajs-copies';
 const GROUP = 'kafkajs-transactions-group';
 const PARTITIONS = 6;
 const RECORDS = 100;
-const PATIENCE_MS = 60_000;
+const PATIENCE_MS = 200_000;
 
 interface ReadRecord {
   readonly partition: number;

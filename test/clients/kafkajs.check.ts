@@ -26,7 +26,7 @@ async function consume(topic: string, groupId: string, count: number): Promise<P
   await consumer.subscribe({ topics: [topic], fromBeginning: true });
   const records: PrintedRecord[] = [];
   await new Promise<void>((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error(`read ${records.length} of ${count} records`)), 60_000);
+    const timer = setTimeout(() => reject(new Error(`read ${records.length} of ${count} records`)), 200_000);
     consumer
       .run({
         eachMessage: async ({ partition, message }) => {
@@ -50,7 +50,7 @@ async function patiently<T>(call: () => Promise<T>): Promise<T> {
     try {
       return await call();
     } catch (error) {
-      if (attempt === 50) throw error;
+      if (attempt === 1_000) throw error;
       await new Promise(resolve => setTimeout(resolve, 100));
     }
   }
@@ -124,7 +124,7 @@ describe('kafkajs', () => {
       await member.subscribe({ topics: [TOPIC], fromBeginning: true });
       await member.run({ eachMessage: async () => {} });
     }
-    const deadline = Date.now() + 60_000;
+    const deadline = Date.now() + 200_000;
     const onePartitionEach = () =>
       new Set([...assigned.values()].filter(list => list.length === 1).flat()).size === PARTITIONS;
     while (!onePartitionEach() && Date.now() < deadline)

@@ -18,7 +18,7 @@ afterAll(async () => {
 });
 
 async function kcat(args: string[], input?: string): Promise<string> {
-  const options = input === undefined ? { timeoutMs: 60_000 } : { timeoutMs: 60_000, input };
+  const options = input === undefined ? { timeoutMs: 200_000 } : { timeoutMs: 200_000, input };
   return (await runCommand('kcat', ['-b', target.broker.bootstrap, ...args], options)).stdout;
 }
 

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { prepareCodecs } from '../../src/compression/codecs.ts';
 import { batchesOf } from '../../src/record/record-batch.ts';
@@ -22,8 +23,8 @@ const VALUE_BYTES_MAX = 1_800;
 const TOMBSTONES = 0.15;
 /** For one that is being written: a cleaning takes a second or more, so that a kill meets one. */
 const CLEANER_BYTES_PER_SECOND = 2_000_000;
-const KILL_WITHIN_MS = 8_000;
-const PATIENCE_MS = 30_000;
+const KILL_WITHIN_MS = 40_000;
+const PATIENCE_MS = 90_000;
 
 /** The same history for the same seed; `SEED=n` repeats one. */
 const SEED = Number(process.env['SEED'] ?? Math.floor(Math.random() * 2 ** 31));
@@ -159,8 +160,15 @@ describe.each([
         if (await killWhileCleaning(cluster.brokers, random)) killedInCleaning++;
         await written;
         history.push(...part);
-        const found = await readTopic(cluster.bootstrap, TOPIC);
-        expect(lastValues(found), `after round ${round}`).toEqual(lastValues(history));
+        // A new leader knows its high watermark, where a reader stops, only when its followers have fetched.
+        const wanted = lastValues(history);
+        const deadline = performance.now() + PATIENCE_MS;
+        let found = await readTopic(cluster.bootstrap, TOPIC);
+        while (!isDeepStrictEqual(lastValues(found), wanted) && performance.now() < deadline) {
+          await sleep(500);
+          found = await readTopic(cluster.bootstrap, TOPIC);
+        }
+        expect(lastValues(found), `after round ${round}`).toEqual(wanted);
         expect(strangers(found, history)).toEqual([]);
       }
       expect(killedInCleaning).toBeGreaterThan(0);

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, type ExpectStatic, expect, test } from 'vitest';
 import { ApiKeys } from '../../src/protocol/api-keys.ts';
 import { errorName } from '../../src/protocol/errors.ts';
 import { ProduceResponse } from '../../src/protocol/messages/00-produce.ts';
@@ -86,10 +86,10 @@ const SECOND: readonly ApiName[] = ['Produce', 'EndTxn', 'TxnOffsetCommit'];
 
 const CLIENTS: readonly Client[] = [
   {
-    name: 'the Java client 4.3.0',
+    name: 'the Java client 4.4.0',
     protocol: 2,
     apis: SECOND,
-    start: (bootstrap, clientId) => StepsProgram.java('4.3.0', bootstrap, clientId),
+    start: (bootstrap, clientId) => StepsProgram.java('4.4.0', bootstrap, clientId),
   },
   {
     name: 'the Java client 3.9.1',
@@ -169,7 +169,7 @@ describe.each([1, 3])(`late bytes on ${targetName()}, brokers: %i`, size => {
     });
     await proxy.start(cluster.nodes.map(({ process }) => process.port));
     await cluster.start();
-    reader = await StepsProgram.java('4.3.0', proxy.bootstrap, 'reader');
+    reader = await StepsProgram.java('4.4.0', proxy.bootstrap, 'reader');
   });
 
   afterAll(async () => {
@@ -287,7 +287,8 @@ describe.each([1, 3])(`late bytes on ${targetName()}, brokers: %i`, size => {
   // there.
   const clients = CLIENTS.filter(({ protocol }) => size === 1 || protocol === 2);
 
-  describe.each(clients)('of $name', ({ name, protocol, apis, start }) => {
+  // Most of a scenario is waiting: the clients go beside each other.
+  describe.concurrent.each(clients)('of $name', ({ name, protocol, apis, start }) => {
     const clientId = name.replaceAll(/[^\w.]+/g, '-');
     let client: StepsProgram;
 
@@ -301,7 +302,10 @@ describe.each([1, 3])(`late bytes on ${targetName()}, brokers: %i`, size => {
 
     const scenario = () => new Scenario(client, clientId, apis.includes('TxnOffsetCommit'));
 
-    async function leavesTheNext(api: ApiName, moment: Moment, first: End, second: End): Promise<void> {
+    async function leavesTheNext(
+      { expect }: { expect: ExpectStatic },
+      ...[api, moment, first, second]: readonly [ApiName, Moment, End, End]
+    ): Promise<void> {
       const run = scenario();
       await run.runFirst(api, first);
       if (moment === 'written') await run.writeSecond();
@@ -315,7 +319,7 @@ describe.each([1, 3])(`late bytes on ${targetName()}, brokers: %i`, size => {
       expect.soft(await run.contents(), run.name).toEqual(run.expected(first, second, 4));
     }
 
-    describe.each(apis)('a late %s', api => {
+    describe.sequential.each(apis)('a late %s', api => {
       const moments = MOMENTS.filter(moment => !touches(protocol, api, moment));
       const cases = moments.flatMap(moment =>
         ENDS.flatMap(first => {
@@ -324,24 +328,27 @@ describe.each([1, 3])(`late bytes on ${targetName()}, brokers: %i`, size => {
         }),
       );
 
-      test.each(cases)(
+      test.for(cases)(
         'leaves the next transaction as it is: %s, after %s, then %s',
-        (moment, first, second) => leavesTheNext(api, moment, first, second),
+        ([moment, first, second], context) => leavesTheNext(context, api, moment, first, second),
       );
     });
 
-    test('speaks the protocol that it is taken to speak, and was late each time', () => {
-      expect(proxy.heldCount).toBeGreaterThan(0);
-      expect(proxy.releasedCount).toBe(proxy.heldCount);
+    test('speaks the protocol that it is taken to speak', () => {
       const versions = [...proxy.countsOf(ApiKeys.END_TXN, clientId).keys()];
       expect(versions.map(version => (version < SECOND_PROTOCOL_END_TXN ? 1 : 2))).toEqual([protocol]);
     });
   });
 
+  test('were late each time', () => {
+    expect(proxy.heldCount).toBeGreaterThan(0);
+    expect(proxy.releasedCount).toBe(proxy.heldCount);
+  });
+
   test.runIf(size === 1)(`is one of the next transaction at ${TRANSACTION_VERSION} 1`, async () => {
     await setFeature(cluster, TRANSACTION_VERSION, 1);
     const clientId = 'first-protocol';
-    const client = await StepsProgram.java('4.3.0', proxy.bootstrap, clientId);
+    const client = await StepsProgram.java('4.4.0', proxy.bootstrap, clientId);
     try {
       for (const first of ENDS) {
         const run = new Scenario(client, clientId, true);

@@ -1,29 +1,31 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { runKafkaTool } from '../support/apache-kafka.ts';
 import { type StartedTarget, startTarget, temporaryFolder } from '../support/broker-target.ts';
+import { KafkaToolDriver } from './kafka-tool-driver.ts';
 
 const folder = temporaryFolder('log-dirs');
 const DIRS = ['one', 'two'].map(name => join(folder.path, name));
 const TOPIC = 'moving';
 
 let target: StartedTarget;
+let tools: KafkaToolDriver;
 
 beforeAll(async () => {
   for (const dir of DIRS) mkdirSync(dir);
   const properties = { 'log.dirs': DIRS.join(','), 'metadata.log.dir': DIRS[0]! };
   target = await startTarget('log-dirs', { properties });
+  tools = await KafkaToolDriver.start();
 });
 
 afterAll(async () => {
+  await tools?.close();
   await target?.dispose();
   folder.remove();
 });
 
-async function tool(mainClass: string, args: string[], input?: string): Promise<string> {
-  const withServer = ['--bootstrap-server', target.broker.bootstrap, ...args];
-  return (await runKafkaTool(mainClass, withServer, input === undefined ? {} : { input })).stdout;
+function tool(mainClass: string, args: string[], input?: string): Promise<string> {
+  return tools.runWell(mainClass, ['--bootstrap-server', target.broker.bootstrap, ...args], input);
 }
 
 interface ShownReplica {
@@ -75,7 +77,7 @@ describe('kafka-reassign-partitions between the log directories of a broker', ()
       `Successfully started moving log directory to ${wanted} for replica ${TOPIC}-0`,
     );
     await expect
-      .poll(() => reassign('--verify'), { timeout: 60_000 })
+      .poll(() => reassign('--verify'), { timeout: 200_000 })
       .toMatch(new RegExp(`Reassignment of replica ${TOPIC}-0-1 completed successfully`));
     const shown = await described();
     expect(directoryOf(shown)).toBe(wanted);
@@ -86,7 +88,7 @@ describe('kafka-reassign-partitions between the log directories of a broker', ()
     expect(records.length).toBe(1000);
     expect(new Set(records).size).toBe(1000);
     await expect
-      .poll(() => readdirSync(before).filter(name => name.startsWith(TOPIC)), { timeout: 90_000 })
+      .poll(() => readdirSync(before).filter(name => name.startsWith(TOPIC)), { timeout: 200_000 })
       .toEqual([]);
     expect(readdirSync(wanted).filter(name => name.startsWith(TOPIC))).toEqual([`${TOPIC}-0`]);
   });
@@ -97,13 +99,16 @@ describe('kafka-reassign-partitions between the log directories of a broker', ()
     const reassign = mover(wanted);
     await reassign('--execute', '--replica-alter-log-dirs-throttle', '500');
     const names = () => readdirSync(wanted).filter(name => name.startsWith(TOPIC));
-    await expect.poll(names, { timeout: 10_000 }).toEqual([expect.stringMatching(/-future$/)]);
+    await expect.poll(names, { timeout: 60_000 }).toEqual([expect.stringMatching(/-future$/)]);
     await target.broker.kill();
     expect(names()).toEqual([expect.stringMatching(/-future$/)]);
     await target.broker.start();
-    await expect.poll(names, { timeout: 120_000, interval: 500 }).toEqual([`${TOPIC}-0`]);
+    const unthrottled = 'replica.alter.log.dirs.io.max.bytes.per.second=100000000';
+    const broker = ['--entity-type', 'brokers', '--entity-name', '1', '--add-config', unthrottled];
+    await tool('org.apache.kafka.tools.ConfigCommand', ['--alter', ...broker]);
+    await expect.poll(names, { timeout: 200_000, interval: 500 }).toEqual([`${TOPIC}-0`]);
     await expect
-      .poll(() => reassign('--verify'), { timeout: 60_000 })
+      .poll(() => reassign('--verify'), { timeout: 200_000 })
       .toMatch(new RegExp(`Reassignment of replica ${TOPIC}-0-1 completed successfully`));
     expect(directoryOf(await described())).toBe(wanted);
     const args = ['--topic', TOPIC, '--from-beginning', '--max-messages', '1000', '--timeout-ms', '30000'];

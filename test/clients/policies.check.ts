@@ -4,7 +4,7 @@ import { type StartedTarget, startTarget } from '../support/broker-target.ts';
 import { projectRoot } from '../support/project.ts';
 import { KafkaToolDriver } from './kafka-tool-driver.ts';
 
-/* What somebody with the tools of Apache Kafka 4.3 reads when a policy of ours refuses. */
+/* What somebody with the tools of Apache Kafka 4.4 reads when a policy of ours refuses. */
 
 const POLICIES = join(projectRoot, 'test/tools/policies');
 
@@ -39,7 +39,7 @@ async function output(mainClass: string, ...args: string[]): Promise<string> {
 
 test('kafka-topics and kafka-configs print the words of the policy', async () => {
   const topics = (...args: string[]) => output('org.apache.kafka.tools.TopicCommand', ...args);
-  const configs = (...args: string[]) => output('kafka.admin.ConfigCommand', '--alter', ...args);
+  const configs = (...args: string[]) => output('org.apache.kafka.tools.ConfigCommand', '--alter', ...args);
   const refused = await topics('--create', '--topic', 'many', '--partitions', '7');
   expect(refused).toMatch(/^exit code 1/);
   expect(refused).toContain('many: 6 partitions are enough, not 7');

@@ -34,7 +34,7 @@ function clientOf(clientId: string): Kafka {
 
 async function configs(...args: string[]): Promise<string> {
   const withServer = ['--bootstrap-server', target.broker.bootstrap, ...args];
-  const { exitCode, stdout, stderr } = await tools.run('kafka.admin.ConfigCommand', withServer);
+  const { exitCode, stdout, stderr } = await tools.run('org.apache.kafka.tools.ConfigCommand', withServer);
   expect(exitCode, stderr).toBe(0);
   return stdout;
 }

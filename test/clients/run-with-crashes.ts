@@ -1,7 +1,7 @@
 import type { BrokerProcess } from '../support/broker-process.ts';
 import { startCommand } from '../support/run-command.ts';
 
-const PROGRAM_MS = 170_000;
+const PROGRAM_MS = 280_000;
 
 /**
  * Runs a client's program to its end and returns what it printed. At each of its lines "pause TAB step" the broker is

@@ -11,13 +11,14 @@ import { type RunningCommand, startCommand } from '../support/run-command.ts';
 import { tabbedLines } from './records.ts';
 
 const PROGRAM_MS = 600_000;
-const STEP_MS = 60_000;
+const STEP_MS = 120_000;
 
 /** A program of `test/clients/{java,python,go}` with the name `steps`: a client that does what it is told. */
 export class StepsProgram {
   private readonly command: RunningCommand;
   private readonly lines: string[][] = [];
   private wake: () => void = () => {};
+  private last: Promise<unknown> = Promise.resolve();
 
   private constructor(file: string, args: readonly string[]) {
     this.command = startCommand(file, args, {
@@ -44,8 +45,19 @@ export class StepsProgram {
     return new StepsProgram(await buildFranzGo('steps'), [bootstrap, clientId]);
   }
 
-  /** Does one step. Returns the lines that it printed; rejects if it failed. */
-  async step(...words: readonly (string | number)[]): Promise<string[][]> {
+  /** Does one step when those before it are done. Returns the lines that it printed; rejects if it failed. */
+  step(...words: readonly (string | number)[]): Promise<string[][]> {
+    const result = this.last.then(() => this.stepNow(words));
+    this.last = result.catch(() => {});
+    return result;
+  }
+
+  async close(): Promise<void> {
+    this.command.child.stdin?.end();
+    await this.command.result.catch(() => {});
+  }
+
+  private async stepNow(words: readonly (string | number)[]): Promise<string[][]> {
     this.command.child.stdin?.write(`${words.join('\t')}\n`);
     const answered = new Promise<string[]>((resolve, reject) => {
       const timer = setTimeout(() => reject(new Error(`${words.join(' ')}: no answer`)), STEP_MS);
@@ -64,10 +76,5 @@ export class StepsProgram {
     const printed = this.lines.splice(0).slice(0, -1);
     if (kind === 'failed') throw new Error(`${words.join(' ')}: ${reason.join(' ')}`);
     return printed;
-  }
-
-  async close(): Promise<void> {
-    this.command.child.stdin?.end();
-    await this.command.result.catch(() => {});
   }
 }

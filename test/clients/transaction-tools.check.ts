@@ -5,7 +5,7 @@ import { sortedLines, ToolSide } from '../oracle/tool-side.ts';
 import { WireProducer } from '../oracle/wire-producer.ts';
 
 /*
- * kafka-transactions of Apache Kafka 4.3 in all its commands. Each goes to a broker of ours and to one of Apache Kafka,
+ * kafka-transactions of Apache Kafka 4.4 in all its commands. Each goes to a broker of ours and to one of Apache Kafka,
  * where the same transactions were begun, ended and left, and must have the same exit code and the same output but for
  * producer ids and times.
  */
@@ -30,7 +30,7 @@ const producers: WireProducer[] = [];
 const hanging: WireProducer[] = [];
 
 beforeAll(async () => {
-  for (const name of [targetName(), 'apache-kafka-4.3.0'] as const) {
+  for (const name of [targetName(), 'apache-kafka-4.4.0'] as const) {
     const side = await ToolSide.startOne(name, {
       // So that a partition can have a transaction that its coordinator does not know.
       'transaction.partition.verification.enable': 'false',
@@ -118,7 +118,7 @@ async function same(command: Command | readonly string[], expected: RegExp): Pro
 
 /** Waits until both sides answer with what is expected, and holds the answers against each other. */
 async function eventually(command: readonly string[], expected: RegExp): Promise<void> {
-  const patience = { timeout: 30_000, interval: 300 };
+  const patience = { timeout: 120_000, interval: 300 };
   await Promise.all(
     sides.map((side, index) =>
       expect.poll(() => outputOf(side, index, () => command), patience).toMatch(expected),
@@ -130,7 +130,7 @@ async function eventually(command: readonly string[], expected: RegExp): Promise
 const SUCCESS = /^exit code 0/m;
 const FAILURE = /^exit code 1/m;
 
-describe(`kafka-transactions of Apache Kafka 4.3 says of ${targetName()} what it says of Apache Kafka`, () => {
+describe(`kafka-transactions of Apache Kafka 4.4 says of ${targetName()} what it says of Apache Kafka`, () => {
   test('list', async () => {
     await eventually(['list'], /aborted 1 <number> CompleteAbort\ncommitted 1 <number> CompleteCommit/);
     await same(['list'], /idle 1 <number> Empty\nlost 1 <number> Empty\nongoing 1 <number> Ongoing/);

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import type { BrokerProcess } from '../support/broker-process.ts';
 import { type StartedTarget, startTarget, targetName } from '../support/broker-target.ts';
 import {
   atLeast,
@@ -19,10 +20,12 @@ const PARTITIONS = 6;
 const RECORDS = 100;
 const TRANSACTIONS = 4;
 
-let target: StartedTarget;
+// Most of the time a client waits for a broker to come back, or for the timeout of a transaction.
+vi.setConfig({ maxConcurrency: 4 });
 
-beforeAll(async () => {
-  target = await startTarget('transactions', {
+/** For each client one of its own, because it is killed in the middle of the client's transactions. */
+function startBroker(): Promise<StartedTarget> {
+  return startTarget('transactions', {
     properties: {
       // A broker of Apache Kafka that was killed gets in again when its session is over.
       'broker.heartbeat.interval.ms': '500',
@@ -32,15 +35,16 @@ beforeAll(async () => {
       'offsets.topic.num.partitions': '4',
     },
   });
-});
+}
 
-afterAll(async () => {
-  await target?.dispose();
-});
+async function withBroker(check: (broker: BrokerProcess) => Promise<void>): Promise<void> {
+  const { broker, dispose } = await startBroker();
+  await check(broker).finally(dispose);
+}
 
 /** Transactions came in 0.11. Apache Kafka 4.x refuses clients older than 2.1; our broker and 3.9 do not. */
 const versions = JAVA_CLIENT_VERSIONS.filter(version =>
-  atLeast(version, targetName() === 'apache-kafka-4.3.0' ? '2.1' : '0.11'),
+  atLeast(version, targetName().startsWith('apache-kafka-4') ? '2.1' : '0.11'),
 );
 
 interface TopicRecord {
@@ -71,8 +75,8 @@ const sortedValues = (records: readonly TopicRecord[]) => records.map(({ value }
 const inPartition = (records: readonly TopicRecord[], partition: number) =>
   records.filter(record => record.partition === partition);
 
-async function committedOffsets(groupId: string, topic: string) {
-  const kafka = new Kafka({ brokers: [target.broker.bootstrap], logLevel: logLevel.NOTHING });
+async function committedOffsets(bootstrap: string, groupId: string, topic: string) {
+  const kafka = new Kafka({ brokers: [bootstrap], logLevel: logLevel.NOTHING });
   const admin = kafka.admin();
   await admin.connect();
   try {
@@ -84,49 +88,50 @@ async function committedOffsets(groupId: string, topic: string) {
   }
 }
 
-test("kafkajs's transactions are read when committed, and their offsets with them", async () => {
-  const kafka = new Kafka({
-    brokers: [target.broker.bootstrap],
-    clientId: 'check',
-    logLevel: logLevel.NOTHING,
-  });
-  await checkKafkajs(kafka, async () => {
-    await target.broker.kill();
-    await target.broker.start();
-  });
-});
+test.concurrent("kafkajs's transactions are read when committed, and their offsets with them", () =>
+  withBroker(async broker => {
+    const kafka = new Kafka({ brokers: [broker.bootstrap], clientId: 'check', logLevel: logLevel.NOTHING });
+    await checkKafkajs(kafka, async () => {
+      await broker.kill();
+      await broker.start();
+    });
+  }));
 
-test("confluent-kafka's transactions are read when committed, and their offsets with them", async () => {
-  const program = join(projectRoot, 'test/clients/python/transactions.py');
-  const output = await runWithCrashes(target.broker, await fetchPython(), [program, target.broker.bootstrap]);
-  expect(stepsOf(output)).toEqual([
-    'ok transactions',
-    'ok consume, transform, produce',
-    'ok fencing',
-    'ok timeout',
-    'ok both isolation levels',
-  ]);
-});
+test.concurrent("confluent-kafka's transactions are read when committed, and their offsets with them", () =>
+  withBroker(async broker => {
+    const program = join(projectRoot, 'test/clients/python/transactions.py');
+    const output = await runWithCrashes(broker, await fetchPython(), [program, broker.bootstrap]);
+    expect(stepsOf(output)).toEqual([
+      'ok transactions',
+      'ok consume, transform, produce',
+      'ok fencing',
+      'ok timeout',
+      'ok both isolation levels',
+    ]);
+  }));
 
-test("franz-go's group sessions copy each record once", async () => {
-  const program = await buildFranzGo('transactions');
-  const output = await runWithCrashes(target.broker, program, [target.broker.bootstrap]);
-  expect(stepsOf(output)).toEqual([
-    'ok transactions',
-    'ok group sessions',
-    'ok fencing',
-    'ok timeout',
-    'ok both isolation levels',
-  ]);
-});
+test.concurrent("franz-go's group sessions copy each record once", () =>
+  withBroker(async broker => {
+    const program = await buildFranzGo('transactions');
+    const output = await runWithCrashes(broker, program, [broker.bootstrap]);
+    expect(stepsOf(output)).toEqual([
+      'ok transactions',
+      'ok group sessions',
+      'ok fencing',
+      'ok timeout',
+      'ok both isolation levels',
+    ]);
+  }));
 
 const stepsOf = (output: string) => output.split('\n').filter(line => line.startsWith('ok '));
 
-describe.each(versions)('transactions of the Java client %s', version => {
+describe.concurrent.each(versions)('transactions of the Java client %s', version => {
   const prefix = `java-${version}`;
+  let target: StartedTarget;
   let lines: string[][] = [];
 
   beforeAll(async () => {
+    target = await startBroker();
     for (const topic of ['in', 'out']) {
       await createTopic(target.broker.bootstrap, `${prefix}-${topic}`, PARTITIONS);
     }
@@ -134,7 +139,11 @@ describe.each(versions)('transactions of the Java client %s', version => {
     const program = [...JAVA_FLAGS, '-cp', classPath, 'Main'];
     const args = [...program, target.broker.bootstrap, prefix, `${TRANSACTIONS}`];
     lines = tabbedLines(await runWithCrashes(target.broker, 'java', args));
-  }, 180_000);
+  });
+
+  afterAll(async () => {
+    await target?.dispose();
+  });
 
   const linesOf = (wanted: string) => lines.filter(([kind]) => kind === wanted).map(line => line.slice(1));
 
@@ -163,7 +172,7 @@ describe.each(versions)('transactions of the Java client %s', version => {
   test('copy each record once, in order, with offsets that follow exactly', async () => {
     const copied = recordsOf(lines, 'read_committed', 'out');
     const source = recordsOf(lines, 'read_committed', 'in').filter(({ value }) => value.startsWith('write-'));
-    const offsets = await committedOffsets(`${prefix}-group`, `${prefix}-in`);
+    const offsets = await committedOffsets(target.broker.bootstrap, `${prefix}-group`, `${prefix}-in`);
     for (let partition = 0; partition < PARTITIONS; partition++) {
       const from = inPartition(source, partition);
       const expected = from.map(({ value }) => `kept-${value}`);

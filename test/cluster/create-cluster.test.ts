@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Admin, type Consumer, Kafka, logLevel, Partitioners, type Producer } from 'kafkajs';
@@ -104,7 +104,7 @@ async function until(condition: () => boolean | Promise<boolean>): Promise<void>
 const numbered = (name: string, count: number): string[] =>
   Array.from({ length: count }, (_, at) => `${name}-${at}`);
 
-describe('a cluster in this process', { timeout: 60_000 }, () => {
+describe('a cluster in this process', () => {
   test('carries records from a producer with acks=all to a consumer of a group', async () => {
     const cluster = await start({ brokers: 3 });
     await createTopic(cluster, 'orders', 6);
@@ -308,7 +308,7 @@ describe('a cluster in this process', { timeout: 60_000 }, () => {
     const admin = await connectAdmin(cluster);
     // kafkajs does not know a broker again at once that was away.
     const expectLevel = (node: Node, level: string) =>
-      expect.poll(() => rootLevel(node).catch(String), { timeout: 20_000 }).toBe(level);
+      expect.poll(() => rootLevel(node).catch(String), { timeout: 60_000 }).toBe(level);
     await expectLevel(one, 'FATAL');
     await expectLevel(two, 'DEBUG');
     logger.entries.length = 0;
@@ -328,6 +328,25 @@ describe('a cluster in this process', { timeout: 60_000 }, () => {
     await expect(createCluster({ brokers: 1, properties: { 'num.partitons': 3 } })).rejects.toThrow(
       'the nearest known one is num.partitions',
     );
+  });
+
+  test('says at once that a directory cannot be used', async () => {
+    const directory = mkdtempSync(join(tmpdir(), 'odradek-impossible-'));
+    writeFileSync(join(directory, 'file'), '');
+    for (const impossible of [join(directory, 'file/below'), '/proc/none', join(directory, 'a,b')]) {
+      await expect(createCluster({ brokers: 1, directory: impossible })).rejects.toThrow(
+        `directory: '${impossible}' `,
+      );
+    }
+    rmSync(directory, { recursive: true });
+  });
+
+  test('says soon that there is no such topic or partition', async () => {
+    const cluster = await createCluster({ brokers: 1 });
+    await expect(cluster.leaderOf('orders', 0)).rejects.toThrow(
+      'there is no partition orders-0 after 1 s: create the topic first',
+    );
+    await cluster.close();
   });
 
   test('leaves nothing behind when it is closed', async () => {

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { Errors } from '../../src/protocol/errors.ts';
 import {
   produceBatches,
   SPARE_CONTROLLER,
@@ -8,13 +9,15 @@ import {
   ToolSide,
   withoutNumbers,
 } from '../oracle/tool-side.ts';
-import { runKafkaTool } from '../support/apache-kafka.ts';
+import { WireClient } from '../oracle/wire-client.ts';
+import { startKafkaTool } from '../support/apache-kafka.ts';
 import { targetName } from '../support/broker-target.ts';
-import type { ClusterNode, TopicMetadata } from '../support/cluster-process.ts';
+import { askMetadata, type ClusterNode, type TopicMetadata } from '../support/cluster-process.ts';
 import { describeQuorum } from '../support/cluster-process-admin.ts';
+import type { RunningCommand } from '../support/run-command.ts';
 
 /*
- * The tools of Apache Kafka 4.3 that are about a cluster: every command goes to three brokers of ours and to three of
+ * The tools of Apache Kafka 4.4 that are about a cluster: every command goes to three brokers of ours and to three of
  * Apache Kafka, set up alike, and must have the same exit code and the same output. What is normalised is in
  * `test/oracle/tool-side.ts`, the sentences that are our own in `test/oracle/tool-words.ts`; what depends on who leads
  * the quorum, on chance or on time is taken out where a command is run.
@@ -29,10 +32,12 @@ interface Options {
   readonly normalise?: (text: string) => string;
 }
 
+const PATIENCE_MS = 90_000;
+
 const sides: ToolSide[] = [];
 
 beforeAll(async () => {
-  for (const name of [targetName(), 'apache-kafka-4.3.0'] as const) sides.push(await ToolSide.start(name));
+  for (const name of [targetName(), 'apache-kafka-4.4.0'] as const) sides.push(await ToolSide.start(name));
 });
 
 afterAll(async () => {
@@ -55,7 +60,7 @@ async function same(command: (side: ToolSide) => Arguments, options: Options = {
  * others, and the one it still asks turns it away without having done anything.
  */
 async function outputOfLeader(side: ToolSide, command: Arguments): Promise<string> {
-  const deadline = Date.now() + 30_000;
+  const deadline = Date.now() + PATIENCE_MS;
   for (;;) {
     const output = await side.output(command);
     if (!output.includes('NotLeaderOrFollowerException') || Date.now() > deadline) return output;
@@ -96,9 +101,31 @@ const jsonInOrder = (text: string): string => text.replaceAll(/^\{.*$/gm, json =
 async function until(topic: string, what: string, wanted: (topic: TopicMetadata) => boolean): Promise<void> {
   await Promise.all(
     sides.map(({ cluster, name }) =>
-      cluster.eventually(`${topic} of ${name}: ${what}`, 40_000, async () => {
+      cluster.eventually(`${topic} of ${name}: ${what}`, PATIENCE_MS, async () => {
         const found = (await cluster.metadata([topic])).topics[0];
         return found !== undefined && wanted(found) ? true : undefined;
+      }),
+    ),
+  );
+}
+
+/** Waits until no broker of either side has the topics any more: a tool may ask any of them. */
+async function untilGone(...names: readonly string[]): Promise<void> {
+  await Promise.all(
+    sides.map(({ cluster, name }) =>
+      cluster.eventually(`deletion of ${names} from ${name}`, PATIENCE_MS, async () => {
+        const found = cluster.brokers.map(async ({ process }) => {
+          const client = await WireClient.open(process.port, PATIENCE_MS);
+          try {
+            return (await askMetadata(client, names)).topics;
+          } finally {
+            client.close();
+          }
+        });
+        const topicsOfAll = (await Promise.all(found)).flat();
+        return topicsOfAll.every(({ errorCode }) => errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION)
+          ? true
+          : undefined;
       }),
     ),
   );
@@ -130,7 +157,7 @@ const plan = (topic: string, ...replicas: (readonly number[])[]): string =>
     partitions: replicas.map((ids, partition) => ({ topic, partition, replicas: ids })),
   });
 
-describe(`the cluster tools of Apache Kafka 4.3 say of ${targetName()} what they say of Apache Kafka`, () => {
+describe(`the cluster tools of Apache Kafka 4.4 say of ${targetName()} what they say of Apache Kafka`, () => {
   test('kafka-topics creates', async () => {
     const placed = ['--replica-assignment', '1:2:3,2:3:1,3:1:2'];
     await topics(['--create', '--topic', 'tools', ...placed], { expected: /Created topic tools\./ });
@@ -259,9 +286,7 @@ describe(`the cluster tools of Apache Kafka 4.3 say of ${targetName()} what they
     await cluster('unregister', controller, '--id', '99');
   });
 
-  test('kafka-metadata-quorum describes the quorum and changes its voters', {
-    timeout: 240_000,
-  }, async () => {
+  test('kafka-metadata-quorum describes the quorum and changes its voters', async () => {
     const settled = async (voters: number): Promise<void> => {
       for (const { cluster } of sides) {
         // A leader that was removed goes on for a moment, and turns away what comes next.
@@ -343,7 +368,7 @@ describe(`the cluster tools of Apache Kafka 4.3 say of ${targetName()} what they
     const anyEpoch = (text: string): string => text.replaceAll(/Epoch: \d+/g, 'Epoch: <number>');
     const described = {
       normalise: anyEpoch,
-      expected: /metadata\.version .*FinalizedVersionLevel: 4\.3-IV0/,
+      expected: /metadata\.version .*FinalizedVersionLevel: 4\.4-IV2/,
     };
     for (const by of [server, controller]) {
       await features(['describe'], described, by);
@@ -371,10 +396,10 @@ describe(`the cluster tools of Apache Kafka 4.3 say of ${targetName()} what they
     ]) {
       await features(wrong, { normalise: sortedLines });
     }
-    await features(['upgrade', '--release-version', '4.3-IV0'], { normalise: sortedLines });
+    await features(['upgrade', '--release-version', '4.4-IV2'], { normalise: sortedLines });
     await features(['disable', '--feature', 'group.version'], { expected: /group\.version was disabled/ });
-    await features(['upgrade', '--feature', 'group.version=1', '--feature', 'share.version=1']);
     await features(['downgrade', '--feature', 'share.version=0']);
+    await features(['upgrade', '--feature', 'group.version=1', '--feature', 'share.version=2']);
     await features(['describe'], described);
     await features(['version-mapping']);
     await features(['version-mapping', '--release-version', '4.0-IV0']);
@@ -399,9 +424,7 @@ describe(`the cluster tools of Apache Kafka 4.3 say of ${targetName()} what they
     await logDirs(['--broker-list', '1,9'], { expected: /^exit code 1/ });
   });
 
-  test('kafka-reassign-partitions generates, executes, verifies, lists and cancels', {
-    timeout: 240_000,
-  }, async () => {
+  test('kafka-reassign-partitions generates, executes, verifies, lists and cancels', async () => {
     await topics([
       '--create',
       '--topic',
@@ -411,7 +434,8 @@ describe(`the cluster tools of Apache Kafka 4.3 say of ${targetName()} what they
       '--config',
       'min.insync.replicas=1',
     ]);
-    for (const partition of [0, 1]) await produce('big', partition, 60, 80_000);
+    // Enough for minutes at the rate that the first moves are throttled to.
+    for (const partition of [0, 1]) await produce('big', partition, 12, 80_000);
     const toMove = JSON.stringify({ version: 1, topics: [{ topic: 'big' }] });
     const proposed = (text: string): string => {
       const at = text.indexOf('Proposed');
@@ -450,7 +474,7 @@ describe(`the cluster tools of Apache Kafka 4.3 say of ${targetName()} what they
     await topics(['--describe', '--topic', 'big'], { expected: /Adding Replicas: 3 Removing Replicas: 2/ });
     await topics(['--describe', '--under-replicated-partitions', '--topic', 'big']);
     await reassign(by(slow, '--execute'), { expected: /existing partition assignment/ });
-    // Nothing here goes back to the replicas before: we end such a move at once, Apache Kafka 4.3 copies on and then
+    // Nothing here goes back to the replicas before: we end such a move at once, Apache Kafka 4.4 copies on and then
     // removes what it has copied.
     const both = plan('big', [1, 3], [2, 3]);
     await reassign(by(both, '--execute', '--additional', '--throttle', '20000'), {
@@ -529,7 +553,7 @@ describe(`the cluster tools of Apache Kafka 4.3 say of ${targetName()} what they
     await elect(election('unclean', 'alone'), fail);
   });
 
-  test('kafka-leader-election elects unclean and preferred leaders', { timeout: 240_000 }, async () => {
+  test('kafka-leader-election elects unclean and preferred leaders', async () => {
     const one = (type: string, topic: string, partition: number) => (): Arguments => [
       ...['--election-type', type, '--topic', topic, '--partition', `${partition}`],
     ];
@@ -588,20 +612,25 @@ describe(`the cluster tools of Apache Kafka 4.3 say of ${targetName()} what they
   });
 
   test('kafka-replica-verification finds no lag between the replicas under load', async () => {
-    const load = (async () => {
-      for (const end = performance.now() + 8_000; performance.now() < end; )
-        await produce('tools', 1, 5, 500);
-    })();
-    const reports = await Promise.all(sides.map(verificationUnderLoad));
-    await load;
-    const shape = (line: string): string => line.replaceAll(/-?\d+/g, '<number>');
-    const [ours, theirs] = reports.map(lines => {
-      const lags = lines.filter(line => line.includes('max lag is'));
-      expect(lags.length, lines.join('\n')).toBeGreaterThan(2);
-      expect(lags.at(-1)).toMatch(/max lag is 0 for partition tools-\d at offset \d+ among \d partitions/);
-      return new Set(lags.map(shape));
-    });
-    expect(ours).toEqual(theirs);
+    const running = await Promise.all(sides.map(startVerification));
+    try {
+      const counts = () => running.map(({ lags }) => lags.length);
+      const under = performance.now() + PATIENCE_MS;
+      while (Math.min(...counts()) < 3 && performance.now() < under) await produce('tools', 1, 5, 500);
+      // The next report may still be about a moment of the load.
+      const before = counts();
+      const last = () => running.map(({ lags }, side) => lags.slice(before[side]! + 1).at(-1));
+      const none = expect.stringMatching(
+        /max lag is 0 for partition tools-\d at offset \d+ among \d partitions/,
+      );
+      await expect.poll(last, { timeout: PATIENCE_MS }).toEqual([none, none]);
+      const [ours, theirs] = running.map(
+        ({ lags }) => new Set(lags.map(line => line.replaceAll(/-?\d+/g, '<number>'))),
+      );
+      expect(ours).toEqual(theirs);
+    } finally {
+      for (const { command } of running) command.child.kill('SIGKILL');
+    }
   });
 
   test('kafka-cluster unregisters a broker that is gone', async () => {
@@ -625,9 +654,11 @@ describe(`the cluster tools of Apache Kafka 4.3 say of ${targetName()} what they
 
   test('kafka-topics deletes', async () => {
     await topics(['--delete', '--topic', 'tools'], { expected: /^exit code 0$/ });
+    await untilGone('tools');
     await topics(['--delete', '--topic', 'tools'], { expected: /^exit code 1/ });
     await topics(['--delete', '--topic', 'tools', '--if-exists'], { expected: /^exit code 0$/ });
     await topics(['--delete', '--topic', 'pair|strict|alone|big|def.*'], { expected: /^exit code 0$/ });
+    await untilGone('pair', 'strict', 'alone', 'big', 'defaults');
     await topics(['--list', '--exclude-internal'], { expected: /^exit code 0\nby_size\.a$/ });
   });
 });
@@ -646,15 +677,20 @@ function statusOfQuorum(text: string): string {
 const onlyPlaced = (text: string): string =>
   sortedPartitions(text, partition => /^(tools|pair|strict|alone|big)-/.test(partition));
 
-/** What the tool reports while records are written and for a while after; it goes on until it is ended. */
-async function verificationUnderLoad(side: ToolSide): Promise<string[]> {
-  const lines: string[] = [];
+/** The tool goes on until it is ended; `lags` are its reports so far. */
+async function startVerification(side: ToolSide): Promise<{ command: RunningCommand; lags: string[] }> {
+  const lags: string[] = [];
   const args = ['--broker-list', side.cluster.bootstrap, '--topics-include', 'tools'];
-  const every = ['--report-interval-ms', '1000'];
-  const ended = runKafkaTool('org.apache.kafka.tools.ReplicaVerificationTool', [...args, ...every], {
-    timeoutMs: 15_000,
-    onLine: line => lines.push(line),
-  });
-  await expect(ended).rejects.toThrow(/took longer/);
-  return lines;
+  const every = ['--report-interval-ms', '500'];
+  const command = await startKafkaTool(
+    'org.apache.kafka.tools.ReplicaVerificationTool',
+    [...args, ...every],
+    {
+      timeoutMs: 3 * PATIENCE_MS,
+      onLine: line => {
+        if (line.includes('max lag is')) lags.push(line);
+      },
+    },
+  );
+  return { command, lags };
 }

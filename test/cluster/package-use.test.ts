@@ -17,11 +17,11 @@ await one.close();
 await other.close();
 `;
 
-describe.runIf(existsSync(PACKAGE))('the package in a process of its user', { timeout: 60_000 }, () => {
+describe.runIf(existsSync(PACKAGE))('the package in a process of its user', () => {
   test('runs two clusters at once, prints nothing, and lets the process end when both are closed', async () => {
     const args = ['--input-type=module', '--eval', PROGRAM, PACKAGE];
     // A handle that is left open lets this run into its time limit.
-    const result = await runCommand(process.execPath, args, { timeoutMs: 30_000 });
+    const result = await runCommand(process.execPath, args, { timeoutMs: 100_000 });
     expect(result).toEqual({ exitCode: 0, stdout: '', stderr: '' });
   });
 });

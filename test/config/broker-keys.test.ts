@@ -17,9 +17,15 @@ const OWN_KEYS = [
   'create.topic.policy',
   'log.dirs.min.free.bytes',
   'log.durability',
+  'metrics.listener',
+  'bootstrap.listeners',
+  'batch.decompressed.max.bytes',
 ];
 
-/** Rows of a table printed from a running Apache Kafka 4.3.0. */
+/** Keys of Apache Kafka's authorizer, which its broker does not know itself. */
+const AUTHORIZER_KEYS = ['allow.everyone.if.no.acl.found', 'super.users'];
+
+/** Rows of a table printed from the definitions of Apache Kafka 4.4.0. */
 function reference(name: string): Map<string, string[]> {
   const text = readFileSync(new URL(`./reference/${name}`, import.meta.url), 'utf8');
   const rows = text
@@ -47,7 +53,7 @@ describe('the keys of the broker', () => {
   test('are those of Apache Kafka, with its types, defaults and importances', () => {
     const ours = new Map<string, string[]>();
     for (const key of BROKER_KEYS.values()) {
-      if (key.internal || OWN_KEYS.includes(key.name)) continue;
+      if (key.internal || [...OWN_KEYS, ...AUTHORIZER_KEYS].includes(key.name)) continue;
       ours.set(key.name, [key.type, defaultOf(key), key.importance]);
     }
     const theirs = new Map(
@@ -88,11 +94,21 @@ describe('the keys of the broker', () => {
 
   test('are recognised for one listener, and as obsolete', () => {
     expect(recognizeBrokerKey('listener.name.internal.ssl.keystore.location')).toMatchObject({
+      kind: 'listener',
+    });
+    expect(recognizeBrokerKey('listener.name.internal.ssl.provider')).toMatchObject({
       kind: 'other',
       status: { kind: 'no-effect' },
     });
-    expect(recognizeBrokerKey('listener.name.external.scram-sha-256.sasl.jaas.config')).toMatchObject({
-      kind: 'other',
+    for (const name of [
+      'scram-sha-256.sasl.jaas.config',
+      'plain.connections.max.reauth.ms',
+      'sasl.enabled.mechanisms',
+    ]) {
+      expect(recognizeBrokerKey(`listener.name.external.${name}`)).toMatchObject({ kind: 'listener' });
+    }
+    expect(recognizeBrokerKey('listener.name.external.sasl.jaas.config')).toMatchObject({
+      status: { kind: 'no-effect' },
     });
     expect(recognizeBrokerKey('listener.name.external.connections.max.idle.ms')).toMatchObject({
       status: { kind: 'refused' },

@@ -2,10 +2,10 @@ import { describe, expect, test } from 'vitest';
 import {
   type ConfigInput,
   ConfigError,
-  formatConfigMessage,
   inspectKafkaConfig,
   loadKafkaConfig,
 } from '../../src/config/config-loader.ts';
+import { formatConfigMessage } from '../../src/config/config-message.ts';
 import type { KafkaConfig } from '../../src/config/kafka-config.ts';
 import { parsePropertiesFile } from '../../src/config/properties-file.ts';
 
@@ -164,8 +164,12 @@ describe('loading a configuration', () => {
       'server.properties:4: controller.listener.names: names CONTROLLER, which has no protocol in ' +
         'listener.security.protocol.map',
     ]);
-    expect(problemsOf(`${map}controller.listener.names=SECURE\n`, text)).toEqual([
-      'server.properties:7: controller.listener.names: SECURE is refused: this version has no TLS listeners',
+    expect(problemsOf(`${map}controller.listener.names=SECURE\n`, text)).toEqual([]);
+    const sasl = map.replace('SECURE:SSL', 'SECURE:SASL_SSL');
+    expect(problemsOf(`${sasl}controller.listener.names=SECURE\n`, text)).toEqual([
+      expect.stringMatching(
+        /^sasl.mechanism.controller.protocol: GSSAPI is refused for the listener SECURE: /,
+      ),
     ]);
   });
 
@@ -182,6 +186,23 @@ describe('loading a configuration', () => {
     expect(problemsOf('advertised.listeners=auto,PLAINTEXT://a:1\n').join()).toContain(
       "'auto' is not of the form NAME://host:port",
     );
+  });
+
+  test('wants a known port and the name of a listener for an address to bootstrap from', () => {
+    const config = load(`${MINIMAL}bootstrap.listeners=plaintext://:9192,PLAINTEXT://[::1]:9292\n`);
+    expect(config.bootstrapListeners.map(({ host, port }) => [host, port])).toEqual([
+      ['', 9192],
+      ['::1', 9292],
+    ]);
+    expect(
+      ['PLAINTEXT://:0', 'PLAINTEXT://:9093', 'CONTROLLER://:9192'].map(value =>
+        problemsOf(`bootstrap.listeners=${value}\n`),
+      ),
+    ).toEqual([
+      [expect.stringContaining('only a port that is known')],
+      [expect.stringContaining('holds port 9093, which CONTROLLER://:9093 has too')],
+      [expect.stringContaining('clients are told no address of a listener with this name')],
+    ]);
   });
 
   test('applies values that were set while the cluster runs, in their order', () => {
@@ -265,10 +286,6 @@ describe('a wrong configuration', () => {
       'controller.listener.names: names CONTROLLER, which is not one of listeners',
     ],
     [
-      'listeners=SSL://:9094,PLAINTEXT://:9092,CONTROLLER://:9093',
-      'SSL://:9094 is refused: this version has no TLS listeners',
-    ],
-    [
       'advertised.listeners=SSL://a:1,PLAINTEXT://a:2',
       'advertised.listeners: holds SSL, which is not one of listeners',
     ],
@@ -316,8 +333,16 @@ describe('a wrong configuration', () => {
       'remote.log.storage.system.enable=true',
       "'true' is refused: this version has no tiered storage; it must be false",
     ],
-    ['authorizer.class.name=org.example.A', 'is refused: this version has no authorizer'],
-    ['delegation.token.secret.key=hunter2', 'delegation.token.secret.key: the value is refused'],
+    [
+      'authorizer.class.name=org.example.A',
+      'must be org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    ],
+    ['super.users=User:a,b;c', 'must be principals as Type:name'],
+    ['delegation.token.expiry.time.ms=0', 'must be at least 1'],
+    [
+      'listener.name.plaintext.delegation.token.secret.key=hunter2',
+      'listener.name.plaintext.delegation.token.secret.key: is refused',
+    ],
     ['log.retention.ms=0', 'log.retention.ms: gives 0 ms; it must be at least 1, or -1 for no limit'],
     ['log.retention.hours=-2', 'log.retention.hours: gives -2 ms'],
     ['broker.heartbeat.interval.ms=6000', 'must be at most half of broker.session.timeout.ms'],

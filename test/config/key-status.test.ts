@@ -22,7 +22,7 @@ function textOf(directory: string): string {
 function usedKeys(): Set<string> {
   const text =
     textOf(sources) +
-    ['kafka-config.ts', 'topic-config.ts']
+    ['kafka-config.ts', 'topic-config.ts', 'config-references.ts', 'sasl-config.ts', 'oauth-config.ts']
       .map(name => readFileSync(join(sources, 'config', name), 'utf8'))
       .join('\n');
   const quoted = new Set([...text.matchAll(/'([a-z]+(?:\.[a-z]+)*)'/g)].map(match => match[1]!));

@@ -45,8 +45,30 @@ test('lines of a properties file may end as on Windows', () => {
   ]);
 });
 
-test('a properties file is in Latin-1', () => {
-  expect(parse('name=M\u00fcller\n')).toEqual([[1, 'name', 'M\u00fcller']]);
+test('a properties file that is not in UTF-8 is read as Latin-1, with a warning', () => {
+  const { entries, warnings } = parsePropertiesFile('f', Buffer.from('a=1\r\nname=M\u00fcller\n', 'latin1'));
+  expect(entries[1]).toEqual({ key: 'name', value: 'M\u00fcller', line: 2 });
+  expect(warnings).toEqual([
+    { line: 2, key: '', message: 'the file is not in UTF-8 here, and is read as Latin-1' },
+  ]);
+});
+
+test('a properties file is read right in UTF-8 and UTF-16, with a byte-order mark or without', () => {
+  const text = '# a comment\nname=M\u00fcller\n';
+  const utf16le = Buffer.from(text, 'utf16le');
+  const marked = Buffer.from(`\ufeff${text}`, 'utf16le');
+  for (const bytes of [
+    Buffer.from(text),
+    Buffer.from(`\ufeff${text}`),
+    utf16le,
+    Buffer.from(utf16le).swap16(),
+    marked,
+    Buffer.from(marked).swap16(),
+  ]) {
+    const { entries, problems, warnings } = parsePropertiesFile('f', bytes);
+    expect(entries).toEqual([{ key: 'name', value: 'M\u00fcller', line: 2 }]);
+    expect([...problems, ...warnings]).toEqual([]);
+  }
 });
 
 test('keys like __proto__ are keys like others', () => {

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type ConnectorStatus, ConnectWorker, type WorkerOptions } from './connect-worker.ts';
 
-const PATIENCE_MS = 60_000;
+const PATIENCE_MS = 150_000;
 const LOOK_EVERY_MS = 500;
 const STARTS_MAX = 3;
 

@@ -27,6 +27,8 @@ export interface WorkerOptions {
   readonly bootstrap: string;
   /** Of the topics that the workers keep their state in. */
   readonly replicationFactor: number;
+  /** Of all its clients: how they log in. */
+  readonly security?: Readonly<Record<string, string>>;
 }
 
 /** A connector or one of its tasks, as a worker says. */
@@ -102,8 +104,12 @@ export class ConnectWorker extends ServerProcess {
 
 function propertiesOf(options: WorkerOptions, url: string): Record<string, string> {
   const replicationFactor = `${options.replicationFactor}`;
+  const security = ['', 'producer.', 'consumer.', 'admin.'].flatMap(prefix =>
+    Object.entries(options.security ?? {}).map(([key, value]) => [`${prefix}${key}`, value]),
+  );
   const converter = 'org.apache.kafka.connect.storage.StringConverter';
   return {
+    ...Object.fromEntries(security),
     'bootstrap.servers': options.bootstrap,
     'group.id': 'connect',
     'client.id': options.name,

@@ -58,7 +58,7 @@ async function start(brokers: number): Promise<ClusterProcess> {
 
 /** Writes number n to partition n % PARTITIONS until its input ends; `sent` is asked after that. */
 async function startProducer(bootstrap: string): Promise<RunningCommand> {
-  const classPath = await compileJava('acked-producer', '4.3.0');
+  const classPath = await compileJava('acked-producer', '4.4.0');
   const args = [bootstrap, INPUT, `${PARTITIONS}`, `${RECORDS_PER_SECOND}`, 'enable.idempotence=true'];
   const command = startCommand('java', [...JAVA_FLAGS, '-cp', classPath, 'Main', ...args], {
     keepInputOpen: true,
@@ -147,7 +147,7 @@ describe.each(BROKERS)(`two message copiers on ${targetName()}, brokers: %i`, br
     const expected = partitions.map(partition => numbersOf(partition, sent));
     const total = async () => (await readTopic(bootstrap, OUTPUT)).length;
     // The markers of the last transactions may come a moment after the answer to the commit.
-    await expect.poll(total, { timeout: 20_000 }).toBeGreaterThanOrEqual(sent);
+    await expect.poll(total, { timeout: 90_000 }).toBeGreaterThanOrEqual(sent);
     const output = await readTopic(bootstrap, OUTPUT);
     for (const partition of partitions) {
       const read = output.filter(record => record.partition === partition).map(({ value }) => value ?? '');

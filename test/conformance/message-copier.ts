@@ -41,7 +41,7 @@ export class MessageCopier {
   }
 
   static async start(options: CopierOptions): Promise<MessageCopier> {
-    return new MessageCopier(options, await fetchApacheKafka('4.3.0'));
+    return new MessageCopier(options, await fetchApacheKafka('4.4.0'));
   }
 
   /** kill -9, unless it has just ended by itself. */

@@ -10,7 +10,7 @@ import { type RunningCommand, startCommand } from '../support/run-command.ts';
 import { startTransactionalCluster } from '../support/transactional-cluster.ts';
 
 /*
- * Apache Kafka's own smoke test of Kafka Streams, as it is published (kafka-streams, classifier `test`), with
+ * Apache Kafka's own smoke test of Kafka Streams 4.3.0, the last that is published whole (classifier `test`), with
  * exactly_once_v2. Its driver sends records for a minute and a half and verifies every result; meanwhile its client,
  * which computes them, is killed with -9 and followed by another, and a broker is killed with -9 and started again.
  *
@@ -58,7 +58,7 @@ interface Program {
 }
 
 async function program(configFile: string, command: 'run' | 'process'): Promise<Program> {
-  const libraries = await fetchKafkaStreams();
+  const libraries = await fetchKafkaStreams('4.3.0');
   const lines: string[] = [];
   const args = [...JAVA_FLAGS, '-cp', `${libraries}/*`, MAIN_CLASS, configFile, command];
   const started = startCommand('java', args, { timeoutMs: DRIVER_MS, onLine: line => lines.push(line) });

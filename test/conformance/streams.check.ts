@@ -1,14 +1,11 @@
-import { rmSync } from 'node:fs';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, test } from 'vitest';
 import { targetName, temporaryFolder } from '../support/broker-target.ts';
-import { compileConformanceProgram, fetchKafkaStreams, JAVA_FLAGS } from '../support/client-tools.ts';
 import type { ClusterProcess } from '../support/cluster-process.ts';
 import { createTopic } from '../support/cluster-process-admin.ts';
-import { type RunningCommand, startCommand } from '../support/run-command.ts';
 import { startTransactionalCluster } from '../support/transactional-cluster.ts';
-import { INPUTS, RESULTS, ShopLedger, type ShopRecord, shopRecord } from './shop-ledger.ts';
+import { INPUTS, RESULTS, ShopLedger, shopRecord } from './shop-ledger.ts';
+import { Instance, killPrograms, program, read, waitForCount } from './shop-programs.ts';
 
 /*
  * Kafka Streams with exactly_once_v2: two instances of an application with a join of two streams, a join with a table,
@@ -29,81 +26,14 @@ const STOPPED_MS = 8_000;
 /** Between two of the things that are done: as many results, so that each hits an application at work. */
 const RESULTS_BETWEEN = 300;
 const PAUSE_MS = 2_000;
-const PROGRESS_MS = 60_000;
-const PROGRAM_MS = (SECONDS * 4 + 300) * 1_000;
-/** Of a Java program that is told to end. */
-const SIGTERM_EXIT = 143;
+const TEST_MS = (SECONDS * 4 + 300) * 1_000;
 
-const running: RunningCommand[] = [];
 let dispose: () => Promise<void> = async () => {};
 
 afterEach(async () => {
-  for (const { child } of running.splice(0)) child.kill('SIGKILL');
+  killPrograms();
   await dispose();
 });
-
-/** Starts one of the shop's programs; every line of it goes to `say`, split at its tabs. */
-async function program(args: readonly string[], say: (words: string[]) => void): Promise<RunningCommand> {
-  const classPath = await compileConformanceProgram('streams', await fetchKafkaStreams());
-  const command = startCommand('java', [...JAVA_FLAGS, '-cp', classPath, 'Main', ...args], {
-    keepInputOpen: args[0] === 'feed',
-    timeoutMs: PROGRAM_MS,
-    allowedExitCodes: [SIGTERM_EXIT],
-    onLine: line => say(line.split('\t')),
-  });
-  running.push(command);
-  return command;
-}
-
-/** One instance of the application. */
-class Instance {
-  readonly notes: string[] = [];
-  /** Records that it has read back from changelogs since its state was deleted. */
-  restored = 0;
-  private readonly name: string;
-  private readonly cluster: ClusterProcess;
-  private readonly stateDirectory: string;
-  private command: RunningCommand | undefined;
-
-  constructor(name: string, cluster: ClusterProcess, path: string) {
-    this.name = name;
-    this.cluster = cluster;
-    this.stateDirectory = join(path, `state-${name}`);
-  }
-
-  async start(): Promise<void> {
-    const replication = `${this.cluster.brokers.length}`;
-    const args = ['app', this.cluster.bootstrap, this.stateDirectory, replication];
-    this.command = await program(args, ([kind, text = '', count]) => {
-      if (kind === 'note') this.notes.push(`${this.name}: ${text}`);
-      if (kind === 'restored') this.restored += Number(count);
-    });
-  }
-
-  /** kill -9. */
-  async kill(): Promise<void> {
-    this.command!.child.kill('SIGKILL');
-    await this.command!.result.catch(() => {});
-  }
-
-  deleteState(): void {
-    rmSync(this.stateDirectory, { recursive: true, force: true });
-    this.restored = 0;
-  }
-
-  async pause(ms: number): Promise<void> {
-    this.command!.child.kill('SIGSTOP');
-    await sleep(ms);
-    this.command!.child.kill('SIGCONT');
-  }
-
-  /** Rejects if it was ended by anything but this. */
-  async stop(): Promise<void> {
-    if (this.command!.child.exitCode !== null) throw new Error(`instance ${this.name} has ended by itself`);
-    this.command!.child.kill('SIGTERM');
-    await this.command!.result;
-  }
-}
 
 type Deed = (broker: ClusterProcess['brokers'][number], a: Instance, b: Instance) => Promise<void>;
 
@@ -129,49 +59,8 @@ const DEEDS: readonly Deed[] = [
   async (_, a) => a.pause(STOPPED_MS),
 ];
 
-interface Contents {
-  readonly records: ShopRecord[];
-  /** Of each partition the offset after its last record, which the isolation level sees. */
-  readonly ends: string[];
-}
-
-async function read(
-  cluster: ClusterProcess,
-  isolation: string,
-  topics: readonly string[],
-): Promise<Contents> {
-  const contents: Contents = { records: [], ends: [] };
-  const reader = await program(['read', cluster.bootstrap, isolation, ...topics], ([kind, ...words]) => {
-    if (kind === 'record') contents.records.push(shopRecord(words));
-    if (kind === 'end') contents.ends.push(words.join(' '));
-  });
-  await reader.result;
-  // It prints them as its hash map has them, which differs from one process to the next.
-  contents.ends.sort();
-  return contents;
-}
-
-/** Waits until `seen` says so many; rejects when it stands still for PROGRESS_MS. */
-async function waitForCount(
-  what: string,
-  seen: () => number,
-  wanted: number,
-  details: () => string,
-): Promise<void> {
-  let last = seen();
-  let since = Date.now();
-  while (seen() < wanted) {
-    await sleep(100);
-    if (seen() !== last) since = Date.now();
-    last = seen();
-    if (Date.now() - since > PROGRESS_MS) {
-      throw new Error(`${what}: ${last} of ${wanted}, and no more for ${PROGRESS_MS} ms\n${details()}`);
-    }
-  }
-}
-
 describe.each(SIZES)(`Kafka Streams on ${targetName()}, brokers: %i`, size => {
-  test('has every result once, whatever is killed, stopped or deleted', { timeout: PROGRAM_MS }, async () => {
+  test('has every result once, whatever is killed, stopped or deleted', { timeout: TEST_MS }, async () => {
     const folder = temporaryFolder('streams');
     const cluster = await startTransactionalCluster(size, folder.path);
     dispose = async () => {

@@ -14,12 +14,19 @@ import { LateBytesProxy } from '../support/late-bytes-proxy.ts';
  */
 
 /** How long it goes on at least, for so many moves. */
-const SECONDS = 60;
+const SECONDS = 30;
 const MOVES_MIN = 4;
 /** The first version of EndTxn that belongs to the second transaction protocol. */
 const SECOND_PROTOCOL_END_TXN = 5;
-/** How long nothing else happens before a broker is killed, and after the last one. */
-const STAY_MS = 3_000;
+/** How many transactions end before a broker is killed, and after the last one. */
+const STAY_TRANSACTIONS = 10;
+const PATIENCE_MS = 60_000;
+
+/** Of each of the transaction protocols. */
+interface Counts {
+  readonly first: number;
+  readonly second: number;
+}
 
 /** In the client ids that Java producers give themselves. */
 const PRODUCER = 'producer';
@@ -42,26 +49,22 @@ describe.each([1, 3])(`transaction.version on ${targetName()}, brokers: %i`, bro
         if (exitCode !== 0) throw new Error(`kafka-features ${args.join(' ')}: ${stdout}${stderr}`);
         return stdout;
       };
-      const moves: { level: number; first: number; second: number }[] = [];
+      const moves: (Counts & { level: number })[] = [];
       await bank.run(async end => {
         for (let level = 1; moves.length < MOVES_MIN || Date.now() < end; level = level === 1 ? 2 : 1) {
           const direction = level === 1 ? 'downgrade' : 'upgrade';
           await features(direction, '--feature', `transaction.version=${level}`);
           const moved = new RegExp(`transaction\\.version.*FinalizedVersionLevel: ${level}\\b`);
-          await expect.poll(() => features('describe'), { timeout: 10_000 }).toMatch(moved);
+          await expect.poll(() => features('describe'), { timeout: 60_000 }).toMatch(moved);
           for (let killed = 0; killed < brokers; killed++) {
-            await sleep(STAY_MS);
+            await transactionsEnd(proxy);
             await bank.killNext();
           }
-          const before = protocolsOf(proxy);
-          await sleep(STAY_MS);
-          const after = protocolsOf(proxy);
-          moves.push({ level, first: after.first - before.first, second: after.second - before.second });
+          moves.push({ level, ...(await transactionsEnd(proxy, level === 1 ? 'first' : 'second')) });
         }
       });
       console.log(`transaction.version with ${brokers} brokers, EndTxn of each protocol:`, moves);
       bank.expectSound();
-      for (const { level, first, second } of moves) expect(level === 1 ? first : second).toBeGreaterThan(0);
     } finally {
       await tools.close();
       await bank.close();
@@ -69,8 +72,22 @@ describe.each([1, 3])(`transaction.version on ${targetName()}, brokers: %i`, bro
   });
 });
 
+/** Waits until some transactions have ended, in a protocol if it is given. Returns how many in each. */
+async function transactionsEnd(proxy: LateBytesProxy, protocol?: 'first' | 'second'): Promise<Counts> {
+  const before = protocolsOf(proxy);
+  for (const deadline = Date.now() + PATIENCE_MS; ; await sleep(50)) {
+    const now = protocolsOf(proxy);
+    const ended = { first: now.first - before.first, second: now.second - before.second };
+    const wanted = protocol === undefined ? ended.first + ended.second : ended[protocol];
+    if (wanted >= STAY_TRANSACTIONS) return ended;
+    if (Date.now() > deadline) {
+      throw new Error(`transactions that ended in ${PATIENCE_MS} ms: ${JSON.stringify(ended)}`);
+    }
+  }
+}
+
 /** How many EndTxn requests of each of the transaction protocols have come. */
-function protocolsOf(proxy: LateBytesProxy): { first: number; second: number } {
+function protocolsOf(proxy: LateBytesProxy): Counts {
   const counts = { first: 0, second: 0 };
   for (const [version, count] of proxy.countsOf(ApiKeys.END_TXN, PRODUCER)) {
     counts[version < SECOND_PROTOCOL_END_TXN ? 'first' : 'second'] += count;

@@ -356,7 +356,7 @@ class ClusterModel {
     const kept = this.harness.controller['index'].at(image.topics);
     const counted = new PartitionIndex().at(image.topics);
     for (const id of [...BROKERS, 9]) {
-      expect(sorted(kept.topicsOnBroker(id))).toEqual(sorted(counted.topicsOnBroker(id)));
+      expect(new Map(kept.partitionsOnBroker(id))).toEqual(new Map(counted.partitionsOnBroker(id)));
       expect(kept.leaderships(id)).toBe(counted.leaderships(id));
     }
     expect(sorted(kept.leaderlessTopics())).toEqual(sorted(counted.leaderlessTopics()));

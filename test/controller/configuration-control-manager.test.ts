@@ -5,6 +5,7 @@ import {
   ConfigurationControlManager,
 } from '../../src/controller/configuration-control-manager.ts';
 import { PolicyChecks } from '../../src/controller/policies.ts';
+import { OWN_NODE_FEATURE } from '../../src/metadata/features.ts';
 import { errorName } from '../../src/protocol/errors.ts';
 import { ControllerHarness } from './support/controller-harness.ts';
 
@@ -72,6 +73,31 @@ describe('ConfigurationControlManager', () => {
     expect(await alter(TOPIC, 'b', [['retention.ms', SET, '9']], true)).toBe('NONE');
     expect(await alter(TOPIC, 'b', [])).toBe('NONE');
     expect(harness.quorum.logEndOffset()).toBe(before);
+  });
+
+  it('writes a record for the same value of a broker: it reads a keystore again', async () => {
+    const change: Change[] = [['log.retention.ms', SET, '1000']];
+    for (const name of ['', '1']) {
+      expect(await alter(BROKER, name, change)).toBe('NONE');
+      const before = harness.quorum.logEndOffset();
+      expect(await alter(BROKER, name, change)).toBe('NONE');
+      expect(harness.quorum.logEndOffset()).toBe(before + 1);
+    }
+  });
+
+  it('leaves the configurations of Apache Kafka brokers to them, and checks those of its own', async () => {
+    const { features } = harness.registration(3);
+    const own = { name: OWN_NODE_FEATURE, minSupportedVersion: 0, maxSupportedVersion: 0 };
+    await harness.join(2);
+    await harness.join(3, { features: [...features, own] });
+    const forJava: Change[] = [
+      ['metric.reporters', SET, 'com.example.Reporter'],
+      ['com.example.reporter.url', SET, 'x'],
+      ['num.io.threads', SET, '64'],
+    ];
+    for (const change of forJava) expect(await alter(BROKER, '2', [change])).toBe('NONE');
+    const reporter = forJava.slice(0, 1);
+    for (const name of ['', '1', '3']) expect(await alter(BROKER, name, reporter)).toBe('INVALID_REQUEST');
   });
 
   it.each<[string, number, string, Change[], string]>([

@@ -62,7 +62,7 @@ describe('updateFeatures', () => {
   it.each<[string, Update[], string]>([
     ['a feature that does not exist', [['constructor', 1]], 'there is no such feature'],
     ['a level below 0', [[MV, -1]], 'cannot be below 0'],
-    ['a level that nobody supports', [[MV, 31]], 'this controller supports 7 to 30'],
+    ['a level that nobody supports', [[MV, 34]], 'this controller supports 7 to 33'],
     ['a level below all', [[MV, 6, SAFE]], 'this controller supports'],
     ['level 0 of metadata.version', [[MV, 0, SAFE]], 'this controller supports'],
     ['a downgrade that was not asked for', [[MV, 24]], 'ask for a downgrade'],
@@ -91,7 +91,7 @@ describe('updateFeatures', () => {
     const response = await update(
       [
         ['share.version', 1],
-        [MV, 31],
+        [MV, 34],
       ],
       { version: 1 },
     );
@@ -120,8 +120,24 @@ describe('updateFeatures', () => {
       features,
     });
     expect((await update([[MV, 27]])).errorMessage).toContain('controller 9 supports');
-    await harness.controller.unregisterController(9);
-    expect((await update([[MV, 27]])).code).toBe('NONE');
+
+    const outcomeWith = (replicaIds: number[]) => {
+      const options = { nodeId: 1, minInsyncReplicas: 1, kraftVersion: undefined, voterIds: () => [1] };
+      const manager = new FeatureControlManager({ ...options, replicaIds: () => replicaIds });
+      const featureUpdates = [
+        { feature: MV, maxVersionLevel: 27, upgradeType: UPGRADE!, allowDowngrade: false },
+      ];
+      const request = { featureUpdates, validateOnly: false, timeoutMs: 1 };
+      return manager.updateFeatures(harness.controller.image(), request, 2).response.errorMessage;
+    };
+    expect(outcomeWith([1, 9])).toContain('controller 9 supports');
+    // It neither votes nor follows: it is gone, and only its registration is left.
+    expect(outcomeWith([1])).toBeNull();
+  });
+
+  it('writes nothing that a low metadata.version does not know when a feature that is not in use is removed', async () => {
+    harness = await ControllerHarness.started([1], { bootstrap: defaultBootstrapRecords(20) });
+    expect((await update([['eligible.leader.replicas.version', 0]])).code).toBe('NONE');
   });
 
   it('waits for voters that have not registered', async () => {

@@ -35,10 +35,10 @@ describe('QuorumController', () => {
     expect(harness.quorum.records()).toEqual([
       metadataRecord('BeginTransactionRecord', { name: 'Bootstrap records' }),
       ...[
-        ['metadata.version', 30],
+        ['metadata.version', 33],
         ['eligible.leader.replicas.version', 1],
         ['group.version', 1],
-        ['share.version', 1],
+        ['share.version', 2],
         ['streams.version', 1],
         ['transaction.version', 2],
       ].map(([name, featureLevel]) =>
@@ -206,7 +206,7 @@ describe('QuorumController', () => {
     expect(await controller.allocateProducerIds(1, epoch)).toEqual({ firstProducerId: 0, size: 1000 });
     expect(await controller.allocateProducerIds(1, epoch)).toEqual({ firstProducerId: 1000, size: 1000 });
     expect(await codeOf(controller.allocateProducerIds(1, 999))).toBe(Errors.STALE_BROKER_EPOCH);
-    expect(await codeOf(controller.allocateProducerIds(7, 0))).toBe(Errors.BROKER_ID_NOT_REGISTERED);
+    expect(await codeOf(controller.allocateProducerIds(7, 0))).toBe(Errors.STALE_BROKER_EPOCH);
     const values = quorum.records().map(record => encodeMetadataRecord(record));
     const second = new ControllerHarness();
     second.quorum.append(...values);

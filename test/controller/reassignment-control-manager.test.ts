@@ -46,6 +46,14 @@ describe('ReassignmentControlManager', () => {
     await withReplicas(harness, 't', [[1, 2, 3]], { 'min.insync.replicas': '2' });
   });
 
+  it('refuses a target whose log directories are all cordoned', async () => {
+    const { directories } = harness.controller.image().cluster.broker(4)!;
+    const cordoned = { cordonedLogDirs: [...directories] };
+    await harness.controller.processBrokerHeartbeat(heartbeat(4, epochOf(harness, 4), cordoned));
+    expect(await reassign([1, 2, 4])).toBe('INVALID_REPLICA_ASSIGNMENT');
+    expect(await reassign([1, 2, 5])).toBe('NONE');
+  });
+
   it('adds first, and takes away when all targets are in sync', async () => {
     expect(await reassign([5, 4, 1])).toBe('NONE');
     expect(partitionOf(harness, 't')).toMatchObject({
@@ -80,6 +88,30 @@ describe('ReassignmentControlManager', () => {
       leaderEpoch: 1,
     });
     expect(await list(null)).toEqual([]);
+  });
+
+  it('waits for the replicas that come, not for one that was out of sync before', async () => {
+    await harness.controller.processBrokerHeartbeat(heartbeat(2, epochOf(harness, 2), { wantFence: true }));
+    expect(await reassign([1, 2, 4])).toBe('NONE');
+    expect(await setIsr(1, 3)).toBe('NONE');
+    expect(partitionOf(harness, 't')).toMatchObject({ replicas: [1, 2, 4, 3], addingReplicas: [4] });
+    expect(await setIsr(1, 3, 4)).toBe('NONE');
+    expect(partitionOf(harness, 't')).toMatchObject({
+      replicas: [1, 2, 4],
+      isr: [1, 4],
+      addingReplicas: [],
+      removingReplicas: [],
+    });
+  });
+
+  it('takes no replica away while fewer would be left and one of those is out of sync', async () => {
+    await harness.controller.processBrokerHeartbeat(heartbeat(2, epochOf(harness, 2), { wantFence: true }));
+    expect(await reassign([1, 2])).toBe('NONE');
+    expect(await setIsr(1, 3)).toBe('NONE');
+    expect(partitionOf(harness, 't')).toMatchObject({ replicas: [1, 2, 3], removingReplicas: [3] });
+    await harness.controller.processBrokerHeartbeat(heartbeat(2, epochOf(harness, 2)));
+    expect(await setIsr(1, 2, 3)).toBe('NONE');
+    expect(partitionOf(harness, 't')).toMatchObject({ replicas: [1, 2], isr: [1, 2], removingReplicas: [] });
   });
 
   it('is done at once where replicas only go, or only change their order', async () => {
@@ -127,8 +159,7 @@ describe('ReassignmentControlManager', () => {
   });
 
   it('keeps a replica that is in sync when another one takes the place of its reassignment', async () => {
-    await reassign([4, 1, 2]);
-    await harness.controller.processBrokerHeartbeat(heartbeat(2, epochOf(harness, 2), { wantFence: true }));
+    await reassign([4, 5, 1]);
     expect(await setIsr(1, 4)).toBe('NONE');
     expect(await reassign([5, 1])).toBe('NONE');
     expect(partitionOf(harness, 't')).toMatchObject({

@@ -26,6 +26,13 @@ function broker(
   };
 }
 
+function onHost(registration: BrokerRegistration, host: string): BrokerRegistration {
+  return {
+    ...registration,
+    listeners: new Map([['PLAINTEXT', { name: 'PLAINTEXT', host, port: 9092, securityProtocol: 0 }]]),
+  };
+}
+
 function spread(counts: Iterable<number>): number {
   const all = [...counts];
   return Math.max(...all) - Math.min(...all);
@@ -92,6 +99,65 @@ describe('ReplicaPlacer', () => {
       expect(spread(replicas.values())).toBeLessThanOrEqual(2);
     },
   );
+
+  it.each([
+    // hosts, brokers of each, factor
+    [4, 4, 3],
+    [3, 8, 3],
+    [2, 4, 2],
+    [2, 3, 3],
+    [1, 4, 2],
+  ])('puts replicas on different hosts: %i with %i brokers each, factor %i', (hosts, perHost, factor) => {
+    const all = Array.from({ length: hosts * perHost }, (_, i) =>
+      onHost(broker(i), i < hosts ? `HOST-${i % hosts}` : `host-${i % hosts}`),
+    );
+    const placed = new ReplicaPlacer(new ManualRuntime().random).place(all, {
+      partitionCount: 20 * all.length,
+      replicationFactor: factor,
+    });
+    const leaders = new Map(all.map(each => [each.id, 0]));
+    const replicas = new Map(all.map(each => [each.id, 0]));
+    for (const assignment of placed) {
+      leaders.set(assignment.replicas[0]!, leaders.get(assignment.replicas[0]!)! + 1);
+      for (const id of assignment.replicas) replicas.set(id, replicas.get(id)! + 1);
+      expect(new Set(assignment.replicas).size).toBe(factor);
+      expect(new Set(assignment.replicas.map(id => id % hosts)).size).toBe(Math.min(hosts, factor));
+    }
+    expect(spread(leaders.values())).toBe(0);
+    // Evenly, but for a tenth.
+    expect(spread(replicas.values())).toBeLessThanOrEqual(2 * factor);
+  });
+
+  it('spreads topics of one partition as evenly as one topic of many', () => {
+    const all = Array.from({ length: 12 }, (_, i) => onHost(broker(i), `host-${i % 4}`));
+    const placer = new ReplicaPlacer(new ManualRuntime().random);
+    const leaders = new Map(all.map(each => [each.id, 0]));
+    const followers = new Map(all.map(each => [each.id, new Set<number>()]));
+    for (let topic = 0; topic < 20 * all.length; topic++) {
+      const [placed] = placer.place(all, { partitionCount: 1, replicationFactor: 3 });
+      const [leader, ...others] = placed!.replicas as [number, ...number[]];
+      leaders.set(leader, leaders.get(leader)! + 1);
+      for (const id of others) followers.get(leader)!.add(id);
+    }
+    expect(spread(leaders.values())).toBe(0);
+    // What one broker leads is taken over by nearly all those on other hosts.
+    for (const ids of followers.values()) expect(ids.size).toBeGreaterThan(6);
+  });
+
+  it('prefers another rack to another host, and another host to the turn of a rack', () => {
+    // Rack a has one host with two brokers, rack b has three hosts.
+    const all = [
+      onHost(broker(0, 'a'), 'x'),
+      onHost(broker(1, 'a'), 'x'),
+      onHost(broker(2, 'b'), 'u'),
+      onHost(broker(3, 'b'), 'v'),
+      onHost(broker(4, 'b'), 'w'),
+    ];
+    const placer = new ReplicaPlacer(new ManualRuntime().random);
+    for (const { replicas } of placer.place(all, { partitionCount: 30, replicationFactor: 3 })) {
+      expect(replicas.filter(id => id < 2)).toHaveLength(1);
+    }
+  });
 
   it('names the directory where there is only one to choose', () => {
     const placed = new ReplicaPlacer(new ManualRuntime().random).place(

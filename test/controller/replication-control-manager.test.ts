@@ -1,5 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { MemoryLogger } from '../../src/base/logger.ts';
 import { ZERO_UUID } from '../../src/base/uuid.ts';
+import { defaultBootstrapRecords } from '../../src/metadata/bootstrap-metadata.ts';
 import { DirectoryId } from '../../src/metadata/directory-id.ts';
 import { errorName } from '../../src/protocol/errors.ts';
 import type { AlterPartitionRequest } from '../../src/protocol/messages/56-alter-partition.ts';
@@ -132,7 +134,7 @@ describe('alterPartition', () => {
 
   it('refuses a sender in another life, and an unknown one, as a whole', async () => {
     expect(await errorOf(alter({ epoch: 1 }))).toBe('STALE_BROKER_EPOCH');
-    expect(await errorOf(alter({ by: 9, epoch: 1 }))).toBe('BROKER_ID_NOT_REGISTERED');
+    expect(await errorOf(alter({ by: 9, epoch: 1 }))).toBe('STALE_BROKER_EPOCH');
   });
 
   it('knows topics by id from version 2 on, by name before', async () => {
@@ -261,6 +263,27 @@ describe('eligible leader replicas', () => {
   });
 });
 
+describe('an election of a leader that may lack records', () => {
+  it('is warned of where other replicas may have them, not where there are none', async () => {
+    const logger = new MemoryLogger();
+    const harness = await ControllerHarness.started([1, 2], { logger });
+    await withReplicas(harness, 'single', [[2], [2]]);
+    await withReplicas(harness, 'pair', [[2, 1]], { 'unclean.leader.election.enable': 'true' });
+    const fence = (id: number, wantFence: boolean) =>
+      harness.controller.processBrokerHeartbeat(heartbeat(id, epochOf(harness, id), { wantFence }));
+    await fence(1, true);
+    await fence(1, false);
+    expect(partitionOf(harness, 'pair')).toMatchObject({ leader: 2, isr: [2] });
+    await fence(2, true);
+    expect(partitionOf(harness, 'pair')).toMatchObject({ leader: 1, leaderRecoveryState: 1 });
+    // Broker 2 was killed: what it had not flushed may be gone, and nobody else has it.
+    await harness.join(2);
+    expect(partitionOf(harness, 'single')).toMatchObject({ leader: 2, leaderRecoveryState: 1 });
+    const warnings = logger.entries.filter(({ message }) => message.includes('may lack records'));
+    expect(warnings.map(({ fields }) => fields)).toEqual([{ topic: 'pair', partition: 0, leader: 1 }]);
+  });
+});
+
 describe('assignReplicasToDirs', () => {
   const [A, B] = ['aaaaaaaaQaaaaaaaaaaaaA', 'bbbbbbbbQbbbbbbbbbbbbA'];
   let harness: ControllerHarness;
@@ -304,6 +327,20 @@ describe('assignReplicasToDirs', () => {
   });
 
   it('takes a replica out of the ISR that is said to be in an offline directory', async () => {
+    expect(await assign(DirectoryId.LOST)).toBe('NONE');
+    expect(partitionOf(harness, 't')).toMatchObject({ leader: 1, isr: [1] });
+  });
+
+  it('keeps replicas online of brokers that registered before metadata.version had directories', async () => {
+    harness = await ControllerHarness.started([1, 2], { bootstrap: defaultBootstrapRecords(16) });
+    await withReplicas(harness, 't', [[2, 1]]);
+    const featureUpdates = [
+      { feature: 'metadata.version', maxVersionLevel: 17, allowDowngrade: false, upgradeType: 1 },
+    ];
+    await harness.controller.updateFeatures({ timeoutMs: 1000, featureUpdates, validateOnly: false }, 2);
+    expect(harness.controller.image().cluster.broker(2)!.directories).toEqual([]);
+    expect(await assign(A!)).toBe('NONE');
+    expect(partitionOf(harness, 't')).toMatchObject({ leader: 2, isr: [2, 1], leaderEpoch: 0 });
     expect(await assign(DirectoryId.LOST)).toBe('NONE');
     expect(partitionOf(harness, 't')).toMatchObject({ leader: 1, isr: [1] });
   });

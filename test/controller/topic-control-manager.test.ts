@@ -245,13 +245,26 @@ describe('TopicControlManager over two brokers and a fenced one', () => {
       expect(partitions('__proto__')).toHaveLength(9);
     });
 
+    it('refuses more partitions for internal topics, which would lose groups and transactions', async () => {
+      for (const name of ['__consumer_offsets', '__transaction_state']) {
+        await harness.controller.createTopics({
+          topics: [topic(name)],
+          timeoutMs: 1000,
+          validateOnly: false,
+        });
+        const present = partitions(name)!.length;
+        const [result] = await add(false, [name, present + 1]);
+        expect(errorName(result!.errorCode)).toBe('INVALID_PARTITIONS');
+        expect(result!.errorMessage).toMatch(/is fixed once it is there/);
+        expect(partitions(name)).toHaveLength(present);
+      }
+    });
+
     it.each<[string, [string, number, number[][]?], keyof typeof Errors]>([
       ['an unknown topic', ['nope', 3], 'UNKNOWN_TOPIC_OR_PARTITION'],
       ['as many as there are', ['__proto__', 2], 'INVALID_PARTITIONS'],
       ['fewer', ['__proto__', 1], 'INVALID_PARTITIONS'],
       ['a negative count', ['__proto__', -1], 'INVALID_PARTITIONS'],
-      ['too many', ['__proto__', 10_003], 'POLICY_VIOLATION'],
-      ['an absurd count', ['__proto__', 2 ** 31 - 1], 'POLICY_VIOLATION'],
       ['too few assignments', ['__proto__', 4, [[1]]], 'INVALID_REPLICA_ASSIGNMENT'],
       ['an unknown broker', ['__proto__', 3, [[9]]], 'INVALID_REPLICA_ASSIGNMENT'],
       ['another replication factor', ['__proto__', 3, [[1, 2]]], 'INVALID_REPLICA_ASSIGNMENT'],
@@ -260,6 +273,35 @@ describe('TopicControlManager over two brokers and a fenced one', () => {
       const [result] = await add(false, request);
       expect(errorName(result!.errorCode)).toBe(expected);
       expect(partitions('__proto__')).toHaveLength(2);
+    });
+
+    it.each<[string, [string, number][]]>([
+      ['of one topic', [['__proto__', 10_003]]],
+      [
+        'of several topics',
+        [
+          ['__proto__', 10_002],
+          ['other', 3],
+        ],
+      ],
+      ['an absurd count', [['__proto__', 2 ** 31 - 1]]],
+    ])('refuses a whole request for too many partitions: %s', async (_what, topics) => {
+      await harness.controller.createTopics({
+        topics: [topic('other')],
+        timeoutMs: 1000,
+        validateOnly: false,
+      });
+      await expect(add(false, ...topics)).rejects.toMatchObject({ code: Errors.POLICY_VIOLATION });
+      expect(partitions('__proto__')).toHaveLength(2);
+    });
+
+    it('refuses replicas by hand at a broker whose log directories are all cordoned', async () => {
+      const id = Number(harness.controller.image().cluster.broker(1)!.epoch);
+      const cordonedLogDirs = [...harness.controller.image().cluster.broker(1)!.directories];
+      await harness.controller.processBrokerHeartbeat(heartbeat(1, id, { cordonedLogDirs }));
+      const [result] = await add(false, ['__proto__', 3, [[1]]]);
+      expect(errorName(result!.errorCode)).toBe('INVALID_REPLICA_ASSIGNMENT');
+      expect(result!.errorMessage).toContain('cordoned');
     });
 
     it('refuses a topic that is in one request twice', async () => {

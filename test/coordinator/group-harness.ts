@@ -4,6 +4,19 @@ import {
   DEFAULT_GROUP_COORDINATOR_CONFIG,
   type GroupCoordinatorConfig,
 } from '../../src/coordinator/group/group-coordinator-config.ts';
+import {
+  type ConsumerGroupConfig,
+  DEFAULT_CONSUMER_GROUP_CONFIG,
+} from '../../src/coordinator/group/consumer/consumer-group-config.ts';
+import {
+  DEFAULT_SHARE_GROUP_CONFIG,
+  type ShareGroupConfig,
+} from '../../src/coordinator/group/share/share-group-config.ts';
+import {
+  DEFAULT_STREAMS_GROUP_CONFIG,
+  type StreamsGroupConfig,
+} from '../../src/coordinator/group/streams/streams-group-config.ts';
+import { MetadataImage } from '../../src/metadata/metadata-image.ts';
 import { GroupCoordinator } from '../../src/coordinator/group-coordinator.ts';
 import { KafkaError, errorName } from '../../src/protocol/errors.ts';
 import type { JoinGroupRequest, JoinGroupResponse } from '../../src/protocol/messages/11-join-group.ts';
@@ -13,6 +26,7 @@ import type { TxnOffsetCommitRequest } from '../../src/protocol/messages/28-txn-
 import type { TransactionMarker } from '../../src/record/transaction-marker.ts';
 import { groupRecordSerde } from '../../src/coordinator/group/group-records.ts';
 import { ManualRuntime } from '../support/manual-runtime.ts';
+import { MemorySharePersister } from '../support/memory-share-persister.ts';
 import { MemoryPartitions } from './memory-partition.ts';
 import { Pending } from './pending.ts';
 
@@ -25,6 +39,13 @@ export class GroupHarness {
   readonly partitions: MemoryPartitions;
   readonly logger = new MemoryLogger();
   readonly config: GroupCoordinatorConfig;
+  consumerConfig: ConsumerGroupConfig = DEFAULT_CONSUMER_GROUP_CONFIG;
+  shareConfig: ShareGroupConfig = DEFAULT_SHARE_GROUP_CONFIG;
+  readonly persister = new MemorySharePersister();
+  /** The end of every partition. */
+  endOffset = 0;
+  streamsConfig: StreamsGroupConfig = DEFAULT_STREAMS_GROUP_CONFIG;
+  metadata = MetadataImage.EMPTY;
   coordinator: GroupCoordinator;
   private epoch = 0;
 
@@ -42,6 +63,12 @@ export class GroupHarness {
   private make(): GroupCoordinator {
     return new GroupCoordinator(this.clock, this.logger, {
       config: this.config,
+      consumerConfig: () => this.consumerConfig,
+      shareConfig: () => this.shareConfig,
+      sharePersister: this.persister,
+      endOffsets: async partitions => partitions.map(() => ({ errorCode: 0, offset: this.endOffset })),
+      streamsConfig: () => this.streamsConfig,
+      metadata: () => this.metadata,
       writer: this.partitions,
       reader: this.partitions,
       partitionCount: () => 1,
@@ -111,7 +138,7 @@ export class GroupHarness {
   sync(
     memberId: string,
     generationId: number,
-    assignments: Record<string, string> = {},
+    assignments: Record<string, string | Buffer> = {},
     options: SyncOptions = {},
   ) {
     const request = {
@@ -123,7 +150,7 @@ export class GroupHarness {
       protocolName: options.protocolName ?? null,
       assignments: Object.entries(assignments).map(([id, text]) => ({
         memberId: id,
-        assignment: Buffer.from(text),
+        assignment: typeof text === 'string' ? Buffer.from(text) : text,
       })),
     };
     return new Pending<Synced>(

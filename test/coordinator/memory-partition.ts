@@ -8,12 +8,13 @@ import type {
   PartitionReader,
   PartitionWriter,
 } from '../../src/coordinator/runtime/partition-writer.ts';
-import type { VerificationGuard } from '../../src/log/verification-guard.ts';
+import type { VerificationGuard } from '../../src/log/append/verification-guard.ts';
 import { KafkaError } from '../../src/protocol/errors.ts';
 import { batchesOf, RecordBatch } from '../../src/record/record-batch.ts';
 
 class MemoryLog {
   readonly batches: Buffer[] = [];
+  startOffset: Offset = 0;
   endOffset: Offset = 0;
   highWatermark: Offset = 0;
   readonly listeners = new Set<PartitionListener>();
@@ -24,6 +25,7 @@ export class MemoryPartitions implements PartitionWriter, PartitionReader {
   maxBytes = 1_048_588;
   /** While false, what is appended waits for {@link commit}. */
   autoCommit = true;
+  isUnderMinIsr = false;
   /** While set, every append fails with this code. */
   failWith: number | undefined;
   /** Set: transactions are verified by it. */
@@ -90,9 +92,17 @@ export class MemoryPartitions implements PartitionWriter, PartitionReader {
     return log.endOffset;
   }
 
+  /** Whole batches go, as whole segments go from a disk. */
+  deleteRecords({ partition }: CoordinatorPartition, offset: Offset): void {
+    const log = this.log(partition);
+    log.startOffset = offset;
+    while (log.batches.length > 0 && new RecordBatch(log.batches[0]!).nextOffset <= offset)
+      log.batches.shift();
+  }
+
   bounds({ partition }: CoordinatorPartition): PartitionBounds {
-    const { endOffset, highWatermark } = this.log(partition);
-    return { logStartOffset: 0, logEndOffset: endOffset, highWatermark };
+    const { startOffset: logStartOffset, endOffset, highWatermark } = this.log(partition);
+    return { logStartOffset, logEndOffset: endOffset, highWatermark, isUnderMinIsr: this.isUnderMinIsr };
   }
 
   async read({ partition }: CoordinatorPartition, offset: Offset, maxBytes: number): Promise<Buffer> {

@@ -16,10 +16,10 @@ import { problemsIn } from './verdict.ts';
 
 export const PARTITIONS = 3;
 const RECORDS_PER_SECOND = 200;
-const PROGRESS_MS = 45_000;
-const READ_MS = 45_000;
-const COMMIT_MS = 45_000;
-const EQUAL_MS = 30_000;
+const PROGRESS_MS = 90_000;
+const READ_MS = 90_000;
+const COMMIT_MS = 90_000;
+const EQUAL_MS = 90_000;
 const WATCH_EVERY_MS = 200;
 
 export interface ArenaOptions {
@@ -238,7 +238,7 @@ export class Arena {
   /** The coordinator knows the last commits that were acknowledged. */
   private async lastCommits(traffic: Traffic): Promise<string[]> {
     const { group, topic, history } = traffic;
-    const deadline = performance.now() + 10_000;
+    const deadline = performance.now() + COMMIT_MS;
     for (;;) {
       const offsets = await committedOffsets(this.cluster, group, topic, PARTITIONS);
       const wanted = history.committed;

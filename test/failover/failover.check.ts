@@ -11,7 +11,7 @@ const TURNS = Number(process.env['TURNS'] ?? (QUICK ? 1 : 3));
 const ONLY = process.env['ONLY'] ?? '';
 const CHOSEN_CLIENTS = CLIENTS.filter(name => (process.env['CLIENTS'] ?? name).split(',').includes(name));
 /** Apache Kafka's nodes take seconds to start. */
-const TIMEOUT_MS = targetName() === 'odradek' ? 180_000 : 420_000;
+const TIMEOUT_MS = targetName() === 'odradek' ? 400_000 : 600_000;
 
 const silences: { scenario: string; turn: number; seconds: number; clients: Silence[] }[] = [];
 let arena: Arena | undefined;

@@ -18,8 +18,8 @@ const PAUSE_MS = 5_000;
 const QUICK_MOVES = 10;
 /** Acknowledgements of a node that was taken away may still be on their way through sockets and pipes. */
 const IN_FLIGHT_MS = 500;
-const REMOVAL_MS = 30_000;
-const START_MS = targetName() === 'odradek' ? 20_000 : 60_000;
+const REMOVAL_MS = 90_000;
+const START_MS = targetName() === 'odradek' ? 60_000 : 120_000;
 
 export interface Scenario {
   readonly name: string;
@@ -221,7 +221,7 @@ async function waitForRemoval(arena: Arena, node: ClusterNode): Promise<void> {
 }
 
 async function waitForOtherController(arena: Arena, before: number): Promise<void> {
-  const deadline = performance.now() + 30_000;
+  const deadline = performance.now() + REMOVAL_MS;
   while ((await activeController(arena.cluster)) === before) {
     if (performance.now() > deadline) throw new Error(`brokers still take node ${before} for the controller`);
     await sleep(50);

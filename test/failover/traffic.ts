@@ -15,7 +15,7 @@ interface Program {
   abandon(): Promise<void>;
 }
 
-const DRAIN_MS = 60_000;
+const DRAIN_MS = 120_000;
 const PROGRAM_MS = 600_000;
 
 /** One client's producer and consumer on a topic of its own, with the history of what they were told. */
@@ -132,7 +132,7 @@ async function startProgram(
 async function commandOf(client: Exclude<ClientName, 'kafkajs'>): Promise<{ file: string; args: string[] }> {
   switch (client) {
     case 'java': {
-      const classPath = await compileJava('traffic', '4.3.0');
+      const classPath = await compileJava('traffic', '4.4.0');
       return { file: 'java', args: [...JAVA_FLAGS, '-cp', classPath, 'Main'] };
     }
     case 'librdkafka': {

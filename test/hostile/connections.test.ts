@@ -6,14 +6,17 @@ import { MetadataRequest } from '../../src/protocol/messages/03-metadata.ts';
 import { ProduceRequest, ProduceResponse } from '../../src/protocol/messages/00-produce.ts';
 import { RecordBatchBuilder } from '../../src/record/record-batch-builder.ts';
 import { requestFrame } from '../server/fake-network.ts';
-import { HostileHarness } from './hostile-harness.ts';
+import { HostileHarness, securedListeners } from './hostile-harness.ts';
 
 /** Threat rows 7, 8, 10, 25 and 26: connections that are many, slow, half open, or do not read. */
+
+const WAYS = ['in plain text', 'over TLS'] as const;
 
 let harness: HostileHarness;
 
 beforeAll(async () => {
   harness = await HostileHarness.start({
+    ...securedListeners(),
     'connections.max.idle.ms': '1500',
     'max.connections.per.ip': '600',
   });
@@ -49,7 +52,8 @@ describe('connections', () => {
     const sockets: Socket[] = [];
     let closed = 0;
     await harness.survives(async () => {
-      for (let i = 0; i < 620; i++) {
+      // Up to 64 above the limit may stay until they say whether they come from a node of the cluster.
+      for (let i = 0; i < 684; i++) {
         const socket = await open();
         socket.on('close', () => closed++);
         sockets.push(socket);
@@ -96,55 +100,63 @@ describe('connections', () => {
     });
   });
 
-  test('a peer that asks for much and reads nothing is not served beyond a bound', async () => {
-    const client = await harness.connect();
-    const value = Buffer.alloc(900_000, 1);
-    for (let i = 0; i < 20; i++) {
-      const records = new RecordBatchBuilder({}).append({ timestamp: Date.now(), key: null, value }).build();
-      const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }];
-      const answer = await client.ask([ProduceRequest, ProduceResponse], 9, {
-        acks: 1,
-        timeoutMs: 5000,
-        topicData,
+  test.each(WAYS)(
+    'a peer that asks for much and reads nothing is not served beyond a bound, %s',
+    async way => {
+      const client = await harness.connect();
+      const value = Buffer.alloc(900_000, 1);
+      for (let i = 0; i < 20; i++) {
+        const records = new RecordBatchBuilder({})
+          .append({ timestamp: Date.now(), key: null, value })
+          .build();
+        const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }];
+        const answer = await client.ask([ProduceRequest, ProduceResponse], 9, {
+          acks: 1,
+          timeoutMs: 5000,
+          topicData,
+        });
+        expect(answer!.responses[0]!.partitionResponses[0]!.errorCode).toBe(0);
+      }
+      client.close();
+      const fetch = requestFrame(FetchRequest, 11, {
+        maxWaitMs: 100,
+        minBytes: 1,
+        maxBytes: 20_000_000,
+        sessionId: 0,
+        sessionEpoch: -1,
+        topics: [
+          { topic: 'orders', partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 20_000_000 }] },
+        ],
       });
-      expect(answer!.responses[0]!.partitionResponses[0]!.errorCode).toBe(0);
-    }
-    client.close();
-    const fetch = requestFrame(FetchRequest, 11, {
-      maxWaitMs: 100,
-      minBytes: 1,
-      maxBytes: 20_000_000,
-      sessionId: 0,
-      sessionEpoch: -1,
-      topics: [
-        { topic: 'orders', partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 20_000_000 }] },
-      ],
-    });
-    // 60 requests for 18 MB each: served all at once they would be a gigabyte.
-    await harness.survives(async () => {
-      const socket = await open();
-      socket.pause();
-      socket.write(Buffer.concat(Array.from({ length: 60 }, () => fetch)));
-      await pause(700);
-      socket.destroy();
-    }, 120);
-  });
+      // 60 requests for 18 MB each: served all at once they would be a gigabyte.
+      await harness.survives(async () => {
+        const { socket } = await harness.connect(way);
+        socket.pause();
+        socket.write(Buffer.concat(Array.from({ length: 60 }, () => fetch)));
+        await pause(700);
+        socket.destroy();
+      }, 120);
+    },
+  );
 
-  test('a flood of small requests on one connection does not keep others waiting', async () => {
-    await harness.survives(async () => {
-      const socket = await open();
-      let received = 0;
-      socket.on('data', chunk => {
-        received += chunk.length;
+  test.each(WAYS)(
+    'a flood of small requests on one connection does not keep others waiting, %s',
+    async way => {
+      await harness.survives(async () => {
+        const { socket } = await harness.connect(way);
+        let received = 0;
+        socket.on('data', chunk => {
+          received += chunk.length;
+        });
+        const frame = requestFrame(MetadataRequest, 9, { topics: null });
+        const many = Buffer.concat(Array.from({ length: 2000 }, () => frame));
+        for (let i = 0; i < 10; i++) socket.write(many);
+        const answer = 4 + 4 + 1;
+        while (received < 20_000 * answer) await pause(20);
+        socket.destroy();
       });
-      const frame = requestFrame(MetadataRequest, 9, { topics: null });
-      const many = Buffer.concat(Array.from({ length: 2000 }, () => frame));
-      for (let i = 0; i < 10; i++) socket.write(many);
-      const answer = 4 + 4 + 1;
-      while (received < 20_000 * answer) await pause(20);
-      socket.destroy();
-    });
-  });
+    },
+  );
 
   test('the answer to a fetch holds nothing but what was written', async () => {
     const client = await harness.connect();

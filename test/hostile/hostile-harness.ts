@@ -1,8 +1,19 @@
+import { once } from 'node:events';
+import * as tls from 'node:tls';
 import { expect } from 'vitest';
 import { MemoryLogger } from '../../src/base/logger.ts';
 import { ApiVersionsRequest, ApiVersionsResponse } from '../../src/protocol/messages/18-api-versions.ts';
+import {
+  SaslHandshakeRequest,
+  SaslHandshakeResponse,
+} from '../../src/protocol/messages/17-sasl-handshake.ts';
 import { CreateTopicsRequest, CreateTopicsResponse } from '../../src/protocol/messages/19-create-topics.ts';
+import {
+  SaslAuthenticateRequest,
+  SaslAuthenticateResponse,
+} from '../../src/protocol/messages/36-sasl-authenticate.ts';
 import { RawClient } from '../server/raw-client.ts';
+import { CertificateAuthority } from '../support/certificate-authority.ts';
 import { TestBroker } from '../support/test-broker.ts';
 
 /**
@@ -12,6 +23,49 @@ import { TestBroker } from '../support/test-broker.ts';
  */
 const STALL_MAX_MS = Number(process.env['ODRADEK_STALL_MAX_MS'] ?? 1000);
 const MIB = 1024 * 1024;
+
+const PLAIN_LOGIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
+
+/** How an attacker reaches the broker. Each but the first needs {@link securedListeners}. */
+export const WAYS = ['in plain text', 'over TLS', 'after a login', 'before the login'] as const;
+export type Way = (typeof WAYS)[number];
+
+const LISTENERS: Readonly<Record<Way, string>> = {
+  'in plain text': 'PLAINTEXT',
+  'over TLS': 'SSL',
+  'after a login': 'SASL_PLAINTEXT',
+  'before the login': 'SASL_PLAINTEXT',
+};
+
+/** Properties of a broker that has a listener of each security protocol. Its user is `alice`, with the password `secret`. */
+export function securedListeners(): Record<string, string> {
+  const authority = new CertificateAuthority();
+  const { certificate, privateKey } = authority.issue({ subject: [['CN', 'broker']], hosts: ['127.0.0.1'] });
+  const names = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'];
+  const listeners = names.map(name => `${name}://127.0.0.1:0`).join();
+  return {
+    listeners: `${listeners},CONTROLLER://127.0.0.1:0`,
+    'advertised.listeners': listeners,
+    'listener.security.protocol.map': [
+      ...names.map(name => `${name}:${name}`),
+      'CONTROLLER:PLAINTEXT',
+    ].join(),
+    'ssl.keystore.type': 'PEM',
+    'ssl.keystore.key': privateKey,
+    'ssl.keystore.certificate.chain': certificate,
+    'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256',
+    'listener.name.sasl_plaintext.plain.sasl.jaas.config': `${PLAIN_LOGIN} user_alice="secret";`,
+    'listener.name.sasl_ssl.plain.sasl.jaas.config': `${PLAIN_LOGIN} user_alice="secret";`,
+  };
+}
+
+/** Logs in by PLAIN. Returns the error code of the broker; `undefined` if it closed the connection. */
+export async function logIn(client: RawClient, password = 'secret'): Promise<number | undefined> {
+  await client.ask([SaslHandshakeRequest, SaslHandshakeResponse], 1, { mechanism: 'PLAIN' });
+  const authBytes = Buffer.from(`\0alice\0${password}`);
+  const answer = await client.ask([SaslAuthenticateRequest, SaslAuthenticateResponse], 2, { authBytes });
+  return answer?.errorCode;
+}
 
 /** A broker with a topic `orders` of one partition, and the means to see that it came to no harm. */
 export class HostileHarness {
@@ -37,8 +91,12 @@ export class HostileHarness {
     return new HostileHarness(broker, logger);
   }
 
-  connect(): Promise<RawClient> {
-    return RawClient.connect(this.broker.port);
+  async connect(way: Way = 'in plain text'): Promise<RawClient> {
+    const port = this.broker.portOf(LISTENERS[way]);
+    if (way === 'over TLS') return connectTls(port);
+    const client = await RawClient.connect(port);
+    if (way === 'after a login') expect(await logIn(client)).toBe(0);
+    return client;
   }
 
   get ordersId(): string {
@@ -80,4 +138,10 @@ export class HostileHarness {
   async close(): Promise<void> {
     await this.broker.close();
   }
+}
+
+export async function connectTls(port: number): Promise<RawClient> {
+  const socket = tls.connect({ port, host: '127.0.0.1', rejectUnauthorized: false });
+  await once(socket, 'secureConnect');
+  return new RawClient(socket.setNoDelay(true));
 }

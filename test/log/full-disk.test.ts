@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Offset } from '../../src/base/int64.ts';
 import type { LogConfig } from '../../src/config/log-config.ts';
-import type { LogManagerOptions } from '../../src/log/log-manager.ts';
+import type { LogManagerOptions } from '../../src/log/directories/log-manager.ts';
 import { Errors, KafkaError } from '../../src/protocol/errors.ts';
 import { ManualRuntime } from '../support/manual-runtime.ts';
 import {
@@ -164,7 +164,7 @@ describe('a disk that is filled to the end', () => {
     expect(filler.refusals).toBe(1);
     log.updateHighWatermark(log.logEndOffset);
     log.maybeIncrementLogStartOffset(3, 'test');
-    expect(log.fetchOffsetByTimestamp(-2)?.offset).toBe(3);
+    expect((await log.fetchOffsetByTimestamp(-2))?.offset).toBe(3);
     const segments = log.segments.size;
     log.updateConfig({ ...log.config, retentionBytes: 300 });
     expect(log.deleteOldSegments()).toBeGreaterThan(0);
@@ -172,6 +172,29 @@ describe('a disk that is filled to the end', () => {
     runtime.advance(log.config.fileDeleteDelayMs);
     await runtime.settle();
     expect(manager.hasOfflineLogDirs).toBe(false);
+    await closeManager({ runtime, manager });
+  });
+
+  it.each([1, 5])('frees a log of %i segments that have all expired', async count => {
+    const opened = await openLog({ segmentBytes: 600, retentionMs: 1000 });
+    const { log, runtime, manager } = opened;
+    const filler = new Filler();
+    do await filler.turn(opened, 1);
+    while (log.segments.size < count);
+    log.updateHighWatermark(log.logEndOffset);
+    const end = log.logEndOffset;
+    const { usedBytes } = runtime.disk;
+    runtime.disk.capacityBytes = usedBytes;
+    runtime.advance(2000);
+    expect(log.deleteOldSegments()).toBe(count);
+    runtime.advance(log.config.fileDeleteDelayMs);
+    await runtime.settle();
+    expect(runtime.disk.usedBytes).toBeLessThan(usedBytes / 2);
+    expect([log.logStartOffset, log.logEndOffset, log.segments.size]).toEqual([end, end, 1]);
+    runtime.disk.capacityBytes = usedBytes + 2 * MIB;
+    runtime.advance(1000);
+    await filler.turn(opened, 1);
+    expect(filler.acknowledged.at(-1)?.offset).toBe(end);
     await closeManager({ runtime, manager });
   });
 

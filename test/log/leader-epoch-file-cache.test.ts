@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { CorruptCheckpointError } from '../../src/log/checkpoint-file.ts';
+import { CorruptCheckpointError } from '../../src/log/directories/checkpoint-file.ts';
 import { LeaderEpochFileCache } from '../../src/log/leader-epoch-file-cache.ts';
 import { MemoryDisk } from '../support/memory-disk.ts';
 

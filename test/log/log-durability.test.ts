@@ -76,6 +76,34 @@ describe('durability', () => {
     );
   });
 
+  it('finds records by time when the power fails some time after a clean stop', async () => {
+    // Each time another part of what was not synced is left.
+    for (let seed = 0; seed < 40; seed++) {
+      const config = { durability: 'fsync', indexIntervalBytes: 100 } as const;
+      const opened = await openLog(config);
+      const { runtime } = opened;
+      // The time index gets the last of these with the stop.
+      for (const timestamp of [NOW_MS, NOW_MS, NOW_MS, NOW_MS + 2_000]) {
+        opened.log.appendAsLeader(batchOf({ timestamp }), 0);
+      }
+      await closeManager(opened);
+      const { log } = await openLog(config, runtime);
+      for (let i = 0; i < 8; i++) log.appendAsLeader(batchOf({ timestamp: NOW_MS }), 0);
+      log.roll();
+      log.appendAsLeader(batchOf({ timestamp: NOW_MS }), 0);
+      const flushed = log.flush();
+      await runtime.settle();
+      await flushed;
+      await runtime.pass(60_000);
+      runtime.die();
+      const { random } = new ManualRuntime({ seed });
+      runtime.disk.crash(() => random.below(1_000) / 1_000);
+      const { log: again } = await openLog(config, runtime);
+      again.updateHighWatermark(again.logEndOffset);
+      expect(await again.fetchOffsetByTimestamp(NOW_MS + 1_000)).toMatchObject({ offset: 3 });
+    }
+  });
+
   it('does not mind that the log is removed while a flush syncs it', async () => {
     const { log, runtime, manager } = await openLog({ fileDeleteDelayMs: 0 });
     for (const timestamp of [NOW_MS, NOW_MS + 1]) log.appendAsLeader(batchOf({ timestamp }), 0);
@@ -127,10 +155,13 @@ describe('durability', () => {
       again.log.truncateTo(4);
       again.log.appendAsLeader(batchOf({ text: 'new' }), 1);
       runtime.turn();
+      // It takes several steps off the event loop.
+      for (let step = 0; step < seed; step++) await Promise.resolve();
       runtime.die();
       let state = seed;
       runtime.disk.crash(() => (state = (state * 16_807 + 11) % 2_147_483_647) / 2_147_483_647);
-      const { log: found } = await openLog(config, runtime);
+      // Another disk: what the first process still does is of no consequence.
+      const { log: found } = await openLog(config, new ManualRuntime({ disk: runtime.disk.clone() }));
       const offsets = (await readAll(found)).map(({ offset }) => offset);
       expect(offsets).toEqual(offsets.map((_, index) => index));
       ends.add(found.logEndOffset);

@@ -1,11 +1,11 @@
 import { silentLogger, type Logger } from '../../src/base/logger.ts';
 import type { LogConfig } from '../../src/config/log-config.ts';
-import { LogManager, type LogManagerOptions } from '../../src/log/log-manager.ts';
+import { LogManager, type LogManagerOptions } from '../../src/log/directories/log-manager.ts';
 import type { UnifiedLog } from '../../src/log/unified-log.ts';
 import type { RecordBatchOptions } from '../../src/record/record-batch-builder.ts';
 import { RecordBatchBuilder } from '../../src/record/record-batch-builder.ts';
 import { batchesOf } from '../../src/record/record-batch.ts';
-import type { FetchDataInfo } from '../../src/log/fetch-data-info.ts';
+import type { FetchDataInfo } from '../../src/log/read/fetch-data-info.ts';
 import type { Offset } from '../../src/base/int64.ts';
 import { ManualRuntime, NOW_MS } from '../support/manual-runtime.ts';
 
@@ -22,6 +22,7 @@ export const LOG_CONFIG: LogConfig = {
   localRetentionMs: -2,
   remoteStorageEnable: false,
   maxMessageBytes: 1_048_588,
+  maxDecompressedMessageBytes: 2_147_483_639,
   indexIntervalBytes: 4096,
   fileDeleteDelayMs: 60_000,
   deleteRetentionMs: 86_400_000,

@@ -124,7 +124,7 @@ const findByTime = (part: number) =>
     const target = NOW_MS + Math.floor(part * model.written);
     const batch = model.batches.find(one => one.timestamp >= target && one.nextOffset > model.startOffset);
     const offset = batch === undefined ? undefined : Math.max(batch.baseOffset, model.startOffset);
-    expect(log.fetchOffsetByTimestamp(target, 'logEnd')?.offset).toBe(offset);
+    expect((await log.fetchOffsetByTimestamp(target, 'logEnd'))?.offset).toBe(offset);
   });
 
 const roll = command('roll', async (_model, { opened }) => opened.log.roll());
@@ -136,6 +136,7 @@ const truncate = (part: number) =>
     const cut = model.batches.find(batch => batch.baseOffset >= from + part * (model.endOffset - from));
     if (cut === undefined) return;
     opened.log.truncateTo(cut.baseOffset);
+    await opened.runtime.settle();
     model.endOffset = cut.baseOffset;
     const removed = model.batches.filter(batch => batch.baseOffset >= cut.baseOffset);
     model.batches = model.batches.filter(batch => batch.baseOffset < cut.baseOffset);
@@ -168,8 +169,12 @@ const reopen = (clean: boolean) =>
       await closeManager(opened);
     } else {
       // The checkpoints are written now and then; here before every kill.
-      opened.manager.checkpointHighWatermarks();
-      opened.manager.checkpointStartOffsets(new Set([LOG_DIR]));
+      const written = [
+        opened.manager.checkpointHighWatermarks(),
+        opened.manager.checkpointStartOffsets(new Set([LOG_DIR])),
+      ];
+      await opened.runtime.settle();
+      await Promise.all(written);
       opened.runtime.die();
       opened.runtime.disk.crash('keep');
     }

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Offset } from '../../src/base/int64.ts';
 import { silentLogger } from '../../src/base/logger.ts';
 import { LogOffsets } from '../../src/log/log-offsets.ts';
-import { ProducerStateManager } from '../../src/log/producer-state-manager.ts';
+import { ProducerStateManager } from '../../src/log/producers/producer-state-manager.ts';
 import { Errors } from '../../src/protocol/errors.ts';
 import { RecordBatch } from '../../src/record/record-batch.ts';
 import { MemoryDisk } from '../support/memory-disk.ts';

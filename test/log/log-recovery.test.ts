@@ -16,7 +16,7 @@ import {
 } from './log-fixture.ts';
 import type { UnifiedLog } from '../../src/log/unified-log.ts';
 import { loadLog } from '../../src/log/log-loader.ts';
-import { LogManager } from '../../src/log/log-manager.ts';
+import { LogManager } from '../../src/log/directories/log-manager.ts';
 import { silentLogger } from '../../src/base/logger.ts';
 
 const SEGMENT = `${DIRECTORY}/00000000000000000000.log`;
@@ -208,7 +208,9 @@ describe('recovery', () => {
       );
       const describeLog = async (log: UnifiedLog) => {
         log.updateHighWatermark(log.logEndOffset);
-        const byTime = Array.from({ length: 64 }, (_, i) => log.fetchOffsetByTimestamp(NOW_MS + i));
+        const byTime = await Promise.all(
+          Array.from({ length: 64 }, (_, i) => log.fetchOffsetByTimestamp(NOW_MS + i)),
+        );
         const abortedTransactions = log.segments.all.map(
           segment => log.read(segment.baseOffset, 1_000_000, 'txnCommitted', true).abortedTransactions,
         );
@@ -258,7 +260,32 @@ describe('recovery', () => {
         }
       }
     }
-  }, 120_000);
+  }, 300_000);
+
+  it('lets other work go on while it reads much', async () => {
+    const runtime = await written(
+      Array.from({ length: 64 }, (_, i) => idempotent(i, { valueBytes: 64 * 1024 })),
+      { segmentBytes: 16 * 1024 * 1024 },
+    );
+    let bytes = 0;
+    let inOneGo = 0;
+    let inOneGoMax = 0;
+    runtime.disk.fault = (operation, _path, count) => {
+      if (operation !== 'read') return undefined;
+      if (inOneGo === 0)
+        queueMicrotask(() => {
+          inOneGo = 0;
+        });
+      bytes += count;
+      inOneGo += count;
+      inOneGoMax = Math.max(inOneGoMax, inOneGo);
+      return undefined;
+    };
+    const { log } = await openLog({ segmentBytes: 16 * 1024 * 1024 }, runtime);
+    expect(log.logEndOffset).toBe(128);
+    expect(bytes).toBeGreaterThan(4 * 1024 * 1024);
+    expect(inOneGoMax).toBeLessThan(1024 * 1024);
+  });
 
   it('finishes a swap that was interrupted, and removes what was still being cleaned or deleted', async () => {
     const runtime = await written(

@@ -3,7 +3,7 @@ import { MemoryLogger } from '../../src/base/logger.ts';
 import type { LogConfig } from '../../src/config/log-config.ts';
 import type { UnifiedLog } from '../../src/log/unified-log.ts';
 import { ManualRuntime, NOW_MS } from '../support/manual-runtime.ts';
-import { batchOf, bytesOf, openLog, readAll } from './log-fixture.ts';
+import { batchOf, bytesOf, closeManager, openLog, readAll } from './log-fixture.ts';
 
 const CHECK_MS = 300_000;
 
@@ -38,6 +38,21 @@ describe('retention', () => {
     expect(log.deleteOldSegments()).toBe(2);
     expect([log.logStartOffset, log.logEndOffset]).toEqual([3, 3]);
     expect(warnings().length).toBe(1);
+  });
+
+  it('counts from the last write where records have no timestamp, over restarts', async () => {
+    const config = { retentionMs: 10_000, segmentBytes: 10_000 };
+    const opened = await logOf(config, [-1]);
+    const { runtime } = opened;
+    runtime.advance(6_000);
+    append(opened.log, runtime, [-1]);
+    await closeManager(opened);
+    runtime.advance(6_000);
+    const { log } = await openLog(config, runtime);
+    log.updateHighWatermark(log.logEndOffset);
+    expect(log.deleteOldSegments()).toBe(0);
+    runtime.advance(4_001);
+    expect(log.deleteOldSegments()).toBe(1);
   });
 
   it('says nothing of the future where no time limits the log', async () => {
@@ -98,6 +113,7 @@ describe('segment.ms without traffic', () => {
     await runtime.pass(CHECK_MS * 20);
     expect(log.segments.size).toBe(2);
     append(log, runtime, [NOW_MS + runtime.nowMs]);
+    await runtime.settle();
     expect((await readAll(log)).map(({ offset }) => offset)).toEqual([0, 1, 2]);
   });
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { FetchIsolation } from '../../src/log/fetch-data-info.ts';
+import type { FetchIsolation } from '../../src/log/read/fetch-data-info.ts';
 import type { UnifiedLog } from '../../src/log/unified-log.ts';
 import { Errors, type KafkaError } from '../../src/protocol/errors.ts';
 import { ControlRecordType, controlRecordTypeId } from '../../src/record/control-records.ts';
@@ -287,9 +287,10 @@ class Run {
     this.model.highWatermark = Number(this.log.updateHighWatermark(offset));
   }
 
-  truncate(part: number): void {
+  async truncate(part: number): Promise<void> {
     const offset = this.boundary(part, this.model.highWatermark);
     this.log.truncateTo(offset);
+    await this.opened.runtime.settle();
     // Without its marker a transaction is open again, which a snapshot had taken for ended.
     if (this.model.forgotten.size > 0) this.stable = 0;
     this.model.entries = this.model.entries.filter(entry => entry.offset < offset);
@@ -426,7 +427,7 @@ describe('transactions in a log', () => {
             if (number === 0) run.deleteRecords(place);
           } else if (run.model.start === 0) {
             run.opened.runtime.turn();
-            if (action === 'truncate') run.truncate(place);
+            if (action === 'truncate') await run.truncate(place);
             else await run.restart(action === 'restart');
           }
           await run.check(place, maxBytes);
@@ -446,7 +447,7 @@ describe('transactions in a log', () => {
     replicated.raise(0.9);
     replicated.produce(1, 1);
     await replicated.check(0, 1);
-    replicated.truncate(0);
+    await replicated.truncate(0);
     // The last stable offset does not go back to their first records.
     await replicated.check(0, 1);
 
@@ -459,7 +460,7 @@ describe('transactions in a log', () => {
     unreplicated.opened.log.roll();
     for (let at = 0; at < 2; at++) unreplicated.produce(1, 1);
     await unreplicated.check(0, 1);
-    unreplicated.truncate(0.5);
+    await unreplicated.truncate(0.5);
     await unreplicated.check(0, 1);
     expect(unreplicated.opened.log.lastStableOffset).toBe(0);
   });

@@ -126,7 +126,7 @@ describe('UnifiedLog', () => {
     opened.log.truncateFullyAndStartAt(start);
     for (let i = 0; i < 3; i++)
       opened.log.appendAsLeader(batchOf({ count: 2, timestamp: 2n ** 61n + BigInt(i) }), 1);
-    opened.runtime.turn();
+    await opened.runtime.settle();
     expect(opened.log.logEndOffset).toBe(start + 6n);
     expect((await readAll(opened.log)).map(record => record.offset)).toEqual(
       [0n, 1n, 2n, 3n, 4n, 5n].map(i => start + i),
@@ -135,7 +135,7 @@ describe('UnifiedLog', () => {
     const { log } = await openLog({}, opened.runtime);
     expect([log.logStartOffset, log.logEndOffset]).toEqual([start, start + 6n]);
     log.updateHighWatermark(log.logEndOffset);
-    expect(log.fetchOffsetByTimestamp(2n ** 61n + 1n)).toEqual({
+    expect(await log.fetchOffsetByTimestamp(2n ** 61n + 1n)).toEqual({
       timestamp: 2n ** 61n + 1n,
       offset: start + 2n,
       leaderEpoch: 1,
@@ -147,7 +147,7 @@ describe('UnifiedLog', () => {
     const start = 2 ** 53 - 3;
     opened.log.truncateFullyAndStartAt(start);
     opened.log.appendAsLeader(batchOf({ count: 6, text: 'x' }), 1);
-    opened.runtime.turn();
+    await opened.runtime.settle();
     expect(opened.log.logEndOffset).toBe(BigInt(start) + 6n);
     expect((await readAll(opened.log, BigInt(start) + 4n)).map(record => record.offset)).toEqual([
       BigInt(start) + 4n,
@@ -168,17 +168,17 @@ describe('UnifiedLog', () => {
       const index = timestamps.findIndex(timestamp => timestamp >= target);
       const expected =
         index < 0 ? undefined : { timestamp: timestamps[index], offset: index * 2, leaderEpoch: 3 };
-      expect(log.fetchOffsetByTimestamp(target), `${target}`).toEqual(expected);
+      expect(await log.fetchOffsetByTimestamp(target), `${target}`).toEqual(expected);
     }
-    expect(log.fetchOffsetByTimestamp(-3)).toEqual({ timestamp: 700, offset: 12, leaderEpoch: 3 });
-    expect(log.fetchOffsetByTimestamp(-1)).toEqual({ timestamp: -1, offset: 16, leaderEpoch: 3 });
-    expect(log.fetchOffsetByTimestamp(-2)).toEqual({ timestamp: -1, offset: 0, leaderEpoch: 3 });
-    expect(log.fetchOffsetByTimestamp(-4)?.offset).toBe(0);
-    expect(log.fetchOffsetByTimestamp(-5)).toEqual({ timestamp: -1, offset: -1, leaderEpoch: -1 });
+    expect(await log.fetchOffsetByTimestamp(-3)).toEqual({ timestamp: 700, offset: 12, leaderEpoch: 3 });
+    expect(await log.fetchOffsetByTimestamp(-1)).toEqual({ timestamp: -1, offset: 16, leaderEpoch: 3 });
+    expect(await log.fetchOffsetByTimestamp(-2)).toEqual({ timestamp: -1, offset: 0, leaderEpoch: 3 });
+    expect((await log.fetchOffsetByTimestamp(-4))?.offset).toBe(0);
+    expect(await log.fetchOffsetByTimestamp(-5)).toEqual({ timestamp: -1, offset: -1, leaderEpoch: -1 });
     log.updateHighWatermark(10);
-    expect(log.fetchOffsetByTimestamp(650)).toBeUndefined();
-    expect(log.fetchOffsetByTimestamp(-1)?.offset).toBe(10);
-    expect(log.fetchOffsetByTimestamp(-1, 'logEnd')?.offset).toBe(16);
+    expect(await log.fetchOffsetByTimestamp(650)).toBeUndefined();
+    expect((await log.fetchOffsetByTimestamp(-1))?.offset).toBe(10);
+    expect((await log.fetchOffsetByTimestamp(-1, 'logEnd'))?.offset).toBe(16);
   });
 
   it('refuses more than a segment holds, and appends nothing of it', async () => {
@@ -229,7 +229,7 @@ describe('UnifiedLog', () => {
       batchOf({ count: 2, text: 'again', producerId: 9, producerEpoch: 0, baseSequence: 10 }),
       7,
     );
-    runtime.turn();
+    await runtime.settle();
     expect((await readAll(log, 9)).map(record => record.text)).toEqual(['r4', 'again', 'again']);
     expect(log.endOffsetForEpoch(1)).toEqual({ leaderEpoch: 1, offset: 11 });
     expect(log.endOffsetForEpoch(5)).toEqual({ leaderEpoch: 1, offset: 11 });

@@ -1,14 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import {
-  decodeBootstrapCheckpoint,
-  defaultBootstrapRecords,
-  encodeBootstrapCheckpoint,
-} from '../../src/metadata/bootstrap-metadata.ts';
-import {
-  defaultFeatureLevels,
-  defaultKRaftVersion,
-  SUPPORTED_FEATURES,
-} from '../../src/metadata/features.ts';
+import { decodeBootstrapRecords, defaultBootstrapRecords } from '../../src/metadata/bootstrap-metadata.ts';
+import { defaultFeatureLevels, SUPPORTED_FEATURES } from '../../src/metadata/features.ts';
 import {
   METADATA_VERSION_LATEST,
   METADATA_VERSIONS,
@@ -17,16 +9,18 @@ import {
 } from '../../src/metadata/metadata-version.ts';
 
 describe('feature levels', () => {
-  it('number metadata.version without a gap up to that of Kafka 4.3', () => {
+  it('number metadata.version without a gap up to that of Kafka 4.4', () => {
     expect(METADATA_VERSIONS.map(version => version.level)).toEqual(
-      Array.from({ length: 24 }, (_, i) => i + 7),
+      Array.from({ length: 27 }, (_, i) => i + 7),
     );
-    expect(metadataVersionOf(METADATA_VERSION_LATEST)?.name).toBe('4.3-IV0');
+    expect(metadataVersionOf(METADATA_VERSION_LATEST)?.name).toBe('4.4-IV2');
     expect(metadataVersionOf(6)).toBeUndefined();
-    expect(metadataVersionOf(31)).toBeUndefined();
+    expect(metadataVersionOf(34)).toBeUndefined();
   });
 
   it.each([
+    ['4.4-IV2', 33],
+    ['4.4', 33],
     ['4.3-IV0', 30],
     ['4.3', 30],
     ['4.0.1', 25],
@@ -38,12 +32,12 @@ describe('feature levels', () => {
     expect(metadataVersionNamed(name)?.level).toBe(level);
   });
 
-  it.each<[number, Record<string, number>, number]>([
-    [7, {}, 0],
-    [21, {}, 1],
-    [22, { 'group.version': 1 }, 1],
-    [25, { 'group.version': 1, 'transaction.version': 2 }, 1],
-    [26, { 'eligible.leader.replicas.version': 1, 'group.version': 1, 'transaction.version': 2 }, 1],
+  it.each<[number, Record<string, number>]>([
+    [7, {}],
+    [21, {}],
+    [22, { 'group.version': 1 }],
+    [25, { 'group.version': 1, 'transaction.version': 2 }],
+    [26, { 'eligible.leader.replicas.version': 1, 'group.version': 1, 'transaction.version': 2 }],
     [
       30,
       {
@@ -53,11 +47,19 @@ describe('feature levels', () => {
         'streams.version': 1,
         'transaction.version': 2,
       },
-      1,
     ],
-  ])('start a cluster at metadata.version %i as Kafka does', (level, others, kraft) => {
+    [
+      31,
+      {
+        'eligible.leader.replicas.version': 1,
+        'group.version': 1,
+        'share.version': 2,
+        'streams.version': 1,
+        'transaction.version': 2,
+      },
+    ],
+  ])('start a cluster at metadata.version %i as Kafka does', (level, others) => {
     expect(Object.fromEntries(defaultFeatureLevels(level))).toEqual({ 'metadata.version': level, ...others });
-    expect(defaultKRaftVersion(level)).toBe(kraft);
   });
 
   it('are all supported', () => {
@@ -68,20 +70,15 @@ describe('feature levels', () => {
 });
 
 describe('bootstrap.checkpoint', () => {
-  it('gives back its records', () => {
-    const records = defaultBootstrapRecords(METADATA_VERSION_LATEST);
-    expect(decodeBootstrapCheckpoint(encodeBootstrapCheckpoint(records, () => 5))).toEqual(records);
-  });
-
-  it('refuses a damaged file', () => {
-    const bytes = encodeBootstrapCheckpoint(defaultBootstrapRecords(30), () => 5);
+  it('is refused where it is damaged', () => {
+    const bytes = Buffer.from(KAFKA_FILE, 'hex');
     for (let i = 0; i < bytes.length; i += 7) {
-      expect(() => decodeBootstrapCheckpoint(bytes.subarray(0, i))).toThrow();
+      expect(() => decodeBootstrapRecords(bytes.subarray(0, i))).toThrow();
     }
   });
 
-  it('reads the file that Apache Kafka 4.3 writes', () => {
-    expect(decodeBootstrapCheckpoint(Buffer.from(KAFKA_FILE, 'hex'))).toEqual(defaultBootstrapRecords(30));
+  it('is read as Apache Kafka 4.3 wrote it', () => {
+    expect(decodeBootstrapRecords(Buffer.from(KAFKA_FILE, 'hex'))).toEqual(defaultBootstrapRecords(30));
   });
 });
 

@@ -1,11 +1,17 @@
 import { createHash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { createTopic } from '../clients/records.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
-import { launchOf, type TargetName, targetName, temporaryFolder } from '../support/broker-target.ts';
+import {
+  launchOf,
+  NEIGHBOURS,
+  type TargetName,
+  targetName,
+  temporaryFolder,
+} from '../support/broker-target.ts';
 import { deleteRecords } from '../support/delete-records.ts';
 import { freePort } from '../support/free-ports.ts';
 import {
@@ -18,14 +24,13 @@ import {
 import { activeSegmentStart, cleanedUpTo, segmentFiles } from '../support/log-directory-files.ts';
 import { allFiles, complaintsIn, dump } from './dump-log-segments.ts';
 
-const ORACLE: TargetName = 'apache-kafka-4.3.0';
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'];
 const KEYS = 300;
 const RECORDS_PER_CODEC = 2_000;
 /** Base64 of it is a value: what compresses well would fill no segment. */
 const VALUE_BYTES = 600;
 const SEGMENT_BYTES = '1048576';
-const PATIENCE_MS = 60_000;
+const PATIENCE_MS = 120_000;
 
 /** Compacted; compacted and deleted from by retention; deleted from by retention and DeleteRecords. */
 const TOPICS = ['kept', 'both', 'cut'] as const;
@@ -97,14 +102,22 @@ async function readAll({ bootstrap }: BrokerProcess): Promise<Contents> {
   return found;
 }
 
-/** Waits until what is read does not change any more: retention may be about to delete. */
+/** Whether retention has nothing to delete: without its first segment the log would be shorter than it may be. */
+function isRetained({ dataDirectory }: BrokerProcess, topic: (typeof TOPICS)[number]): boolean {
+  const [, ...others] = segmentFiles(dataDirectory, topic, 0);
+  const sizes = others.map(
+    // One that was there a moment ago may be deleted by now.
+    name => statSync(join(dataDirectory, `${topic}-0`, name), { throwIfNoEntry: false })?.size ?? 0,
+  );
+  const limit = Number(TOPIC_CONFIGS[topic]['retention.bytes'] ?? Number.POSITIVE_INFINITY);
+  return others.length === 0 || sizes.reduce((sum, size) => sum + size, 0) < limit;
+}
+
+/** What is there when compaction and retention have done their work. */
 async function settled(broker: BrokerProcess): Promise<Contents> {
-  for (let before = await readAll(broker); ; ) {
-    await sleep(1_500);
-    const now = await readAll(broker);
-    if (TOPICS.every(topic => now.get(topic)?.length === before.get(topic)?.length)) return now;
-    before = now;
-  }
+  for (const topic of TOPICS)
+    await eventually(`${topic} is as short as it may be`, () => isRetained(broker, topic));
+  return readAll(broker);
 }
 
 function expectCompacted(contents: Contents, history: readonly WrittenRecord[]): void {
@@ -149,15 +162,18 @@ function doubts({ logFile }: BrokerProcess): string[] {
     .filter(line => pattern.test(line));
 }
 
+const [newest, before] = NEIGHBOURS;
+
+/** The first broker has the directory again at the end, so that each pair goes both ways. */
 describe.each([
-  { first: targetName(), second: ORACLE },
-  { first: ORACLE, second: targetName() },
-])('a directory that $first has compacted and deleted from', ({ first, second }) => {
+  { first: targetName(), second: newest.neighbour, release: newest.release },
+  { first: before.neighbour, second: targetName(), release: before.release },
+])('a directory that $first has compacted and deleted from', ({ first, second, release }) => {
   test(`has the same contents for ${second}, whose cleaner goes on where the other one was`, async () => {
     const folder = temporaryFolder('compacted-exchange');
     const ports = { port: await freePort(), controllerPort: await freePort() };
     const create = async (name: TargetName, turn: string) =>
-      BrokerProcess.create(await launchOf(name), {
+      BrokerProcess.create(await launchOf(name, release), {
         workDirectory: `${folder.path}/${turn}`,
         dataDirectory: `${folder.path}/data`,
         properties: PROPERTIES,

@@ -18,7 +18,7 @@ import {
  * other's directory. Left out of the comparison are the times of markers and of delete horizons, which are the clock's,
  * and what follows from other bytes of one content: positions, sizes and checksums.
  */
-const ORACLE: TargetName = 'apache-kafka-4.3.0';
+const ORACLE: TargetName = 'apache-kafka-4.4.0';
 const TOPICS = Object.keys(COMPACTED_TOPICS) as CompactedTopic[];
 
 const PROPERTIES = {
@@ -180,40 +180,43 @@ const runs: Run[] = [];
 const brokers: BrokerProcess[] = [];
 const files: Map<string, CompactedFiles>[] = [];
 
+/** The whole history, on a directory that `first` begins and `second` goes on with. */
+async function runOf(
+  { first, second }: { first: TargetName; second: TargetName },
+  index: number,
+): Promise<Run> {
+  const base = `${folder.path}/of-${index}`;
+  const ports = { port: await freePort(), controllerPort: await freePort() };
+  const create = async (name: TargetName, turn: string) => {
+    const options = {
+      workDirectory: `${base}/${turn}`,
+      dataDirectory: `${base}/data`,
+      properties: PROPERTIES,
+    };
+    const broker = await BrokerProcess.create(await launchOf(name), { ...options, ...ports });
+    brokers.push(broker);
+    return broker;
+  };
+  const broker = await create(first, 'first');
+  const successor = await create(second, 'second');
+  await broker.start();
+  const run: Run = { side: new CompactionSide(broker, `${base}/copies`), seen: new Map(), heldFrom: 0 };
+  await untilHeld(run);
+  await afterwards(run);
+  await run.side.stop();
+  await successor.start();
+  await run.side.goOnWith(successor);
+  await onTheOtherDirectory(run);
+  await run.side.stop();
+  return run;
+}
+
 beforeAll(async () => {
   const kinds = [
     { first: targetName(), second: ORACLE },
     { first: ORACLE, second: targetName() },
   ];
-  const successors: BrokerProcess[] = [];
-  for (const { first, second } of kinds) {
-    const base = `${folder.path}/of-${runs.length}`;
-    const ports = { port: await freePort(), controllerPort: await freePort() };
-    const create = async (name: TargetName, turn: string) => {
-      const options = {
-        workDirectory: `${base}/${turn}`,
-        dataDirectory: `${base}/data`,
-        properties: PROPERTIES,
-      };
-      const broker = await BrokerProcess.create(await launchOf(name), { ...options, ...ports });
-      brokers.push(broker);
-      return broker;
-    };
-    const broker = await create(first, 'first');
-    successors.push(await create(second, 'second'));
-    await broker.start();
-    const run: Run = { side: new CompactionSide(broker, `${base}/copies`), seen: new Map(), heldFrom: 0 };
-    runs.push(run);
-    await untilHeld(run);
-    await afterwards(run);
-    await run.side.stop();
-  }
-  for (const [index, run] of runs.entries()) {
-    await successors[index]!.start();
-    await run.side.goOnWith(successors[index]!);
-    await onTheOtherDirectory(run);
-    await run.side.stop();
-  }
+  runs.push(...(await Promise.all(kinds.map(runOf))));
   for (const { side, seen } of runs) files.push(await side.files([...seen.keys()]));
 });
 

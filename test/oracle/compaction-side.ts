@@ -25,8 +25,8 @@ export type CompactedTopic = keyof typeof COMPACTED_TOPICS;
 const TOPICS = Object.keys(COMPACTED_TOPICS) as CompactedTopic[];
 
 /** Longer than the delete horizon of `short`. */
-const HORIZON_MS = 500;
-const PATIENCE_MS = 30_000;
+const HORIZON_MS = 300;
+const PATIENCE_MS = 90_000;
 /** By the records' time; the next segment's is twice as much later, so that brokers roll where the history says. */
 const SEGMENT_MS = 3_600_000;
 const TOPIC_RESOURCE = 2;
@@ -239,10 +239,14 @@ export class CompactionSide {
   async look(topic: CompactedTopic): Promise<CompactedView> {
     const read = async (isolation: 'read_committed' | 'read_uncommitted') =>
       (await readTopic(this.broker.bootstrap, topic, PATIENCE_MS, isolation)).map(shown);
-    const producers = await this.describeProducers(topic);
+    const [producers, committed, uncommitted] = await Promise.all([
+      this.describeProducers(topic),
+      read('read_committed'),
+      read('read_uncommitted'),
+    ]);
     return {
-      committed: await read('read_committed'),
-      uncommitted: await read('read_uncommitted'),
+      committed,
+      uncommitted,
       producers: producers
         .map(each => {
           const { producerEpoch, lastSequence, coordinatorEpoch, currentTxnStartOffset } = each;

@@ -1,9 +1,10 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { KafkaToolDriver } from '../clients/kafka-tool-driver.ts';
 import { type StartedTarget, startTarget, targetName } from '../support/broker-target.ts';
+import { untilPublishedAt } from './published.ts';
 
 /*
- * kafka-configs of Apache Kafka 4.3 for every type of entity, against a broker of ours and one of Apache Kafka: each
+ * kafka-configs of Apache Kafka 4.4 for every type of entity, against a broker of ours and one of Apache Kafka: each
  * command must have the same exit code and say the same. Of an error only its kind is compared, because the sentences
  * are our own. Users, clients and addresses are in quota-tools.check.ts too, with all that quotas need.
  */
@@ -13,7 +14,7 @@ let tools: KafkaToolDriver;
 
 beforeAll(async () => {
   const properties = { 'log.retention.hours': '100', 'ssl.truststore.password': 'hunter2' };
-  for (const name of [targetName(), 'apache-kafka-4.3.0'] as const) {
+  for (const name of [targetName(), 'apache-kafka-4.4.0'] as const) {
     sides.push(await startTarget('config-tools', { properties }, name));
   }
   tools = await KafkaToolDriver.start();
@@ -27,6 +28,7 @@ beforeAll(async () => {
       ]);
       expect(exitCode).toBe(0);
     }
+    await untilPublishedAt(broker.port);
   }
 });
 
@@ -35,9 +37,9 @@ afterAll(async () => {
   for (const side of sides) await side.dispose();
 });
 
-/** Keys of ours, which Apache Kafka does not have. */
+/** Keys that only we show: our own, and those that Apache Kafka leaves to its authorizer. */
 const OWN_KEYS =
-  /^ {2}(alter\.config\.policy|broker\.crash\.detection\.enable|create\.topic\.policy|log\.dirs\.min\.free\.bytes|log\.durability)=/;
+  /^ {2}(allow\.everyone\.if\.no\.acl\.found|alter\.config\.policy|batch\.decompressed\.max\.bytes|bootstrap\.listeners|broker\.crash\.detection\.enable|create\.topic\.policy|log\.dirs\.min\.free\.bytes|log\.durability|metrics\.listener|share\.key\.order\.enable|super\.users)=/;
 /** What two brokers cannot have in common: ports and directories. */
 const OWN_VALUES = /^ {2}(advertised\.listeners|controller\.quorum\.\w+|listeners|log\.dirs)=/;
 
@@ -85,13 +87,12 @@ async function sameAt(
     const someLogger = isOurs ? SOME_LOGGER.odradek : SOME_LOGGER.apacheKafka;
     const words = args.map(word => word.replace('SOME_LOGGER', someLogger));
     const command = [...target(broker), ...words];
-    const { exitCode, stdout, stderr } = await tools.run('kafka.admin.ConfigCommand', command);
+    const { exitCode, stdout, stderr } = await tools.run('org.apache.kafka.tools.ConfigCommand', command);
     outputs.push(normalised(exitCode, withoutOtherLoggers(stdout, someLogger), stderr));
     // The tool itself repeats its arguments.
     const said = `${stdout}${stderr}`.replace(/^Error while executing .*$/m, '');
     expect.soft(said).not.toContain('hunter2');
-    // What was written is in the metadata of the broker a moment later.
-    await new Promise(resolve => setTimeout(resolve, 200));
+    if (exitCode === 0 && args.includes('--alter')) await untilPublishedAt(broker.port);
   }
   expect.soft(outputs[0], args.join(' ')).toBe(outputs[1]);
   return outputs[0]!;

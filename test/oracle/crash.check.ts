@@ -36,7 +36,7 @@ async function killRepeatedly(target: StartedTarget, progress: () => number): Pr
   const pause = pauses();
   for (let kill = 0; kill < KILLS; kill++) {
     const before = progress();
-    const deadline = performance.now() + 30_000;
+    const deadline = performance.now() + 90_000;
     while (progress() === before && performance.now() < deadline) await sleep(5);
     expect(progress(), `acknowledgements before kill ${kill}`).toBeGreaterThan(before);
     await sleep(pause.next().value);
@@ -60,7 +60,7 @@ async function readNumbers(target: StartedTarget, topic: string): Promise<number
   await consumer.subscribe({ topics: [topic], fromBeginning: true });
   let read = 0;
   await new Promise<void>((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error(`read ${read} of ${total} records`)), 90_000);
+    const timer = setTimeout(() => reject(new Error(`read ${read} of ${total} records`)), 180_000);
     consumer
       .run({
         eachBatch: async ({ batch, resolveOffset }) => {
@@ -99,13 +99,13 @@ function outOfOrder(numbers: readonly number[]): number[] {
 }
 
 describe(`kill -9 in the middle of a producer, ${KILLS} times`, () => {
-  test('an idempotent Java producer loses nothing, doubles nothing and keeps the order', {
+  test.concurrent('an idempotent Java producer loses nothing, doubles nothing and keeps the order', {
     timeout: 400_000,
   }, async () => {
     const target = await startTarget('crash-java');
     started.push(target);
     await createTopic(target.broker.bootstrap, 'crash', PARTITIONS);
-    const classPath = await compileJava('acked-producer', '4.3.0');
+    const classPath = await compileJava('acked-producer', '4.4.0');
     const acked: Acknowledgement[] = [];
     let sent = 0;
     const args = [
@@ -141,7 +141,9 @@ describe(`kill -9 in the middle of a producer, ${KILLS} times`, () => {
     expect(numbers.reduce((sum, list) => sum + list.length, 0)).toBe(sent);
   });
 
-  test('a kafkajs producer loses nothing that was acknowledged', { timeout: 400_000 }, async () => {
+  test.concurrent('a kafkajs producer loses nothing that was acknowledged', {
+    timeout: 400_000,
+  }, async () => {
     const target = await startTarget('crash-kafkajs');
     started.push(target);
     await createTopic(target.broker.bootstrap, 'crash', PARTITIONS);

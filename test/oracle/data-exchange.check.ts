@@ -1,7 +1,13 @@
-import { describe, expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { freePort } from '../support/free-ports.ts';
-import { launchOf, type TargetName, targetName, temporaryFolder } from '../support/broker-target.ts';
+import {
+  launchOf,
+  NEIGHBOURS,
+  type TargetName,
+  targetName,
+  temporaryFolder,
+} from '../support/broker-target.ts';
 import {
   type BrokerContents,
   clientOf,
@@ -13,17 +19,16 @@ import {
 } from './fill-broker.ts';
 
 const BATCHES = 12;
-const ORACLE: TargetName = 'apache-kafka-4.3.0';
 
 /** Two kinds of broker that take turns on one data directory, with the same ports and the same config. */
-async function turnsOnOneDirectory(first: TargetName, second: TargetName) {
+async function turnsOnOneDirectory(first: TargetName, second: TargetName, release: string) {
   const folder = temporaryFolder('exchange');
   const ports = { port: await freePort(), controllerPort: await freePort() };
   // Few partitions, so that a start loads quickly.
   const properties = { 'offsets.topic.num.partitions': '4' };
   const dataDirectory = `${folder.path}/data`;
   const create = async (name: TargetName, turn: string) =>
-    BrokerProcess.create(await launchOf(name), {
+    BrokerProcess.create(await launchOf(name, release), {
       workDirectory: `${folder.path}/${turn}`,
       dataDirectory,
       properties,
@@ -43,12 +48,29 @@ function expectFilled(contents: BrokerContents, batches: number): void {
   expect(contents.retentionMs).toBe('86400000');
 }
 
-describe.each([
-  { first: ORACLE, second: targetName() },
-  { first: targetName(), second: ORACLE },
-])('$second on a directory that $first wrote', ({ first, second }) => {
-  test.each(['stop', 'kill'] as const)('finds topics, records and committed offsets after %s', async end => {
-    const turns = await turnsOnOneDirectory(first, second);
+/** Every neighbour in both orders; the newest with both ends. */
+const EXCHANGES = NEIGHBOURS.flatMap(({ neighbour, release }, index) => {
+  const there = { first: neighbour, second: targetName(), release } as const;
+  const back = { first: targetName(), second: neighbour, release } as const;
+  const both = [there, back].flatMap(each => [
+    { ...each, end: 'stop' as const },
+    { ...each, end: 'kill' as const },
+  ]);
+  return index === 0
+    ? both
+    : [
+        { ...there, end: 'kill' as const },
+        { ...back, end: 'stop' as const },
+      ];
+});
+
+// While one waits for its clients, the broker of another starts.
+vi.setConfig({ maxConcurrency: 3 });
+
+test.concurrent.each(EXCHANGES)(
+  '$second finds topics, records and committed offsets on a directory that $first wrote, after $end',
+  async ({ first, second, release, end }) => {
+    const turns = await turnsOnOneDirectory(first, second, release);
     try {
       await turns.first.start();
       await fillBroker(turns.first, 'first', BATCHES);
@@ -70,5 +92,5 @@ describe.each([
       await turns.second.dispose();
       turns.remove();
     }
-  });
-});
+  },
+);

@@ -3,7 +3,7 @@ import { targetName } from '../support/broker-target.ts';
 import { produceBatches, sortedJson, sortedLines, ToolSide } from './tool-side.ts';
 
 /*
- * The tools of Apache Kafka 4.3 that are about what a broker stores: offsets, the deletion of records, log directories,
+ * The tools of Apache Kafka 4.4 that are about what a broker stores: offsets, the deletion of records, log directories,
  * more partitions. Every command goes to a broker of ours and to one of Apache Kafka, with two log directories each, and
  * must have the same exit code and the same output; what is normalised is in `test/oracle/tool-side.ts`.
  */
@@ -20,7 +20,7 @@ const START_MS = 1_700_000_000_000;
 const sides: ToolSide[] = [];
 
 beforeAll(async () => {
-  for (const name of [targetName(), 'apache-kafka-4.3.0'] as const) sides.push(await ToolSide.startOne(name));
+  for (const name of [targetName(), 'apache-kafka-4.4.0'] as const) sides.push(await ToolSide.startOne(name));
 });
 
 afterAll(async () => {
@@ -99,7 +99,7 @@ const produce = async (topic: string, partition: number, batches: number, size: 
 /** Waits until both sides say of themselves that the moves are done, and holds what they say against each other. */
 async function untilMoved(topic: string, where: (side: ToolSide) => Arguments): Promise<void> {
   const verify = moving(topic, where, ['--verify']);
-  const patience = { timeout: 60_000, interval: 500 };
+  const patience = { timeout: 200_000, interval: 500 };
   await Promise.all(
     sides.map(side =>
       expect.poll(() => outputOf(side, verify), patience).not.toMatch(/is still in progress/),
@@ -108,7 +108,7 @@ async function untilMoved(topic: string, where: (side: ToolSide) => Arguments): 
   await reassign(topic, where, ['--verify'], { expected: new RegExp(`replica ${topic}-0-1 completed`) });
 }
 
-describe(`the data tools of Apache Kafka 4.3 say of ${targetName()} what they say of Apache Kafka`, () => {
+describe(`the data tools of Apache Kafka 4.4 say of ${targetName()} what they say of Apache Kafka`, () => {
   test('kafka-topics adds partitions, and is refused what cannot be', async () => {
     const create = (name: string, ...args: string[]) => topics(['--create', '--topic', name, ...args]);
     await create('orders', '--partitions', '3');

@@ -15,6 +15,7 @@ import { dataCases } from './cases/data-cases.ts';
 import { groupCases } from './cases/group-cases.ts';
 import { loggerCases } from './cases/logger-cases.ts';
 import { quotaCases } from './cases/quota-cases.ts';
+import { refusalCases } from './cases/refusal-cases.ts';
 import { topicCases } from './cases/topic-cases.ts';
 import { transactionCases } from './cases/transaction-cases.ts';
 import { transactionLogCases } from './cases/transaction-log-cases.ts';
@@ -23,7 +24,7 @@ import { NoAnswer, WireClient } from './wire-client.ts';
 
 /**
  * Each case goes at every version of its API to our broker and to the newest Apache Kafka that still speaks that
- * version (4.3.0, else 3.9.1). The transcripts must be equal but for the allowed differences.
+ * version (4.4.0, else 3.9.1). The transcripts must be equal but for the allowed differences.
  */
 interface Answered {
   readonly step: string;
@@ -49,11 +50,11 @@ let ranges: Ranges;
 beforeAll(async () => {
   target = await startTarget('differential', { properties });
   ranges = await advertisedVersions(target.broker.port);
-  for (const name of ['apache-kafka-4.3.0', 'apache-kafka-3.9.1'] as const) {
+  for (const name of ['apache-kafka-4.4.0', 'apache-kafka-3.9.1'] as const) {
     const broker = await startTarget('differential-oracle', { properties }, name);
     const advertised = await advertisedVersions(broker.broker.port);
     // 4.x advertises Produce from 0 for the sake of old librdkafkas, and closes on versions below 3.
-    if (name === 'apache-kafka-4.3.0')
+    if (name === 'apache-kafka-4.4.0')
       advertised.set(PRODUCE, { min: 3, max: advertised.get(PRODUCE)?.max ?? 3 });
     oracles.push({ broker, ranges: advertised });
   }
@@ -152,6 +153,7 @@ const cases = [
   ...loggerCases,
   ...transactionCases,
   ...transactionLogCases,
+  ...refusalCases,
 ];
 
 describe.each(cases.map((spec, index) => ({ spec, index, title: `${apiName(spec)}: ${spec.name}` })))(

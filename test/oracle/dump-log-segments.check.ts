@@ -1,9 +1,8 @@
 import { copyFileSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { runKafkaTool } from '../support/apache-kafka.ts';
 import { type StartedTarget, startTarget, temporaryFolder } from '../support/broker-target.ts';
-import { runJava } from '../support/client-tools.ts';
+import { KafkaToolDriver } from '../clients/kafka-tool-driver.ts';
 import { createTopic, tabbedLines } from '../clients/records.ts';
 import { allFiles, complaintsIn, dump } from './dump-log-segments.ts';
 import { FILLED_GROUP, FILLED_TOPIC, fillBroker } from './fill-broker.ts';
@@ -13,11 +12,13 @@ const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'];
 const BATCHES = 12;
 
 let target: StartedTarget;
+let tools: KafkaToolDriver;
 let files: string[];
 const copies = temporaryFolder('dump');
 
 beforeAll(async () => {
   target = await startTarget('dump', { properties: { 'offsets.topic.num.partitions': '3' } });
+  tools = await KafkaToolDriver.start();
   const { broker } = target;
   await fillBroker(broker, 'dump', BATCHES);
   await createTopic(broker.bootstrap, 'segments', 2, {
@@ -26,7 +27,8 @@ beforeAll(async () => {
   });
   for (const codec of CODECS) {
     const config = [`compression.type=${codec}`, 'batch.size=2048'];
-    await runJava('producer', '4.3.0', [broker.bootstrap, 'segments', '2', `${RECORDS}`, codec, ...config]);
+    const args = [broker.bootstrap, 'segments', '2', `${RECORDS}`, codec, ...config];
+    await tools.runProgram('producer', '4.4.0', args);
   }
   // Enough for several segments of the smallest size that Kafka allows.
   const shape = [
@@ -40,7 +42,7 @@ beforeAll(async () => {
     'segments',
   ];
   const args = ['--bootstrap-server', broker.bootstrap, ...shape];
-  await runKafkaTool('org.apache.kafka.tools.ProducerPerformance', args);
+  await tools.runWell('org.apache.kafka.tools.ProducerPerformance', args);
   // Without a clean stop, segments are as the running broker left them; the kill comes after a restart.
   await broker.kill();
   await broker.start();
@@ -49,6 +51,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
+  await tools?.close();
   await target?.dispose();
   copies.remove();
 });
@@ -61,7 +64,7 @@ function filesOf(topicPrefix: string, suffix: string): string[] {
   return found;
 }
 
-describe('DumpLogSegments of Apache Kafka 4.3', () => {
+describe('DumpLogSegments of Apache Kafka 4.4', () => {
   test('reads every record of every segment', async () => {
     const text = await dump(filesOf('segments-', '.log'), '--deep-iteration', '--print-data-log');
     expect(complaintsIn(text)).toEqual([]);
@@ -78,7 +81,9 @@ describe('DumpLogSegments of Apache Kafka 4.3', () => {
     expect(complaintsIn(await dump(indexes))).toEqual([]);
     expect(complaintsIn(await dump(indexes, '--verify-index-only'))).toEqual([]);
     const sane = await dump(filesOf('segments-', '.index'), '--index-sanity-check');
-    expect(sane.match(/passed sanity check/g)).toHaveLength(filesOf('segments-', '.index').length);
+    expect(complaintsIn(sane)).toEqual([]);
+    // The last segment may be too short for an entry.
+    expect(sane.match(/passed sanity check|is empty/g)).toHaveLength(filesOf('segments-', '.index').length);
     expect(filesOf('segments-', '.index').filter(path => statSync(path).size > 0).length).toBeGreaterThan(2);
   });
 
@@ -133,7 +138,7 @@ describe('DumpLogSegments of Apache Kafka 4.3', () => {
     await broker.start();
     await createTopic(broker.bootstrap, 'once', 1);
     const args = [broker.bootstrap, 'once', '1', '500', 'once', 'compression.type=zstd'];
-    const acked = tabbedLines((await runJava('producer', '4.3.0', args)).stdout);
+    const acked = tabbedLines(await tools.runProgram('producer', '4.4.0', args));
     await broker.stop();
     const log = join(broker.dataDirectory, 'once-0', '00000000000000000000.log');
     const text = await dump([log], '--deep-iteration', '--print-data-log');

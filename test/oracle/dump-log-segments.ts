@@ -14,7 +14,7 @@ export function allFiles(folder: string): string[] {
   });
 }
 
-/** What DumpLogSegments of Apache Kafka 4.3 prints of files. */
+/** What DumpLogSegments of Apache Kafka 4.4 prints of files. */
 export async function dump(paths: readonly string[], ...options: string[]): Promise<string> {
   const args = ['--files', paths.join(','), ...options];
   const { stdout, stderr } = await runKafkaTool('org.apache.kafka.tools.DumpLogSegments', args, {

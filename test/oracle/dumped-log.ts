@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import { complaintsIn, dump } from './dump-log-segments.ts';
 
-/** A batch, or what compaction left of it, as DumpLogSegments of Apache Kafka 4.3 shows it. */
+/** A batch, or what compaction left of it, as DumpLogSegments of Apache Kafka 4.4 shows it. */
 export interface DumpedBatch {
   readonly baseOffset: number;
   readonly lastOffset: number;

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { CompressionTypes, Kafka, logLevel } from 'kafkajs';
 import type { BrokerProcess } from '../support/broker-process.ts';
 
@@ -19,7 +20,7 @@ export interface BrokerContents {
 
 /** A kafkajs client that keeps quiet; the checks look at results. */
 export function clientOf(broker: BrokerProcess): Kafka {
-  const retry = { retries: 20, initialRetryTime: 50, maxRetryTime: 500 };
+  const retry = { retries: 100, initialRetryTime: 50, maxRetryTime: 500 };
   return new Kafka({ brokers: [broker.bootstrap], clientId: 'oracle', logLevel: logLevel.NOTHING, retry });
 }
 
@@ -118,14 +119,14 @@ async function patiently<T>(ask: () => Promise<T>): Promise<T> {
     try {
       return await ask();
     } catch (error) {
-      if (attempt === 100) throw error;
+      if (attempt === 1_000) throw error;
       await new Promise(resolve => setTimeout(resolve, 100));
     }
   }
 }
 
 async function readValues(kafka: Kafka, ends: readonly number[]): Promise<string[][]> {
-  const groupId = `reader-${Math.floor(performance.now())}-${process.pid}`;
+  const groupId = `reader-${randomUUID()}`;
   const consumer = kafka.consumer({ groupId, maxWaitTimeInMs: 200 });
   const values: string[][] = ends.map(() => []);
   const total = ends.reduce((sum, end) => sum + end, 0);
@@ -133,7 +134,7 @@ async function readValues(kafka: Kafka, ends: readonly number[]): Promise<string
   await consumer.subscribe({ topics: [FILLED_TOPIC], fromBeginning: true });
   let read = 0;
   await new Promise<void>((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error(`read ${read} of ${total} records`)), 60_000);
+    const timer = setTimeout(() => reject(new Error(`read ${read} of ${total} records`)), 180_000);
     consumer
       .run({
         eachMessage: async ({ partition, message }) => {

@@ -285,7 +285,7 @@ async function expectEqualLogs(): Promise<void> {
   expect(logs[0]!.length).toBeGreaterThan(500);
 }
 
-describe('a voter of Apache Kafka 4.3 beside two of ours', () => {
+describe('a voter of Apache Kafka 4.4 beside two of ours', () => {
   test('elects and is elected, follows and is followed, with voters from the configuration', async () => {
     const voters = ALL.map((id, index) => `${id}@127.0.0.1:${ports[index]}`).join(',');
     const fixed = { 'controller.quorum.voters': voters };

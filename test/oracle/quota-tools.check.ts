@@ -1,9 +1,10 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { KafkaToolDriver } from '../clients/kafka-tool-driver.ts';
 import { type StartedTarget, startTarget, targetName } from '../support/broker-target.ts';
+import { untilPublishedAt } from './published.ts';
 
 /*
- * kafka-configs of Apache Kafka 4.3 for users, client ids and addresses, against a broker of ours and one of Apache
+ * kafka-configs of Apache Kafka 4.4 for users, client ids and addresses, against a broker of ours and one of Apache
  * Kafka: each command must have the same exit code and say the same. Of an error only its kind is compared, because the
  * sentences are our own.
  */
@@ -12,7 +13,7 @@ const sides: StartedTarget[] = [];
 let tools: KafkaToolDriver;
 
 beforeAll(async () => {
-  for (const name of [targetName(), 'apache-kafka-4.3.0'] as const) {
+  for (const name of [targetName(), 'apache-kafka-4.4.0'] as const) {
     sides.push(await startTarget('quota-tools', {}, name));
   }
   tools = await KafkaToolDriver.start();
@@ -45,10 +46,9 @@ async function same(...args: string[]): Promise<string> {
   const outputs: string[] = [];
   for (const { broker } of sides) {
     const command = ['--bootstrap-server', broker.bootstrap, ...args];
-    const { exitCode, stdout, stderr } = await tools.run('kafka.admin.ConfigCommand', command);
+    const { exitCode, stdout, stderr } = await tools.run('org.apache.kafka.tools.ConfigCommand', command);
     outputs.push(normalised(exitCode, stdout, stderr));
-    // What was written is in the metadata of the broker a moment later.
-    await new Promise(resolve => setTimeout(resolve, 200));
+    if (exitCode === 0 && args.includes('--alter')) await untilPublishedAt(broker.port);
   }
   expect.soft(outputs[0], args.join(' ')).toBe(outputs[1]);
   return outputs[0]!;

@@ -99,12 +99,29 @@ export class Session {
     });
     const code = created.topics[0]?.errorCode;
     if (code !== 0) throw new Error(`creating ${name}: error ${code}`);
-    for (let attempt = 0; attempt < 200; attempt++) {
+    return this.untilLed(name, partitions);
+  }
+
+  /** Waits until a topic has its leaders. Returns its id. */
+  async untilLed(name: string, partitions = 1): Promise<string> {
+    for (let attempt = 0; attempt < 1_000; attempt++) {
       const id = await this.topicId(name, partitions);
       if (id !== undefined) return id;
       await new Promise(resolve => setTimeout(resolve, 20));
     }
     throw new Error(`${name} has no leaders`);
+  }
+
+  /** The id of a topic that exists. */
+  async idOf(name: string): Promise<string> {
+    const client = this.clients[0] ?? (await this.connect());
+    const metadata = await client.send(MetadataRequest, MetadataResponse, METADATA_VERSION, {
+      topics: [{ name }],
+      allowAutoTopicCreation: false,
+    });
+    const { topicId } = metadata.topics[0]!;
+    this.names.set(topicId, name);
+    return topicId;
   }
 
   private async topicId(name: string, partitions: number): Promise<string | undefined> {

@@ -23,7 +23,7 @@ import { Session } from './session.ts';
 import { NoAnswer, WireClient } from './wire-client.ts';
 
 /**
- * Offsets in transactions, on our broker and on Apache Kafka 4.3.0: the same requests must have the same answers. The
+ * Offsets in transactions, on our broker and on Apache Kafka 4.4.0: the same requests must have the same answers. The
  * test is the coordinator of the transactions, so that it can also be a late one: nobody verifies them.
  */
 const properties = {
@@ -44,7 +44,7 @@ const brokers: StartedTarget[] = [];
 
 beforeAll(async () => {
   brokers.push(await startTarget('transactional-offsets', { properties }));
-  brokers.push(await startTarget('transactional-offsets-oracle', { properties }, 'apache-kafka-4.3.0'));
+  brokers.push(await startTarget('transactional-offsets-oracle', { properties }, 'apache-kafka-4.4.0'));
   for (const { broker } of brokers) await warmUp(broker.port);
 });
 

@@ -2,7 +2,16 @@ import { connect, type Socket } from 'node:net';
 import { ByteReader } from '../../src/base/byte-reader.ts';
 import { ByteWriter } from '../../src/base/byte-writer.ts';
 import { codecOf } from '../../src/protocol/codec.ts';
+import {
+  SaslHandshakeRequest,
+  SaslHandshakeResponse,
+} from '../../src/protocol/messages/17-sasl-handshake.ts';
+import {
+  SaslAuthenticateRequest,
+  SaslAuthenticateResponse,
+} from '../../src/protocol/messages/36-sasl-authenticate.ts';
 import type { Infer, Input, Message } from '../../src/protocol/schema.ts';
+import { PlainClient } from '../../src/security/sasl/plain.ts';
 
 const API_VERSIONS = 18;
 
@@ -57,9 +66,12 @@ export class WireClient {
     socket.on('error', close);
   }
 
-  /** `patienceMs` is how long an answer may take before it counts as silence. */
-  static async open(port: number, patienceMs = SILENCE_MS): Promise<WireClient> {
-    const socket = connect(port, '127.0.0.1');
+  /**
+   * `patienceMs` is how long an answer may take before it counts as silence; `localAddress` the address that the client
+   * comes from, one of the loopback device.
+   */
+  static async open(port: number, patienceMs = SILENCE_MS, localAddress = '127.0.0.1'): Promise<WireClient> {
+    const socket = connect({ port, host: '127.0.0.1', localAddress });
     await new Promise((resolve, reject) => {
       socket.once('connect', resolve);
       socket.once('error', reject);
@@ -69,6 +81,14 @@ export class WireClient {
 
   close(): void {
     this.socket.destroy();
+  }
+
+  /** Logs in by PLAIN. Rejects if the broker refuses. */
+  async logIn(user: string, password: string): Promise<void> {
+    await this.send(SaslHandshakeRequest, SaslHandshakeResponse, 1, { mechanism: 'PLAIN' });
+    const authBytes = new PlainClient(user, password).initialResponse();
+    const answer = await this.send(SaslAuthenticateRequest, SaslAuthenticateResponse, 2, { authBytes });
+    if (answer.errorCode !== 0) throw new Error(`${user} cannot log in: ${answer.errorMessage}`);
   }
 
   /** Sends a request and decodes its answer. Rejects with {@link NoAnswer} when none comes. */

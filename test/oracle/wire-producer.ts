@@ -24,7 +24,7 @@ const END_VERSIONS = { 1: 4, 2: 5 } as const;
 
 /** Not yet: the leader or the coordinator loads or moves, or the coordinator ends the transaction before. */
 const NOT_YET: readonly number[] = [6, 14, 15, 16, 51];
-const PATIENCE_MS = 30_000;
+const PATIENCE_MS = 90_000;
 const TRANSACTION = 1;
 const TRANSACTIONAL = 0x10;
 

@@ -56,6 +56,11 @@ interface FieldShape {
   fields?: FieldShape[];
 }
 
+/** A null of a struct that is not the text `null`: Kafka passes over it, and takes a struct of defaults. */
+function isNoDefault({ type, default: given }: TableField): boolean {
+  return /^[A-Z]/.test(type) && (given as string | null | undefined) === null;
+}
+
 function normalDefault(text: string | number | bigint | boolean | null | undefined, type: string): string {
   if (text === null || text === 'null') return 'null';
   const plain = text === undefined ? '' : String(text).toLowerCase();
@@ -80,7 +85,7 @@ function tableShape(
         type: field.type,
         nullable: inVersions(parseVersions(field.nullableVersions), version),
         tag: inVersions(parseVersions(field.taggedVersions), version) ? field.tag! : null,
-        default: normalDefault(field.default, field.type),
+        default: normalDefault(isNoDefault(field) ? undefined : field.default, field.type),
         mapKey: mapKeys ? (field.mapKey ?? false) : undefined,
         ...(inner === undefined ? {} : { fields: tableShape(message, inner, version, mapKeys) }),
       };

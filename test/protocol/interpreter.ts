@@ -83,12 +83,15 @@ function encodeType(
   compact: boolean,
   nullable: boolean,
   context: Context,
+  isTagged = false,
 ): number[] {
   const length = (size: number, width: number) =>
     compact ? unsignedVarint(size + 1) : bigEndian(BigInt(size), width);
   if (typeof type === 'object' && 'fields' in type) {
     if (!nullable) return encodeStruct(type.fields, value as Struct, context);
-    return value === null ? [0xff] : [1, ...encodeStruct(type.fields, value as Struct, context)];
+    // Kafka's generator writes a null struct in one way among the fields, and in another among the tagged ones.
+    if (value === null) return [isTagged ? 0 : 0xff];
+    return [1, ...encodeStruct(type.fields, value as Struct, context)];
   }
   if (value === null) return length(-1, type === 'string' ? 2 : 4);
   if (typeof type === 'object') {
@@ -127,6 +130,7 @@ function encodeField(field: Field, value: Value, context: Context): number[] {
     isCompact(field, context),
     isNullable(field, context.version),
     context,
+    isTagged(field, context.version),
   );
 }
 

@@ -62,6 +62,14 @@ describe('downConvert', () => {
     expect([recordCount, nextOffset]).toEqual([1, 1]);
   });
 
+  it('gives what stands before a damaged batch, and refuses that when it comes first', () => {
+    const damaged = one({ baseOffset: 1, compression: 1 });
+    damaged.fill(0, 61);
+    expect(() => downConvert(damaged, 1, 1)).toThrow();
+    const { recordCount, nextOffset } = downConvert(Buffer.concat([one({ baseOffset: 0 }), damaged]), 1, 0);
+    expect([recordCount, nextOffset]).toEqual([1, 1]);
+  });
+
   it('stops when it has enough, after one batch at least', () => {
     const run = Buffer.concat([0, 1, 2, 3].map(baseOffset => one({ baseOffset })));
     expect(downConvert(run, 1, 0, 1).nextOffset).toBe(1);

@@ -45,8 +45,11 @@ describe('DeleteRecords', () => {
 
   it('deletes all that is committed for -1, and nothing for an offset that is gone already', async () => {
     const cluster = await clusterOf([1], 10);
-    expect(deleteRecords(cluster.broker(1), -1).result).toEqual({ errorCode: Errors.NONE, lowWatermark: 10 });
-    expect(deleteRecords(cluster.broker(1), 3).result).toEqual({ errorCode: Errors.NONE, lowWatermark: 10 });
+    for (const offset of [-1, 3]) {
+      const outcome = deleteRecords(cluster.broker(1), offset);
+      await cluster.clock.settle();
+      expect(outcome.result).toEqual({ errorCode: Errors.NONE, lowWatermark: 10 });
+    }
     expect(cluster.broker(1).ends).toEqual([10, 10]);
     cluster.broker(1).append(batch(1));
     await cluster.clock.settle();
@@ -69,7 +72,9 @@ describe('DeleteRecords', () => {
       lowWatermark: -1,
     });
     const both = await clusterOf([1], 0, { logConfig: { cleanupPolicy: new Set(['compact', 'delete']) } });
-    expect(deleteRecords(both.broker(1), 0).result).toEqual({ errorCode: Errors.NONE, lowWatermark: 0 });
+    const outcome = deleteRecords(both.broker(1), 0);
+    await both.clock.settle();
+    expect(outcome.result).toEqual({ errorCode: Errors.NONE, lowWatermark: 0 });
   });
 
   it('answers with the code that sends the client elsewhere, or home', async () => {
@@ -86,7 +91,9 @@ describe('DeleteRecords', () => {
       Errors.INVALID_TOPIC_EXCEPTION,
     );
     cluster.broker(1).disk.fault = () => ({ code: 'EIO' });
-    expect(codeOf(deleteRecords(cluster.broker(1), 2))).toBe(Errors.KAFKA_STORAGE_ERROR);
+    const outcome = deleteRecords(cluster.broker(1), 2);
+    await cluster.clock.settle();
+    expect(codeOf(outcome)).toBe(Errors.KAFKA_STORAGE_ERROR);
     cluster.broker(1).disk.fault = undefined;
     expect(codeOf(deleteRecords(cluster.broker(1), 3))).toBe(Errors.KAFKA_STORAGE_ERROR);
   });
@@ -147,7 +154,9 @@ describe('DeleteRecords', () => {
     const cluster = await clusterOf([1], 6, { logConfig: { segmentBytes: 200 } });
     const { log } = cluster.broker(1);
     const begun = log.read(0, 1_000_000, 'highWatermark', true);
-    expect(deleteRecords(cluster.broker(1), 6).result).toMatchObject({ errorCode: Errors.NONE });
+    const outcome = deleteRecords(cluster.broker(1), 6);
+    await cluster.clock.settle();
+    expect(outcome.result).toMatchObject({ errorCode: Errors.NONE });
     log.deleteOldSegments();
     const bytes = Buffer.concat(await Promise.all(begun.slices.map(slice => slice.load())));
     expect(bytes.length).toBe(begun.sizeInBytes);

@@ -87,6 +87,24 @@ describe('fetch sessions', () => {
     expect(all.size).toBe(0);
   });
 
+  it('have one entry for a partition that a request names twice: the last one, in the place of the first', () => {
+    const { sessions: all } = sessions();
+    for (const sessionEpoch of [-1, 0]) {
+      const partitions = [wanted(1, 4), wanted(0), wanted(1, 5), wanted(1, 6, 'other')];
+      const context = all.open(request(0, sessionEpoch, partitions), names);
+      const due = context.due().map(({ wanted: { topic, partition, fetchOffset } }) => {
+        return [topic, partition, fetchOffset];
+      });
+      expect(due).toEqual([
+        ['t', 1, 5],
+        ['t', 0, 0],
+        ['other', 1, 6],
+      ]);
+      const { sessionId } = answer(context, [result(5), result(5)]);
+      if (sessionEpoch === 0) expect(dueOf(all.open(request(sessionId, 1, []), names))).toEqual([1, 0, 1]);
+    }
+  });
+
   it('remember partitions, and look only at those that have progress or are named', () => {
     const { sessions: all } = sessions();
     const first = all.open(request(0, 0, [wanted(0), wanted(1)]), names);

@@ -82,6 +82,47 @@ describe('a follower that is short of space', () => {
     cluster.expectSameLogs(1, 2);
   });
 
+  const deletions = [
+    { deletedTo: 9, isRestarted: false, what: 'frees what the leader deletes, and tells it so' },
+    { deletedTo: 9, isRestarted: true, what: 'frees what the leader deletes when it starts on a full disk' },
+    { deletedTo: 11, isRestarted: false, what: 'frees all that it has when the leader deletes more' },
+    { deletedTo: 11, isRestarted: true, what: 'frees all of it when it starts on a full disk' },
+  ];
+  for (const { deletedTo, isRestarted, what } of deletions) {
+    it(what, async () => {
+      const cluster = new TestCluster([1, 2], { logConfig: { segmentBytes: MIB, fileDeleteDelayMs: 1_000 } });
+      cluster.minFreeBytes = RESERVE;
+      await cluster.start({ replicas: [1, 2] });
+      const follower = cluster.broker(2);
+      for (let i = 0; i < 10; i++) cluster.broker(1).append(batch(1, MIB / 2));
+      await cluster.run(1_000);
+      expect(follower.log.logEndOffset).toBe(10);
+      if (isRestarted) await follower.crash();
+      leave(follower, 0);
+      cluster.broker(1).append(batch(1, 100), 1);
+      if (isRestarted) {
+        await follower.start();
+        await cluster.publish();
+      }
+      await cluster.run(60_000);
+      expect([follower.log.logEndOffset, cluster.partitions[0]!.isr]).toEqual([10, [1]]);
+      const deleted: number[] = [];
+      const entry = { topicPartition: { topic: TOPIC, partition: 0 }, offset: deletedTo };
+      cluster.broker(1).replicaManager.deleteRecords([entry], 10_000, ([result]) => {
+        deleted.push(result!.errorCode);
+      });
+      await cluster.run(10_000);
+      expect(follower.log.logStartOffset).toBe(Math.min(deletedTo, 10));
+      // What it never had it can only say when it has begun anew.
+      expect(deleted).toEqual([deletedTo === 9 ? Errors.NONE : Errors.REQUEST_TIMED_OUT]);
+      // At the next check of retention its segments go.
+      await cluster.run(310_000);
+      expect(follower.logManager.hasOfflineLogDirs).toBe(false);
+      expect(follower.log.logEndOffset).toBe(11);
+      expect(cluster.partitions[0]!.isr).toEqual([1, 2]);
+    });
+  }
+
   it('outlives a write that has no room, and has what the leader has when there is some', async () => {
     const cluster = await clusterOf([1, 2]);
     const { disk } = cluster.broker(2);

@@ -6,7 +6,7 @@ import { ClusterImage } from '../../src/metadata/cluster-image.ts';
 import { Errors } from '../../src/protocol/errors.ts';
 import { AlterPartitionManager } from '../../src/replication/alter-partition-manager.ts';
 import { Partition } from '../../src/replication/partition.ts';
-import type { PartitionContext } from '../../src/replication/partition-context.ts';
+import type { IsrOwner, PartitionContext } from '../../src/replication/partition-context.ts';
 import { batchOf, openLog, TP } from '../log/log-fixture.ts';
 import { registration, TOPIC_ID } from './replication-fixture.ts';
 
@@ -52,7 +52,7 @@ async function leader(isr: readonly number[]) {
   const brokers = new Map(
     [1, 2, 3].map(id => [id, { id, epoch: BROKER_EPOCH + id, fenced: false, inControlledShutdown: false }]),
   );
-  const later: Partition[] = [];
+  const later: IsrOwner[] = [];
   const context: PartitionContext = {
     localId: 1,
     clock: runtime.clock,
@@ -90,6 +90,7 @@ async function leader(isr: readonly number[]) {
         fetchOffset,
         logStartOffset: 0,
         brokerEpoch,
+        currentLeaderEpoch: 1,
         nowMs,
         leaderEndOffset,
         source: undefined,

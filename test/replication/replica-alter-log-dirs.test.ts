@@ -359,6 +359,6 @@ describe('a move that the process does not survive', () => {
         expect(broker.log.directory).toBe(kept);
       }
       expect([...ends]).toEqual(expect.arrayContaining(['/a/t-0 /b/t-0.*-future', '/a/t-0 /b/t-0']));
-    });
+    }, 60_000);
   }
 });

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { silentLogger } from '../../src/base/logger.ts';
 import { ZERO_UUID } from '../../src/base/uuid.ts';
 import type { LogConfig } from '../../src/config/log-config.ts';
-import { LogManager } from '../../src/log/log-manager.ts';
+import { LogManager } from '../../src/log/directories/log-manager.ts';
 import { MetadataImage } from '../../src/metadata/metadata-image.ts';
 import type { PartitionRegistration } from '../../src/metadata/partition-registration.ts';
 import type { TopicImage } from '../../src/metadata/topics-image.ts';

@@ -5,7 +5,8 @@ const LAG_MAX_MS = 100;
 
 /** A follower that names an idle partition once in each session. */
 function fetch(nowMs: number, source: FetchSource | undefined) {
-  return { fetchOffset: 0, logStartOffset: 0, brokerEpoch: 7, nowMs, leaderEndOffset: 0, source };
+  const position = { fetchOffset: 0, logStartOffset: 0, leaderEndOffset: 0 };
+  return { ...position, brokerEpoch: 7, currentLeaderEpoch: 1, nowMs, source };
 }
 
 describe('a replica as its leader sees it', () => {

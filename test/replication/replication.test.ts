@@ -180,6 +180,23 @@ describe('a leader and its followers', () => {
     expect(await codeOf(102, { currentLeaderEpoch: 0 })).toBe(Errors.FENCED_LEADER_EPOCH);
   });
 
+  it('tells a broker that is no replica to ask again, by the error that fits what it has said', async () => {
+    const cluster = new TestCluster([1, 2]);
+    await cluster.start({ replicas: [1] });
+    const codeOf = async (epoch: object) => {
+      const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1000, ...epoch }];
+      const answer = await cluster.broker(1).fetch({
+        replicaState: { replicaId: 2, replicaEpoch: 102 },
+        maxWaitMs: 0,
+        minBytes: 1,
+        topics: [{ topicId: TOPIC_ID, partitions }],
+      });
+      return answer!.responses[0]!.partitions[0]!.errorCode;
+    };
+    expect(await codeOf({})).toBe(Errors.NOT_LEADER_OR_FOLLOWER);
+    expect(await codeOf({ currentLeaderEpoch: 0 })).toBe(Errors.UNKNOWN_LEADER_EPOCH);
+  });
+
   it('costs idle followers one fetch in each wait, without looking at partitions', async () => {
     const cluster = new TestCluster([1, 2]);
     await cluster.start(...Array.from({ length: 50 }, () => ({ replicas: [1, 2] })));

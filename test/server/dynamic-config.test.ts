@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { MemoryLogger } from '../../src/base/logger.ts';
-import { LogManager } from '../../src/log/log-manager.ts';
+import { LogManager } from '../../src/log/directories/log-manager.ts';
 import { ConfigResourceType } from '../../src/metadata/config-resource.ts';
 import { Errors } from '../../src/protocol/errors.ts';
 import { ProduceRequest, ProduceResponse } from '../../src/protocol/messages/00-produce.ts';
-import { ApiVersionsRequest, ApiVersionsResponse } from '../../src/protocol/messages/18-api-versions.ts';
+import { MetadataRequest, MetadataResponse } from '../../src/protocol/messages/03-metadata.ts';
 import { CreateTopicsRequest, CreateTopicsResponse } from '../../src/protocol/messages/19-create-topics.ts';
 import {
   DescribeConfigsRequest,
@@ -72,10 +72,10 @@ async function produce(topic: string, bytes: number): Promise<number> {
   return answer!.responses[0]!.partitionResponses[0]!.errorCode;
 }
 
-/** Whether a new connection is answered. */
+/** Whether a client on a new connection is served: ApiVersions alone is answered above the limits too. */
 async function isLetIn(): Promise<boolean> {
   const other = await RawClient.connect(broker.port);
-  const answer = await other.ask([ApiVersionsRequest, ApiVersionsResponse], 0, {});
+  const answer = await other.ask([MetadataRequest, MetadataResponse], 9, { topics: [] });
   other.close();
   return answer !== undefined;
 }

@@ -1,10 +1,13 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { MemoryLogger } from '../../src/base/logger.ts';
 import { ProduceRequest, ProduceResponse } from '../../src/protocol/messages/00-produce.ts';
+import { MetadataRequest, MetadataResponse } from '../../src/protocol/messages/03-metadata.ts';
 import { CreateTopicsRequest, CreateTopicsResponse } from '../../src/protocol/messages/19-create-topics.ts';
 import type { Input, Message } from '../../src/protocol/schema.ts';
-import { brokerHandlers } from '../../src/server/handlers/index.ts';
+import { metadata } from '../../src/server/handlers/03-metadata.ts';
+import { brokerHandlers, ownHandlers } from '../../src/server/handlers/index.ts';
 import { TestBroker } from '../support/test-broker.ts';
+import { framed, requestFrame, responseBody } from './fake-network.ts';
 import { RawClient } from './raw-client.ts';
 import { sampleRecords, sampleRequest } from './sample-request.ts';
 
@@ -29,7 +32,7 @@ afterAll(async () => {
 
 describe('every API that is served', () => {
   // What is destructive comes last.
-  const handlers = [...brokerHandlers].sort(
+  const handlers = [...brokerHandlers, ...ownHandlers].sort(
     (a, b) => Number(a.name.startsWith('Delete')) - Number(b.name.startsWith('Delete')),
   );
   test.each(handlers.map(handler => [handler.name, handler] as const))(
@@ -45,4 +48,15 @@ describe('every API that is served', () => {
       }
     },
   );
+
+  test("all topics are listed by librdkafka's Metadata requests, which end with surplus bytes", async () => {
+    const client = await RawClient.connect(broker.port);
+    for (let version = 1; version <= metadata.maxVersion; version++) {
+      const frame = requestFrame(MetadataRequest, version, { topics: null }, version);
+      client.send(framed(Buffer.concat([frame.subarray(4), Buffer.alloc(3)])));
+      const answer = responseBody(MetadataResponse, version, framed((await client.receive())!));
+      expect(answer.topics.map(({ name }) => name)).toContain('orders');
+    }
+    client.close();
+  });
 });

@@ -20,6 +20,7 @@ export class FakeSocket implements Socket {
   ended = false;
   destroyed = false;
   private handlers: SocketHandlers | undefined;
+  private unwritten: (() => void)[] = [];
 
   constructor(remoteAddress = '10.0.0.1') {
     this.remoteAddress = remoteAddress;
@@ -29,10 +30,13 @@ export class FakeSocket implements Socket {
     this.handlers = handlers;
   }
 
-  write(chunks: readonly Uint8Array[]): void {
+  write(chunks: readonly Uint8Array[], onWritten?: () => void): void {
     const joined = Buffer.concat(chunks);
     this.writes.push(joined);
     if (!this.draining) this.bufferedBytes += joined.length;
+    if (onWritten === undefined) return;
+    if (this.draining) onWritten();
+    else this.unwritten.push(onWritten);
   }
 
   pause(): void {
@@ -60,6 +64,7 @@ export class FakeSocket implements Socket {
   drain(): void {
     this.bufferedBytes = 0;
     this.draining = true;
+    for (const onWritten of this.unwritten.splice(0)) onWritten();
     this.handlers!.onDrain();
   }
 }

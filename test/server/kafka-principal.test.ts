@@ -11,16 +11,18 @@ describe('a principal between nodes', () => {
       Buffer.from('ANONYMOUS'),
       Buffer.from([0, 0]),
     ]);
-    expect(serializePrincipal('User:ANONYMOUS')).toEqual(bytes);
-    expect(deserializePrincipal(bytes)).toBe('User:ANONYMOUS');
+    const anonymous = { principal: 'User:ANONYMOUS', isTokenAuthenticated: false };
+    expect(serializePrincipal(anonymous)).toEqual(bytes);
+    expect(deserializePrincipal(bytes)).toEqual(anonymous);
   });
 
-  test('keeps colons in its name', () => {
-    expect(deserializePrincipal(serializePrincipal('User:CN=a:b'))).toBe('User:CN=a:b');
+  test('keeps colons in its name, and that it has logged in with a token', () => {
+    const principal = { principal: 'User:CN=a:b', isTokenAuthenticated: true };
+    expect(deserializePrincipal(serializePrincipal(principal))).toEqual(principal);
   });
 
   test('what is cut or of another version is refused', () => {
-    const bytes = serializePrincipal('User:alice');
+    const bytes = serializePrincipal({ principal: 'User:alice' });
     for (let size = 0; size < bytes.length; size++) {
       expect(() => deserializePrincipal(bytes.subarray(0, size))).toThrow();
     }

@@ -13,7 +13,8 @@ export class RawClient {
   private correlationId = 0;
   closed = false;
 
-  private constructor(socket: Socket) {
+  /** Over a socket that is connected: of TCP, or of TLS. */
+  constructor(socket: Socket) {
     this.socket = socket;
     socket.on('data', chunk => {
       this.decoder.push(chunk);

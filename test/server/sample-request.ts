@@ -8,14 +8,21 @@ const VALUES: ReadonlyMap<string, unknown> = new Map<string, unknown>([
   ['name', 'orders'],
   ['topicName', 'orders'],
   ['resourceName', 'orders'],
+  ['principalType', 'User'],
+  ['ownerPrincipalType', 'User'],
+  ['ownerPrincipalName', 'owner'],
   ['resourceType', 2],
   ['groupId', 'group'],
+  ['groupIds', 'group'],
+  ['subscribedTopicNames', 'orders'],
   ['groups', 'group'],
   ['groupsNames', 'group'],
   ['key', 'group'],
   ['coordinatorKeys', 'group'],
   ['clientSoftwareName', 'test'],
   ['clientSoftwareVersion', '1'],
+  ['subjectType', 'topic'],
+  ['subjectName', 'orders'],
   ['clusterId', null],
   ['nodeId', -1],
   ['replicaId', -1],
@@ -54,20 +61,44 @@ const VALUES: ReadonlyMap<string, unknown> = new Map<string, unknown>([
   ['resourceTypes', []],
 ]);
 
-/** A plausible request of any API at any version, about the topic `orders`: each field that the version has. */
-export function sampleRequest(message: Message, version: number, topicId: string): Record<string, unknown> {
-  return sampleFields(message.fields, version, topicId);
+/**
+ * A plausible request of any API at any version, about the topic `orders`: each field that the version has. `values`
+ * replaces what fields hold, by their names; a tagged field is only in the request if it is there.
+ */
+export function sampleRequest(
+  message: Message,
+  version: number,
+  topicId: string,
+  values: Readonly<Record<string, unknown>> = {},
+): Record<string, unknown> {
+  return sampleFields(message.fields, { version, topicId, values: new Map(Object.entries(values)) });
 }
 
 export function sampleRecords(): Buffer {
   return new RecordBatchBuilder({}).append({ timestamp: 1, key: null, value: Buffer.from('v') }).build();
 }
 
-function sample(type: TypeRef, name: string, version: number, topicId: string): unknown {
-  if (typeof type !== 'string' && 'element' in type) return [sample(type.element, name, version, topicId)];
-  if (typeof type !== 'string') return sampleFields(type.fields, version, topicId);
+/** Every error code in an answer, wherever it stands. */
+export function errorCodes(value: unknown): number[] {
+  if (typeof value !== 'object' || value === null || Buffer.isBuffer(value)) return [];
+  return Object.entries(value).flatMap(([name, item]) =>
+    name === 'errorCode' || name === 'partitionErrorCode' ? [item as number] : errorCodes(item),
+  );
+}
+
+/** What all fields of a request are made with. */
+interface Making {
+  readonly version: number;
+  readonly topicId: string;
+  /** Those that replace {@link VALUES}, as they are. */
+  readonly values: ReadonlyMap<string, unknown>;
+}
+
+function sample(type: TypeRef, name: string, making: Making): unknown {
+  if (typeof type !== 'string' && 'element' in type) return [sample(type.element, name, making)];
+  if (typeof type !== 'string') return sampleFields(type.fields, making);
   if (type === 'records') return sampleRecords();
-  if (type === 'uuid') return topicId;
+  if (type === 'uuid') return making.topicId;
   if (type === 'bytes') return Buffer.from('bytes');
   const given = VALUES.get(name);
   if (given !== undefined && given !== null) return given;
@@ -75,14 +106,19 @@ function sample(type: TypeRef, name: string, version: number, topicId: string): 
   return type === 'bool' ? false : 0;
 }
 
-function sampleFields(fields: Message['fields'], version: number, topicId: string): Record<string, unknown> {
+function sampleFields(fields: Message['fields'], making: Making): Record<string, unknown> {
+  const { version, values } = making;
   const value: Record<string, unknown> = {};
   for (const [name, field] of Object.entries(fields)) {
-    const isTagged = field.options.tag !== undefined;
-    if (isTagged || !inVersions(parseVersions(field.versions), version)) continue;
+    if (!inVersions(parseVersions(field.versions), version)) continue;
+    if (values.has(name)) {
+      value[name] = values.get(name);
+      continue;
+    }
+    if (field.options.tag !== undefined) continue;
     const given = VALUES.get(name);
     const isNull = given === null && inVersions(parseVersions(field.options.nullable), version);
-    value[name] = isNull || Array.isArray(given) ? given : sample(field.type, name, version, topicId);
+    value[name] = isNull || Array.isArray(given) ? given : sample(field.type, name, making);
   }
   return value;
 }

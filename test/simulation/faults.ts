@@ -185,9 +185,17 @@ export class Faults {
       case 'slowDisk': {
         if (node === undefined) return undefined;
         const slowMs = random.scaled(5, 1_000);
-        world.note(`the disk of ${node.process.name} takes up to ${Math.round(slowMs)} ms`);
-        node.disk.faults.slowMs = slowMs;
-        return { node, ms, end: () => void (node.disk.faults.slowMs = 0) };
+        const { faults } = node.disk;
+        // One of several log directories, or all that the node has.
+        if (node.logDirs.length > 1 && random.chance(0.5)) faults.slowPath = random.pick(node.logDirs);
+        const where = faults.slowPath ?? 'the disk';
+        world.note(`${where} of ${node.process.name} takes up to ${Math.round(slowMs)} ms`);
+        faults.slowMs = slowMs;
+        const end = (): void => {
+          faults.slowMs = 0;
+          faults.slowPath = undefined;
+        };
+        return { node, ms, end };
       }
       case 'diskFull':
       case 'diskError':

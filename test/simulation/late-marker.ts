@@ -5,7 +5,7 @@ import { codecOf } from '../../src/protocol/codec.ts';
 import { WriteTxnMarkersRequest } from '../../src/protocol/messages/27-write-txn-markers.ts';
 import { RequestHeader } from '../../src/protocol/records/data.ts';
 import { inVersions } from '../../src/protocol/schema.ts';
-import type { ProducerStateEntry } from '../../src/log/producer-state-entry.ts';
+import type { ProducerStateEntry } from '../../src/log/producers/producer-state-entry.ts';
 import { PATIENCE_MS, type ScenarioSteps } from './scenario-steps.ts';
 import type { SimConnection } from './sim-connection.ts';
 import type { ClusterNode } from './sim-node.ts';

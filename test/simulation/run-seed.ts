@@ -1,9 +1,13 @@
+import { memoryPool } from '../../src/base/counted-memory.ts';
 import { prepareCodecs } from '../../src/compression/codecs.ts';
 import { createWorkload } from './clients/workload.ts';
 import { Faults } from './faults.ts';
 import type { Violation, Workload } from './simulation-types.ts';
 import { World } from './world.ts';
 import { describeOptions, type WorldOptions } from './world-options.ts';
+
+// A reader of memory that was released finds nonsense.
+memoryPool.overwritesFreed = true;
 
 /** How a seed ended. */
 export interface SeedResult {

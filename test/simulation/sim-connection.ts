@@ -275,9 +275,10 @@ export class SimSocket implements Socket {
     return this.isClosed ? 0 : this.outgoing.bufferedBytes;
   }
 
-  write(chunks: readonly Uint8Array[]): void {
+  write(chunks: readonly Uint8Array[], onWritten?: () => void): void {
     if (this.state !== 'open' || !this.isMine) return;
     const bytes = Buffer.concat(chunks);
+    onWritten?.();
     if (bytes.length === 0) return;
     this.outgoing.send(bytes);
     if (this.outgoing.bufferedBytes > 0) this.needsDrain = true;

@@ -33,6 +33,8 @@ export interface DiskFaults {
   failingSyncs: number;
   /** An operation off the loop takes this long at most, one on the loop keeps the loop busy so long. */
   slowMs: number;
+  /** Only what is under this path is slow; undefined: everything. */
+  slowPath: string | undefined;
   /** The process dies before the operation that changes something of this number from now on. */
   crashAfterChanges: number;
 }
@@ -46,6 +48,7 @@ export class SimDisk {
     failingPath: undefined,
     failingSyncs: 0,
     slowMs: 0,
+    slowPath: undefined,
     crashAfterChanges: Number.POSITIVE_INFINITY,
   };
   /** Called when {@link DiskFaults.crashAfterChanges} has run down: the process dies in the middle of its turn. */
@@ -69,6 +72,7 @@ export class SimDisk {
     this.faults.failingPath = undefined;
     this.faults.failingSyncs = 0;
     this.faults.slowMs = 0;
+    this.faults.slowPath = undefined;
     this.faults.crashAfterChanges = Number.POSITIVE_INFINITY;
   }
 
@@ -146,6 +150,7 @@ function diedError(path: string): DiskError {
 
 /** The disk as one incarnation of a process reaches it. After its death every call throws, and no promise settles. */
 export class MountedDisk implements Disk {
+  readonly parallelOperations = 4;
   readonly process: SimProcess;
   readonly disk: SimDisk;
   readonly incarnation: number;
@@ -156,22 +161,23 @@ export class MountedDisk implements Disk {
     this.incarnation = incarnation;
   }
 
-  /** What runs on the loop: on a slow disk it keeps the loop from all else. */
-  private get storage(): MemoryDisk {
-    return this.use('/', true);
-  }
-
+  /** For an operation on `path`. On a slow disk one that `stalls` keeps the loop from all else. */
   use(path: string, stalls: boolean): MemoryDisk {
     if (!this.process.isCurrent(this.incarnation)) throw diedError(path);
-    const { slowMs } = this.disk.faults;
-    if (stalls && slowMs > 0) this.process.stall(this.process.random.next() * slowMs * 0.1);
+    const slowMs = stalls ? this.slowMsOf(path) : 0;
+    if (slowMs > 0) this.process.stall(this.process.random.next() * slowMs * 0.1);
     return this.disk.storage;
   }
 
+  private slowMsOf(path: string): number {
+    const { slowMs, slowPath } = this.disk.faults;
+    return slowPath === undefined || path.startsWith(slowPath) ? slowMs : 0;
+  }
+
   /** What runs off the loop: it takes effect, and `run`'s result is handed over, some time from now. */
-  later<Value>(label: string, run: () => Value): Promise<Value> {
+  later<Value>(label: string, path: string, run: () => Value): Promise<Value> {
     const { process, incarnation } = this;
-    const { slowMs } = this.disk.faults;
+    const slowMs = this.slowMsOf(path);
     const delayMs = 0.03 + process.random.next() * (slowMs > 0 ? slowMs : 0.4);
     return new Promise((resolve, reject) => {
       process.scheduler.after(delayMs, `${process.name} disk ${label}`, () => {
@@ -189,15 +195,15 @@ export class MountedDisk implements Disk {
   }
 
   openSync(path: string, mode: OpenMode): DiskFile {
-    return new MountedFile(this, this.storage.openSync(path, mode));
+    return new MountedFile(this, this.use(path, true).openSync(path, mode));
   }
 
   readFileSync(path: string): Buffer {
-    return this.storage.readFileSync(path);
+    return this.use(path, true).readFileSync(path);
   }
 
   replaceFileSync(path: string, content: Uint8Array): void {
-    this.storage.replaceFileSync(path, content);
+    this.use(path, true).replaceFileSync(path, content);
   }
 
   statSync(path: string): DiskStat | undefined {
@@ -209,28 +215,33 @@ export class MountedDisk implements Disk {
   }
 
   makeDirectorySync(path: string): void {
-    this.storage.makeDirectorySync(path);
+    this.use(path, true).makeDirectorySync(path);
   }
 
   renameSync(from: string, to: string): void {
-    this.storage.renameSync(from, to);
+    this.use(from, true).renameSync(from, to);
   }
 
   removeFileSync(path: string): void {
-    this.storage.removeFileSync(path);
+    this.use(path, true).removeFileSync(path);
   }
 
   removeTreeSync(path: string): void {
-    this.storage.removeTreeSync(path);
+    this.use(path, true).removeTreeSync(path);
   }
 
   removeTree(path: string): Promise<void> {
     this.use(path, false);
-    return this.later('removeTree', () => this.disk.storage.removeTreeSync(path));
+    return this.later('removeTree', path, () => this.disk.storage.removeTreeSync(path));
   }
 
   syncDirectorySync(path: string): void {
-    this.storage.syncDirectorySync(path);
+    this.use(path, true).syncDirectorySync(path);
+  }
+
+  syncDirectory(path: string): Promise<void> {
+    this.use(path, false);
+    return this.later('syncDirectory', path, this.disk.storage.beginDirectorySync(path));
   }
 
   spaceSync(path: string): { totalBytes: number; usableBytes: number } {
@@ -239,7 +250,7 @@ export class MountedDisk implements Disk {
   }
 
   lockSync(path: string): DiskLock {
-    return this.storage.lockSync(path);
+    return this.use(path, true).lockSync(path);
   }
 }
 
@@ -266,7 +277,7 @@ class MountedFile implements DiskFile {
 
   read(target: Buffer, offset: number, length: number, position: number): Promise<number> {
     this.mount.use(this.path, false);
-    return this.mount.later('read', () => this.file.readSync(target, offset, length, position));
+    return this.mount.later('read', this.path, () => this.file.readSync(target, offset, length, position));
   }
 
   writeSync(chunks: readonly Uint8Array[], position: number): void {
@@ -275,7 +286,7 @@ class MountedFile implements DiskFile {
 
   write(chunks: readonly Uint8Array[], position: number): Promise<void> {
     this.mount.use(this.path, false);
-    return this.mount.later('write', () => this.file.writeSync(chunks, position));
+    return this.mount.later('write', this.path, () => this.file.writeSync(chunks, position));
   }
 
   truncateSync(size: number): void {
@@ -293,7 +304,7 @@ class MountedFile implements DiskFile {
 
   sync(): Promise<void> {
     this.mount.use(this.path, false);
-    return this.mount.later('sync', this.file.beginSync());
+    return this.mount.later('sync', this.path, this.file.beginSync());
   }
 
   closeSync(): void {

@@ -8,6 +8,7 @@ import { applyMutant, runTask, type SeedReport, type SeedTask } from './simulate
  * npm run simulate -- --seeds 1..300      runs these seeds in two processes
  *                     --seed 17           replays one in this process, and prints its timeline
  *                     --minutes 10        runs new seeds for so long
+ *                     --scale             measures the controller of a large cluster instead (scale/scale.ts)
  * See docs/SIMULATION.md.
  */
 
@@ -56,6 +57,8 @@ const WANTED = [
   'a late ProduceRequest met a later transaction',
   'a producer took up the new protocol',
   'a producer went back to the old protocol',
+  'a record of a share group came back',
+  'a member of a share group was too late',
 ];
 /** A campaign of so many seeds, without a defect, fails if it has not reached all of {@link WANTED}. */
 const SEEDS_TO_REACH_ALL = 300;
@@ -252,6 +255,10 @@ function parseSeeds(text: string): number[] {
 }
 
 async function main(): Promise<number> {
+  if (process.argv.includes('--scale')) {
+    const { runScale } = await import('./scale/scale.ts');
+    return runScale(process.argv.slice(2));
+  }
   const { values } = parseArgs({
     options: {
       seed: { type: 'string' },

@@ -242,6 +242,16 @@ function drawProperties(random: SimRandom, sizes: Sizes): ReadonlyMap<string, st
   set('offsets.topic.num.partitions', random.between(1, 3));
   set('offsets.topic.replication.factor', sizes.replicationFactor);
   set('group.initial.rebalance.delay.ms', 0);
+  set('share.coordinator.state.topic.num.partitions', 2);
+  set('share.coordinator.state.topic.replication.factor', sizes.replicationFactor);
+  set('share.coordinator.state.topic.min.isr', sizes.minInsyncReplicas);
+  set('group.share.min.record.lock.duration.ms', 1_000);
+  set('group.share.min.session.timeout.ms', 3_000);
+  set('group.share.session.timeout.ms', 3_000);
+  set('group.share.min.heartbeat.interval.ms', 300);
+  set('group.share.heartbeat.interval.ms', 300);
+  set('group.share.assignment.interval.ms', 100);
+  set('group.share.initialize.retry.interval.ms', 500);
   return properties;
 }
 

@@ -1,16 +1,24 @@
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BrokerLaunch } from './broker-process.ts';
+import { preparedFolder } from './prepared-folder.ts';
 import { projectRoot, toolsDirectory } from './project.ts';
-import { type CommandOptions, type CommandResult, runCommand } from './run-command.ts';
+import {
+  type CommandOptions,
+  type CommandResult,
+  type RunningCommand,
+  runCommand,
+  startCommand,
+} from './run-command.ts';
+import { sharedClasses } from './shared-classes.ts';
 
 /**
- * The versions of Apache Kafka that serve as oracles: 4.3.0, and 3.9.1 for the API versions that 4.0 dropped.
+ * The versions of Apache Kafka that serve as oracles: 4.4.0 is the reference, 4.3.0 shares clusters and directories with
+ * ours too, and 3.9.1 has the API versions that 4.0 dropped.
  */
-export type ApacheKafkaVersion = '4.3.0' | '3.9.1';
+export type ApacheKafkaVersion = '4.4.0' | '4.3.0' | '3.9.1';
 
-/** The flags of Kafka's own start script, so that the oracle runs as its makers mean it to. */
-const SERVER_FLAGS = [
+/** The flags of Kafka's own start script: a broker that is measured runs as its makers mean it to. */
+export const SHIPPED_FLAGS: readonly string[] = [
   '-server',
   '-Xms1G',
   '-Xmx1G',
@@ -21,8 +29,13 @@ const SERVER_FLAGS = [
   '-Djava.awt.headless=true',
 ];
 
-/** Short-lived tools: the flags save start-up time and change nothing else. */
-const TOOL_FLAGS = ['-Xmx256M', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Djava.awt.headless=true'];
+/** For JVMs that live for a short time: the flags save what it takes to start, and change nothing else. */
+const BRIEF_FLAGS = ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Djava.awt.headless=true'];
+const TOOL_FLAGS = ['-Xmx256M', ...BRIEF_FLAGS];
+const SERVER_FLAGS = ['-Xmx1G', ...BRIEF_FLAGS];
+/** Tools that run so often that an archive of their classes is worth the making. */
+const FORMATTER = 'kafka.tools.StorageTool';
+const FREQUENT_TOOLS = [FORMATTER, 'org.apache.kafka.tools.DumpLogSegments'];
 
 /** Copies a Maven artifact's whole class path into a folder of `.tools/`, once. Returns the folder. */
 export async function fetchWithMaven(
@@ -31,20 +44,11 @@ export async function fetchWithMaven(
   version: string,
   folder: string,
 ): Promise<string> {
-  const marker = join(folder, '.complete');
-  if (existsSync(marker)) return folder;
-  rmSync(folder, { recursive: true, force: true });
-  mkdirSync(folder, { recursive: true });
   const goal = 'dependency:copy-dependencies';
   const args = ['-q', '-B', '-f', pom, `-D${property}=${version}`, `-DoutputDirectory=${folder}`, goal];
-  try {
-    await runCommand('mvn', args, { cwd: projectRoot, timeoutMs: 300_000 });
-  } catch {
-    // A broken download is common enough to try a second time.
-    await runCommand('mvn', args, { cwd: projectRoot, timeoutMs: 300_000 });
-  }
-  writeFileSync(marker, '');
-  return folder;
+  const fetch = () => runCommand('mvn', args, { cwd: projectRoot, timeoutMs: 300_000 });
+  // A broken download is common enough to try a second time.
+  return preparedFolder(folder, async () => void (await fetch().catch(fetch)));
 }
 
 /** Fetches the broker and its tools. Returns the folder of their jars. */
@@ -53,32 +57,49 @@ export function fetchApacheKafka(version: ApacheKafkaVersion): Promise<string> {
   return fetchWithMaven(pom, 'broker.version', version, join(toolsDirectory, 'apache-kafka', version));
 }
 
+type ToolOptions = CommandOptions & {
+  readonly version?: ApacheKafkaVersion;
+  readonly javaFlags?: readonly string[];
+};
+
 /** Runs one of Apache Kafka's command-line tools by its main class. */
 export async function runKafkaTool(
   mainClass: string,
   args: readonly string[],
-  options: CommandOptions & { version?: ApacheKafkaVersion; javaFlags?: readonly string[] } = {},
+  options: ToolOptions = {},
 ): Promise<CommandResult> {
-  const libraries = await fetchApacheKafka(options.version ?? '4.3.0');
-  const flags = options.javaFlags ?? TOOL_FLAGS;
-  return runCommand(
-    'java',
-    [...flags, ...quietLogging(), '-cp', `${libraries}/*`, mainClass, ...args],
-    options,
-  );
+  return (await startKafkaTool(mainClass, args, options)).result;
 }
 
-/** How Apache Kafka is formatted and started: one combined node with a heap of 1 GB. */
-export async function apacheKafka(version: ApacheKafkaVersion = '4.3.0'): Promise<BrokerLaunch> {
+/** As {@link runKafkaTool}, for a tool that goes on until it is ended. */
+export async function startKafkaTool(
+  mainClass: string,
+  args: readonly string[],
+  options: ToolOptions = {},
+): Promise<RunningCommand> {
+  const classPath = `${await fetchApacheKafka(options.version ?? '4.4.0')}/*`;
+  const flags = options.javaFlags ?? TOOL_FLAGS;
+  const shared = FREQUENT_TOOLS.includes(mainClass) ? sharedClasses(mainClass, classPath) : [];
+  const command = [...flags, ...shared, ...quietLogging(), '-cp', classPath, mainClass, ...args];
+  return startCommand('java', command, options);
+}
+
+/** How Apache Kafka is formatted and started, with a heap of 1 GB. `flags` are those of the broker's JVM. */
+export async function apacheKafka(
+  version: ApacheKafkaVersion = '4.4.0',
+  flags: readonly string[] = SERVER_FLAGS,
+): Promise<BrokerLaunch> {
   const libraries = await fetchApacheKafka(version);
+  const classPath = `${libraries}/*`;
   return {
     name: `apache-kafka-${version}`,
     async format(configFile, clusterId, more) {
       const args = ['format', '--cluster-id', clusterId, '--config', configFile, ...more];
-      await runKafkaTool('kafka.tools.StorageTool', args, { version, timeoutMs: 60_000 });
+      await runKafkaTool(FORMATTER, args, { version, timeoutMs: 200_000 });
     },
     command(configFile) {
-      const args = [...SERVER_FLAGS, ...quietLogging(), '-cp', `${libraries}/*`, 'kafka.Kafka', configFile];
+      const shared = flags === SERVER_FLAGS ? sharedClasses(FORMATTER, classPath, false) : [];
+      const args = [...flags, ...shared, ...quietLogging(), '-cp', classPath, 'kafka.Kafka', configFile];
       return { file: 'java', args };
     },
   };

@@ -6,7 +6,7 @@ import { type ServerCommand, ServerProcess } from './server-process.ts';
 
 /** How one kind of broker is formatted and started from a properties file. */
 export interface BrokerLaunch {
-  /** For messages: `odradek`, `apache-kafka-4.3.0`. */
+  /** For messages: `odradek`, `apache-kafka-4.4.0`. */
   readonly name: string;
   /** Makes an empty data directory ready. Called once for a new directory. `more`: further arguments of the tool. */
   format(configFile: string, clusterId: string, more: readonly string[]): Promise<void>;

@@ -1,14 +1,19 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { apacheKafka } from './apache-kafka.ts';
+import { type ApacheKafkaVersion, apacheKafka } from './apache-kafka.ts';
 import { type BrokerLaunch, type BrokerOptions, BrokerProcess } from './broker-process.ts';
 import { odradek } from './odradek-process.ts';
 
-/** The broker that a suite is run against: `TARGET=apache-kafka-4.3.0` proves the suite itself on the oracle. */
-export type TargetName = 'odradek' | 'apache-kafka-4.3.0' | 'apache-kafka-3.9.1';
+/** The broker that a suite is run against: `TARGET=apache-kafka-4.4.0` proves the suite itself on the oracle. */
+export type TargetName = 'odradek' | `apache-kafka-${ApacheKafkaVersion}`;
 
-const TARGETS: readonly TargetName[] = ['odradek', 'apache-kafka-4.3.0', 'apache-kafka-3.9.1'];
+const TARGETS: readonly TargetName[] = [
+  'odradek',
+  'apache-kafka-4.4.0',
+  'apache-kafka-4.3.0',
+  'apache-kafka-3.9.1',
+];
 
 /** The target named by the environment variable `TARGET`; our own broker without it. */
 export function targetName(): TargetName {
@@ -18,9 +23,30 @@ export function targetName(): TargetName {
   return found;
 }
 
-export async function launchOf(name: TargetName): Promise<BrokerLaunch> {
-  if (name === 'odradek') return odradek();
-  return apacheKafka(name === 'apache-kafka-3.9.1' ? '3.9.1' : '4.3.0');
+/**
+ * The kinds of Apache Kafka that share clusters and directories with ours, each with the release at whose feature levels
+ * new storage starts then.
+ */
+export const NEIGHBOURS = [
+  { neighbour: 'apache-kafka-4.4.0', release: '4.4' },
+  { neighbour: 'apache-kafka-4.3.0', release: '4.3' },
+] as const satisfies readonly { neighbour: TargetName; release: string }[];
+
+/**
+ * `release`: new storage starts at the feature levels of that release in place of the newest, so that an older broker can
+ * live with them.
+ */
+export async function launchOf(name: TargetName, release?: string): Promise<BrokerLaunch> {
+  const launch =
+    name === 'odradek'
+      ? odradek()
+      : await apacheKafka(name.slice('apache-kafka-'.length) as ApacheKafkaVersion);
+  if (release === undefined) return launch;
+  return {
+    ...launch,
+    format: (configFile, clusterId, more) =>
+      launch.format(configFile, clusterId, ['--release-version', release, ...more]),
+  };
 }
 
 /** A new folder under the system's temporary folder; `KEEP=1` leaves it there for a look. */

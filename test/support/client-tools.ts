@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { fetchWithMaven } from './apache-kafka.ts';
+import { oneAtATime, preparedFolder } from './prepared-folder.ts';
 import { projectRoot, toolsDirectory } from './project.ts';
 import { type CommandOptions, type CommandResult, runCommand } from './run-command.ts';
 
@@ -15,10 +16,12 @@ export const JAVA_CLIENT_VERSIONS = [
   '2.8.2',
   '3.9.1',
   '4.3.0',
+  '4.4.0',
 ] as const;
 
 export type JavaClientVersion = (typeof JAVA_CLIENT_VERSIONS)[number];
 
+/** The version of confluent-kafka that the suites drive where they ask for no other. */
 const CONFLUENT_KAFKA_VERSION = '2.6.1';
 
 /** Whether one dotted version is at least another: `atLeast('0.11.0.3', '0.10.1')`. */
@@ -38,10 +41,10 @@ export function fetchJavaClient(version: JavaClientVersion): Promise<string> {
   return fetchWithMaven(pom, 'client.version', version, join(toolsDirectory, 'java-client', version));
 }
 
-/** Fetches Kafka Streams 4.3.0 and its published tests. Returns the folder of their jars. */
-export function fetchKafkaStreams(): Promise<string> {
+/** Fetches Kafka Streams and its published tests. Returns the folder of their jars. */
+export function fetchKafkaStreams(version: '4.4.0' | '4.3.0' = '4.4.0'): Promise<string> {
   const pom = join(projectRoot, 'test/conformance/java/streams-pom.xml');
-  return fetchWithMaven(pom, 'streams.version', '4.3.0', join(toolsDirectory, 'kafka-streams', '4.3.0'));
+  return fetchWithMaven(pom, 'streams.version', version, join(toolsDirectory, 'kafka-streams', version));
 }
 
 /**
@@ -63,15 +66,25 @@ async function compileAgainst(libraries: string, sourceFolder: string, label: st
   const hash = createHash('sha256');
   for (const name of sources) hash.update(name).update(readFileSync(join(sourceFolder, name)));
   const digest = hash.digest('hex').slice(0, 16);
-  const classes = join(toolsDirectory, 'java-classes', label, `${basename(sourceFolder)}-${digest}`);
-  if (!existsSync(join(classes, '.complete'))) {
-    rmSync(classes, { recursive: true, force: true });
-    mkdirSync(classes, { recursive: true });
+  const folder = join(toolsDirectory, 'java-programs', label, `${basename(sourceFolder)}-${digest}`);
+  const [classes, jar] = [join(folder, 'classes'), join(folder, 'program.jar')];
+  await preparedFolder(folder, async () => {
     const files = sources.map(name => join(sourceFolder, name));
     await runCommand('javac', ['-nowarn', '-d', classes, '-cp', `${libraries}/*`, ...files]);
-    writeFileSync(join(classes, '.complete'), '');
-  }
-  return `${classes}:${libraries}/*`;
+    await runCommand('jar', ['--create', '--file', jar, '-C', classes, '.']);
+  });
+  return `${jar}:${libraries}/*`;
+}
+
+const SPRING_KAFKA = { newest: '4.2.0', older: '3.2.4' } as const;
+
+/** Compiles `test/clients/java/spring` against one version of spring-kafka. Returns the class path that runs it. */
+export async function compileSpring(age: keyof typeof SPRING_KAFKA): Promise<string> {
+  const version = SPRING_KAFKA[age];
+  const pom = join(projectRoot, 'test/clients/java/spring-pom.xml');
+  const folder = join(toolsDirectory, 'spring-kafka', version);
+  const libraries = await fetchWithMaven(pom, 'spring.version', version, folder);
+  return compileAgainst(libraries, join(projectRoot, 'test/clients/java/spring'), `spring-kafka-${version}`);
 }
 
 /** Runs the class `Main` of a Java program under `test/clients/java/`. */
@@ -96,37 +109,118 @@ export async function fetchKcat(): Promise<string> {
       () => false,
     );
   if (await works()) return 'kcat';
-  const sudo = process.getuid?.() === 0 ? [] : ['sudo', '-n'];
-  const apt = async (...args: string[]) => {
-    const [file = 'apt-get', ...rest] = [...sudo, 'apt-get', ...args];
-    const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
-    await runCommand(file, rest, { env, timeoutMs: 300_000 });
-  };
-  await apt('update', '-qq');
-  await apt('install', '-y', '-qq', 'kcat');
+  await oneAtATime(join(toolsDirectory, 'kcat'), async () => {
+    if (!(await works())) await installKcat();
+  });
   if (!(await works())) throw new Error('kcat is installed but does not run');
   return 'kcat';
 }
 
-/** A Python environment with confluent-kafka. Returns its interpreter. */
-export async function fetchPython(): Promise<string> {
-  const folder = join(toolsDirectory, 'python');
+async function installKcat(): Promise<void> {
+  await apt('update', '-qq');
+  await apt('install', '-y', '-qq', 'kcat');
+}
+
+async function apt(...args: string[]): Promise<void> {
+  const sudo = process.getuid?.() === 0 ? [] : ['sudo', '-n'];
+  const [file = 'apt-get', ...rest] = [...sudo, 'apt-get', ...args];
+  const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
+  await runCommand(file, rest, { env, timeoutMs: 300_000 });
+}
+
+/**
+ * Prometheus, from the system's packages. It is unpacked and not installed, because the installation would start a server.
+ * Returns the folder of its programs.
+ */
+export async function fetchPrometheus(): Promise<string> {
+  const folder = await preparedFolder(join(toolsDirectory, 'prometheus'), async path => {
+    const download = () =>
+      runCommand('apt-get', ['download', 'prometheus'], { cwd: path, timeoutMs: 300_000 });
+    try {
+      await download();
+    } catch {
+      // The lists of packages are missing or old.
+      await apt('update', '-qq');
+      await download();
+    }
+    const file = readdirSync(path).find(name => name.endsWith('.deb'))!;
+    await runCommand('dpkg-deb', ['-x', file, '.'], { cwd: path });
+  });
+  return join(folder, 'usr/bin');
+}
+
+/** A Python environment with one version of confluent-kafka. Returns its interpreter. */
+export async function fetchPython(version = CONFLUENT_KAFKA_VERSION): Promise<string> {
+  const folder = join(toolsDirectory, version === CONFLUENT_KAFKA_VERSION ? 'python' : `python-${version}`);
+  return pythonEnvironment(folder, [`confluent-kafka==${version}`], `-${version}`);
+}
+
+/**
+ * A Python environment with the packages of a file of `test/clients/surface/python/`, in which every version is pinned.
+ * Returns its interpreter.
+ */
+export async function fetchPythonClients(age: 'newest' | 'older'): Promise<string> {
+  const requirements = join(projectRoot, 'test/clients/surface/python', `${age}.txt`);
+  const digest = createHash('sha256').update(readFileSync(requirements)).digest('hex').slice(0, 16);
+  const folder = join(toolsDirectory, `python-${age}`);
+  return pythonEnvironment(folder, ['--no-compile', '--no-deps', '-r', requirements], `-${digest}`);
+}
+
+/** A Python environment with what pip is asked to install. Returns its interpreter. */
+async function pythonEnvironment(folder: string, install: string[], edition: string): Promise<string> {
   const interpreter = join(folder, 'bin/python');
-  const marker = join(folder, `.confluent-kafka-${CONFLUENT_KAFKA_VERSION}`);
-  if (existsSync(marker)) return interpreter;
-  rmSync(folder, { recursive: true, force: true });
-  await runCommand('python3', ['-m', 'venv', folder], { timeoutMs: 120_000 });
-  const requirement = `confluent-kafka==${CONFLUENT_KAFKA_VERSION}`;
-  await runCommand(interpreter, ['-m', 'pip', 'install', '-q', requirement], { timeoutMs: 300_000 });
-  writeFileSync(marker, '');
+  const fill = async () => {
+    await runCommand('python3', ['-m', 'venv', folder], { timeoutMs: 400_000 });
+    await runCommand(interpreter, ['-m', 'pip', 'install', '-q', ...install], { timeoutMs: 300_000 });
+  };
+  await preparedFolder(folder, fill, edition);
   return interpreter;
 }
 
 /** Builds a franz-go program: that of `test/clients/go`, or of a folder in it. Returns the program's path. */
-export async function buildFranzGo(program?: 'traffic' | 'transactions' | 'steps'): Promise<string> {
+export async function buildFranzGo(
+  program?: 'traffic' | 'transactions' | 'steps' | 'login',
+): Promise<string> {
   const output = join(toolsDirectory, 'franz-go', program ?? 'franzgo');
   const cwd = join(projectRoot, 'test/clients/go');
   const folder = program === undefined ? '.' : `./${program}`;
-  await runCommand('go', ['build', '-o', output, folder], { cwd, timeoutMs: 400_000 });
+  return goProgram(output, [folder], cwd);
+}
+
+/** Builds the walk through franz-go's admin client against its newest version or an older one. Returns its path. */
+export async function buildKadmWalk(age: 'newest' | 'older'): Promise<string> {
+  const output = join(toolsDirectory, 'franz-go', `kadm-${age}`);
+  const cwd = join(projectRoot, 'test/clients/surface/go');
+  const versions = age === 'newest' ? 'go.mod' : 'older.mod';
+  return goProgram(output, [`-modfile=${versions}`, '.'], cwd);
+}
+
+/** Builds the program of segmentio's kafka-go. Returns its path. */
+export function buildKafkaGo(): Promise<string> {
+  const cwd = join(projectRoot, 'test/clients/go/segmentio');
+  return goProgram(join(toolsDirectory, 'segmentio', 'check'), ['.'], cwd);
+}
+
+/** Builds a Go program where its sources are newer than it is. Returns its path. */
+async function goProgram(output: string, args: string[], cwd: string): Promise<string> {
+  await oneAtATime(output, async () => {
+    await runCommand('go', ['build', '-o', output, ...args], { cwd, timeoutMs: 400_000 });
+  });
   return output;
+}
+
+const NESTJS = { newest: '12.6.3', older: '10.3.0' } as const;
+
+/** Fetches one version of NestJS with its Kafka transport. Returns the folder of its packages. */
+export async function fetchNestjs(age: keyof typeof NESTJS): Promise<string> {
+  const version = NESTJS[age];
+  const folder = join(toolsDirectory, 'nestjs', version);
+  const own = ['common', 'core', 'microservices'].map(name => `@nestjs/${name}@${version}`);
+  const others = ['kafkajs@2.2.4', 'reflect-metadata@0.2.2', 'rxjs@7.8.2'];
+  const flags = ['--no-audit', '--no-fund', '--ignore-scripts', '--legacy-peer-deps'];
+  await preparedFolder(folder, async () => {
+    writeFileSync(join(folder, 'package.json'), '{"private":true}');
+    await runCommand('npm', ['install', ...flags, ...own, ...others], { cwd: folder, timeoutMs: 300_000 });
+  });
+  return join(folder, 'node_modules');
 }

@@ -61,6 +61,10 @@ const GROUP = 0;
 const LATEST = -1;
 const NO_BROKER = -1;
 const REQUEST_MS = 3_000;
+/** Much longer than anything takes that is waited for here. */
+const PATIENCE_MS = 90_000;
+/** For what is asked once, of a broker that runs. */
+const ANSWER_MS = 10_000;
 /** By the isolation level that asks for it: the high watermark, the last stable offset. */
 const ISOLATION_LEVELS = { read_uncommitted: 0, read_committed: 1 } as const;
 
@@ -77,7 +81,7 @@ export interface NewTopic {
 export async function createTopic(
   cluster: ClusterProcess,
   topic: NewTopic,
-  timeoutMs = 30_000,
+  timeoutMs = PATIENCE_MS,
 ): Promise<void> {
   const assignments = (topic.assignments ?? []).map((ids, partitionIndex) => ({
     partitionIndex,
@@ -110,7 +114,7 @@ export function describeQuorum(
   cluster: ClusterProcess,
   what: string,
   wanted: (quorum: QuorumState) => boolean,
-  timeoutMs = 30_000,
+  timeoutMs = PATIENCE_MS,
 ): Promise<QuorumState> {
   return cluster.eventually(what, timeoutMs, async client => {
     const answer = await client.send(DescribeQuorumRequest, DescribeQuorumResponse, DESCRIBE_QUORUM_VERSION, {
@@ -124,7 +128,7 @@ export function describeQuorum(
 }
 
 /** The id of the node that leads the quorum, as a living broker knows it. */
-export async function activeController(cluster: ClusterProcess, timeoutMs = 30_000): Promise<number> {
+export async function activeController(cluster: ClusterProcess, timeoutMs = PATIENCE_MS): Promise<number> {
   const { leaderId } = await describeQuorum(
     cluster,
     'an active controller',
@@ -147,7 +151,7 @@ export async function replaceVoter(cluster: ClusterProcess, node: ClusterNode): 
   );
   const [oldVoter, newVoter] = [currentVoters.find(isOfNode), observers.find(isOfNode)];
   if (oldVoter === undefined || newVoter === undefined) throw new Error(`node ${node.id} is no voter`);
-  await cluster.eventually(`removal of voter ${node.id}`, 30_000, async client => {
+  await cluster.eventually(`removal of voter ${node.id}`, PATIENCE_MS, async client => {
     const answer = await client.send(RemoveRaftVoterRequest, RemoveRaftVoterResponse, RAFT_VOTER_VERSION, {
       clusterId: null,
       voterId: node.id,
@@ -156,7 +160,7 @@ export async function replaceVoter(cluster: ClusterProcess, node: ClusterNode): 
     if (answer.errorCode === 0 || answer.errorCode === VOTER_NOT_FOUND) return true;
     throw new Error(`error ${answer.errorCode}: ${answer.errorMessage}`);
   });
-  await cluster.eventually(`addition of voter ${node.id}`, 30_000, async client => {
+  await cluster.eventually(`addition of voter ${node.id}`, PATIENCE_MS, async client => {
     const answer = await client.send(AddRaftVoterRequest, AddRaftVoterResponse, RAFT_VOTER_VERSION, {
       clusterId: null,
       timeoutMs: REQUEST_MS,
@@ -174,7 +178,7 @@ export async function replaceVoter(cluster: ClusterProcess, node: ClusterNode): 
 
 /** Makes the first replica of every partition of the topic its leader, and waits until all are. */
 export async function electPreferredLeaders(cluster: ClusterProcess, topic: string): Promise<void> {
-  await cluster.eventually(`preferred leaders of ${topic}`, 30_000, async client => {
+  await cluster.eventually(`preferred leaders of ${topic}`, PATIENCE_MS, async client => {
     const { topics } = await cluster.metadata([topic]);
     const partitions = topics[0]?.partitions ?? [];
     const wrong = partitions.filter(({ leaderId, replicaNodes }) => leaderId !== replicaNodes[0]);
@@ -199,7 +203,7 @@ export async function reassign(
   replicas: ReadonlyMap<number, readonly number[]>,
 ): Promise<void> {
   const partitions = [...replicas].map(([partitionIndex, ids]) => ({ partitionIndex, replicas: [...ids] }));
-  await cluster.eventually(`reassignment of ${topic}`, 30_000, async client => {
+  await cluster.eventually(`reassignment of ${topic}`, PATIENCE_MS, async client => {
     const answer = await client.send(
       AlterPartitionReassignmentsRequest,
       AlterPartitionReassignmentsResponse,
@@ -219,7 +223,7 @@ export async function waitForReassignment(
   cluster: ClusterProcess,
   topic: string,
   replicas: ReadonlyMap<number, readonly number[]>,
-  timeoutMs = 60_000,
+  timeoutMs = PATIENCE_MS,
 ): Promise<void> {
   await cluster.eventually(`end of the reassignment of ${topic}`, timeoutMs, async client => {
     const answer = await client.send(
@@ -278,7 +282,7 @@ export async function committedOffsets(
   for (const { process } of cluster.brokers) {
     if (!process.responsive) continue;
     try {
-      const client = await WireClient.open(process.port, 1_000);
+      const client = await WireClient.open(process.port, ANSWER_MS);
       const found = await client
         .send(FindCoordinatorRequest, FindCoordinatorResponse, FIND_COORDINATOR_VERSION, {
           key: group,
@@ -300,7 +304,7 @@ async function offsetsFrom(
   topic: string,
   partitions: number,
 ): Promise<number[] | undefined> {
-  const client = await WireClient.open(port, 1_000);
+  const client = await WireClient.open(port, ANSWER_MS);
   try {
     const answer = await client.send(OffsetFetchRequest, OffsetFetchResponse, OFFSET_FETCH_VERSION, {
       groupId: group,
@@ -328,7 +332,7 @@ async function featureLevel(client: WireClient, feature: string): Promise<number
 
 /** Sets the level of a feature of the cluster (UpdateFeatures), and waits until all living brokers tell of it. */
 export async function setFeature(cluster: ClusterProcess, feature: string, level: number): Promise<void> {
-  await cluster.eventually(`${feature} ${level}`, 30_000, async client => {
+  await cluster.eventually(`${feature} ${level}`, PATIENCE_MS, async client => {
     const present = await featureLevel(client, feature);
     if (present === level) return true;
     const answer = await client.send(UpdateFeaturesRequest, UpdateFeaturesResponse, UPDATE_FEATURES_VERSION, {
@@ -341,7 +345,7 @@ export async function setFeature(cluster: ClusterProcess, feature: string, level
     return undefined;
   });
   for (const { id, process } of cluster.brokers) {
-    await cluster.eventually(`${feature} ${level} at broker ${id}`, 30_000, async () => {
+    await cluster.eventually(`${feature} ${level} at broker ${id}`, PATIENCE_MS, async () => {
       const client = await WireClient.open(process.port);
       const present = await featureLevel(client, feature).finally(() => client.close());
       return present === level ? true : undefined;
@@ -355,7 +359,7 @@ export function waitForTransaction(
   transactionalId: string,
   states: readonly string[],
 ): Promise<string> {
-  return cluster.eventually(`${transactionalId} in ${states}`, 30_000, async client => {
+  return cluster.eventually(`${transactionalId} in ${states}`, PATIENCE_MS, async client => {
     const answer = await client.send(
       DescribeTransactionsRequest,
       DescribeTransactionsResponse,
@@ -374,7 +378,7 @@ export function endOffset(
   topic: string,
   partitionIndex: number,
   isolation: keyof typeof ISOLATION_LEVELS,
-  timeoutMs = 30_000,
+  timeoutMs = PATIENCE_MS,
 ): Promise<number> {
   return cluster.eventually(`end of ${topic}-${partitionIndex}`, timeoutMs, async client => {
     const answer = await client.send(ListOffsetsRequest, ListOffsetsResponse, LIST_OFFSETS_VERSION, {

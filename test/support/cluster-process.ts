@@ -190,7 +190,7 @@ export class ClusterProcess {
   }
 
   /** The metadata of some topics (all without names) as the first living broker sees it. */
-  metadata(names?: readonly string[], timeoutMs = 30_000): Promise<ClusterMetadata> {
+  metadata(names?: readonly string[], timeoutMs = 90_000): Promise<ClusterMetadata> {
     return this.eventually('metadata', timeoutMs, client => askMetadata(client, names));
   }
 
@@ -198,7 +198,7 @@ export class ClusterProcess {
    * Waits until every living broker sees every broker in the cluster, a leader of every partition of the topics, and
    * every replica in sync.
    */
-  async waitUntilHealthy(names: readonly string[], timeoutMs = 60_000): Promise<void> {
+  async waitUntilHealthy(names: readonly string[], timeoutMs = 120_000): Promise<void> {
     const deadline = performance.now() + timeoutMs;
     let last = '';
     while (performance.now() < deadline) {

@@ -29,9 +29,14 @@ export async function readTopic(
   isolation: 'read_committed' | 'read_uncommitted' = 'read_committed',
 ): Promise<ReadRecord[]> {
   const args = ['-b', bootstrap, '-C', '-q', '-t', topic, '-o', 'beginning', '-e', '-f', FORMAT];
-  // Damage must not pass for the end of a topic.
-  const checked = ['-X', 'check.crcs=true', '-X', `isolation.level=${isolation}`];
-  const { stdout } = await runCommand(await fetchKcat(), [...args, ...checked], { timeoutMs });
+  const settings = [
+    // Damage must not pass for the end of a topic.
+    'check.crcs=true',
+    `isolation.level=${isolation}`,
+    // It knows that it has come to an end when a fetch brings nothing.
+    'fetch.wait.max.ms=10',
+  ].flatMap(setting => ['-X', setting]);
+  const { stdout } = await runCommand(await fetchKcat(), [...args, ...settings], { timeoutMs });
   const records = stdout
     .split('\n')
     .filter(line => line !== '')

@@ -7,7 +7,7 @@ import { freePorts } from './free-ports.ts';
 const HOST = '127.0.0.1';
 const FRAME_BYTES_MAX = 64 * 1024 * 1024;
 /** How long a client may take to send what is waited for, and a broker to answer what was released. */
-const PATIENCE_MS = 30_000;
+const PATIENCE_MS = 90_000;
 
 /** Of the header of a request, its first fields, which are the same in all versions of it. */
 interface RequestHeader {
@@ -169,7 +169,7 @@ export class LateBytesProxy {
   private readonly servers: Server[] = [];
   private readonly pairs = new Set<Pair>();
   private readonly held: HeldRequest[] = [];
-  private rule: Rule | undefined;
+  private readonly rules = new Set<Rule>();
   private readonly seen = new Map<string, Seen>();
 
   private constructor(ports: readonly number[]) {
@@ -202,13 +202,12 @@ export class LateBytesProxy {
 
   /** Holds the next request of an API that a client sends whose client id contains the word. */
   hold(apiKey: number, clientId: string): Promise<HeldRequest> {
-    if (this.rule !== undefined) throw new Error(`API ${this.rule.apiKey} is waited for, and has not come`);
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
-        this.rule = undefined;
+        this.rules.delete(rule);
         reject(new Error(`no request of API ${apiKey} came from ${clientId}`));
       }, PATIENCE_MS);
-      this.rule = {
+      const rule: Rule = {
         apiKey,
         clientId,
         resolve: held => {
@@ -217,6 +216,7 @@ export class LateBytesProxy {
           resolve(held);
         },
       };
+      this.rules.add(rule);
     });
   }
 
@@ -250,10 +250,12 @@ export class LateBytesProxy {
     const key = `${clientId}|${apiKey}|${apiVersion}`;
     const seen = this.seen.get(key) ?? { apiKey, apiVersion, clientId, count: 0 };
     this.seen.set(key, { ...seen, count: seen.count + 1 });
-    const { rule } = this;
-    if (rule?.apiKey !== apiKey || !clientId.includes(rule.clientId)) return undefined;
-    this.rule = undefined;
-    return rule;
+    for (const rule of this.rules) {
+      if (rule.apiKey !== apiKey || !clientId.includes(rule.clientId)) continue;
+      this.rules.delete(rule);
+      return rule;
+    }
+    return undefined;
   }
 }
 

@@ -74,11 +74,14 @@ export class ManualRuntime implements Runtime {
 
   /** Runs what waits for the end of the turn, and what that makes wait, until there is nothing left. */
   turn(): void {
-    while (this.endOfTurn.length > 0) {
-      const callbacks = this.endOfTurn;
-      this.endOfTurn = [];
-      for (const callback of callbacks) callback();
-    }
+    while (this.endOfTurn.length > 0) this.turnOnce();
+  }
+
+  /** Runs what waits for the end of the turn; what that makes wait is for the next one. */
+  turnOnce(): void {
+    const callbacks = this.endOfTurn;
+    this.endOfTurn = [];
+    for (const callback of callbacks) callback();
   }
 
   /** Moves time on by `ms`, running timers when they are due, each in a turn of its own. */

@@ -145,6 +145,8 @@ class Directory {
   readonly entries = new Map<string, Entry>();
   private durable = new Map<string, Entry>();
   private unsynced: NameChange[] = [];
+  /** How many changes a sync has brought to the platter, since the directory was made. */
+  private syncedChanges = 0;
 
   change(...changes: NameChange): void {
     for (const [name, entry] of changes) {
@@ -155,8 +157,20 @@ class Directory {
   }
 
   sync(): void {
-    this.durable = new Map(this.entries);
-    this.unsynced = [];
+    this.beginSync()();
+  }
+
+  /** Takes the names that are to be synced now; the function that it gives brings them to the platter. */
+  beginSync(): () => void {
+    const names = new Map(this.entries);
+    const changes = this.syncedChanges + this.unsynced.length;
+    return () => {
+      // A later sync may have been faster.
+      if (changes <= this.syncedChanges) return;
+      this.durable = names;
+      this.unsynced = this.unsynced.slice(changes - this.syncedChanges);
+      this.syncedChanges = changes;
+    };
   }
 
   /** One entry and no other is durable: who syncs a new directory has it in its parent too. */
@@ -236,6 +250,7 @@ function nameOf(path: string): string {
  * after a sync of their directory. {@link crash} and {@link fault} make it fail.
  */
 export class MemoryDisk implements Disk {
+  readonly parallelOperations = 4;
   /** Asked before each operation; a fault makes it throw. */
   fault: ((operation: DiskOperation, path: string, bytes: number) => Fault | undefined) | undefined;
   nowMs: () => number = () => 0;
@@ -245,9 +260,17 @@ export class MemoryDisk implements Disk {
   readonly counts = new Map<DiskOperation | 'stat' | 'space', number>();
   openHandles = 0;
   maxOpenHandles = 0;
+  /** The paths whose fsync had the event loop wait. */
+  readonly syncedOnLoop: string[] = [];
+  /** Operations off the event loop on paths for which it is true do not end before {@link release}. */
+  hangs: ((path: string) => boolean) | undefined;
+  /** The paths of the operations that hang. */
+  readonly hanging: string[] = [];
+  private released: (() => void)[] = [];
 
   private readonly root = new Directory();
   private locks = new Set<string>();
+  private crashes = 0;
 
   private count(operation: DiskOperation | 'stat' | 'space'): void {
     this.counts.set(operation, (this.counts.get(operation) ?? 0) + 1);
@@ -302,7 +325,7 @@ export class MemoryDisk implements Disk {
       inode = new Inode();
       inode.modifiedMs = this.nowMs();
       parent.change([nameOf(path), inode]);
-    } else if (mode === 'create') {
+    } else if (mode === 'create' || mode === 'create-private') {
       throw diskError('EEXIST', path);
     }
     this.openHandles++;
@@ -380,18 +403,58 @@ export class MemoryDisk implements Disk {
 
   async removeTree(path: string): Promise<void> {
     this.removeTreeSync(path);
+    await this.nextStep(path);
+  }
+
+  /** Resolves a little later, and never for a process that has ended meanwhile. */
+  nextStep(path: string): Promise<void> {
+    const { crashes } = this;
+    return new Promise(resolve => {
+      const end = (): void => {
+        if (this.crashes === crashes) resolve();
+      };
+      if (this.hangs?.(path) === true) {
+        this.hanging.push(path);
+        this.released.push(end);
+      } else void Promise.resolve().then(end);
+    });
+  }
+
+  /** Nothing hangs any more. */
+  release(): void {
+    const { released } = this;
+    this.hangs = undefined;
+    this.released = [];
+    this.hanging.length = 0;
+    for (const end of released) end();
   }
 
   /** The names in the directory are durable, and its own on the way from the root. */
   syncDirectorySync(path: string): void {
-    this.check('syncDirectory', path);
-    this.directory(path).sync();
+    this.syncedOnLoop.push(path);
+    this.beginDirectorySync(path)();
+  }
+
+  /** Takes the names that are to be synced now; the function that it gives syncs them, or throws. */
+  beginDirectorySync(path: string): () => void {
+    const syncs: (() => void)[] = [this.directory(path).beginSync()];
     let at: Entry | undefined = this.root;
     for (const name of namesOf(path)) {
-      if (!(at instanceof Directory)) return;
-      at.syncEntry(name);
-      at = at.entries.get(name);
+      if (!(at instanceof Directory)) break;
+      const parent: Directory = at;
+      at = parent.entries.get(name);
+      syncs.push(() => parent.syncEntry(name));
     }
+    return () => {
+      this.check('syncDirectory', path);
+      for (const sync of syncs) sync();
+    };
+  }
+
+  async syncDirectory(path: string): Promise<void> {
+    const finish = this.beginDirectorySync(path);
+    await this.nextStep(path);
+    finish();
   }
 
   spaceSync(_path: string): { totalBytes: number; usableBytes: number } {
@@ -411,6 +474,7 @@ export class MemoryDisk implements Disk {
 
   /** The disk as the next process finds it. Handles of this one must not be used any more. */
   crash(mode: CrashMode): void {
+    this.crashes++;
     this.locks.clear();
     this.fault = undefined;
     this.openHandles = 0;
@@ -505,7 +569,7 @@ export class MemoryFile implements DiskFile {
   }
 
   async read(target: Buffer, offset: number, length: number, position: number): Promise<number> {
-    await Promise.resolve();
+    await this.disk.nextStep(this.path);
     return this.readSync(target, offset, length, position);
   }
 
@@ -523,7 +587,7 @@ export class MemoryFile implements DiskFile {
   }
 
   async write(chunks: readonly Uint8Array[], position: number): Promise<void> {
-    await Promise.resolve();
+    await this.disk.nextStep(this.path);
     this.writeSync(chunks, position);
   }
 
@@ -540,6 +604,7 @@ export class MemoryFile implements DiskFile {
 
   syncSync(): void {
     this.checkOpen();
+    this.disk.syncedOnLoop.push(this.path);
     this.finishSync(() => this.inode.sync());
   }
 
@@ -562,7 +627,7 @@ export class MemoryFile implements DiskFile {
   async sync(): Promise<void> {
     // What was written before the call is synced, not what comes while it runs.
     const finish = this.beginSync();
-    await Promise.resolve();
+    await this.disk.nextStep(this.path);
     finish();
   }
 

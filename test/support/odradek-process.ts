@@ -5,15 +5,15 @@ import { runCommand } from './run-command.ts';
 
 /**
  * How this project's broker is formatted and started, as a user would do it: by the scripts in `bin/`. The build in
- * `dist/` must be there (`npm run build`).
+ * `dist/` must be there (`npm run build`). `root` is the folder of another checkout that is to be started instead.
  */
-export function odradek(): BrokerLaunch {
-  const script = (name: string) => join(projectRoot, 'bin', name);
+export function odradek(root: string = projectRoot, name = 'odradek'): BrokerLaunch {
+  const script = (file: string) => join(root, 'bin', file);
   return {
-    name: 'odradek',
+    name,
     async format(configFile, clusterId, more) {
       const args = ['format', '--cluster-id', clusterId, '--config', configFile, ...more];
-      await runCommand(script('kafka-storage.sh'), args, { cwd: projectRoot, timeoutMs: 60_000 });
+      await runCommand(script('kafka-storage.sh'), args, { cwd: root, timeoutMs: 200_000 });
     },
     command(configFile) {
       return { file: script('kafka-server-start.sh'), args: [configFile] };

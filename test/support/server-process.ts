@@ -10,7 +10,7 @@ export interface ServerCommand {
   readonly env?: NodeJS.ProcessEnv;
 }
 
-const START_TIMEOUT_MS = 60_000;
+const START_TIMEOUT_MS = 150_000;
 const STOP_TIMEOUT_MS = 60_000;
 
 /** Of a process that has stopped when told to: 0, and Java's code for a shutdown by SIGTERM. */

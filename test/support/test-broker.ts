@@ -8,7 +8,9 @@ import type { KafkaConfig } from '../../src/config/kafka-config.ts';
 import { NodeRuntime } from '../../src/runtime/node/node-runtime.ts';
 import type { Runtime } from '../../src/runtime/runtime.ts';
 import type { BrokerServices } from '../../src/server/broker-services.ts';
-import { KafkaRaftServer } from '../../src/server/kafka-raft-server.ts';
+import type { ControllerServices } from '../../src/server/controller-services.ts';
+import { KafkaRaftServer, type KafkaRaftServerOptions } from '../../src/server/kafka-raft-server.ts';
+import type { RequestInterceptor } from '../../src/server/network/request-router.ts';
 import { WORKER_TASKS } from '../../src/server/worker-tasks.ts';
 import { formatStorage } from '../../src/tools/storage-formatter.ts';
 
@@ -17,6 +19,7 @@ export interface TestBrokerOptions {
   readonly properties?: Readonly<Record<string, string>>;
   readonly logger?: Logger;
   readonly runtime?: Runtime;
+  readonly interceptRequest?: RequestInterceptor;
 }
 
 const NODE_ID = 1;
@@ -51,14 +54,22 @@ export class TestBroker {
   readonly config: KafkaConfig;
   private readonly runtime: Runtime;
   private readonly logger: Logger;
+  private readonly options: KafkaRaftServerOptions;
   private server: KafkaRaftServer;
 
-  private constructor(directory: string, config: KafkaConfig, runtime: Runtime, logger: Logger) {
+  private constructor(
+    directory: string,
+    config: KafkaConfig,
+    runtime: Runtime,
+    logger: Logger,
+    options: KafkaRaftServerOptions,
+  ) {
     this.directory = directory;
     this.config = config;
     this.runtime = runtime;
     this.logger = logger;
-    this.server = new KafkaRaftServer(runtime, config, logger);
+    this.options = options;
+    this.server = new KafkaRaftServer(runtime, config, logger, options);
   }
 
   /** Formats a fresh directory and starts a broker on it. */
@@ -77,17 +88,33 @@ export class TestBroker {
       initialVoters: { kind: 'fixed' },
       ignoreFormatted: false,
     });
-    const broker = new TestBroker(directory, config, runtime, options.logger ?? silentLogger);
-    await broker.server.start();
+    const { logger = silentLogger, interceptRequest } = options;
+    const serverOptions = interceptRequest === undefined ? {} : { interceptRequest };
+    const broker = new TestBroker(directory, config, runtime, logger, serverOptions);
+    try {
+      await broker.server.start();
+    } catch (error) {
+      await broker.close();
+      throw error;
+    }
     return broker;
   }
 
   get port(): number {
-    return this.server.port('PLAINTEXT')!;
+    return this.portOf('PLAINTEXT');
+  }
+
+  portOf(listenerName: string): number {
+    return this.server.port(listenerName)!;
   }
 
   get controllerPort(): number {
     return this.server.port('CONTROLLER')!;
+  }
+
+  /** Where it publishes its metrics; NaN for nowhere. */
+  get metricsPort(): number {
+    return this.server.metricsPort ?? Number.NaN;
   }
 
   /** For `brokers` of kafkajs and its like. */
@@ -97,6 +124,10 @@ export class TestBroker {
 
   get services(): BrokerServices {
     return this.server.services!;
+  }
+
+  get controllerServices(): ControllerServices {
+    return this.server.controllerServices!;
   }
 
   /** Resolves when the broker has failed for good and stops, as a process would that ends. */
@@ -111,7 +142,7 @@ export class TestBroker {
   /** Stops if need be, and starts again on the same directory. Ports change. */
   async restart(): Promise<void> {
     await this.server.stop();
-    this.server = new KafkaRaftServer(this.runtime, this.config, this.logger);
+    this.server = new KafkaRaftServer(this.runtime, this.config, this.logger, this.options);
     await this.server.start();
   }
 

@@ -7,6 +7,8 @@ import { loadKafkaConfig } from '../../src/config/config-loader.ts';
 import type { KafkaConfig } from '../../src/config/kafka-config.ts';
 import { NodeRuntime } from '../../src/runtime/node/node-runtime.ts';
 import { KafkaRaftServer } from '../../src/server/kafka-raft-server.ts';
+import { WORKER_TASKS } from '../../src/server/worker-tasks.ts';
+import { parseScramArgument } from '../../src/tools/scram-argument.ts';
 import { formatStorage } from '../../src/tools/storage-formatter.ts';
 import { freePorts } from './free-ports.ts';
 
@@ -17,6 +19,10 @@ export interface TestClusterOptions {
   readonly roles: readonly ('broker' | 'controller' | 'broker,controller')[];
   /** Keys of `server.properties` for all nodes. */
   readonly properties?: Readonly<Record<string, string>>;
+  /** The `metadata.version` that the storage is formatted with, such as `3.3-IV3`; the newest if left out. */
+  readonly releaseVersion?: string;
+  /** Users that can log in from the start, as arguments of `--add-scram`. */
+  readonly scramUsers?: readonly string[];
   /** How many `log.dirs` each broker has, named `1`, `2`, ... in its directory; without it that directory. */
   readonly logDirs?: number;
   /** Nodes whose storage is formatted with an id of another cluster. */
@@ -42,7 +48,7 @@ export class TestNode {
   readonly directory: string;
   readonly logger = new MemoryLogger();
   server: KafkaRaftServer;
-  private readonly runtime = new NodeRuntime();
+  private readonly runtime = new NodeRuntime({ tasks: WORKER_TASKS });
 
   constructor(id: number, config: KafkaConfig, directory: string) {
     this.id = id;
@@ -51,11 +57,13 @@ export class TestNode {
     this.server = new KafkaRaftServer(this.runtime, config, this.logger);
   }
 
-  format(clusterId: string): void {
+  format(clusterId: string, releaseVersion?: string, scramUsers: readonly string[] = []): void {
     formatStorage(this.runtime, this.config, {
       clusterId,
       initialVoters: { kind: 'fixed' },
       ignoreFormatted: false,
+      credentials: scramUsers.map(user => parseScramArgument(user, size => this.runtime.random.bytes(size))),
+      ...(releaseVersion === undefined ? {} : { releaseVersion }),
     });
   }
 
@@ -100,6 +108,8 @@ export class TestCluster {
   static async create({
     roles,
     properties,
+    releaseVersion,
+    scramUsers,
     logDirs,
     strangers = [],
     sameIds = [],
@@ -132,7 +142,7 @@ export class TestCluster {
         hostName: HOST,
       });
       const node = new TestNode(i + 1, config, nodeDirectory);
-      node.format(strangers.includes(i + 1) ? uuid() : clusterId);
+      node.format(strangers.includes(i + 1) ? uuid() : clusterId, releaseVersion, scramUsers);
       return node;
     });
     return new TestCluster(nodes, clusterId, directory);

@@ -54,7 +54,7 @@ async function heldBy(node: string): Promise<string> {
   return (await runCommand(process.execPath, args, { cwd: root, allowedExitCodes: [1] })).stderr;
 }
 
-describe.runIf(existsSync(PROGRAM))('odradek cluster start', { timeout: 60_000 }, () => {
+describe.runIf(existsSync(PROGRAM))('odradek cluster start', () => {
   test('formats and starts the nodes of a directory, and stops them when it is told to', async () => {
     const ports = await writeConfigs();
     const child = spawn(process.execPath, [PROGRAM, 'cluster', 'start', 'nodes'], {

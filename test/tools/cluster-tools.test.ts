@@ -45,6 +45,7 @@ async function start(options: ClusterOptions): Promise<{
     runtime,
     workingDirectory: '/',
     hostName: 'localhost',
+    environment: {},
     terminal: false,
     print: line => printed.push(line),
     complain: line => printed.push(line),

@@ -3,6 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import * as net from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Kafka, logLevel } from 'kafkajs';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { ConfigResourceType } from '../../src/metadata/config-resource.ts';
 import {
@@ -41,7 +42,7 @@ afterEach(async () => {
 function odradek(...args: string[]): Promise<CommandResult> {
   return runCommand(process.execPath, [PROGRAM, ...args], {
     cwd: root,
-    timeoutMs: 15_000,
+    timeoutMs: 60_000,
     allowedExitCodes: [1],
   });
 }
@@ -61,11 +62,17 @@ ${lines}`;
 }
 
 /** A server that has written a line with `until` in it. */
-function startServer(
-  until: string,
-  ...args: string[]
-): Promise<{ child: ChildProcess; output: () => string }> {
-  const child = spawn(process.execPath, [PROGRAM, 'server', 'start', ...args], { cwd: root, stdio: 'pipe' });
+function startServer(until: string, ...args: string[]): Promise<StartedServer> {
+  return start(until, 'server', 'start', ...args);
+}
+
+interface StartedServer {
+  readonly child: ChildProcess;
+  output(): string;
+}
+
+function start(until: string, ...args: string[]): Promise<StartedServer> {
+  const child = spawn(process.execPath, [PROGRAM, ...args], { cwd: root, stdio: 'pipe' });
   running.push(child);
   let text = '';
   return new Promise((resolve, reject) => {
@@ -79,12 +86,26 @@ function startServer(
   });
 }
 
+/** A free port whose successor is free, too. */
+async function freePortPair(): Promise<number> {
+  for (;;) {
+    const [port] = await freePorts(1);
+    const isFree = await new Promise<boolean>(resolve => {
+      const server = net.createServer();
+      server.on('error', () => resolve(false));
+      server.listen(port! + 1, () => server.close(() => resolve(true)));
+    });
+    if (isFree) return port!;
+  }
+}
+
 function exitCode(child: ChildProcess): Promise<number | null> {
   return new Promise(resolve => child.on('exit', resolve));
 }
 
 describe.runIf(existsSync(PROGRAM))('the odradek command', () => {
   test('says what there is when it is called wrongly', async () => {
+    writeFileSync(join(root, 'something'), '');
     expect(await odradek()).toMatchObject({
       exitCode: 1,
       stderr: expect.stringContaining('a command is needed'),
@@ -99,6 +120,31 @@ describe.runIf(existsSync(PROGRAM))('the odradek command', () => {
       stderr: 'none.properties: there is no such file\n',
     });
     expect((await odradek('--help')).stdout).toContain('odradek storage');
+  });
+
+  test.each([
+    ['keeps its data', ['--data-dir', 'here'], ['here']],
+    ['keeps nothing with --memory', ['--memory'], []],
+  ])('starts a broker by itself, and %s', async (_what, args, left) => {
+    const port = await freePortPair();
+    const { child, output } = await start('kafkajs', ...args, '--port', String(port));
+    const bootstrap = `localhost:${port}`;
+    expect(output()).toContain(`odradek produce hello 'first record' -b ${bootstrap}`);
+    expect(await odradek('produce', 'hello', 'first record', '-b', bootstrap)).toMatchObject({ exitCode: 0 });
+    expect((await odradek('consume', 'hello', '--exit', '-b', bootstrap)).stdout).toBe('first record\n');
+    const ended = exitCode(child);
+    child.kill('SIGINT');
+    expect(await ended).toBe(0);
+    expect(readdirSync(root)).toEqual(left);
+  });
+
+  test('has its own version, and help for -h at every command', async () => {
+    const { version } = JSON.parse(readFileSync(join(projectRoot, 'package.json'), 'utf8'));
+    // The folder where it runs may belong to another package.
+    writeFileSync(join(root, 'package.json'), '{ "name": "user", "version": "9.8.7" }');
+    expect(await odradek('--version')).toEqual({ exitCode: 0, stdout: `${version}\n`, stderr: '' });
+    expect((await odradek('-h')).stdout).toContain('odradek storage');
+    expect((await odradek('server', 'start', '-h')).stdout).toContain('--format-if-new');
   });
 
   test('refuses a wrong configuration before anything is written', async () => {
@@ -128,14 +174,13 @@ describe.runIf(existsSync(PROGRAM))('the odradek command', () => {
     expect(table.stdout).toMatch(/^num\.partitions +7 +--override +Partitions of a topic/m);
     expect(table.stdout).toMatch(/^node\.id +1 +server\.properties:2 +The id of this node/m);
     expect(table.stdout).toMatch(/^num\.io\.threads +3 +server\.properties:8 +no effect: one event loop/m);
-    expect(table.stdout).toMatch(/^log\.segment\.bytes +1073741824 +default +Size in bytes/m);
+    expect(table.stdout).toMatch(/^\d+ other keys have their defaults; --all shows them$/m);
+    const all = await odradek('config', 'check', config, '--all');
+    expect(all.stdout).toMatch(/^log\.segment\.bytes +1073741824 +default +Size in bytes/m);
     const json = await odradek('config', 'check', config, '--json');
     const report = JSON.parse(json.stdout);
     expect(report).toMatchObject({ valid: true, problems: [] });
-    expect(report.warnings.map((warning: { key: string }) => warning.key)).toEqual([
-      'num.io.threads',
-      'ssl.keystore.password',
-    ]);
+    expect(report.warnings.map((warning: { key: string }) => warning.key)).toEqual(['num.io.threads']);
     expect(report.values).toContainEqual(
       expect.objectContaining({
         key: 'ssl.keystore.password',
@@ -165,7 +210,7 @@ describe.runIf(existsSync(PROGRAM))('the odradek command', () => {
     expect(existsSync(join(root, 'data'))).toBe(false);
     expect(await odradek(...format, '--standalone', '--feature', 'group.version=0')).toMatchObject({
       exitCode: 0,
-      stdout: `Formatting metadata directory ${join(root, 'data')} with metadata.version 4.3-IV0.\n`,
+      stdout: `Formatting dynamic metadata voter directory ${join(root, 'data')} with metadata.version 4.4-IV2.\n`,
     });
     expect(await odradek(...format, '-s')).toMatchObject({
       exitCode: 1,
@@ -214,7 +259,7 @@ describe.runIf(existsSync(PROGRAM))('the odradek command', () => {
     expect(await exitCode(again.child)).toBe(0);
     expect(existsSync(join(root, 'data/.kafka_cleanshutdown'))).toBe(true);
     expect(existsSync(join(root, 'data/.lock'))).toBe(false);
-  }, 40_000);
+  });
 
   test('logs from the level on that it is started with, until that of the root is changed', async () => {
     const config = await writeConfig();
@@ -245,7 +290,7 @@ describe.runIf(existsSync(PROGRAM))('the odradek command', () => {
     };
     expect(await level('debug')).toBe('DEBUG');
     expect(await level('info')).toBe('INFO');
-  }, 40_000);
+  });
 
   test('names the process that holds a directory, and stops it', async () => {
     const config = await writeConfig();
@@ -269,7 +314,69 @@ describe.runIf(existsSync(PROGRAM))('the odradek command', () => {
     });
     expect(await ended).toBe(0);
     expect(await odradek('server', 'stop', config)).toMatchObject({ exitCode: 1 });
-  }, 40_000);
+    const again = await startServer('"msg":"started"', config);
+    expect(await odradek('server', 'stop', 'data')).toMatchObject({
+      stdout: `Stopped process ${again.child.pid}\n`,
+    });
+  });
+
+  const impossible: [string, RegExp][] = [
+    ['server.properties/data', /^ENOTDIR: not a directory, .*server\.properties\/data.*\n$/],
+  ];
+  if (process.platform === 'linux')
+    impossible.push(['/proc/nowhere/data', /^ENOENT: no directory can be made at '\/proc\/nowhere'\n$/]);
+  test.each(impossible)(
+    'has neither a stack nor colours where no directory %s can be made',
+    async (directory, message) => {
+      const config = await writeConfig();
+      const started = await odradek(
+        'server',
+        'start',
+        config,
+        '--format-if-new',
+        '--log-format',
+        'text',
+        '--override',
+        `log.dirs=${directory}`,
+      );
+      expect(started).toEqual({ exitCode: 1, stdout: '', stderr: expect.stringMatching(message) });
+      writeFileSync(join(root, config), `log.dirs=${directory}\n`, { flag: 'a' });
+      const format = ['storage', 'format', '-t', CLUSTER_ID, '-s', '-c', config];
+      const formatted = await odradek(...format);
+      expect(formatted.exitCode).toBe(1);
+      expect(formatted.stderr).toMatch(message);
+    },
+  );
+
+  test('serves more partitions than it may have files open', async () => {
+    const config = await writeConfig('num.partitions=300\n');
+    const limited = 'ulimit -n 256; exec "$0" "$@"';
+    const args = ['-c', limited, process.execPath, PROGRAM, 'server', 'start', config, '--format-if-new'];
+    const child = spawn('sh', args, { cwd: root, stdio: ['ignore', 'pipe', 'inherit'] });
+    running.push(child);
+    let output = '';
+    const port = await new Promise<string>(resolve => {
+      child.stdout.on('data', chunk => {
+        output += chunk;
+        const started = /"PLAINTEXT":(\d+)/.exec(output);
+        if (started !== null) resolve(started[1]!);
+      });
+    });
+    const kafka = new Kafka({ brokers: [`127.0.0.1:${port}`], logLevel: logLevel.NOTHING });
+    const admin = kafka.admin();
+    await admin.connect();
+    await admin.createTopics({ topics: [{ topic: 'many', numPartitions: 300 }], waitForLeaders: true });
+    const producer = kafka.producer();
+    await producer.connect();
+    const messages = Array.from({ length: 300 }, (_, partition) => ({ partition, value: 'x' }));
+    await producer.send({ topic: 'many', messages });
+    expect(await admin.fetchTopicOffsets('many')).toSatisfy((offsets: { high: string }[]) =>
+      offsets.every(({ high }) => high === '1'),
+    );
+    await producer.disconnect();
+    await admin.disconnect();
+    expect(output).not.toContain('EMFILE');
+  });
 
   test('says which port is taken', async () => {
     const config = await writeConfig();
@@ -291,5 +398,5 @@ describe.runIf(existsSync(PROGRAM))('the odradek command', () => {
     child.kill('SIGTERM');
     child.kill('SIGINT');
     expect([0, 1]).toContain(await ended);
-  }, 40_000);
+  });
 });

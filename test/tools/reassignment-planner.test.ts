@@ -125,6 +125,20 @@ describe('the plan of a rebalance', () => {
     );
   });
 
+  test('treats the brokers of one host as a rack where there are no racks', () => {
+    fc.assert(
+      fc.property(clusters(), ({ brokers, partitions }) => {
+        const racks = brokers.map(({ id }) => ({ id, rack: `h${id % 2}` }));
+        const hosts = brokers.map(({ id }) => ({
+          id,
+          rack: null,
+          host: id < 3 ? `H${id % 2}` : `h${id % 2}`,
+        }));
+        expect(planRebalance(hosts, partitions)).toEqual(planRebalance(racks, partitions));
+      }),
+    );
+  });
+
   test('moves nothing when it is carried out and asked for again', () => {
     fc.assert(
       fc.property(clusters(), ({ brokers, partitions }) => {

@@ -115,7 +115,7 @@ function start(file: string): Started {
   };
 }
 
-describe.runIf(existsSync(PROGRAM))('a node that cannot start as it is', { timeout: 60_000 }, () => {
+describe.runIf(existsSync(PROGRAM))('a node that cannot start as it is', () => {
   test('says which voters a quorum is missing, and why they cannot be reached', async () => {
     const node = start(await prepare(1, { voters: [1, 2, 3] }));
     await node.says(
@@ -164,7 +164,7 @@ describe.runIf(existsSync(PROGRAM))('a node that cannot start as it is', { timeo
   });
 });
 
-describe.runIf(existsSync(PROGRAM))('advertised.listeners=auto', { timeout: 60_000 }, () => {
+describe.runIf(existsSync(PROGRAM))('advertised.listeners=auto', () => {
   test('names to each client the address that it has dialled', async () => {
     const lines = 'advertised.listeners=auto\noffsets.topic.replication.factor=1';
     await start(await prepare(1, { host: '0.0.0.0', lines })).says('"msg":"started"');

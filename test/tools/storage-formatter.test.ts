@@ -5,30 +5,84 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { loadKafkaConfig } from '../../src/config/config-loader.ts';
 import type { KafkaConfig } from '../../src/config/kafka-config.ts';
 import { parsePropertiesFile } from '../../src/config/properties-file.ts';
-import { readMetaProperties } from '../../src/log/meta-properties.ts';
+import { readMetaProperties } from '../../src/log/directories/meta-properties.ts';
 import { readSnapshotHeader } from '../../src/raft/snapshot-file.ts';
 import { directoryId } from '../raft/support/raft-simulation.ts';
-import { decodeBootstrapCheckpoint } from '../../src/metadata/bootstrap-metadata.ts';
+import { decodeBootstrapRecords } from '../../src/metadata/bootstrap-metadata.ts';
 import { NodeRuntime } from '../../src/runtime/node/node-runtime.ts';
 import { LockedError, type Runtime } from '../../src/runtime/runtime.ts';
 import { FormatError, type FormatOptions, formatStorage } from '../../src/tools/storage-formatter.ts';
 
-/** What Apache Kafka 4.3.0's StorageTool wrote for the configuration below with --standalone. */
-const KAFKA_BOOTSTRAP_CHECKPOINT =
-  'AAAAAAAAAAAAAABHAAAAAAIkxJheACAAAAAAAAABofzHggsAAAGh/MeCC///////////////////AAAAASoAAAAIAAAAAxYAAAAA' +
-  'AAAAAAAAAAAAAAAAAAAAAQAAAPEAAAAAArgOvvIAAAAAAAUAAAGh/MeCjwAAAaH8x4KP//////////////////8AAAAGOgAAAAEu' +
-  'AQwAEW1ldGFkYXRhLnZlcnNpb24AHgAAWgAAAgFOAQwAIWVsaWdpYmxlLmxlYWRlci5yZXBsaWNhcy52ZXJzaW9uAAEAADQAAAQB' +
-  'KAEMAA5ncm91cC52ZXJzaW9uAAEAADQAAAYBKAEMAA5zaGFyZS52ZXJzaW9uAAEAADgAAAgBLAEMABBzdHJlYW1zLnZlcnNpb24A' +
-  'AQAAQAAACgE0AQwAFHRyYW5zYWN0aW9uLnZlcnNpb24AAgAAAAAAAAAAAAcAAAA/AAAAAAJpMREiACAAAAAAAAABofzHgpAAAAGh' +
-  '/MeCkP//////////////////AAAAARoAAAAIAAAABAYAAAAA';
-const KAFKA_FIRST_SNAPSHOT =
-  'AAAAAAAAAAAAAACaAAAAAAI14vUVACAAAAACAAABofzHguQAAAGh/MeC5P//////////////////AAAAAyoAAAAIAAAAAxYAAAAA' +
-  'AaH8x4K4AAAeAAACCAAAAAUKAAAAAQAAggEAAAQIAAAABm4AAAIAAAABuDle0zWhSACrzlBfHwnO0QILQ09OVFJPTExFUgpsb2Nh' +
-  'bGhvc3QjhQAAAAABAAAAAAAAAAAAAAADAAAAPwAAAAACbLlddgAgAAAAAAAAAaH8x4LzAAABofzHgvP//////////////////wAA' +
-  'AAEaAAAACAAAAAQGAAAAAA==';
-/** The directory id in it, and the clock when it was written: three times for each file, and one for its content. */
-const KAFKA_DIRECTORY_ID = 'uDle0zWhSACrzlBfHwnO0Q';
-const KAFKA_CLOCK = [0x20b, 0x28f, 0x290, 0x2b8, 0x2e4, 0x2f3].map(last => 0x1a1fcc78000 + last);
+/**
+ * The first snapshots that StorageTool of Apache Kafka 4.4.0 wrote for the configuration below, each with the clock when
+ * its parts were written: first the content of the header, then each batch.
+ */
+const KAFKA_FIRST_SNAPSHOTS: readonly {
+  readonly of: string;
+  readonly options: Partial<FormatOptions>;
+  readonly overrides: Record<string, string>;
+  readonly directoryId: string;
+  readonly clock: readonly number[];
+  readonly snapshot: string;
+}[] = [
+  {
+    of: 'the first voter of a quorum',
+    options: {},
+    overrides: {},
+    directoryId: '_Jov5unUSGSqgp_5WA5Mpw',
+    clock: [0x1a2a218cf1b, 0x1a2a218cf3a, 0x1a2a218cfa1, 0x1a2a218cfa4],
+    snapshot:
+      'AAAAAAAAAAAAAACaAAAAAALh91R4ACAAAAACAAABoqIYzzoAAAGiohjPOv//////////////////AAAAAyoAAAAIAAAAAxYAAAAA' +
+      'AaKiGM8bAAAeAAACCAAAAAUKAAAAAQAAggEAAAQIAAAABm4AAAIAAAAB/Jov5unUSGSqgp/5WA5MpwILQ09OVFJPTExFUgpsb2Nh' +
+      'bGhvc3QjhQAAAAABAAAAAAAAAAAAAAADAAAA8QAAAAACWpC2SgAAAAAABQAAAaKiGM+hAAABoqIYz6H//////////////////wAA' +
+      'AAY6AAAAAS4BDAARbWV0YWRhdGEudmVyc2lvbgAhAABaAAACAU4BDAAhZWxpZ2libGUubGVhZGVyLnJlcGxpY2FzLnZlcnNpb24A' +
+      'AQAANAAABAEoAQwADmdyb3VwLnZlcnNpb24AAQAANAAABgEoAQwADnNoYXJlLnZlcnNpb24AAgAAOAAACAEsAQwAEHN0cmVhbXMu' +
+      'dmVyc2lvbgABAABAAAAKATQBDAAUdHJhbnNhY3Rpb24udmVyc2lvbgACAAAAAAAAAAAACQAAAD8AAAAAAqCUpUQAIAAAAAAAAAGi' +
+      'ohjPpAAAAaKiGM+k//////////////////8AAAABGgAAAAgAAAAEBgAAAAA=',
+  },
+  {
+    of: 'a controller that joins a quorum',
+    options: { initialVoters: { kind: 'none' } },
+    overrides: {},
+    directoryId: 'uDle0zWhSACrzlBfHwnO0Q',
+    clock: [0x1a2a21c3887, 0x1a2a21c38d4, 0x1a2a21c3942, 0x1a2a21c394e],
+    snapshot:
+      'AAAAAAAAAAAAAABXAAAAAAIb2n/nACAAAAABAAABoqIcONQAAAGiohw41P//////////////////AAAAAioAAAAIAAAAAxYAAAAA' +
+      'AaKiHDiHAAAeAAACCAAAAAUKAAAAAQAAAAAAAAAAAAIAAADxAAAAAALpFFeCAAAAAAAFAAABoqIcOUIAAAGiohw5Qv//////////' +
+      '////////AAAABjoAAAABLgEMABFtZXRhZGF0YS52ZXJzaW9uACEAAFoAAAIBTgEMACFlbGlnaWJsZS5sZWFkZXIucmVwbGljYXMu' +
+      'dmVyc2lvbgABAAA0AAAEASgBDAAOZ3JvdXAudmVyc2lvbgABAAA0AAAGASgBDAAOc2hhcmUudmVyc2lvbgACAAA4AAAIASwBDAAQ' +
+      'c3RyZWFtcy52ZXJzaW9uAAEAAEAAAAoBNAEMABR0cmFuc2FjdGlvbi52ZXJzaW9uAAIAAAAAAAAAAAAIAAAAPwAAAAAC3tJHkgAg' +
+      'AAAAAAAAAaKiHDlOAAABoqIcOU7//////////////////wAAAAEaAAAACAAAAAQGAAAAAA==',
+  },
+  {
+    of: 'a controller with fixed voters',
+    options: { initialVoters: { kind: 'fixed' } },
+    overrides: { 'controller.quorum.voters': '1@localhost:9093' },
+    directoryId: 'uDle0zWhSACrzlBfHwnO0Q',
+    clock: [0x1a2a21c47f7, 0x1a2a21c485c, 0x1a2a21c48f3, 0x1a2a21c4901],
+    snapshot:
+      'AAAAAAAAAAAAAABHAAAAAALepgNIACAAAAAAAAABoqIcSFwAAAGiohxIXP//////////////////AAAAASoAAAAIAAAAAxYAAAAA' +
+      'AaKiHEf3AAAAAAAAAAAAAQAAAPEAAAAAAies5tAAAAAAAAUAAAGiohxI8wAAAaKiHEjz//////////////////8AAAAGOgAAAAEu' +
+      'AQwAEW1ldGFkYXRhLnZlcnNpb24AIQAAWgAAAgFOAQwAIWVsaWdpYmxlLmxlYWRlci5yZXBsaWNhcy52ZXJzaW9uAAEAADQAAAQB' +
+      'KAEMAA5ncm91cC52ZXJzaW9uAAEAADQAAAYBKAEMAA5zaGFyZS52ZXJzaW9uAAIAADgAAAgBLAEMABBzdHJlYW1zLnZlcnNpb24A' +
+      'AQAAQAAACgE0AQwAFHRyYW5zYWN0aW9uLnZlcnNpb24AAgAAAAAAAAAAAAcAAAA/AAAAAAK4QoIQACAAAAAAAAABoqIcSQEAAAGi' +
+      'ohxJAf//////////////////AAAAARoAAAAIAAAABAYAAAAA',
+  },
+  {
+    of: 'a release before dynamic quorums',
+    options: { releaseVersion: '3.8' },
+    overrides: {},
+    directoryId: 'bsv4fw7xS7a5dyP3_V3q7w',
+    clock: [0x1a2a21c2a0f, 0x1a2a21c2a53, 0x1a2a21c2b14, 0x1a2a21c2b16],
+    snapshot:
+      'AAAAAAAAAAAAAACaAAAAAAI1AC8yACAAAAACAAABoqIcKlMAAAGiohwqU///////////////////AAAAAyoAAAAIAAAAAxYAAAAA' +
+      'AaKiHCoPAAAeAAACCAAAAAUKAAAAAQAAggEAAAQIAAAABm4AAAIAAAABbsv4fw7xS7a5dyP3/V3q7wILQ09OVFJPTExFUgpsb2Nh' +
+      'bGhvc3QjhQAAAAABAAAAAAAAAAAAAAADAAAATwAAAAACy3biyAAAAAAAAAAAAaKiHCsUAAABoqIcKxT//////////////////wAA' +
+      'AAE6AAAAAS4BDAARbWV0YWRhdGEudmVyc2lvbgAUAAAAAAAAAAAABAAAAD8AAAAAAg03o3AAIAAAAAAAAAGiohwrFgAAAaKiHCsW' +
+      '//////////////////8AAAABGgAAAAgAAAAEBgAAAAA=',
+  },
+];
+const DIRECTORY_ID = 'uDle0zWhSACrzlBfHwnO0Q';
 
 const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qk';
 const FIRST_SNAPSHOT = '__cluster_metadata-0/00000000000000000000-0000000000.checkpoint';
@@ -76,7 +130,7 @@ function format(
 }
 
 function levels(directory = 'd1'): Record<string, number> {
-  const records = decodeBootstrapCheckpoint(readFileSync(join(root, directory, 'bootstrap.checkpoint')));
+  const records = decodeBootstrapRecords(readFileSync(join(root, directory, FIRST_SNAPSHOT)));
   return Object.fromEntries(
     records.map(({ data }) => {
       const { name, featureLevel } = data as { name: string; featureLevel: number };
@@ -86,53 +140,41 @@ function levels(directory = 'd1'): Record<string, number> {
 }
 
 describe('formatting', () => {
-  test('writes the bytes that Kafka writes', () => {
-    const times = [...KAFKA_CLOCK];
-    const ids = [Buffer.from(KAFKA_DIRECTORY_ID, 'base64url')];
+  test.each(KAFKA_FIRST_SNAPSHOTS)('writes the bytes that Kafka writes: $of', golden => {
+    const times = [...golden.clock];
+    const ids = [Buffer.from(golden.directoryId, 'base64url')];
     const like: Runtime = {
       ...runtime,
       clock: { wallMs: () => times.shift()!, monotonicMs: () => 0 },
       random: { bytes: () => ids.shift()!, below: () => 0 },
     };
-    format({}, { 'log.dirs': 'd1' }, like);
-    expect(readFileSync(join(root, 'd1/bootstrap.checkpoint')).toString('base64')).toBe(
-      KAFKA_BOOTSTRAP_CHECKPOINT,
-    );
-    expect(readFileSync(join(root, 'd1', FIRST_SNAPSHOT)).toString('base64')).toBe(KAFKA_FIRST_SNAPSHOT);
+    format(golden.options, { 'log.dirs': 'd1', ...golden.overrides }, like);
+    expect(readFileSync(join(root, 'd1', FIRST_SNAPSHOT)).toString('base64')).toBe(golden.snapshot);
     expect(readFileSync(join(root, 'd1/meta.properties'), 'utf8')).toBe(
-      `#\nnode.id=1\ndirectory.id=${KAFKA_DIRECTORY_ID}\nversion=1\ncluster.id=${CLUSTER_ID}\n`,
+      `#\nnode.id=1\ndirectory.id=${golden.directoryId}\nversion=1\ncluster.id=${CLUSTER_ID}\n`,
     );
+    expect(readdirSync(join(root, 'd1')).sort()).toEqual(['__cluster_metadata-0', 'meta.properties']);
   });
 
-  test('gives each directory an id, and only the metadata directory its voters', () => {
+  test('gives each directory an id, and only the metadata directory how the cluster begins', () => {
     const result = format({}, { 'metadata.log.dir': 'm' });
     expect(result).toEqual({
       formatted: ['m', 'd1', 'd2'].map(name => join(root, name)),
-      metadataVersion: '4.3-IV0',
+      metadataVersion: '4.4-IV2',
     });
     const found = ['m', 'd1', 'd2'].map(name => readMetaProperties(runtime.disk, join(root, name))!);
     expect(found).toMatchObject(Array(3).fill({ clusterId: CLUSTER_ID, nodeId: 1 }));
     expect(new Set(found.map(each => each.directoryId)).size).toBe(3);
     expect(existsSync(join(root, 'm', FIRST_SNAPSHOT))).toBe(true);
     expect(existsSync(join(root, 'd1', FIRST_SNAPSHOT))).toBe(false);
-    expect(readdirSync(join(root, 'd1')).sort()).toEqual(['bootstrap.checkpoint', 'meta.properties']);
-  });
-
-  test('writes no voters where they are fixed, or elsewhere', () => {
-    format({ initialVoters: { kind: 'none' } }, { 'log.dirs': 'a' });
-    expect(existsSync(join(root, 'a/__cluster_metadata-0'))).toBe(false);
-    format(
-      { initialVoters: { kind: 'fixed' } },
-      { 'log.dirs': 'b', 'controller.quorum.voters': '1@localhost:9093' },
-    );
-    expect(existsSync(join(root, 'b/__cluster_metadata-0'))).toBe(false);
+    expect(readdirSync(join(root, 'd1'))).toEqual(['meta.properties']);
   });
 
   test('takes the directory id of a listed voter', () => {
-    const voters = [{ id: 1, host: 'h', port: 9093, directoryId: KAFKA_DIRECTORY_ID }];
+    const voters = [{ id: 1, host: 'h', port: 9093, directoryId: DIRECTORY_ID }];
     format({ initialVoters: { kind: 'listed', voters } });
-    expect(readMetaProperties(runtime.disk, join(root, 'd1'))?.directoryId).toBe(KAFKA_DIRECTORY_ID);
-    expect(readMetaProperties(runtime.disk, join(root, 'd2'))?.directoryId).not.toBe(KAFKA_DIRECTORY_ID);
+    expect(readMetaProperties(runtime.disk, join(root, 'd1'))?.directoryId).toBe(DIRECTORY_ID);
+    expect(readMetaProperties(runtime.disk, join(root, 'd2'))?.directoryId).not.toBe(DIRECTORY_ID);
   });
 
   test('writes all voters of a list into the first snapshot, the same ones at each of them', () => {
@@ -229,6 +271,12 @@ describe('formatting', () => {
       'need kraft.version=1',
     ],
     [
+      'kraft.version with fixed voters',
+      { initialVoters: { kind: 'fixed' }, features: new Map([['kraft.version', 1]]) },
+      { 'controller.quorum.voters': '1@a:1' },
+      'which is kraft.version=0',
+    ],
+    [
       'two words about the release',
       { releaseVersion: '4.3', features: new Map([['metadata.version', 29]]) },
       {},
@@ -239,7 +287,7 @@ describe('formatting', () => {
       {
         initialVoters: {
           kind: 'listed',
-          voters: [{ id: 2, host: 'h', port: 1, directoryId: KAFKA_DIRECTORY_ID }],
+          voters: [{ id: 2, host: 'h', port: 1, directoryId: DIRECTORY_ID }],
         },
       },
       {},
@@ -261,7 +309,7 @@ describe('formatting', () => {
       {
         initialVoters: {
           kind: 'listed',
-          voters: [1, 2].map(id => ({ id, host: 'h', port: 1, directoryId: KAFKA_DIRECTORY_ID })),
+          voters: [1, 2].map(id => ({ id, host: 'h', port: 1, directoryId: DIRECTORY_ID })),
         },
       },
       {},

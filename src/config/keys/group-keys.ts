@@ -1,6 +1,9 @@
-import { atLeast, between, distinct, oneOfIgnoringCase, someOf } from '../validators.ts';
-import { INT_MAX, int, type KeyDefinition, list, long, short, string } from '../key-definition.ts';
-import { INTERNAL, NO_CONSUMER_GROUPS, NO_STREAMS_GROUPS, THREADS } from './statuses.ts';
+import { atLeast, between, distinct, oneOf, oneOfIgnoringCase, someOf } from '../validators.ts';
+import { className, INT_MAX, int, type KeyDefinition, list, long, short, string } from '../key-definition.ts';
+import { INTERNAL, THREADS } from './statuses.ts';
+
+/** The only plugin for descriptions of topologies that there is here: one that keeps them in memory. */
+const TOPOLOGY_DESCRIPTIONS = 'org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin';
 
 /** Consumer groups and their offsets. */
 export const GROUP_KEYS: readonly KeyDefinition[] = [
@@ -28,7 +31,7 @@ export const GROUP_KEYS: readonly KeyDefinition[] = [
     'classic,consumer,streams',
     'MEDIUM',
     'The rebalance protocols that are served.',
-    { check: someOf(['consumer', 'classic', 'share', 'streams']), ...NO_CONSUMER_GROUPS },
+    { check: someOf(['consumer', 'classic', 'share', 'streams']) },
   ),
   int('group.coordinator.threads', 4, 'HIGH', 'Threads of the group coordinator.', {
     check: atLeast(1),
@@ -59,9 +62,13 @@ export const GROUP_KEYS: readonly KeyDefinition[] = [
     { check: atLeast(524288), ...INTERNAL },
   ),
 
-  short('offsets.topic.replication.factor', 3, 'HIGH', 'Replicas of the topic of committed offsets.', {
-    check: atLeast(1),
-  }),
+  short(
+    'offsets.topic.replication.factor',
+    3,
+    'HIGH',
+    'Replicas of the topic of committed offsets. If it is not set: as many as there are brokers, up to 3.',
+    { check: atLeast(1) },
+  ),
   int(
     'offsets.topic.num.partitions',
     50,
@@ -125,35 +132,38 @@ export const GROUP_KEYS: readonly KeyDefinition[] = [
     'Most bytes of the text that comes with a committed offset.',
   ),
 
-  list('group.consumer.assignors', 'uniform,range', 'MEDIUM', 'Server-side assignors, the default first.', {
-    check: distinct(false),
-    ...NO_CONSUMER_GROUPS,
-  }),
+  list(
+    'group.consumer.assignors',
+    'uniform,range',
+    'MEDIUM',
+    'Server-side assignors, the default first: uniform and range. Names of Java classes are passed over.',
+    {
+      check: distinct(false),
+    },
+  ),
   string(
     'group.consumer.migration.policy',
     'bidirectional',
     'MEDIUM',
-    'Which groups may change between the classic and the consumer protocol.',
-    { check: oneOfIgnoringCase('disabled', 'downgrade', 'upgrade', 'bidirectional'), ...NO_CONSUMER_GROUPS },
+    'Whether a group with members may change to the consumer protocol (upgrade), to the classic one (downgrade).',
+    { check: oneOfIgnoringCase('disabled', 'downgrade', 'upgrade', 'bidirectional') },
   ),
   int('group.consumer.max.size', INT_MAX, 'MEDIUM', 'Most members of a group of the consumer protocol.', {
     check: atLeast(1),
-    ...NO_CONSUMER_GROUPS,
   }),
-  ...timings('consumer', 'of the consumer protocol', NO_CONSUMER_GROUPS),
+  ...timings('consumer', 'of the consumer protocol', {}),
   int(
     'group.consumer.regex.refresh.interval.ms',
     600000,
     'MEDIUM',
     'Time in ms between two resolutions of a subscription by pattern.',
-    { check: atLeast(10000), internal: true, ...NO_CONSUMER_GROUPS },
+    { check: atLeast(10000), internal: true },
   ),
 
   int('group.streams.max.size', INT_MAX, 'MEDIUM', 'Most members of a streams group.', {
     check: atLeast(1),
-    ...NO_STREAMS_GROUPS,
   }),
-  ...timings('streams', 'of a streams group', NO_STREAMS_GROUPS),
+  ...timings('streams', 'of a streams group', {}),
   int(
     'group.streams.initial.rebalance.delay.ms',
     3000,
@@ -161,16 +171,36 @@ export const GROUP_KEYS: readonly KeyDefinition[] = [
     'Time in ms before the first tasks are given out.',
     {
       check: atLeast(0),
-      ...NO_STREAMS_GROUPS,
     },
+  ),
+  list(
+    'group.streams.assignors',
+    'sticky',
+    'MEDIUM',
+    'Assignors of tasks: sticky. Names of Java classes are passed over.',
+    {
+      check: distinct(false),
+    },
+  ),
+  list(
+    'group.streams.rack.aware.assignment.tags',
+    '',
+    'LOW',
+    'Tags that clients of streams groups should have. The sticky assignor does not look at them, as in Apache Kafka.',
+    { check: distinct() },
+  ),
+  className(
+    'group.streams.topology.description.plugin.class',
+    null,
+    'MEDIUM',
+    'Set to this class, the broker asks applications for a description of their topology, and keeps it in memory.',
+    { check: oneOf(TOPOLOGY_DESCRIPTIONS) },
   ),
   int('group.streams.num.standby.replicas', 0, 'MEDIUM', 'Standby replicas of each task.', {
     check: atLeast(0),
-    ...NO_STREAMS_GROUPS,
   }),
   int('group.streams.max.standby.replicas', 2, 'MEDIUM', 'Most standby replicas that a group may ask for.', {
     check: atLeast(0),
-    ...NO_STREAMS_GROUPS,
   }),
 ];
 

@@ -30,11 +30,20 @@ export const LISTENER_KEYS: readonly KeyDefinition[] = [
       'an empty host then becomes the name of this machine. auto: the same, but each client is told the address at ' +
       'which it has reached this broker.',
   ),
+  list(
+    'bootstrap.listeners',
+    null,
+    'MEDIUM',
+    'Further addresses at which clients find the cluster, each as NAME://host:port with the NAME of one of listeners, ' +
+      'whose security it has. All brokers of a machine may have the same ones: a connection goes to one that runs ' +
+      '(Linux, Node 22.12 and later; else one broker has the port, and another takes it over when that one ends). ' +
+      'Clients are told the addresses of advertised.listeners.',
+  ),
   string(
     'listener.security.protocol.map',
     'SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT',
     'LOW',
-    'The security protocol of each listener, each as NAME:PROTOCOL. This version opens listeners of PLAINTEXT only.',
+    'The security protocol of each listener, each as NAME:PROTOCOL.',
   ),
   string(
     'inter.broker.listener.name',
@@ -53,12 +62,23 @@ export const LISTENER_KEYS: readonly KeyDefinition[] = [
     'early.start.listeners',
     null,
     'HIGH',
-    'Listeners that open before the authorizer is ready. Without it, those of controllers.',
-    { status: noEffect('there is no authorizer to wait for') },
+    'Listeners that open before the ACLs have been read. Without it, those of controllers.',
+    {
+      status: noEffect(
+        'the listeners of controllers always open at once, since the quorum forms through them, and those of brokers ' +
+          'when the ACLs have been read',
+      ),
+    },
   ),
-  int('socket.listen.backlog.size', 50, 'MEDIUM', 'Connections that may wait to be accepted.', {
-    check: atLeast(1),
-  }),
+  int(
+    'socket.listen.backlog.size',
+    50,
+    'MEDIUM',
+    'Connections that may wait to be accepted; 1024 if it is not set.',
+    {
+      check: atLeast(1),
+    },
+  ),
   int(
     'socket.send.buffer.bytes',
     102400,
@@ -107,8 +127,8 @@ export const LISTENER_KEYS: readonly KeyDefinition[] = [
     'connection.failed.authentication.delay.ms',
     100,
     'LOW',
-    'Time in ms before a connection that failed to authenticate is closed.',
-    { check: atLeast(0), status: noEffect('this version has no SASL and no TLS listeners') },
+    'Time in ms before a connection that failed to authenticate is closed. It doubles with each failure from the same address, up to 50 times as long, and 5 s at most.',
+    { check: atLeast(0) },
   ),
   int('num.network.threads', 3, 'HIGH', 'Threads that read requests and send answers.', {
     check: atLeast(1),

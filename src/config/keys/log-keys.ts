@@ -102,7 +102,8 @@ export const LOG_KEYS: readonly KeyDefinition[] = [
     'log.cleanup.policy',
     'delete',
     'MEDIUM',
-    'What happens to old records: delete, compact, both, or nothing. This version takes compact and keeps every record.',
+    'What happens to old records: delete removes them, compact keeps the last one of each key. Both may be given, or ' +
+      'none to keep everything.',
     {
       check: someOf(['compact', 'delete'], true),
     },
@@ -178,6 +179,21 @@ export const LOG_KEYS: readonly KeyDefinition[] = [
   int('message.max.bytes', 1048588, 'HIGH', 'Most bytes of one record batch, after compression.', {
     check: atLeast(0),
   }),
+  int(
+    'max.decompressed.message.bytes',
+    2147483639,
+    'MEDIUM',
+    'Most bytes of one record in a compressed batch, once it is decompressed. A larger one is refused (INVALID_RECORD).',
+    { check: between(1, 2147483639) },
+  ),
+  int(
+    'batch.decompressed.max.bytes',
+    134217728,
+    'MEDIUM',
+    'Most bytes that the records of one compressed batch may take once they are decompressed. The broker decompresses ' +
+      'each batch to check it, a large one in a worker thread; this limit protects its memory.',
+    { check: between(16777216, 1073741824) },
+  ),
   string(
     'compression.type',
     'producer',
@@ -222,7 +238,12 @@ export const LOG_KEYS: readonly KeyDefinition[] = [
     30000,
     'LOW',
     'Time in ms after which a broker stops if it cannot tell the controller of a directory that failed.',
-    { check: atLeast(1), status: noEffect('the controller is in the same process') },
+    {
+      check: atLeast(1),
+      status: noEffect(
+        'every heartbeat names the failed directories, and the controller fences a broker that sends no heartbeats',
+      ),
+    },
   ),
   long(
     'log.local.retention.ms',

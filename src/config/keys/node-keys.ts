@@ -46,7 +46,8 @@ export const NODE_KEYS: readonly KeyDefinition[] = [
     'initial.broker.registration.timeout.ms',
     60000,
     'MEDIUM',
-    'Time in ms that a starting broker waits for its registration with the controller before it gives up.',
+    'Time in ms for which the controller may refuse the registration of a starting broker before the broker gives up. ' +
+      'While no controller answers, the broker keeps trying.',
   ),
   boolean(
     'controlled.shutdown.enable',
@@ -105,8 +106,8 @@ export const NODE_KEYS: readonly KeyDefinition[] = [
     'controller.quorum.fetch.timeout.ms',
     2000,
     'HIGH',
-    'Time in ms without an answer from the leader of the quorum after which a voter calls an election; also the time ' +
-      'without requests of a majority after which a leader resigns.',
+    'Time in ms without an answer from the leader of the quorum after which a voter calls an election. A leader resigns ' +
+      'when it has had no requests from a majority for one and a half times as long.',
     { check: atLeast(0) },
   ),
   int(
@@ -191,7 +192,7 @@ export const NODE_KEYS: readonly KeyDefinition[] = [
     'metadata.max.idle.interval.ms',
     500,
     'LOW',
-    'Time in ms after which the controller writes a record that says nothing if it has no other. 0: never.',
+    'Time in ms after which the controller writes an empty record if it has no other, unless it is the only node. 0: never.',
     { check: atLeast(0) },
   ),
   boolean(

@@ -1,18 +1,16 @@
-import { atLeast } from '../validators.ts';
-import {
-  className,
-  int,
-  type KeyDefinition,
-  list,
-  long,
-  noEffect,
-  refused,
-  string,
-} from '../key-definition.ts';
+import { atLeast, metricsListener } from '../validators.ts';
+import { className, int, type KeyDefinition, list, long, string } from '../key-definition.ts';
 import { JAVA_CLASS, METRICS, NO_MOVE_QUOTA } from './statuses.ts';
 
 /** Quotas, metrics, and where values come from. */
 export const OPERATION_KEYS: readonly KeyDefinition[] = [
+  string(
+    'metrics.listener',
+    null,
+    'MEDIUM',
+    'Where this node answers by HTTP to /metrics, /healthz and /readyz. Without a value it does not.',
+    { check: metricsListener },
+  ),
   className(
     'client.quota.callback.class',
     null,
@@ -82,17 +80,18 @@ export const OPERATION_KEYS: readonly KeyDefinition[] = [
     check: atLeast(1),
     ...METRICS,
   }),
-  int('telemetry.max.bytes', 1048576, 'LOW', 'Most bytes of the metrics that a client pushes.', {
-    check: atLeast(1),
-    status: noEffect('this version does not take metrics of clients'),
-  }),
+  int(
+    'telemetry.max.bytes',
+    1048576,
+    'LOW',
+    'Most bytes of the metrics that a client pushes at once, compressed and decompressed.',
+    { check: atLeast(1) },
+  ),
   list(
     'config.providers',
     '',
     'LOW',
-    'Sources for values that stand elsewhere: a source, a path and a key in it.',
-    {
-      status: refused('values of other sources cannot be loaded'),
-    },
+    'Names of sources for values that stand elsewhere, each with its class in config.providers.<name>.class. ' +
+      'env, file and directory need not be named.',
   ),
 ];

@@ -161,4 +161,18 @@ export const REMOTE_STORAGE_KEYS: readonly KeyDefinition[] = [
     'Longest time in ms that ListOffsets waits for the store.',
     POSITIVE,
   ),
+  long(
+    'log.remote.copy.lag.bytes',
+    -1,
+    'MEDIUM',
+    'Bytes of newer records after which a full segment is copied to the store. -1: as long as it stays here.',
+    { check: atLeast(-1), ...NO_TIERED_STORAGE },
+  ),
+  long(
+    'log.remote.copy.lag.ms',
+    0,
+    'MEDIUM',
+    'Age in ms at which a full segment is copied to the store. 0: at once. -1: as long as it stays here.',
+    { check: atLeast(-1), ...NO_TIERED_STORAGE },
+  ),
 ];

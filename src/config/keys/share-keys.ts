@@ -1,11 +1,11 @@
 import { atLeast, between, distinct } from '../validators.ts';
-import { int, type KeyDefinition, list, short, string } from '../key-definition.ts';
+import { boolean, int, type KeyDefinition, list, short, string } from '../key-definition.ts';
 import { timings } from './group-keys.ts';
-import { NO_SHARE_GROUPS } from './statuses.ts';
+import { INTERNAL, NO_PURGATORY, ONE_ASSIGNOR, STATE_PERSISTER, THREADS } from './statuses.ts';
 
 /** Share groups and the coordinator of their state. */
 export const SHARE_KEYS: readonly KeyDefinition[] = [
-  ...timings('share', 'of a share group', NO_SHARE_GROUPS),
+  ...timings('share', 'of a share group', {}),
   list(
     'group.share.assignors',
     'simple',
@@ -13,28 +13,23 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'Server-side assignors of share groups, the default first.',
     {
       check: distinct(false),
-      ...NO_SHARE_GROUPS,
+      ...ONE_ASSIGNOR,
     },
   ),
   int('group.share.max.size', 200, 'MEDIUM', 'Most members of a share group.', {
     check: between(1, 1000),
-    ...NO_SHARE_GROUPS,
   }),
   int('group.share.max.share.sessions', 2000, 'MEDIUM', 'Share sessions that a broker keeps.', {
     check: atLeast(1),
-    ...NO_SHARE_GROUPS,
   }),
   int('group.share.delivery.count.limit', 5, 'MEDIUM', 'How often a record is delivered at most.', {
     check: between(2, 10),
-    ...NO_SHARE_GROUPS,
   }),
   int('group.share.min.delivery.count.limit', 2, 'MEDIUM', 'Lower limit of the delivery count of a group.', {
     check: between(2, 5),
-    ...NO_SHARE_GROUPS,
   }),
   int('group.share.max.delivery.count.limit', 10, 'MEDIUM', 'Upper limit of the delivery count of a group.', {
     check: between(5, 25),
-    ...NO_SHARE_GROUPS,
   }),
   int(
     'group.share.record.lock.duration.ms',
@@ -43,7 +38,6 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'Time in ms that a consumer has for a record.',
     {
       check: between(1000, 3600000),
-      ...NO_SHARE_GROUPS,
     },
   ),
   int(
@@ -53,7 +47,6 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'Lower limit in ms of that time for a group.',
     {
       check: between(1000, 30000),
-      ...NO_SHARE_GROUPS,
     },
   ),
   int(
@@ -63,7 +56,6 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'Upper limit in ms of that time for a group.',
     {
       check: between(30000, 3600000),
-      ...NO_SHARE_GROUPS,
     },
   ),
   int(
@@ -73,7 +65,6 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'Records of a partition in delivery at a time.',
     {
       check: between(100, 10000),
-      ...NO_SHARE_GROUPS,
     },
   ),
   int(
@@ -83,7 +74,6 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'Lower limit of that number for a group.',
     {
       check: between(100, 2000),
-      ...NO_SHARE_GROUPS,
     },
   ),
   int(
@@ -93,18 +83,16 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'Upper limit of that number for a group.',
     {
       check: between(2000, 10000),
-      ...NO_SHARE_GROUPS,
     },
   ),
   int(
     'group.share.initialize.retry.interval.ms',
     30000,
     'LOW',
-    'Time in ms before a failed start of a state is tried again.',
+    'Time in ms that the start of a state may take before it is begun again.',
     {
       check: atLeast(1),
       internal: true,
-      ...NO_SHARE_GROUPS,
     },
   ),
   string(
@@ -112,14 +100,14 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'org.apache.kafka.server.share.persister.DefaultStatePersister',
     'MEDIUM',
     'The class that keeps the state of share groups.',
-    { internal: true, ...NO_SHARE_GROUPS },
+    { internal: true, ...STATE_PERSISTER },
   ),
   int(
     'share.fetch.purgatory.purge.interval.requests',
     1000,
     'MEDIUM',
     'Completed share fetches kept before a purge.',
-    NO_SHARE_GROUPS,
+    NO_PURGATORY,
   ),
   short(
     'share.coordinator.state.topic.replication.factor',
@@ -128,7 +116,6 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'Replicas of the topic of share group state.',
     {
       check: atLeast(1),
-      ...NO_SHARE_GROUPS,
     },
   ),
   short(
@@ -138,12 +125,10 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'In-sync replicas that a write to that topic needs.',
     {
       check: atLeast(1),
-      ...NO_SHARE_GROUPS,
     },
   ),
   int('share.coordinator.state.topic.num.partitions', 50, 'HIGH', 'Partitions of that topic.', {
     check: atLeast(1),
-    ...NO_SHARE_GROUPS,
   }),
   int(
     'share.coordinator.state.topic.segment.bytes',
@@ -152,7 +137,6 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'Size in bytes of a segment of that topic.',
     {
       check: atLeast(1),
-      ...NO_SHARE_GROUPS,
     },
   ),
   int(
@@ -160,7 +144,7 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     0,
     'HIGH',
     'Compression of that topic: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd.',
-    NO_SHARE_GROUPS,
+    { check: between(0, 4) },
   ),
   int(
     'share.coordinator.state.topic.prune.interval.ms',
@@ -170,7 +154,6 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     {
       check: atLeast(1),
       internal: true,
-      ...NO_SHARE_GROUPS,
     },
   ),
   int(
@@ -181,7 +164,6 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     {
       check: atLeast(1),
       internal: true,
-      ...NO_SHARE_GROUPS,
     },
   ),
   int(
@@ -191,7 +173,6 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'Updates between two snapshots of a state.',
     {
       check: between(0, 500),
-      ...NO_SHARE_GROUPS,
     },
   ),
   int(
@@ -201,7 +182,7 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'Bytes read at a time when a coordinator loads its state.',
     {
       check: atLeast(1),
-      ...NO_SHARE_GROUPS,
+      ...INTERNAL,
     },
   ),
   int(
@@ -211,12 +192,11 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'Longest time in ms that a write of state waits for its replicas.',
     {
       check: atLeast(1),
-      ...NO_SHARE_GROUPS,
     },
   ),
   int('share.coordinator.threads', 1, 'MEDIUM', 'Threads of the share coordinator.', {
     check: atLeast(1),
-    ...NO_SHARE_GROUPS,
+    ...THREADS,
   }),
   int(
     'share.coordinator.append.linger.ms',
@@ -225,7 +205,6 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'Time in ms that the coordinator gathers records. -1: it decides.',
     {
       check: atLeast(-1),
-      ...NO_SHARE_GROUPS,
     },
   ),
   int(
@@ -235,7 +214,19 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'Bytes of the buffer that the coordinator keeps.',
     {
       check: atLeast(524288),
-      ...NO_SHARE_GROUPS,
+      ...INTERNAL,
     },
+  ),
+  boolean(
+    'errors.deadletterqueue.auto.create.topics.enable',
+    false,
+    'MEDIUM',
+    'Whether a dead-letter topic is created when a share group first needs it.',
+  ),
+  string(
+    'errors.deadletterqueue.topic.name.prefix',
+    'dlq.',
+    'MEDIUM',
+    'What the names of dead-letter topics must begin with.',
   ),
 ];

@@ -25,25 +25,24 @@ export const THREADS: Status = {
 export const NO_PURGATORY: Status = {
   status: noEffect('waiting requests are removed as soon as they complete; there is nothing to purge'),
 };
-export const METRICS: Status = { status: noEffect('this version publishes no metrics') };
+export const METRICS: Status = {
+  status: noEffect('metrics are published by metrics.listener, and not by Java classes'),
+};
 export const NO_MOVE_QUOTA: Status = {
-  status: noEffect('this version has no quota for moves between directories'),
+  status: noEffect('replica.alter.log.dirs.io.max.bytes.per.second is kept by pauses, without samples'),
 };
 export const NO_TWO_PHASE_COMMIT: Status = {
   status: noEffect(
     'clients ask for it with a version of InitProducerId that may still change, and is not served',
   ),
 };
-export const NO_SHARE_GROUPS: Status = { status: noEffect('this version does not serve share groups') };
-export const NO_STREAMS_GROUPS: Status = { status: noEffect('this version does not serve streams groups') };
-export const NO_CONSUMER_GROUPS: Status = {
-  status: noEffect('this version serves groups of the classic protocol only'),
+export const STATE_PERSISTER: Status = {
+  status: noEffect(
+    'share coordinators keep the state; classes for the Java virtual machine cannot be loaded',
+  ),
 };
+export const ONE_ASSIGNOR: Status = { status: noEffect('share groups have one assignor, simple') };
 export const NO_TIERED_STORAGE: Status = { status: noEffect('this version has no tiered storage') };
 export const REFUSED_TIERED_STORAGE: Status = { status: refused('this version has no tiered storage') };
-export const NO_TLS: Status = { status: noEffect('this version has no TLS listeners') };
-export const REFUSED_TLS: Status = { status: refused('this version has no TLS listeners') };
-export const NO_SASL: Status = { status: noEffect('this version has no SASL listeners') };
-export const REFUSED_SASL: Status = { status: refused('this version has no SASL listeners') };
 export const NO_JAVA = 'classes for the Java virtual machine cannot be loaded';
 export const JAVA_CLASS: Status = { status: refused(NO_JAVA) };

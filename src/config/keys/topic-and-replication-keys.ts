@@ -100,9 +100,13 @@ export const TOPIC_AND_REPLICATION_KEYS: readonly KeyDefinition[] = [
       check: atLeast(0),
     },
   ),
-  int('replica.fetch.backoff.ms', 1000, 'MEDIUM', 'Time in ms that a follower waits after a failure.', {
-    check: atLeast(0),
-  }),
+  int(
+    'replica.fetch.backoff.ms',
+    1000,
+    'MEDIUM',
+    'Longest time in ms that a follower waits after a failure. It waits 50 ms first, and twice as long each time.',
+    { check: atLeast(0) },
+  ),
   long(
     'replica.high.watermark.checkpoint.interval.ms',
     5000,

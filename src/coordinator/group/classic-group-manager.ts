@@ -1,3 +1,4 @@
+import type { LogFields } from '../../base/logger.ts';
 import { errorCodeOf, Errors, KafkaError } from '../../protocol/errors.ts';
 import type { JoinGroupRequest } from '../../protocol/messages/11-join-group.ts';
 import type { HeartbeatRequest, HeartbeatResponse } from '../../protocol/messages/12-heartbeat.ts';
@@ -18,10 +19,13 @@ import {
   type SyncGroupAnswer,
 } from './classic-group-member.ts';
 import { ClassicRebalancer, generationAnswer } from './classic-rebalancer.ts';
+import { logGroupCause, memberFields } from './group-causes.ts';
 import type { GroupCoordinatorConfig } from './group-coordinator-config.ts';
 import type { GroupManager } from './group-manager.ts';
 import type { GroupRecord } from './group-records.ts';
 import { randomUuidString } from './member-id.ts';
+import type { PartitionCounts } from './topic-arrivals.ts';
+import { TopicRebalancer } from './topic-rebalancer.ts';
 
 type Result<T = void> = CoordinatorResult<T, GroupRecord>;
 export type LeaveGroupAnswer = Input<typeof LeaveGroupResponse>;
@@ -50,6 +54,7 @@ export class ClassicGroupManager {
   private readonly config: GroupCoordinatorConfig;
   private readonly groups: GroupManager;
   private readonly rebalancer: ClassicRebalancer;
+  private readonly topics: TopicRebalancer;
 
   constructor(
     context: CoordinatorShardContext<GroupRecord>,
@@ -60,14 +65,34 @@ export class ClassicGroupManager {
     this.config = config;
     this.groups = groups;
     this.rebalancer = new ClassicRebalancer(context, config, groups);
+    this.topics = new TopicRebalancer(context, groups, this.rebalancer);
   }
 
   /** The members of all groups get a full session timeout: the former coordinator's timers are lost. */
   onLoaded(): void {
-    for (const group of this.groups.all()) {
+    for (const group of this.groups.allClassic()) {
       for (const member of group.members) this.rebalancer.rescheduleHeartbeat(group, member);
       if (group.size > this.config.groupMaxSize) this.rebalancer.prepareRebalance(group);
     }
+  }
+
+  /** The most members that a group may have. */
+  get maxSize(): number {
+    return this.config.groupMaxSize;
+  }
+
+  /** A consumer group has become a classic one, which has its members. */
+  takeOver(groupId: string, rebalances: boolean): Result {
+    const group = this.groups.findClassic(groupId);
+    if (group?.isInState('Stable') !== true) return emptyResult();
+    for (const member of group.members) this.rebalancer.rescheduleHeartbeat(group, member);
+    return rebalances ? this.rebalancer.prepareRebalance(group) : emptyResult();
+  }
+
+  /** Clients have had the time to find `topics`, which are new or have new partitions. */
+  onTopicsDue(topics: PartitionCounts): Result {
+    this.topics.onTopicsDue(topics);
+    return emptyResult();
   }
 
   /** A commit shows that the member is alive. */
@@ -82,7 +107,18 @@ export class ClassicGroupManager {
 
   join(context: GroupRequestContext, request: JoinGroupRequest, respond: Respond<JoinGroupAnswer>): Result {
     const isUnknownMember = request.memberId === '';
-    const existing = this.groups.find(request.groupId);
+    const present = this.groups.find(request.groupId);
+    if (present?.type === 'share') {
+      respond({ memberId: '', errorCode: Errors.INCONSISTENT_GROUP_PROTOCOL });
+      return emptyResult();
+    }
+    const existing = present?.type === 'classic' ? present : undefined;
+    if (present !== undefined && present.type !== 'classic' && !present.isEmpty) {
+      respond({ memberId: '', errorCode: Errors.INCONSISTENT_GROUP_PROTOCOL });
+      return emptyResult();
+    }
+    // An empty group of another type makes room.
+    const replaced = present === undefined || present.type === 'classic' ? [] : present.tombstones();
     if (existing === undefined && !isUnknownMember) {
       respond({ memberId: request.memberId, errorCode: Errors.UNKNOWN_MEMBER_ID });
       return emptyResult();
@@ -99,7 +135,7 @@ export class ClassicGroupManager {
     if (existing !== undefined || result.records.length > 0) return result;
     // A new group is written down empty, so that everybody hears of it in the order of the log.
     return {
-      records: [group.toEmptyRecord()],
+      records: [...replaced, group.toEmptyRecord()],
       response: undefined,
       replay: false,
       onCompleted: code => {
@@ -210,6 +246,13 @@ export class ClassicGroupManager {
   ): Result {
     const member = new ClassicGroupMember({ ...request, ...context, memberId });
     member.isNew = true;
+    logGroupCause(
+      this.context.logger,
+      group.groupId,
+      'a member joins its group',
+      memberFields(member),
+      'debug',
+    );
     if (group.isInState('PreparingRebalance') && group.previousState === 'Empty') group.newMemberAdded = true;
     group.add(member, respond);
     // It cannot send heartbeats before it knows its id. If it is gone, its join must not wait for ever all the same.
@@ -275,7 +318,7 @@ export class ClassicGroupManager {
       respond({ errorCode });
       return emptyResult();
     };
-    const group = this.groups.find(request.groupId);
+    const group = this.groups.findClassic(request.groupId);
     if (group === undefined) return refuse(Errors.UNKNOWN_MEMBER_ID);
     try {
       validateSync(group, request);
@@ -340,7 +383,7 @@ export class ClassicGroupManager {
 
   /** Throws `KafkaError` for what the member must do. */
   heartbeat(request: HeartbeatRequest): Result<HeartbeatAnswer> {
-    const group = this.groups.find(request.groupId);
+    const group = this.groups.findClassic(request.groupId);
     if (group === undefined) throw new KafkaError(Errors.UNKNOWN_MEMBER_ID);
     if (group.isInState('Dead')) throw new KafkaError(Errors.COORDINATOR_NOT_AVAILABLE);
     group.validateMember(request.memberId, request.groupInstanceId);
@@ -354,18 +397,15 @@ export class ClassicGroupManager {
 
   /** Throws `UNKNOWN_MEMBER_ID` if there is no such group. */
   leave(request: LeaveGroupRequest): Result<LeaveGroupAnswer> {
-    const group = this.groups.find(request.groupId);
+    const group = this.groups.findClassic(request.groupId);
     if (group === undefined) throw new KafkaError(Errors.UNKNOWN_MEMBER_ID);
     if (group.isInState('Dead'))
       return { records: [], response: { errorCode: Errors.COORDINATOR_NOT_AVAILABLE } };
     const members = request.members.map(({ memberId, groupInstanceId, reason }) => {
+      const leaving = group.member(memberId);
       const errorCode = this.removeLeaving(group, memberId, groupInstanceId);
-      this.context.logger.debug('a member leaves its group', {
-        groupId: group.groupId,
-        memberId,
-        errorCode,
-        reason,
-      });
+      const known = leaving === undefined ? { memberId } : memberFields(leaving);
+      if (errorCode === Errors.NONE) this.logLeaving(group, { ...known, groupInstanceId, reason });
       return { memberId, groupInstanceId, errorCode };
     });
     let result: Result = emptyResult();
@@ -377,6 +417,10 @@ export class ClassicGroupManager {
       }
     }
     return { ...result, response: { members } };
+  }
+
+  private logLeaving({ groupId }: ClassicGroup, fields: LogFields): void {
+    logGroupCause(this.context.logger, groupId, 'a member leaves its group', fields, 'debug');
   }
 
   private removeLeaving(group: ClassicGroup, memberId: string, groupInstanceId: string | null): number {

@@ -42,6 +42,8 @@ export class ClassicGroupMember {
   assignment: Buffer;
   /** It has never finished a join: nobody waits for its heartbeats yet, and its first join can expire. */
   isNew = false;
+  /** When it last sent a request; monotonic, ms. */
+  heardAtMs = 0;
   /** Its JoinGroup waits for the others. Set through `ClassicGroup` only, which counts them. */
   awaitingJoin: Respond<JoinGroupAnswer> | undefined;
   /** Its SyncGroup waits for the leader's. */

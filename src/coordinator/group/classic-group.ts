@@ -56,6 +56,7 @@ export interface ClassicGroupFields {
  * it is in, who waits for what. It decides nothing about time and writes nothing: `ClassicGroupManager` does.
  */
 export class ClassicGroup {
+  readonly type = 'classic';
   readonly groupId: string;
   private readonly nowMs: () => number;
   private currentState: ClassicGroupState;
@@ -63,7 +64,7 @@ export class ClassicGroup {
   /** When the group came into its state; wall clock, ms. `undefined` in records before Kafka 2.1. */
   private stateTimestamp: Timestamp | undefined;
   private generation = 0;
-  private type: string | undefined;
+  private typeOfProtocol: string | undefined;
   private protocol: string | undefined;
   private leader: string | undefined;
   private topics: ReadonlySet<string> | undefined;
@@ -89,7 +90,7 @@ export class ClassicGroup {
     if (fields === undefined) return;
     this.generation = fields.generationId;
     for (const member of fields.members) this.add(member);
-    this.type = fields.protocolType;
+    this.typeOfProtocol = fields.protocolType;
     this.protocol = fields.protocolName;
     this.leader = fields.leaderId;
     this.topics = this.computeSubscribedTopics();
@@ -112,7 +113,7 @@ export class ClassicGroup {
   }
 
   get protocolType(): string | undefined {
-    return this.type;
+    return this.typeOfProtocol;
   }
 
   get protocolName(): string | undefined {
@@ -158,7 +159,7 @@ export class ClassicGroup {
   }
 
   get usesConsumerProtocol(): boolean {
-    return this.type === CONSUMER_PROTOCOL_TYPE;
+    return this.typeOfProtocol === CONSUMER_PROTOCOL_TYPE;
   }
 
   transitionTo(state: ClassicGroupState): void {
@@ -185,7 +186,7 @@ export class ClassicGroup {
       invariant(!this.staticMembers.has(groupInstanceId), 'G3', 'a static member is added twice');
       this.staticMembers.set(groupInstanceId, memberId);
     }
-    if (this.memberMap.size === 0) this.type = member.protocolType;
+    if (this.memberMap.size === 0) this.typeOfProtocol = member.protocolType;
     this.leader ??= memberId;
     this.memberMap.set(memberId, member);
     this.count(member.protocols, 1);
@@ -374,7 +375,7 @@ export class ClassicGroup {
   supportsProtocols(protocolType: string, protocols: readonly MemberProtocol[]): boolean {
     if (this.currentState === 'Empty') return protocolType !== '' && protocols.length > 0;
     return (
-      this.type === protocolType &&
+      this.typeOfProtocol === protocolType &&
       protocols.some(protocol => (this.supporters.get(protocol.name) ?? 0) === this.memberMap.size)
     );
   }
@@ -414,10 +415,10 @@ export class ClassicGroup {
   }
 
   private computeSubscribedTopics(): ReadonlySet<string> | undefined {
-    if (this.type === undefined) return undefined;
+    if (this.typeOfProtocol === undefined) return undefined;
     if (this.memberMap.size === 0) return new Set();
     const { protocol } = this;
-    if (this.type !== CONSUMER_PROTOCOL_TYPE || protocol === undefined) return undefined;
+    if (this.typeOfProtocol !== CONSUMER_PROTOCOL_TYPE || protocol === undefined) return undefined;
     return subscribedTopicsOf([...this.memberMap.values()].map(member => member.metadata(protocol)));
   }
 
@@ -461,7 +462,16 @@ export class ClassicGroup {
     if (this.currentState !== 'Empty') throw new KafkaError(Errors.NON_EMPTY_GROUP);
   }
 
+  get isEmpty(): boolean {
+    return this.currentState === 'Empty';
+  }
+
   // The record
+
+  /** What removes the group. */
+  tombstones(): GroupMetadataRecord[] {
+    return [{ type: 'group-metadata', key: { group: this.groupId }, value: null }];
+  }
 
   /** The group as a record, with `assignments` (by member id) in place of those the members have. */
   toRecord(assignments?: ReadonlyMap<string, Buffer>): GroupMetadataRecord {
@@ -469,7 +479,7 @@ export class ClassicGroup {
       type: 'group-metadata',
       key: { group: this.groupId },
       value: {
-        protocolType: this.type ?? '',
+        protocolType: this.typeOfProtocol ?? '',
         generation: this.generation,
         protocol: this.protocol ?? null,
         leader: this.leader ?? null,

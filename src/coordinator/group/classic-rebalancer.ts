@@ -6,6 +6,7 @@ import {
 } from '../runtime/coordinator-shard.ts';
 import type { ClassicGroup } from './classic-group.ts';
 import { type ClassicGroupMember, EMPTY_BYTES, type JoinGroupAnswer } from './classic-group-member.ts';
+import { logGroupCause, memberFields } from './group-causes.ts';
 import type { GroupCoordinatorConfig } from './group-coordinator-config.ts';
 import type { GroupManager } from './group-manager.ts';
 import type { GroupRecord } from './group-records.ts';
@@ -40,6 +41,7 @@ export class ClassicRebalancer {
   // Heartbeats
 
   rescheduleHeartbeat(group: ClassicGroup, member: ClassicGroupMember): void {
+    member.heardAtMs = this.context.runtime.clock.monotonicMs();
     this.scheduleHeartbeat(group, member.memberId, member.sessionTimeoutMs);
   }
 
@@ -55,7 +57,7 @@ export class ClassicRebalancer {
   }
 
   private expireMember(groupId: string, memberId: string): Result {
-    const group = this.groups.find(groupId);
+    const group = this.groups.findClassic(groupId);
     if (group === undefined || group.isInState('Dead')) return emptyResult();
     if (group.isPendingMember(memberId)) {
       group.remove(memberId);
@@ -63,7 +65,10 @@ export class ClassicRebalancer {
     }
     const member = group.member(memberId);
     if (member === undefined || member.hasSatisfiedHeartbeat) return emptyResult();
-    this.context.logger.info('a group member has not sent heartbeats and is removed', { groupId, memberId });
+    logGroupCause(this.context.logger, groupId, 'a group member has not sent heartbeats and is removed', {
+      ...memberFields(member),
+      'session.timeout.ms': member.sessionTimeoutMs,
+    });
     group.remove(memberId);
     return group.isInState('Stable', 'CompletingRebalance')
       ? this.maybePrepareRebalanceOrCompleteJoin(group)
@@ -104,7 +109,7 @@ export class ClassicRebalancer {
   }
 
   private endInitialDelay(groupId: string, delayMs: number, remainingMs: number): Result {
-    const group = this.groups.find(groupId);
+    const group = this.groups.findClassic(groupId);
     if (group === undefined || !group.isInState('PreparingRebalance')) return emptyResult();
     if (!group.newMemberAdded || remainingMs === 0) return this.completeJoin(group);
     group.newMemberAdded = false;
@@ -122,7 +127,7 @@ export class ClassicRebalancer {
   private scheduleJoinTimeout(group: ClassicGroup): void {
     const { groupId } = group;
     this.context.timer.schedule(joinKey(groupId), group.rebalanceTimeoutMs, () => {
-      const late = this.groups.find(groupId);
+      const late = this.groups.findClassic(groupId);
       return late?.isInState('PreparingRebalance') === true ? this.completeJoin(late) : emptyResult();
     });
   }
@@ -144,6 +149,16 @@ export class ClassicRebalancer {
     timer.cancel(joinKey(group.groupId));
     for (const member of group.notYetRejoinedMembers()) {
       if (member.isStatic) continue;
+      logGroupCause(
+        logger,
+        group.groupId,
+        'a group member has not joined a rebalance in time and is removed',
+        {
+          ...memberFields(member),
+          // Java's clients send max.poll.interval.ms as the rebalance timeout.
+          'max.poll.interval.ms': group.rebalanceTimeoutMs,
+        },
+      );
       this.cancelHeartbeat(group, member.memberId);
       group.remove(member.memberId);
     }
@@ -154,7 +169,7 @@ export class ClassicRebalancer {
     }
     group.initNextGeneration();
     const { groupId, generationId } = group;
-    logger.info('a group has a new generation', { groupId, generationId, members: group.size });
+    logGroupCause(logger, groupId, 'a group has a new generation', { generationId, members: group.size });
     if (group.isInState('Empty')) {
       return { records: [group.toRecord()], response: undefined, replay: false };
     }
@@ -176,12 +191,16 @@ export class ClassicRebalancer {
   }
 
   private expireSync(groupId: string, generationId: number): Result {
-    const group = this.groups.find(groupId);
+    const group = this.groups.findClassic(groupId);
     if (group === undefined || group.generationId !== generationId) return emptyResult();
     if (!group.isInState('CompletingRebalance', 'Stable') || group.hasReceivedSyncFromAllMembers)
       return emptyResult();
     for (const memberId of group.pendingSyncMembers) {
-      this.context.logger.info('a group member has not synced and is removed', { groupId, memberId });
+      logGroupCause(this.context.logger, groupId, 'a group member has not synced and is removed', {
+        memberId,
+        clientId: group.member(memberId)?.clientId,
+        'max.poll.interval.ms': group.rebalanceTimeoutMs,
+      });
       this.cancelHeartbeat(group, memberId);
       group.remove(memberId);
     }

@@ -1,4 +1,8 @@
-import { ByteReader } from '../../base/byte-reader.ts';
+import { ByteReader, MalformedError } from '../../base/byte-reader.ts';
+import { ByteWriter } from '../../base/byte-writer.ts';
+import { codecOf } from '../../protocol/codec.ts';
+import { ConsumerProtocolAssignment, ConsumerProtocolSubscription } from '../../protocol/records/data.ts';
+import type { Infer, Message } from '../../protocol/schema.ts';
 
 /**
  * The topics that consumers subscribe to, out of the metadata of their JoinGroup (ConsumerProtocolSubscription, whose
@@ -19,4 +23,72 @@ export function subscribedTopicsOf(subscriptions: readonly Buffer[]): ReadonlySe
     return undefined;
   }
   return topics;
+}
+
+/**
+ * The partitions that consumers have, by topic, out of the assignments of their SyncGroup (ConsumerProtocolAssignment,
+ * whose versions all begin with `version int16 | assigned partitions [](topic string, partitions []int32)`). A member
+ * without an assignment may have no bytes at all. `undefined` if one of them cannot be read.
+ */
+export function assignedPartitionsOf(
+  assignments: readonly Buffer[],
+): ReadonlyMap<string, ReadonlySet<number>> | undefined {
+  const assigned = new Map<string, Set<number>>();
+  try {
+    for (const assignment of assignments) {
+      if (assignment.length === 0) continue;
+      const reader = new ByteReader(assignment);
+      if (reader.int16() < 0) return undefined;
+      const topics = reader.int32();
+      if (topics < 0 || topics * 6 > reader.remaining) return undefined;
+      for (let i = 0; i < topics; i++) {
+        const topic = reader.utf8(reader.int16());
+        const partitions = assigned.get(topic) ?? new Set();
+        const count = reader.int32();
+        if (count < 0 || count * 4 > reader.remaining) return undefined;
+        for (let j = 0; j < count; j++) partitions.add(reader.int32());
+        assigned.set(topic, partitions);
+      }
+    }
+  } catch {
+    return undefined;
+  }
+  return assigned;
+}
+
+/** What a consumer says in its JoinGroup. Throws `MalformedError`. */
+export function decodeSubscription(metadata: Buffer): ConsumerProtocolSubscription {
+  return decode(ConsumerProtocolSubscription, metadata);
+}
+
+/** What a consumer gets in the answer to its SyncGroup; no bytes are no partitions. Throws `MalformedError`. */
+export function decodeAssignment(assignment: Buffer): ConsumerProtocolAssignment {
+  return assignment.length === 0
+    ? { assignedPartitions: [], userData: null }
+    : decode(ConsumerProtocolAssignment, assignment);
+}
+
+/** In the version in which the consumer has sent its subscription. */
+export function encodeAssignment(
+  assignedPartitions: ConsumerProtocolAssignment['assignedPartitions'],
+  subscription: Buffer,
+): Buffer {
+  const version = versionOf(ConsumerProtocolAssignment, new ByteReader(subscription));
+  const writer = new ByteWriter();
+  writer.int16(version);
+  codecOf(ConsumerProtocolAssignment, version).encode(writer, { assignedPartitions, userData: null });
+  return writer.concat();
+}
+
+function decode<M extends Message>(message: M, bytes: Buffer): Infer<M> {
+  const reader = new ByteReader(bytes);
+  return codecOf(message, versionOf(message, reader)).decode(reader);
+}
+
+/** A later version begins with the fields of the last one that is known. */
+function versionOf(message: Message, reader: ByteReader): number {
+  const version = reader.int16();
+  if (version < message.minVersion)
+    throw new MalformedError(`version ${version} of ${message.name} is not known`);
+  return Math.min(version, message.maxVersion);
 }

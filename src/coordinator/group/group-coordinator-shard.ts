@@ -6,6 +6,9 @@ import type { LeaveGroupRequest } from '../../protocol/messages/13-leave-group.t
 import type { SyncGroupRequest } from '../../protocol/messages/14-sync-group.ts';
 import type { TxnOffsetCommitRequest } from '../../protocol/messages/28-txn-offset-commit.ts';
 import type { OffsetDeleteRequest } from '../../protocol/messages/47-offset-delete.ts';
+import type { ConsumerGroupHeartbeatRequest } from '../../protocol/messages/68-consumer-group-heartbeat.ts';
+import type { StreamsGroupHeartbeatRequest } from '../../protocol/messages/88-streams-group-heartbeat.ts';
+import type { StreamsGroupTopologyDescriptionUpdateRequest } from '../../protocol/messages/93-streams-group-topology-description-update.ts';
 import { errorCodeOf, Errors } from '../../protocol/errors.ts';
 import type {
   CoordinatorResult,
@@ -20,10 +23,20 @@ import {
   type LeaveGroupAnswer,
 } from './classic-group-manager.ts';
 import type { JoinGroupAnswer, Respond, SyncGroupAnswer } from './classic-group-member.ts';
+import { ClassicMembers } from './consumer/classic-members.ts';
+import type { ConsumerGroup } from './consumer/consumer-group.ts';
+import {
+  ConsumerGroupManager,
+  type ConsumerGroupHeartbeatAnswer,
+  type ConsumerGroupSurroundings,
+  type ConsumerRequestContext,
+} from './consumer/consumer-group-manager.ts';
+import { type DescribedConsumerGroup, describeConsumerGroup } from './consumer/describe-consumer-group.ts';
 import type { GroupCoordinatorConfig } from './group-coordinator-config.ts';
-import { type DescribedGroup, GroupManager, groupTombstone, type ListedGroup } from './group-manager.ts';
+import { type DescribedGroup, GroupManager, type ListedGroup } from './group-manager.ts';
 import type { GroupRecord } from './group-records.ts';
 import {
+  type CommittedOffset,
   type DeletedTopic,
   type OffsetCommitAnswer,
   type OffsetDeleteAnswer,
@@ -32,6 +45,18 @@ import {
   OffsetManager,
   type TxnOffsetCommitAnswer,
 } from './offset-manager.ts';
+import { type DescribedShareGroup, describeShareGroup } from './share/describe-share-group.ts';
+import type { ShareGroup } from './share/share-group.ts';
+import { ShareGroupManager, type ShareGroupSurroundings } from './share/share-group-manager.ts';
+import type { ShareGroupShard } from './share/share-group-service.ts';
+import { ShareOffsetsManager } from './share/share-offsets-manager.ts';
+import type { DescribedStreamsGroup } from './streams/describe-streams-group.ts';
+import {
+  StreamsGroupManager,
+  type StreamsGroupSurroundings,
+  type StreamsHeartbeatResult,
+} from './streams/streams-group-manager.ts';
+import type { PartitionCounts } from './topic-arrivals.ts';
 
 type Result<T = void> = CoordinatorResult<T, GroupRecord>;
 
@@ -40,43 +65,133 @@ export interface DeletedGroupResult {
   readonly errorCode: number;
 }
 
+/** What a group has committed. */
+export interface GroupOffsets {
+  readonly groupId: string;
+  /** `undefined` if the group is gone. */
+  readonly state: string | undefined;
+  readonly offsets: readonly CommittedOffset[];
+}
+
+/** What the groups of all shards depend on besides their own state. */
+export type GroupSurroundings = ConsumerGroupSurroundings & ShareGroupSurroundings & StreamsGroupSurroundings;
+
 const EXPIRY_KEY = 'expire-offsets';
 
 /** The groups and offsets of one partition of `__consumer_offsets`. */
-export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
+export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, ShareGroupShard {
+  readonly shareGroups: ShareGroupManager;
+  readonly shareOffsets: ShareOffsetsManager;
   private readonly context: CoordinatorShardContext<GroupRecord>;
   private readonly config: GroupCoordinatorConfig;
   private readonly groups: GroupManager;
   private readonly classic: ClassicGroupManager;
+  private readonly consumer: ConsumerGroupManager;
+  private readonly classicMembers: ClassicMembers;
+  private readonly streams: StreamsGroupManager;
+  private readonly surroundings: GroupSurroundings;
   private readonly offsets: OffsetManager;
 
-  constructor(context: CoordinatorShardContext<GroupRecord>, config: GroupCoordinatorConfig) {
+  constructor(
+    context: CoordinatorShardContext<GroupRecord>,
+    config: GroupCoordinatorConfig,
+    surroundings: GroupSurroundings,
+  ) {
     this.context = context;
     this.config = config;
+    this.surroundings = surroundings;
     this.groups = new GroupManager(context);
     this.classic = new ClassicGroupManager(context, config, this.groups);
-    this.offsets = new OffsetManager(context, config, this.groups, this.classic);
+    this.consumer = new ConsumerGroupManager(context, this.groups, surroundings, this.classic);
+    this.classicMembers = new ClassicMembers(context, this.consumer, surroundings);
+    this.streams = new StreamsGroupManager(context, this.groups, surroundings);
+    this.offsets = new OffsetManager(context, config, this.groups, this.classic, surroundings);
+    this.shareGroups = new ShareGroupManager(context, this.groups, surroundings);
+    this.shareOffsets = new ShareOffsetsManager(this.groups, this.shareGroups, surroundings);
   }
 
   // Members
 
   join(context: GroupRequestContext, request: JoinGroupRequest, respond: Respond<JoinGroupAnswer>): Result {
-    return this.classic.join(context, request, respond);
+    const group = this.consumerGroup(request.groupId);
+    return group === undefined
+      ? this.classic.join(context, request, respond)
+      : this.classicMembers.join(group, context, request, respond);
   }
 
   sync(request: SyncGroupRequest, respond: Respond<SyncGroupAnswer>): Result {
-    return this.classic.sync(request, respond);
+    const group = this.consumerGroup(request.groupId);
+    return group === undefined
+      ? this.classic.sync(request, respond)
+      : this.classicMembers.sync(group, request, respond);
   }
 
   heartbeat(request: HeartbeatRequest): Result<HeartbeatAnswer> {
-    return this.classic.heartbeat(request);
+    const group = this.consumerGroup(request.groupId);
+    return group === undefined
+      ? this.classic.heartbeat(request)
+      : this.classicMembers.heartbeat(group, request);
   }
 
   leave(request: LeaveGroupRequest): Result<LeaveGroupAnswer> {
-    return this.classic.leave(request);
+    const group = this.consumerGroup(request.groupId);
+    return group === undefined ? this.classic.leave(request) : this.classicMembers.leave(group, request);
+  }
+
+  /** The group, if it has members and is not a classic one. */
+  private consumerGroup(groupId: string): ConsumerGroup | undefined {
+    const group = this.groups.find(groupId);
+    return group?.type === 'consumer' && !group.isEmpty ? group : undefined;
+  }
+
+  consumerHeartbeat(
+    context: ConsumerRequestContext,
+    request: ConsumerGroupHeartbeatRequest,
+  ): Result<ConsumerGroupHeartbeatAnswer> {
+    return this.consumer.heartbeat(context, request);
+  }
+
+  streamsHeartbeat(
+    context: GroupRequestContext,
+    request: StreamsGroupHeartbeatRequest,
+  ): Result<StreamsHeartbeatResult> {
+    return this.streams.heartbeat(context, request);
   }
 
   // Groups
+
+  /** Throws `GROUP_ID_NOT_FOUND`. */
+  describeStreamsGroup(
+    groupId: string,
+    withDescription: boolean,
+    committedOffset: Offset,
+  ): DescribedStreamsGroup {
+    return this.streams.describe(groupId, withDescription, committedOffset);
+  }
+
+  /** Throws `GROUP_ID_NOT_FOUND`, `UNKNOWN_MEMBER_ID`, `INVALID_REQUEST`. */
+  updateTopologyDescription(request: StreamsGroupTopologyDescriptionUpdateRequest): void {
+    this.streams.updateDescription(request);
+  }
+
+  /** Throws `GROUP_ID_NOT_FOUND`. */
+  describeConsumerGroup(groupId: string, committedOffset: Offset): DescribedConsumerGroup {
+    const { assignors } = this.surroundings.config();
+    const { topics } = this.surroundings.metadata();
+    return describeConsumerGroup(this.groups.find(groupId, committedOffset), groupId, assignors[0]!, topics);
+  }
+
+  /** The share group as of `committedOffset`; `undefined` for a group of another type, too. */
+  shareGroup(groupId: string, committedOffset: Offset): ShareGroup | undefined {
+    const group = this.groups.find(groupId, committedOffset);
+    return group?.type === 'share' ? group : undefined;
+  }
+
+  /** Throws `GROUP_ID_NOT_FOUND`. */
+  describeShareGroup(groupId: string, committedOffset: Offset): DescribedShareGroup {
+    const { topics } = this.surroundings.metadata();
+    return describeShareGroup(this.groups.find(groupId, committedOffset), groupId, topics);
+  }
 
   describeGroup(groupId: string, apiVersion: number, committedOffset: Offset): DescribedGroup {
     return this.groups.describe(groupId, apiVersion, committedOffset);
@@ -93,13 +208,14 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
   deleteGroups(groupIds: readonly string[]): Result<DeletedGroupResult[]> {
     const records: GroupRecord[] = [];
     const results = groupIds.map(groupId => {
+      let removal: readonly GroupRecord[];
       try {
-        this.groups.validateDelete(groupId);
+        removal = this.groups.removal(groupId);
       } catch (error) {
         return { groupId, errorCode: errorCodeOf(error) };
       }
       this.offsets.deleteAll(groupId, records);
-      records.push(groupTombstone(groupId));
+      records.push(...removal);
       return { groupId, errorCode: Errors.NONE };
     });
     return { records, response: results, atomic: false };
@@ -111,8 +227,11 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     return this.offsets.commit(request, apiVersion);
   }
 
-  commitTransactionalOffsets(request: TxnOffsetCommitRequest): Result<TxnOffsetCommitAnswer> {
-    return this.offsets.commitTransactional(request);
+  commitTransactionalOffsets(
+    request: TxnOffsetCommitRequest,
+    apiVersion: number,
+  ): Result<TxnOffsetCommitAnswer> {
+    return this.offsets.commitTransactional(request, apiVersion);
   }
 
   fetchOffsets(
@@ -123,18 +242,43 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     return this.offsets.fetch(request, requireStable, committedOffset);
   }
 
+  fetchSettledOffsets(request: OffsetFetchGroup, committedOffset: Offset): OffsetFetchGroupAnswer {
+    return this.offsets.fetchSettled(request, committedOffset);
+  }
+
+  /** The next of `ids` with its offsets, or `undefined` if there is none. A group that is gone has no state. */
+  nextGroupOffsets(ids: Iterator<string>, committedOffset: Offset): GroupOffsets | undefined {
+    const { done, value: groupId } = ids.next();
+    if (done === true) return undefined;
+    const state = this.groups.find(groupId, committedOffset)?.state;
+    return { groupId, state, offsets: [...this.offsets.committed(groupId, committedOffset)] };
+  }
+
+  /** The ids of all groups, to go on with turn by turn. */
+  groupIds(): Iterator<string> {
+    return this.groups.ids();
+  }
+
   deleteOffsets(request: OffsetDeleteRequest): Result<OffsetDeleteAnswer> {
     return this.offsets.delete(request);
   }
 
   onTopicsDeleted(topics: readonly DeletedTopic[]): Result {
-    return { records: this.offsets.deleteTopics(topics), response: undefined, atomic: false };
+    const topicIds = new Set(topics.map(({ topicId }) => topicId));
+    const records = [...this.offsets.deleteTopics(topics), ...this.shareOffsets.onTopicsDeleted(topicIds)];
+    return { records, response: undefined, atomic: false };
+  }
+
+  onTopicsDue(topics: PartitionCounts): Result {
+    return this.classic.onTopicsDue(topics);
   }
 
   /** Removes what has expired, and groups of which nothing is left. */
   private cleanup(): Result {
     const records: GroupRecord[] = [];
-    for (const { groupId } of this.groups.all()) {
+    for (const { groupId, type } of this.groups.all()) {
+      // The start offsets of share groups are not kept here, and do not expire.
+      if (type === 'share') continue;
       if (this.offsets.cleanupExpired(groupId, records)) this.groups.maybeDelete(groupId, records);
     }
     if (records.length > 0) {
@@ -143,6 +287,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
         records: records.length,
       });
     }
+    this.streams.cleanup();
     this.scheduleCleanup();
     return { records, response: undefined, atomic: false };
   }
@@ -166,10 +311,14 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
 
   onLoaded(): void {
     this.classic.onLoaded();
+    this.consumer.onLoaded();
+    this.shareGroups.onLoaded();
+    this.streams.onLoaded();
     this.scheduleCleanup();
   }
 
   onUnloaded(): void {
     this.groups.onUnloaded();
+    this.consumer.onUnloaded();
   }
 }

@@ -1,7 +1,22 @@
 import { ByteReader } from '../../base/byte-reader.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
 import { codecOf } from '../../protocol/codec.ts';
+import type { Input, Message } from '../../protocol/schema.ts';
 import {
+  ConsumerGroupCurrentMemberAssignmentKey,
+  ConsumerGroupCurrentMemberAssignmentValue,
+  ConsumerGroupMemberMetadataKey,
+  ConsumerGroupMemberMetadataValue,
+  ConsumerGroupMetadataKey,
+  ConsumerGroupMetadataValue,
+  ConsumerGroupPartitionMetadataKey,
+  ConsumerGroupPartitionMetadataValue,
+  ConsumerGroupRegularExpressionKey,
+  ConsumerGroupRegularExpressionValue,
+  ConsumerGroupTargetAssignmentMemberKey,
+  ConsumerGroupTargetAssignmentMemberValue,
+  ConsumerGroupTargetAssignmentMetadataKey,
+  ConsumerGroupTargetAssignmentMetadataValue,
   GroupMetadataKey,
   GroupMetadataValue,
   LegacyOffsetCommitKey,
@@ -11,6 +26,8 @@ import {
 } from '../../protocol/records/group-records.ts';
 import type { CoordinatorRecordSerde, SerializedRecord } from '../runtime/coordinator-shard.ts';
 import { decodeValue, encodeKey, encodeValue } from '../runtime/record-codec.ts';
+import { SHARE_GROUP_MESSAGES, type ShareGroupRecord } from './share/share-group-records.ts';
+import { STREAMS_GROUP_MESSAGES, type StreamsGroupRecord } from './streams/streams-group-records.ts';
 
 /** A committed offset; a null value removes it. */
 export interface OffsetCommitRecord {
@@ -26,8 +43,83 @@ export interface GroupMetadataRecord {
   readonly value: GroupMetadataValue | null;
 }
 
+/** A record of one kind; a null value removes what it says. */
+interface RecordOf<Type extends string, Key, Value> {
+  readonly type: Type;
+  readonly key: Key;
+  readonly value: Value | null;
+}
+
+/** The records of groups of the consumer protocol (KIP-848). */
+export type ConsumerGroupRecord =
+  | RecordOf<'consumer-group', ConsumerGroupMetadataKey, ConsumerGroupMetadataValue>
+  | RecordOf<'consumer-member', ConsumerGroupMemberMetadataKey, ConsumerGroupMemberMetadataValue>
+  | RecordOf<
+      'consumer-target',
+      ConsumerGroupTargetAssignmentMetadataKey,
+      ConsumerGroupTargetAssignmentMetadataValue
+    >
+  | RecordOf<
+      'consumer-member-target',
+      ConsumerGroupTargetAssignmentMemberKey,
+      ConsumerGroupTargetAssignmentMemberValue
+    >
+  | RecordOf<
+      'consumer-member-assignment',
+      ConsumerGroupCurrentMemberAssignmentKey,
+      ConsumerGroupCurrentMemberAssignmentValue
+    >
+  | RecordOf<'consumer-pattern', ConsumerGroupRegularExpressionKey, ConsumerGroupRegularExpressionValue>
+  | RecordOf<'consumer-partitions', ConsumerGroupPartitionMetadataKey, ConsumerGroupPartitionMetadataValue>;
+
 /** The records of `__consumer_offsets` that the group coordinator keeps. */
-export type GroupRecord = OffsetCommitRecord | GroupMetadataRecord;
+export type GroupRecord = OffsetCommitRecord | GroupMetadataRecord | ValueGroupRecord;
+
+/** The records of groups that are values: all but the classic ones. */
+export type ValueGroupRecord = ConsumerGroupRecord | ShareGroupRecord | StreamsGroupRecord;
+
+/**
+ * All are written in version 0. Kafka 4.0 was the last to write `consumer-partitions`; since then it is only removed.
+ */
+const CONSUMER_GROUP_MESSAGES: Readonly<
+  Record<ConsumerGroupRecord['type'], { readonly key: Message; readonly value: Message }>
+> = {
+  'consumer-group': { key: ConsumerGroupMetadataKey, value: ConsumerGroupMetadataValue },
+  'consumer-partitions': {
+    key: ConsumerGroupPartitionMetadataKey,
+    value: ConsumerGroupPartitionMetadataValue,
+  },
+  'consumer-member': { key: ConsumerGroupMemberMetadataKey, value: ConsumerGroupMemberMetadataValue },
+  'consumer-target': {
+    key: ConsumerGroupTargetAssignmentMetadataKey,
+    value: ConsumerGroupTargetAssignmentMetadataValue,
+  },
+  'consumer-member-target': {
+    key: ConsumerGroupTargetAssignmentMemberKey,
+    value: ConsumerGroupTargetAssignmentMemberValue,
+  },
+  'consumer-member-assignment': {
+    key: ConsumerGroupCurrentMemberAssignmentKey,
+    value: ConsumerGroupCurrentMemberAssignmentValue,
+  },
+  'consumer-pattern': {
+    key: ConsumerGroupRegularExpressionKey,
+    value: ConsumerGroupRegularExpressionValue,
+  },
+};
+
+const VALUE_GROUP_MESSAGES = {
+  ...CONSUMER_GROUP_MESSAGES,
+  ...SHARE_GROUP_MESSAGES,
+  ...STREAMS_GROUP_MESSAGES,
+};
+
+const VALUE_GROUP_TYPES: ReadonlyMap<number, ValueGroupRecord['type']> = new Map(
+  Object.entries(VALUE_GROUP_MESSAGES).map(([type, { key }]) => [
+    key.apiKey!,
+    type as ValueGroupRecord['type'],
+  ]),
+);
 
 /** The version that Kafka 4.3 writes. */
 const GROUP_METADATA_VALUE_VERSION = 3;
@@ -36,11 +128,11 @@ const OFFSET_COMMIT_VALUE_VERSION = 4;
 const EXPIRING_OFFSET_COMMIT_VALUE_VERSION = 1;
 
 /**
- *     key:   type int16 (0, 1: committed offset; 2: classic group) | fields
+ *     key:   type int16 (0, 1: committed offset; 2: classic group; 3 to 8, 16: consumer group; 10 to 15: share
+ *            group; 17, 19 to 23: streams group) | fields
  *     value: version int16 | fields, or null
  *
- * Other types belong to the groups of the consumer, share and streams protocols, which a later coordinator (or Apache
- * Kafka) has written: they are skipped.
+ * Other types, which a later version has written, are skipped.
  */
 export const groupRecordSerde: CoordinatorRecordSerde<GroupRecord> = {
   serialize(record: GroupRecord): SerializedRecord {
@@ -48,6 +140,13 @@ export const groupRecordSerde: CoordinatorRecordSerde<GroupRecord> = {
       return {
         key: encodeKey(GroupMetadataKey, record.key),
         value: record.value && encodeValue(GroupMetadataValue, GROUP_METADATA_VALUE_VERSION, record.value),
+      };
+    }
+    if (record.type !== 'offset-commit') {
+      const messages = VALUE_GROUP_MESSAGES[record.type];
+      return {
+        key: encodeKey(messages.key, record.key as Input<Message>),
+        value: record.value && encodeValue(messages.value, 0, record.value as Input<Message>),
       };
     }
     const { key, value } = record;
@@ -85,8 +184,16 @@ export const groupRecordSerde: CoordinatorRecordSerde<GroupRecord> = {
           key: codecOf(GroupMetadataKey, 0).decode(keyReader),
           value: value && decodeValue(GroupMetadataValue, value),
         };
-      default:
-        return undefined;
+      default: {
+        const valueType = VALUE_GROUP_TYPES.get(type);
+        if (valueType === undefined) return undefined;
+        const messages = VALUE_GROUP_MESSAGES[valueType];
+        return {
+          type: valueType,
+          key: codecOf(messages.key, 0).decode(keyReader),
+          value: value && decodeValue(messages.value, value),
+        } as ValueGroupRecord;
+      }
     }
   },
 };

@@ -1,7 +1,8 @@
 import type { Int64, Offset, ProducerId, Timestamp } from '../../base/int64.ts';
 import { add64, diff64, INT64_MAX, sub64 } from '../../base/int64.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
-import { Errors, KafkaError } from '../../protocol/errors.ts';
+import type { TopicPartition } from '../../log/topic-partition.ts';
+import { errorCodeOf, Errors, KafkaError } from '../../protocol/errors.ts';
 import type { OffsetCommitRequest, OffsetCommitResponse } from '../../protocol/messages/08-offset-commit.ts';
 import type { OffsetFetchRequest, OffsetFetchResponse } from '../../protocol/messages/09-offset-fetch.ts';
 import type {
@@ -17,9 +18,13 @@ import type {
 } from '../runtime/coordinator-shard.ts';
 import type { ClassicGroup } from './classic-group.ts';
 import type { ClassicGroupManager } from './classic-group-manager.ts';
+import type { ConsumerGroup } from './consumer/consumer-group.ts';
+import type { ConsumerGroupSurroundings } from './consumer/consumer-group-manager.ts';
+import { type CommittedPartition, validateCommit, validateFetch } from './consumer/offset-access.ts';
 import type { GroupCoordinatorConfig } from './group-coordinator-config.ts';
-import type { GroupManager } from './group-manager.ts';
+import type { Group, GroupManager } from './group-manager.ts';
 import type { GroupRecord, OffsetCommitRecord } from './group-records.ts';
+import { groupOfOtherType } from './group-type.ts';
 import {
   offsetCommitRecord,
   offsetCommitTombstone,
@@ -28,6 +33,8 @@ import {
 } from './offset-and-metadata.ts';
 import { Offsets } from './offsets.ts';
 import { PendingTransactions } from './pending-transactions.ts';
+import type { ShareGroup } from './share/share-group.ts';
+import type { StreamsGroup } from './streams/streams-group.ts';
 
 export type OffsetCommitAnswer = Input<typeof OffsetCommitResponse>;
 export type TxnOffsetCommitAnswer = Input<typeof TxnOffsetCommitResponse>;
@@ -37,6 +44,11 @@ export type OffsetFetchGroup = OffsetFetchRequest['groups'][number];
 export type OffsetFetchGroupAnswer = NonNullable<Input<typeof OffsetFetchResponse>['groups']>[number];
 type FetchedTopic = NonNullable<OffsetFetchGroupAnswer['topics']>[number];
 type FetchedPartition = NonNullable<FetchedTopic['partitions']>[number];
+
+/** What a group has committed for a partition. */
+export interface CommittedOffset extends TopicPartition {
+  readonly committedOffset: Offset;
+}
 
 /** A topic that is gone. */
 export interface DeletedTopic {
@@ -50,6 +62,8 @@ const NO_RETENTION_TIME = -1;
 const NO_LEADER_EPOCH = -1;
 /** Since OffsetCommit v9 a group that is not there is told from a generation that has passed. */
 const GROUP_ID_NOT_FOUND_MIN_VERSION = 9;
+/** The same for TxnOffsetCommit, and a stale member epoch. */
+const TXN_GROUP_ID_NOT_FOUND_MIN_VERSION = 6;
 
 /** The committed offsets of a shard's groups: commit, fetch, delete, expire. */
 export class OffsetManager {
@@ -57,6 +71,7 @@ export class OffsetManager {
   private readonly config: GroupCoordinatorConfig;
   private readonly groups: GroupManager;
   private readonly classic: ClassicGroupManager;
+  private readonly surroundings: Pick<ConsumerGroupSurroundings, 'metadata'>;
   private readonly offsets: Offsets;
   private readonly pending: PendingTransactions;
 
@@ -65,11 +80,13 @@ export class OffsetManager {
     config: GroupCoordinatorConfig,
     groups: GroupManager,
     classic: ClassicGroupManager,
+    surroundings: Pick<ConsumerGroupSurroundings, 'metadata'>,
   ) {
     this.context = context;
     this.config = config;
     this.groups = groups;
     this.classic = classic;
+    this.surroundings = surroundings;
     this.offsets = new Offsets(context.registry);
     this.pending = new PendingTransactions(context.registry);
   }
@@ -77,8 +94,9 @@ export class OffsetManager {
   // OffsetCommit
 
   /**
-   * Throws `KafkaError` where nothing can be committed: `ILLEGAL_GENERATION`, `UNKNOWN_MEMBER_ID`,
-   * `FENCED_INSTANCE_ID`, `REBALANCE_IN_PROGRESS`, `GROUP_ID_NOT_FOUND`, `COORDINATOR_NOT_AVAILABLE`.
+   * Throws `KafkaError` where nothing can be committed: `ILLEGAL_GENERATION`, `STALE_MEMBER_EPOCH`,
+   * `UNKNOWN_MEMBER_ID`, `FENCED_INSTANCE_ID`, `REBALANCE_IN_PROGRESS`, `GROUP_ID_NOT_FOUND`,
+   * `COORDINATOR_NOT_AVAILABLE`.
    */
   commit(
     request: OffsetCommitRequest,
@@ -93,13 +111,39 @@ export class OffsetManager {
     if (generationIdOrMemberEpoch >= 0 && apiVersion >= GROUP_ID_NOT_FOUND_MIN_VERSION)
       this.groups.group(groupId);
     const group = this.groupOfCommit(groupId, generationIdOrMemberEpoch);
+    if (group.type !== 'classic') {
+      this.validateMemberCommit(group, request, { apiVersion, isTransactional: false });
+      return;
+    }
     group.validateOffsetCommit(memberId, groupInstanceId, generationIdOrMemberEpoch);
     this.classic.rescheduleHeartbeat(group, memberId);
   }
 
-  /** Who commits without a generation has no group before its first offset. Throws `ILLEGAL_GENERATION`. */
-  private groupOfCommit(groupId: string, generationId: number): ClassicGroup {
+  private validateMemberCommit(
+    group: ConsumerGroup | StreamsGroup,
+    request: OffsetCommitRequest | TxnOffsetCommitRequest,
+    options: { readonly apiVersion: number; readonly isTransactional: boolean },
+  ): void {
+    const { topics } = this.surroundings.metadata();
+    const partitions = (): CommittedPartition[] =>
+      request.topics.flatMap(topic => {
+        const topicId = topic.topicId === ZERO_UUID ? topics.topic(topic.name)?.id : topic.topicId;
+        return topic.partitions.map(({ partitionIndex }) => ({
+          topic: topic.name,
+          topicId,
+          partition: partitionIndex,
+        }));
+      });
+    validateCommit(group, request, partitions, options);
+  }
+
+  /**
+   * The group that offsets are committed for. A client that commits without a generation has no group before its first
+   * offset. Throws `ILLEGAL_GENERATION`, and `GROUP_ID_NOT_FOUND` for a share group.
+   */
+  private groupOfCommit(groupId: string, generationId: number): Exclude<Group, ShareGroup> {
     const group = this.groups.find(groupId);
+    if (group?.type === 'share') throw groupOfOtherType(group, 'consumer');
     if (group !== undefined) return group;
     if (generationId >= 0) throw new KafkaError(Errors.ILLEGAL_GENERATION);
     return this.groups.create(groupId);
@@ -109,14 +153,28 @@ export class OffsetManager {
 
   /**
    * Offsets that a producer sends to its open transaction: they are pending until its marker comes (T7). Throws
-   * `KafkaError`: `ILLEGAL_GENERATION`, `UNKNOWN_MEMBER_ID`, `FENCED_INSTANCE_ID`, `COORDINATOR_NOT_AVAILABLE`.
+   * `KafkaError`: `ILLEGAL_GENERATION`, `UNKNOWN_MEMBER_ID`, `FENCED_INSTANCE_ID`, `GROUP_ID_NOT_FOUND`,
+   * `COORDINATOR_NOT_AVAILABLE`.
    */
   commitTransactional(
     request: TxnOffsetCommitRequest,
+    apiVersion: number,
   ): CoordinatorResult<TxnOffsetCommitAnswer, GroupRecord> {
     const { groupId, memberId, groupInstanceId, generationIdOrMemberEpoch } = request;
+    if (generationIdOrMemberEpoch >= 0 && apiVersion >= TXN_GROUP_ID_NOT_FOUND_MIN_VERSION)
+      this.groups.group(groupId);
     const group = this.groupOfCommit(groupId, generationIdOrMemberEpoch);
-    group.validateOffsetCommit(memberId, groupInstanceId, generationIdOrMemberEpoch, true);
+    if (group.type === 'classic') {
+      group.validateOffsetCommit(memberId, groupInstanceId, generationIdOrMemberEpoch, true);
+    } else {
+      try {
+        this.validateMemberCommit(group, request, { apiVersion, isTransactional: true });
+      } catch (error) {
+        const isKnown = apiVersion >= TXN_GROUP_ID_NOT_FOUND_MIN_VERSION;
+        if (isKnown || errorCodeOf(error) !== Errors.STALE_MEMBER_EPOCH) throw error;
+        throw new KafkaError(Errors.ILLEGAL_GENERATION);
+      }
+    }
     return this.commitTopics(request, NO_RETENTION_TIME);
   }
 
@@ -159,13 +217,17 @@ export class OffsetManager {
 
   /**
    * The offsets of the topics asked for; all of the group for null. With `requireStable` the state is read as it is
-   * and partitions that an open transaction has written say so; without, as of `committedOffset`.
+   * and partitions that an open transaction has written say so; without, as of `committedOffset`. Throws
+   * `UNKNOWN_MEMBER_ID` and `STALE_MEMBER_EPOCH` for a member of a consumer group that is no longer what it says.
    */
   fetch(request: OffsetFetchGroup, requireStable: boolean, committedOffset: Offset): OffsetFetchGroupAnswer {
     const { groupId } = request;
     const epoch = requireStable ? undefined : committedOffset;
+    const group = this.groups.find(groupId, epoch);
+    if (group?.type === 'consumer' || group?.type === 'streams')
+      validateFetch(group, request.memberId, request.memberEpoch);
     if (request.topics === null) return { groupId, topics: this.fetchAll(groupId, requireStable, epoch) };
-    const known = this.groups.find(groupId, epoch) !== undefined;
+    const known = group !== undefined;
     const topics = request.topics.map(({ name, topicId, partitionIndexes }) => ({
       name,
       topicId,
@@ -178,6 +240,28 @@ export class OffsetManager {
       }),
     }));
     return { groupId, topics };
+  }
+
+  /**
+   * Stable offsets at a time when the latest records cannot be committed: a partition that one of them has changed is
+   * `UNSTABLE_OFFSET_COMMIT`, the others have their offset.
+   */
+  fetchSettled(request: OffsetFetchGroup, committedOffset: Offset): OffsetFetchGroupAnswer {
+    const { groupId } = request;
+    const { topics } = this.fetch(request, true, committedOffset);
+    return {
+      groupId,
+      topics: (topics ?? []).map(({ name, topicId, partitions }) => ({
+        name,
+        topicId,
+        partitions: (partitions ?? []).map(partition => {
+          const partitionIndex = partition.partitionIndex!;
+          const latest = this.offsets.get(groupId, name!, partitionIndex);
+          const committed = this.offsets.get(groupId, name!, partitionIndex, committedOffset);
+          return latest === committed ? partition : unstable(partitionIndex);
+        }),
+      })),
+    };
   }
 
   private fetchAll(groupId: string, requireStable: boolean, epoch: Int64 | undefined): FetchedTopic[] {
@@ -194,11 +278,21 @@ export class OffsetManager {
     return topics;
   }
 
+  /** The committed offsets of a group, as of `epoch`. */
+  *committed(groupId: string, epoch: Offset): Iterable<CommittedOffset> {
+    for (const [topic, partitions] of this.offsets.ofGroup(groupId, epoch)?.entries(epoch) ?? []) {
+      for (const [partition, { committedOffset }] of partitions.entries(epoch)) {
+        yield { topic, partition, committedOffset };
+      }
+    }
+  }
+
   // OffsetDelete
 
   /** Throws `KafkaError`: `GROUP_ID_NOT_FOUND`, `NON_EMPTY_GROUP`. */
   delete(request: OffsetDeleteRequest): CoordinatorResult<OffsetDeleteAnswer, GroupRecord> {
     const group = this.groups.group(request.groupId);
+    if (group.type === 'share') throw groupOfOtherType(group, 'consumer');
     group.validateOffsetDelete();
     const records: GroupRecord[] = [];
     const topics = request.topics.map(({ name, partitions }) => {
@@ -270,6 +364,7 @@ export class OffsetManager {
    * | Empty                                     | a retention time after the group became empty                   |
    * | Stable, of consumers                      | a retention time after their commit, if nobody reads their topic|
    * | rebalancing, or not of consumers          | never                                                           |
+   * | of the consumer or the streams protocol   | a retention time after their commit, if nobody reads their topic|
    *
    * An offset with an expiry of its own goes by that instead. One that an open transaction writes stays.
    */
@@ -277,8 +372,10 @@ export class OffsetManager {
     const byTopic = this.offsets.ofGroup(groupId);
     if (byTopic === undefined) return !this.pending.hasPendingInGroup(groupId);
     const group = this.groups.find(groupId);
-    const since = group && expiryBase(group);
-    if (group === undefined || since === undefined) return false;
+    // A share group has no committed offsets.
+    if (group === undefined || group.type === 'share') return false;
+    const since = expiryBase(group);
+    if (since === undefined) return false;
     const now = this.context.runtime.clock.wallMs();
     let all = true;
     for (const [topic, partitions] of byTopic.entries()) {
@@ -356,8 +453,10 @@ function expiryOf(commitTimestampMs: number, retentionTimeMs: Int64): Timestamp 
 }
 
 /** From when the retention of a group's offsets counts; `undefined` while they do not expire. */
-function expiryBase(group: ClassicGroup): ((offset: OffsetAndMetadata) => Timestamp) | undefined {
-  if (group.protocolType === undefined) return offset => offset.commitTimestampMs;
+function expiryBase(
+  group: ClassicGroup | ConsumerGroup | StreamsGroup,
+): ((offset: OffsetAndMetadata) => Timestamp) | undefined {
+  if (group.type !== 'classic' || group.protocolType === undefined) return offset => offset.commitTimestampMs;
   if (group.isInState('Empty')) return offset => group.currentStateTimestamp ?? offset.commitTimestampMs;
   if (group.usesConsumerProtocol && group.subscribedTopics !== undefined && group.isInState('Stable')) {
     return offset => offset.commitTimestampMs;

@@ -116,6 +116,11 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
     this.onHighWatermarkUpdated(highWatermark);
   }
 
+  /** Whether the log has been replayed, and holds records that are not committed. */
+  get awaitsCommit(): boolean {
+    return this.isLoaded && this.committed < this.log.written;
+  }
+
   private maybeServe(): void {
     if (this.state !== 'LOADING' || !this.isLoaded || this.highWatermark < this.log.written) return;
     this.state = 'ACTIVE';

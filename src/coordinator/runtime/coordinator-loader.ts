@@ -1,5 +1,4 @@
-import { MalformedError } from '../../base/byte-reader.ts';
-import type { Offset } from '../../base/int64.ts';
+import { add64, type Offset } from '../../base/int64.ts';
 import type { SnapshotRegistry } from '../../base/snapshot-registry.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { ControlRecordType } from '../../record/control-records.ts';
@@ -8,8 +7,11 @@ import type { Runtime } from '../../runtime/runtime.ts';
 import type { CoordinatorRecordSerde, CoordinatorShard } from './coordinator-shard.ts';
 import type { CoordinatorPartition, PartitionReader } from './partition-writer.ts';
 
-/** What is replayed between two looks at the event loop, at most (one batch at least). */
 const READ_BYTES_MAX = 256 * 1024;
+/** How long records are replayed before others have their turn, ms. */
+const TURN_MS = 4;
+/** Records between two looks at the clock. */
+const RECORDS_PER_LOOK = 200;
 /** Of one offset: that the log changes under so many reads in a row is not to be believed. */
 const EMPTY_READS_MAX = 10;
 
@@ -19,6 +21,8 @@ export interface LoadTarget<R> {
   readonly shard: CoordinatorShard<R>;
   /** Once false, the load ends without a result. */
   isWanted(): boolean;
+  /** Called for a record that is skipped because it cannot be read, or for a whole batch with its first offset. */
+  onUnreadable(offset: Offset, reason: string): void;
 }
 
 export interface LoadSummary {
@@ -28,16 +32,55 @@ export interface LoadSummary {
   readonly records: number;
   /** Records of a type that this coordinator does not keep. */
   readonly skipped: number;
+  /** Records and batches that could not be read. */
+  readonly unreadable: number;
+}
+
+type Counts = { -readonly [name in 'records' | 'skipped' | 'unreadable']: LoadSummary[name] };
+
+/**
+ * The turns of shards that load at the same time: in each turn of the event loop, one of them replays records. If all
+ * did, clients would have to wait for all of them.
+ */
+export class LoadTurns {
+  private readonly runtime: Runtime;
+  private readonly waiting: (() => void)[] = [];
+  private endMs = 0;
+
+  constructor(runtime: Runtime) {
+    this.runtime = runtime;
+  }
+
+  /** Whether the present turn has taken long enough. */
+  get isOver(): boolean {
+    return this.runtime.clock.monotonicMs() >= this.endMs;
+  }
+
+  /** Resolves at the beginning of a turn. */
+  next(): Promise<void> {
+    return new Promise(resolve => {
+      this.waiting.push(resolve);
+      if (this.waiting.length === 1) this.runtime.timers.soon(this.begin);
+    });
+  }
+
+  private readonly begin = (): void => {
+    this.endMs = this.runtime.clock.monotonicMs() + TURN_MS;
+    this.waiting.shift()?.();
+    if (this.waiting.length > 0) this.runtime.timers.soon(this.begin);
+  };
 }
 
 /**
  * Replays a coordinator's partition, from its start to its end, into a shard. The state gets a snapshot at the last
  * batch end that the high watermark has passed, and at every batch end after it.
  *
- * Rejects with `KafkaError` of the reader, or `CORRUPT_MESSAGE` for a batch or record that is not understood.
+ * A record that cannot be read is skipped: one such record, written by a client or damaged on the disk, must not take
+ * all other groups or transactions of the partition down. Rejects with `KafkaError` of the reader, or
+ * `CORRUPT_MESSAGE` where the log has no record batch at an offset below its end.
  */
 export async function loadShard<R>(
-  runtime: Runtime,
+  turns: LoadTurns,
   reader: PartitionReader,
   serde: CoordinatorRecordSerde<R>,
   target: LoadTarget<R>,
@@ -45,7 +88,7 @@ export async function loadShard<R>(
   const { partition, registry } = target;
   const bounds = reader.bounds(partition);
   if (bounds === undefined) throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER);
-  const counts = { records: 0, skipped: 0 };
+  const counts: Counts = { records: 0, skipped: 0, unreadable: 0 };
   let offset = bounds.logStartOffset;
   let emptyReads = 0;
   for (;;) {
@@ -56,12 +99,17 @@ export async function loadShard<R>(
       return { endOffset: offset, highWatermark: now.highWatermark, ...counts };
     }
     const buffer = await reader.read(partition, offset, READ_BYTES_MAX);
+    await turns.next();
     if (!target.isWanted()) return undefined;
     let next = offset;
     for (const batch of batchesOf(buffer)) {
       if (batch.nextOffset <= offset) continue;
       if (batch.nextOffset > now.highWatermark) registry.takeSnapshot(next);
-      replayBatch(batch, offset, serde, target.shard, counts);
+      for (const _ of replayBatch(batch, offset, serde, target, counts)) {
+        if (!turns.isOver) continue;
+        await turns.next();
+        if (!target.isWanted()) return undefined;
+      }
       next = batch.nextOffset;
     }
     // A read gives nothing when the log was compacted under it.
@@ -69,58 +117,55 @@ export async function loadShard<R>(
     if (emptyReads > EMPTY_READS_MAX)
       throw new KafkaError(Errors.CORRUPT_MESSAGE, `no record batch at offset ${offset}`);
     offset = next;
-    await turn(runtime);
-    if (!target.isWanted()) return undefined;
   }
 }
 
-/** Lets the event loop serve others: a read from memory would not. */
-function turn(runtime: Runtime): Promise<void> {
-  return new Promise(resolve => runtime.timers.soon(resolve));
-}
-
-function replayBatch<R>(
+/** Yields every few records, wherever batches end: there others may have their turn. */
+function* replayBatch<R>(
   batch: RecordBatch,
   fromOffset: Offset,
   serde: CoordinatorRecordSerde<R>,
-  shard: CoordinatorShard<R>,
-  counts: { records: number; skipped: number },
-): void {
-  if (!batch.isValid())
-    throw new KafkaError(Errors.CORRUPT_MESSAGE, `the batch at offset ${batch.baseOffset} is damaged`);
+  { shard, onUnreadable }: LoadTarget<R>,
+  counts: Counts,
+): Generator<void> {
+  const skip = (offset: Offset, reason: string): void => {
+    counts.unreadable++;
+    onUnreadable(offset, reason);
+  };
+  if (!batch.isValid()) {
+    skip(batch.baseOffset, 'the checksum of the batch is wrong');
+    return;
+  }
   const producerId = batch.isTransactional ? batch.producerId : -1;
   const { producerEpoch, isControlBatch } = batch;
-  for (const { offset, key, value } of batch.records()) {
-    if (offset < fromOffset) continue;
-    counts.records++;
-    if (isControlBatch) {
-      const type = key !== null && key.length >= 4 ? key.readInt16BE(2) : -1;
-      if (type === ControlRecordType.COMMIT || type === ControlRecordType.ABORT) {
-        shard.replayEndTransactionMarker(batch.producerId, producerEpoch, type === ControlRecordType.COMMIT);
-      }
-      continue;
-    }
-    if (key === null)
-      throw new KafkaError(Errors.CORRUPT_MESSAGE, `the record at offset ${offset} has no key`);
-    const record = deserialize(serde, key, value, offset);
-    if (record === undefined) counts.skipped++;
-    else shard.replay(record, { offset, producerId, producerEpoch });
-  }
-}
-
-function deserialize<R>(
-  serde: CoordinatorRecordSerde<R>,
-  key: Buffer,
-  value: Buffer | null,
-  offset: Offset,
-): R | undefined {
+  let next = batch.baseOffset;
   try {
-    return serde.deserialize(key, value);
+    for (const { offset, key, value } of batch.records()) {
+      next = add64(offset, 1);
+      if (offset < fromOffset) continue;
+      counts.records++;
+      if (counts.records % RECORDS_PER_LOOK === 0) yield;
+      if (isControlBatch) {
+        const type = key !== null && key.length >= 4 ? key.readInt16BE(2) : -1;
+        if (type === ControlRecordType.COMMIT || type === ControlRecordType.ABORT) {
+          const committed = type === ControlRecordType.COMMIT;
+          shard.replayEndTransactionMarker(batch.producerId, producerEpoch, committed);
+        }
+        continue;
+      }
+      if (key === null) {
+        skip(offset, 'the record has no key');
+        continue;
+      }
+      try {
+        const record = serde.deserialize(key, value);
+        if (record === undefined) counts.skipped++;
+        else shard.replay(record, { offset, producerId, producerEpoch });
+      } catch (error) {
+        skip(offset, String(error));
+      }
+    }
   } catch (error) {
-    if (!(error instanceof MalformedError)) throw error;
-    throw new KafkaError(
-      Errors.CORRUPT_MESSAGE,
-      `the record at offset ${offset} is damaged: ${error.message}`,
-    );
+    skip(next, `the rest of the batch cannot be read: ${String(error)}`);
   }
 }

@@ -6,7 +6,7 @@ import type { TransactionMarker } from '../../record/transaction-marker.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { coordinatorErrorOf } from './coordinator-errors.ts';
 import { CoordinatorContext, type CoordinatorOptions } from './coordinator-context.ts';
-import { loadShard } from './coordinator-loader.ts';
+import { LoadTurns, loadShard } from './coordinator-loader.ts';
 import type { CoordinatorResult, CoordinatorShard } from './coordinator-shard.ts';
 import type { ClientTransaction, PartitionReader } from './partition-writer.ts';
 
@@ -17,6 +17,8 @@ export interface CoordinatorRuntimeOptions<S extends CoordinatorShard<R>, R>
 
 /** Before a shard whose write has failed is loaded anew, ms. */
 const LOAD_AGAIN_MS = 1_000;
+/** Unreadable records of a load that have a log line each. The summary of the load counts them all. */
+const UNREADABLE_LINES_MAX = 20;
 
 /**
  * The shards of a coordinator, one for each partition of its topic that this broker leads.
@@ -31,11 +33,13 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
   private readonly logger: Logger;
   private readonly options: CoordinatorRuntimeOptions<S, R>;
   private readonly contexts = new Map<number, CoordinatorContext<S, R>>();
+  private readonly turns: LoadTurns;
 
   constructor(runtime: Runtime, logger: Logger, options: CoordinatorRuntimeOptions<S, R>) {
     this.runtime = runtime;
     this.logger = logger;
     this.options = options;
+    this.turns = new LoadTurns(runtime);
   }
 
   /**
@@ -65,16 +69,32 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
     this.contexts.set(partition, context);
     context.state = 'LOADING';
     const startMs = this.runtime.clock.monotonicMs();
+    let unreadable = 0;
     try {
       writer.registerListener(context.partition, context);
-      const summary = await loadShard(this.runtime, reader, serde, {
+      const summary = await loadShard(this.turns, reader, serde, {
         partition: context.partition,
         registry: context.registry,
         shard: context.shard,
         isWanted: () => context.state === 'LOADING',
+        onUnreadable: (offset, reason) => {
+          if (++unreadable > UNREADABLE_LINES_MAX) return;
+          this.logger.error('skipped a record that a coordinator cannot read', {
+            topic,
+            partition,
+            offset,
+            reason,
+          });
+        },
       });
       if (summary === undefined) return;
       context.activate(summary.endOffset, summary.highWatermark);
+      if (context.state === 'LOADING' && this.lacksReplicas(partition)) {
+        this.logger.warn('a coordinator shard can only be read: too few of its replicas are in sync', {
+          topic,
+          partition,
+        });
+      }
       if (summary.records > 0) {
         const ms = Math.round(this.runtime.clock.monotonicMs() - startMs);
         this.logger.info('loaded a coordinator shard', {
@@ -182,10 +202,20 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
 
   /**
    * Runs a read operation on the state as of `committedOffset` (G4). Throws `KafkaError`: the operation's own, or
-   * `NOT_COORDINATOR`, `COORDINATOR_LOAD_IN_PROGRESS`.
+   * `NOT_COORDINATOR`, `COORDINATOR_LOAD_IN_PROGRESS`. A shard that lacks replicas is read before it serves: it may take
+   * hours until they are back.
    */
   read<T>(partition: number, operation: (shard: S, committedOffset: Offset) => T): T {
-    return this.active(partition).read(operation);
+    const context = this.contexts.get(partition);
+    const isReadable = context?.state === 'LOADING' && this.lacksReplicas(partition);
+    return (isReadable ? context : this.active(partition)).read(operation);
+  }
+
+  /** Whether the shard has records that cannot be committed before more replicas of its partition are in sync. */
+  lacksReplicas(partition: number): boolean {
+    const context = this.contexts.get(partition);
+    if (context === undefined || !context.awaitsCommit) return false;
+    return this.options.reader.bounds(context.partition)?.isUnderMinIsr === true;
   }
 
   /** The partitions whose shard is here, whatever its state. */

@@ -2,7 +2,6 @@ import type { Logger } from '../../base/logger.ts';
 import type { LeaderEpoch, Offset, ProducerId } from '../../base/int64.ts';
 import type { SnapshotRegistry } from '../../base/snapshot-registry.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
-import type { CoordinatorTimer } from './coordinator-timer.ts';
 
 /** The key and value bytes of a record in a coordinator's partition; a null value is a tombstone. */
 export interface SerializedRecord {
@@ -43,6 +42,21 @@ export interface CoordinatorResult<T, R> {
   readonly replay?: boolean;
   /** Called before the response is delivered: without a code when committed, with Kafka's error code when not. */
   readonly onCompleted?: (code?: number) => void;
+}
+
+export type TimerOperation<R> = () => CoordinatorResult<void, R>;
+
+/** Timers of a shard, by key. Their operations run inside the shard, as write operations do. */
+export interface CoordinatorTimer<R> {
+  /** Runs `operation` once after `delayMs`, instead of the one that `key` has scheduled. */
+  schedule(key: string, delayMs: number, operation: TimerOperation<R>): void;
+  /**
+   * Runs `operation` at once, instead of the one that `key` has scheduled: for what has come about outside of the shard.
+   * Not to be called from inside an operation.
+   */
+  run(key: string, operation: TimerOperation<R>): void;
+  cancel(key: string): void;
+  isScheduled(key: string): boolean;
 }
 
 /**

@@ -1,20 +1,5 @@
 import type { Runtime, Timer } from '../../runtime/runtime.ts';
-import type { CoordinatorResult } from './coordinator-shard.ts';
-
-export type TimerOperation<R> = () => CoordinatorResult<void, R>;
-
-/** Timers of a shard, by key. Their operations run inside the shard, as write operations do. */
-export interface CoordinatorTimer<R> {
-  /** Runs `operation` once after `delayMs`, instead of the one that `key` has scheduled. */
-  schedule(key: string, delayMs: number, operation: TimerOperation<R>): void;
-  /**
-   * Runs `operation` at once, instead of the one that `key` has scheduled: for what has come about outside of the shard.
-   * Not to be called from inside an operation.
-   */
-  run(key: string, operation: TimerOperation<R>): void;
-  cancel(key: string): void;
-  isScheduled(key: string): boolean;
-}
+import type { CoordinatorTimer, TimerOperation } from './coordinator-shard.ts';
 
 /** The longest that a timer of the event loop runs; a longer one is armed again. */
 const TIMER_MAX_MS = 0x7fff_ffff;

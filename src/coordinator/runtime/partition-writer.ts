@@ -1,5 +1,5 @@
 import type { LeaderEpoch, Offset, ProducerId } from '../../base/int64.ts';
-import type { VerificationGuard } from '../../log/verification-guard.ts';
+import type { VerificationGuard } from '../../log/append/verification-guard.ts';
 import type { TransactionOperation } from '../../protocol/transaction-operation.ts';
 
 /** A partition of a coordinator's topic. */
@@ -77,6 +77,11 @@ export interface PartitionWriter {
     batch: Buffer,
     options?: CoordinatorAppendOptions,
   ): Offset;
+  /**
+   * Removes the records below `offset`, which are committed and which no shard needs any more. They may come back after
+   * a crash. Throws `KafkaError`, as {@link append} does.
+   */
+  deleteRecords(partition: CoordinatorPartition, offset: Offset): void;
 }
 
 /** Where the log of a partition stands. */
@@ -86,6 +91,8 @@ export interface PartitionBounds {
   readonly logEndOffset: Offset;
   /** Exclusive. */
   readonly highWatermark: Offset;
+  /** Whether fewer replicas are in sync than `min.insync.replicas` asks for: the high watermark stands still. */
+  readonly isUnderMinIsr: boolean;
 }
 
 /** The way a coordinator reads its partition when it loads. Owned here; the server implements it over the log. */

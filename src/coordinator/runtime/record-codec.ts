@@ -19,11 +19,15 @@ export function encodeValue<M extends Message>(message: M, version: number, fiel
   return encode(version, message, version, fields);
 }
 
+/** For all keys and values: coordinators write many small ones. It is empty between two calls. */
+const writer = new ByteWriter(4096);
+
 function encode<M extends Message>(head: number, message: M, version: number, fields: Input<M>): Buffer {
-  const writer = new ByteWriter();
+  // An earlier one may have failed half-way.
+  writer.clear();
   writer.int16(head);
   codecOf(message, version).encode(writer, fields);
-  return writer.concat();
+  return writer.take();
 }
 
 /** Throws `MalformedError`, also for a version that is not known. */

@@ -15,6 +15,7 @@ import {
   type EndTransaction,
   type InitProducerId,
   type ListedTransaction,
+  type OpenTransaction,
   type NeedsProducerId,
   type ProducerAnswer,
   TransactionManager,
@@ -88,6 +89,13 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
     committedOffset: Offset,
   ): boolean {
     return this.manager.list(ids, filter, listed, committedOffset);
+  }
+
+  openTransactions(): OpenTransaction[] {
+    return Array.from(this.manager.openTransactions(), transactionalId => {
+      const { startTimestamp } = this.manager.transactions.get(transactionalId)!;
+      return { transactionalId, startTimestamp };
+    });
   }
 
   // CoordinatorShard

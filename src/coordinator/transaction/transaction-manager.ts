@@ -60,6 +60,14 @@ export interface ProducerAnswer {
 }
 
 export type DescribedTransaction = Partial<DescribeTransactionsResponse['transactionStates'][number]>;
+
+/** A transaction that has partitions and has not been ended. */
+export interface OpenTransaction {
+  readonly transactionalId: string;
+  /** When its first partition was added, ms since the epoch. */
+  readonly startTimestamp: Timestamp;
+}
+
 export type ListedTransaction = ListTransactionsResponse['transactionStates'][number];
 
 /** The operation has changed nothing: it is to be run again with a new producer id. */

@@ -26,11 +26,11 @@ import { RecordCursor } from '../../record/record-cursor.ts';
 import type { CleanedTransactions } from './cleaned-transactions.ts';
 import type { OffsetMap } from './offset-map.ts';
 
-/** What the log knows last of a producer that may come back. */
+/** The last batch of a producer that is still active. */
 export interface LastOfProducer {
   readonly producerId: ProducerId;
   readonly producerEpoch: number;
-  /** Of the last batch with records; `undefined` if only a marker is left of it. */
+  /** The last offset of its last batch with records; `undefined` if only a marker is left. */
   readonly lastOffset: Offset | undefined;
 }
 
@@ -38,34 +38,37 @@ export interface RetentionRules {
   readonly map: OffsetMap;
   readonly transactions: CleanedTransactions;
   readonly producers: ReadonlyMap<ProducerId, LastOfProducer>;
-  /** Wall clock. */
+  /** The wall clock, in ms. */
   readonly nowMs: number;
   readonly deleteRetentionMs: number;
 }
 
 /**
- * Decides what of a batch stays in a compacted log, by Kafka's rules:
+ * Decides which records of a batch a compacted log keeps, by Kafka's rules:
  *
- * - A record stays if its key has no later one in the map. Records behind what the map knows stay; below that, a record
- *   without a key goes.
- * - A tombstone (a record without a value) that is the last of its key gets a delete horizon when it is first met: now
- *   and delete.retention.ms. It stands in the base timestamp of its batch, which bit 6 of the attributes tells. A later
- *   cleaning removes the tombstone when that time has passed.
- * - Batches of aborted transactions go. A marker without batches gets a delete horizon too, and goes after it.
- * - The last batch of a producer stays, without records if need be: it has the producer's last sequence. So does the
- *   last batch of the part that is cleaned: it has the last offset.
- * - Offsets, order, first and last offset of each batch, and all other fields stay as they are. Batches of which all
- *   stays are kept byte for byte.
+ * - A record is kept if the offset map has no later record with its key, and always above the offsets in the map. Up to
+ *   there, records without a key are removed.
+ * - The last record of a key can be a tombstone (a record without a value). The first cleaning that reads it gives its
+ *   batch a delete horizon: the current time plus `delete.retention.ms`, stored as the base timestamp and marked by bit 6
+ *   of the attributes. The first cleaning after that time removes the tombstone.
+ * - Batches of aborted transactions are removed. A marker whose transaction has no batches left gets a delete horizon,
+ *   and is removed after it.
+ * - The last batch of a producer is kept, if necessary without records, because it has the last sequence. The last
+ *   batch of the cleaned part is kept too, because it has the last offset.
+ * - Offsets, order and all other batch fields stay the same. A batch that loses no record is copied byte for byte.
  */
 export class BatchFilter {
   recordsRead = 0;
   recordsKept = 0;
   private readonly rules: RetentionRules;
-  /** Where the records that stay start and end, in turn, in the cursor's bytes. */
+  /** The start and end positions of the kept records in the cursor's buffer, alternating. */
   private readonly runs: number[] = [];
   private maxTimestamp: Timestamp = NO_TIMESTAMP;
   private hasTombstones = false;
-  /** A batch that takes the place of another is built here: memory for each would cost as much as all the rest. */
+  /**
+   * The buffer in which a rewritten batch is built. A new buffer for each batch would double the CPU time of a
+   * cleaning.
+   */
   private scratch: Buffer = Buffer.alloc(0);
 
   constructor(rules: RetentionRules) {
@@ -73,8 +76,9 @@ export class BatchFilter {
   }
 
   /**
-   * What stays of `batch`, whose checksum is right: its own bytes, a batch in its place (which stands until the next
-   * call), or `undefined`. With `isLast` it stays at least without records. Throws `MalformedError` for records that cannot be read.
+   * Returns what is kept of `batch`, whose checksum must be valid: its own bytes, a rewritten batch that is valid until
+   * the next call, or `undefined`. With `isLast` at least an empty batch is kept. Throws `MalformedError` if the
+   * records cannot be read.
    */
   filter(batch: RecordBatch, isLast: boolean): Buffer | undefined {
     const { rules } = this;
@@ -91,7 +95,8 @@ export class BatchFilter {
     const kept = this.selectRecords(batch, cursor, isOver);
     this.recordsKept += kept;
     if (kept === 0) return staysEmpty ? emptied(batch) : undefined;
-    // A tombstone that the map does not know is not clean yet: older records of its key are there.
+    // A tombstone above the mapped offsets gets no delete horizon yet, since older records of its key may remain in the
+    // log.
     const isClean = batch.lastOffset <= rules.map.state.latestOffset;
     const getsHorizon =
       deleteHorizonMs === undefined && isClean && (isControlBatch ? isUseless : this.hasTombstones);
@@ -115,7 +120,7 @@ export class BatchFilter {
     return Number.isSafeInteger(horizonMs) ? horizonMs : INT64_MAX;
   }
 
-  /** Fills {@link runs}. Returns the number of records that stay. */
+  /** Selects the records to keep and sets {@link runs}. Returns their number. */
   private selectRecords(batch: RecordBatch, cursor: RecordCursor, isOver: boolean): number {
     const { map } = this.rules;
     const { latestOffset } = map.state;
@@ -147,7 +152,7 @@ export class BatchFilter {
     return kept;
   }
 
-  /** The batch with the records that stay, as they are. */
+  /** Returns a batch with the kept records, unchanged. */
   private withoutOthers(batch: RecordBatch, records: Buffer, count: number): Buffer {
     const { runs } = this;
     let size = 0;
@@ -159,7 +164,7 @@ export class BatchFilter {
     return this.rewritten(batch, position, count, undefined);
   }
 
-  /** The batch with the records that stay, their timestamps relative to the delete horizon. */
+  /** Returns a batch with the kept records and a delete horizon. Their timestamps become relative to the horizon. */
   private withHorizon(batch: RecordBatch, records: Buffer, count: number): Buffer {
     const horizonMs = this.horizonMs();
     const { baseTimestamp } = batch;
@@ -183,7 +188,7 @@ export class BatchFilter {
     return this.rewritten(batch, end, count, horizonMs);
   }
 
-  /** {@link scratch} with room for a batch with so many bytes of records. */
+  /** Returns {@link scratch}, enlarged if necessary for a batch with `recordBytes` of records. */
   private room(recordBytes: number): Buffer {
     const size = RECORD_BATCH_OVERHEAD + recordBytes;
     if (this.scratch.length < size)
@@ -191,7 +196,9 @@ export class BatchFilter {
     return this.scratch;
   }
 
-  /** The batch with the `count` records that stand in {@link scratch} behind the place of a header, up to `end`. */
+  /**
+   * Completes the batch in {@link scratch}, whose `count` records end at `end`: compresses them and writes the header.
+   */
   private rewritten(
     batch: RecordBatch,
     end: number,
@@ -219,7 +226,7 @@ export class BatchFilter {
   }
 }
 
-/** The batch without its records. */
+/** Returns the batch without its records, with the same offsets and producer fields. */
 function emptied(batch: RecordBatch): Buffer {
   if (batch.count === 0) return batch.bytes;
   const { baseOffset, timestampType, producerId, producerEpoch, baseSequence } = batch;

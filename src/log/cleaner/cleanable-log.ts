@@ -1,9 +1,9 @@
 import { diff64, min64, type Offset } from '../../base/int64.ts';
 import type { LogConfig } from '../../config/log-config.ts';
-import { MAX_RELATIVE_OFFSET, type LogSegment } from '../log-segment.ts';
-import type { LogSegments } from '../log-segments.ts';
+import { MAX_RELATIVE_OFFSET, type LogSegment } from '../segment/log-segment.ts';
+import type { LogSegments } from '../segment/log-segments.ts';
 
-/** A log, as far as it matters when it is to be compacted. */
+/** The properties of a log that decide what can be compacted. */
 interface CompactedLog {
   readonly segments: LogSegments;
   readonly config: LogConfig;
@@ -13,24 +13,24 @@ interface CompactedLog {
   readonly cleanerCheckpoint: Offset | undefined;
 }
 
-/** The part of a log that a cleaning would compact, and how much there is to gain. */
+/** The part of a log that can be compacted now. */
 export interface CleanableRange {
-  /** All below was compacted before. */
+  /** All records below this offset were compacted before. */
   readonly firstDirtyOffset: Offset;
-  /** Where the first segment begins that may not be compacted yet. */
+  /** The base offset of the first segment that cannot be compacted yet. */
   readonly firstUncleanableOffset: Offset;
-  /** Bytes of the dirty segments in between. */
+  /** The size in bytes of the dirty segments in this range. */
   readonly cleanableBytes: number;
-  /** Of those, the share in all segments that would be read. */
+  /** The share of `cleanableBytes` in the size of all segments that a cleaning would read. */
   readonly cleanableRatio: number;
-  /** max.compaction.lag.ms is over for a dirty record. */
+  /** Whether a dirty record is older than `max.compaction.lag.ms`. */
   readonly isOverdue: boolean;
 }
 
 /**
- * What of `log` can be compacted: not the active segment, not the one that holds the last stable offset, and none from
- * the first on that has a record younger than min.compaction.lag.ms (S10). A checkpoint that lies outside of the log
- * says nothing: all of it counts as dirty.
+ * Returns the range of `log` that can be compacted. It ends before the active segment, before the segment with the last
+ * stable offset, and before the first segment with a record that is younger than `min.compaction.lag.ms` (S10). If the
+ * cleaner checkpoint is outside of the log, all records count as dirty.
  */
 export function cleanableRange(log: CompactedLog, nowMs: number): CleanableRange {
   const { segments, config, logStartOffset } = log;
@@ -42,7 +42,7 @@ export function cleanableRange(log: CompactedLog, nowMs: number): CleanableRange
   const dirty = segments.overlapping(firstDirtyOffset, active.baseOffset);
   if (config.minCompactionLagMs > 0) {
     const youngestMs = nowMs - config.minCompactionLagMs;
-    const tooYoung = dirty.find(segment => segment.maxTimestampSoFar().timestamp > youngestMs);
+    const tooYoung = dirty.find(segment => segment.indexes.maxTimestampSoFar().timestamp > youngestMs);
     if (tooYoung !== undefined) bound = min64(bound, tooYoung.baseOffset);
   }
   const firstUncleanableOffset = segments.floor(bound)?.baseOffset ?? segments.first!.baseOffset;
@@ -64,9 +64,9 @@ export function cleanableRange(log: CompactedLog, nowMs: number): CleanableRange
   };
 }
 
-/** Whether one of the segments begins with a record from before `oldestMs`. */
+/** Whether one of the segments starts with a record that is older than `oldestMs`. */
 function isOverdue(segments: readonly LogSegment[], oldestMs: number): boolean {
-  // Without a limit, nothing is; this saves the look at each segment.
+  // Without `max.compaction.lag.ms` no segment is overdue. Do not read any.
   if (oldestMs <= 0) return false;
   return segments.some(segment => {
     const timestamp = segment.firstBatchTimestamp();
@@ -74,14 +74,14 @@ function isOverdue(segments: readonly LogSegment[], oldestMs: number): boolean {
   });
 }
 
-/** Segments of one group become one: their files are renamed in one turn of the event loop. */
+/** The most segments that are merged into one. Their files are all renamed in one turn of the event loop. */
 const GROUP_SEGMENTS_MAX = 128;
 const SMALLEST_INDEX_INTERVAL_BYTES = 61;
 const BYTES_OF_INDEX_ENTRIES = 12;
 
 /**
- * Puts segments, up to the one that ends at `end`, into groups that each make one segment of at most `segment.bytes`,
- * with indexes that hold them: otherwise the segments of a log would get ever smaller and more.
+ * Groups the segments below `end`. Each group is merged into one segment of at most `segment.bytes`, whose indexes must
+ * not exceed their size limit either. Without merging, compaction would leave more and more small segments.
  */
 export function groupSegments(
   segments: readonly LogSegment[],

@@ -1,17 +1,17 @@
 import { invariant } from '../../base/assert.ts';
 import type { Disk } from '../../runtime/runtime.ts';
-import { FileHandleCache, type LogFile } from '../file-handle-cache.ts';
-import { IndexMemory } from '../index-memory.ts';
+import { FileHandleCache, type LogFile } from '../segment/file-handle-cache.ts';
+import { IndexMemory } from '../segment/index-memory.ts';
 import { CLEANED_SUFFIX } from '../log-file-names.ts';
-import { LogSegment, NEW_SEGMENT_FILES } from '../log-segment.ts';
-import type { AbortedTxn } from '../transaction-index.ts';
+import { LogSegment, NEW_SEGMENT_FILES } from '../segment/log-segment.ts';
+import type { AbortedTxn } from '../segment/transaction-index.ts';
 import type { StepTarget } from './cleaner-steps.ts';
 
 const FILES_OF_SEGMENT = 4;
 
 /**
- * The segment that a cleaning writes: a {@link LogSegment} in files with `.cleaned` names, opened anew in each step.
- * Only one that is closed in order can be opened again; what a broken step has left does not fit its size.
+ * The segment that a cleaning writes: a {@link LogSegment} with `.cleaned` files. Each step opens it again, which works
+ * only if the previous step has completed: else the file does not have the expected size.
  */
 export class CleanedSegment {
   private readonly target: StepTarget;
@@ -42,11 +42,10 @@ export class CleanedSegment {
   }
 
   private get files(): LogFile[] {
-    const { log, offsetIndex, timeIndex, transactionIndex } = this.segment;
-    return [log, offsetIndex.index.file, timeIndex.index.file, transactionIndex.index.file];
+    return [this.segment.log, ...this.segment.indexes.files];
   }
 
-  /** Takes whole batches; the bytes are copied. */
+  /** Appends whole batches. The bytes are copied. */
   append(batches: Buffer): void {
     if (this.buffered + batches.length > this.buffer.length) this.flush();
     if (batches.length > this.buffer.length) {
@@ -58,7 +57,7 @@ export class CleanedSegment {
   }
 
   appendAbortedTxn(txn: AbortedTxn): void {
-    this.segment.appendAbortedTxn(txn);
+    this.segment.indexes.appendAbortedTxn(txn);
   }
 
   private flush(): void {
@@ -73,19 +72,19 @@ export class CleanedSegment {
     segment.writtenBytes = segment.stagedBytes;
   }
 
-  /** Writes all of it. Returns what to open it with again. */
+  /** Writes all buffered batches and the indexes. Returns the target for the next step. */
   persist(): StepTarget {
     const { segment } = this;
     this.flush();
-    segment.persistIndexes(true);
+    segment.indexes.persist(true);
     return {
       ...this.target,
       logBytes: segment.writtenBytes,
-      hasTransactionIndex: segment.transactionIndex.index.file.exists,
+      hasTransactionIndex: segment.indexes.transactions.index.file.exists,
     };
   }
 
-  /** fsyncs the files: they are to take the place of others that were. */
+  /** fsyncs all files, because they will replace files that were synced. */
   sync(): void {
     for (const file of this.files) if (file.exists) file.open().syncSync();
   }

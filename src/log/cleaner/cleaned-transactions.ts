@@ -1,21 +1,21 @@
 import type { Offset, ProducerId } from '../../base/int64.ts';
 import { ControlRecordType, controlRecordTypeId } from '../../record/control-records.ts';
 import type { RecordBatch } from '../../record/record-batch.ts';
-import type { AbortedTxn } from '../transaction-index.ts';
+import type { AbortedTxn } from '../segment/transaction-index.ts';
 
-/** An aborted transaction in which the cleaner is. */
+/** An aborted transaction that has started before the current batch and not ended yet. */
 interface OngoingAborted {
   readonly txn: AbortedTxn;
-  /** A batch of it was met: it stands in the log, or did until now. */
+  /** Whether the cleaner has read a batch of it. */
   hasBatches: boolean;
 }
 
-/** All of {@link CleanedTransactions}, in a form that goes from thread to thread. */
+/** The state of {@link CleanedTransactions} in a form that can be sent to a worker. */
 export interface CleanedTransactionsState {
-  /** Not met yet, by first offset. */
+  /** Aborted transactions that start later in the log, by first offset. */
   readonly aborted: readonly AbortedTxn[];
   readonly ongoingAborted: readonly OngoingAborted[];
-  /** Producers with batches of a transaction that was, or will be, committed. */
+  /** The producers with batches of a transaction that is committed or still open. */
   readonly ongoingCommitted: readonly ProducerId[];
 }
 
@@ -25,7 +25,7 @@ export const NO_TRANSACTIONS: CleanedTransactionsState = {
   ongoingCommitted: [],
 };
 
-/** The state with the aborted transactions of the part of the log that comes next. */
+/** Returns the state with the aborted transactions of the next part of the log. */
 export function withAborted(
   state: CleanedTransactionsState,
   aborted: readonly AbortedTxn[],
@@ -34,11 +34,14 @@ export function withAborted(
 }
 
 /**
- * Follows the transactions of a log while its batches are gone through in order: which batches belong to an aborted
- * one, and which markers no batch needs any more.
+ * Follows the transactions of a log while the cleaner reads its batches in order. Tells which batches belong to an
+ * aborted transaction, and which markers are no longer needed.
  */
 export class CleanedTransactions {
-  /** Aborted transactions whose marker stays for the sake of their batches: the transaction index lists them. */
+  /**
+   * Aborted transactions whose marker is kept because the log still has batches of them. The new transaction index must
+   * list them.
+   */
   readonly retained: AbortedTxn[] = [];
   private readonly aborted: readonly AbortedTxn[];
   private next = 0;
@@ -63,13 +66,13 @@ export class CleanedTransactions {
     for (; this.next < this.aborted.length; this.next++) {
       const txn = this.aborted[this.next]!;
       if (txn.firstOffset > offset) return;
-      // One that goes on from the segment before is known already.
+      // A transaction that started in an earlier segment is already known.
       if (!this.ongoingAborted.has(txn.producerId))
         this.ongoingAborted.set(txn.producerId, { txn, hasBatches: false });
     }
   }
 
-  /** Takes a batch of data. Whether it belongs to an aborted transaction: nobody is to read it. */
+  /** Handles a data batch. Returns whether it belongs to an aborted transaction, so that it can be removed. */
   onDataBatch(batch: RecordBatch): boolean {
     this.meetUpTo(batch.lastOffset);
     if (!batch.isTransactional) return false;
@@ -83,11 +86,11 @@ export class CleanedTransactions {
     return true;
   }
 
-  /** Takes a batch with a control record. Whether no batch of the log needs it any more. */
+  /** Handles a batch with a control record. Returns whether the log has no more batches that need it. */
   onControlBatch(batch: RecordBatch): boolean {
     this.meetUpTo(batch.lastOffset);
     const [record] = batch.records();
-    // It was emptied before.
+    // An earlier cleaning has removed the record.
     if (record === undefined) return true;
     const { producerId } = batch;
     switch (controlRecordTypeId(record.key)) {

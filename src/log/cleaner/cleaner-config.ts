@@ -1,18 +1,18 @@
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 
-/** The configuration of the log cleaner. It may change at any time. */
+/** The configuration of the log cleaner. It can change at any time. */
 export interface CleanerConfig {
-  /** Logs that are compacted at the same time. */
+  /** The number of logs that are compacted at the same time. */
   readonly threads: number;
-  /** Memory for the keys, of all threads together. Bytes. */
+  /** The memory for the offset maps of all threads together, in bytes. */
   readonly dedupeBufferSize: number;
-  /** How full it may get, up to 1. */
+  /** The highest share of a map's slots that may be used, up to 1. */
   readonly dedupeBufferLoadFactor: number;
-  /** Memory to read and to write, of all threads together. Bytes. */
+  /** The memory for read and write buffers of all threads together, in bytes. */
   readonly ioBufferSize: number;
-  /** Read and written, by all threads together, in a second. */
+  /** The limit for bytes read and written per second, by all threads together. */
   readonly maxBytesPerSecond: number;
-  /** Between two looks for a log to compact when there was none. */
+  /** The time between two checks when there is nothing to compact. */
   readonly backoffMs: number;
 }
 

@@ -4,49 +4,49 @@ import type { CleanedTransactionsState } from './cleaned-transactions.ts';
 import type { OffsetMapState } from './offset-map.ts';
 
 /*
- * What goes to a worker and comes back. A cleaning is a row of short steps, each with all it needs in its input:
- * between two of them the event loop can stop, delay or give up the cleaning, and nothing of it lives anywhere else.
+ * The messages between the cleaner and its workers. A cleaning consists of short steps. Each message has all the input
+ * that its step needs, so that the event loop can stop, delay or abort a cleaning between two steps.
  */
 
-/** A part of the .log of a segment that gets no more batches. */
+/** A part of the .log of a closed segment. */
 export interface StepSource {
   readonly path: string;
-  /** Where a batch starts, and where the last one ends. Bytes. */
+  /** The start position of the first batch, and the end position of the last one. */
   readonly position: number;
   readonly end: number;
-  /** All batches from `position` on have higher offsets. */
+  /** The offset before the first batch. All batches from `position` on must have higher offsets. */
   readonly previousOffset: Offset;
-  /** To be read in one step, at least one batch. Bytes. */
+  /** The most bytes to read in one step, but at least one batch. */
   readonly maxBytes: number;
-  /** Of the buffers to read and to write. */
+  /** The size of the read buffer and of the write buffer. */
   readonly bufferBytes: number;
 }
 
-/** How far a step came. */
+/** The position after a step. */
 export interface StepProgress {
   readonly position: number;
   readonly previousOffset: Offset;
-  /** All of it, read and written. */
+  /** The number of bytes read and written. */
   readonly bytes: number;
   readonly transactions: CleanedTransactionsState;
 }
 
-/** The segment that is written, in files with `.cleaned` names. */
+/** The segment that is being written, in `.cleaned` files. */
 export interface StepTarget {
-  /** Absolute. */
+  /** The absolute path of the partition's directory. */
   readonly directory: string;
   readonly baseOffset: Offset;
-  /** Written so far. With 0 the files are begun anew. */
+  /** The bytes written so far. With 0 the files are created anew. */
   readonly logBytes: number;
   readonly hasTransactionIndex: boolean;
   readonly indexIntervalBytes: number;
 }
 
-/** Notes the keys of dirty batches in the map. */
+/** Adds the keys of dirty batches to the offset map. */
 export interface MapStep {
   readonly kind: 'map';
   readonly map: OffsetMapState;
-  /** The memory holds what an earlier cleaning left. */
+  /** Whether to clear the map first, because its memory has entries of an earlier cleaning. */
   readonly clearMap: boolean;
   readonly source: StepSource;
   readonly transactions: CleanedTransactionsState;
@@ -59,12 +59,12 @@ export interface MapResult extends StepProgress {
   readonly isFull: boolean;
 }
 
-/** Copies what stays of a segment behind what the target holds. */
+/** Copies the records to keep from a segment to the end of the target. */
 export interface CopyStep {
   readonly kind: 'copy';
   readonly map: OffsetMapState;
   readonly source: StepSource;
-  /** The batch that ends here is the last that is cleaned. Exclusive. */
+  /** The end offset of the last batch to clean, exclusive. */
   readonly endOffset: Offset;
   readonly target: StepTarget;
   readonly transactions: CleanedTransactionsState;
@@ -80,13 +80,13 @@ export interface CopyResult extends StepProgress {
   readonly recordsKept: number;
 }
 
-/** Makes the target durable, names too. */
+/** fsyncs the target and the names of its files. */
 export interface FinishStep {
   readonly kind: 'finish';
   readonly target: StepTarget;
 }
 
-/** Makes the names in a directory durable. */
+/** fsyncs the names of the files in a directory. */
 export interface SyncNamesStep {
   readonly kind: 'syncNames';
   readonly directory: string;
@@ -96,13 +96,13 @@ export interface DoneResult {
   readonly kind: 'done';
 }
 
-/** Errors lose their class and their code on the way between threads: they travel as values. */
+/** The error of a failed step. It is returned as a value, because errors lose their class and code between threads. */
 export interface StepFailure {
   readonly kind: 'failed';
-  /** `damaged`: what stands in the log is not what was written. `disk`: the file system refused. */
+  /** `damaged`: the segment has invalid data. `disk`: the file system returned an error. */
   readonly reason: 'damaged' | 'disk';
   readonly message: string;
-  /** The errno. */
+  /** The errno of a disk error. */
   readonly code: string | undefined;
 }
 

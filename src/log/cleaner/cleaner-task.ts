@@ -3,7 +3,7 @@ import { add64, type Offset } from '../../base/int64.ts';
 import { prepareCodecs } from '../../compression/codecs.ts';
 import type { RecordBatch } from '../../record/record-batch.ts';
 import type { Disk, DiskError, TaskEffects } from '../../runtime/runtime.ts';
-import { isConsistent, OldMessageFormatError, scanBatches } from '../batch-scanner.ts';
+import { isConsistent, OldMessageFormatError, scanBatches } from '../segment/batch-scanner.ts';
 import { BatchFilter } from './batch-filter.ts';
 import { CleanedSegment } from './cleaned-segment.ts';
 import { CleanedTransactions } from './cleaned-transactions.ts';
@@ -21,13 +21,13 @@ import type {
 } from './cleaner-steps.ts';
 import { OffsetMap } from './offset-map.ts';
 
-/** The name by which `Executor.run` knows {@link cleanLogStep}. */
+/** The name under which {@link cleanLogStep} is registered with `Executor.run`. */
 export const CLEANER_TASK = 'clean-log';
 
-/** Where a worker finds it. */
+/** The location from which a worker imports the task. */
 export const CLEANER_TASK_LOCATION = { module: import.meta.url, export: 'cleanLogStepInWorker' } as const;
 
-/** Bytes in a segment that are not what was written there. */
+/** A segment contains invalid data. */
 class DamagedSegmentError extends Error {
   constructor(path: string, position: number, reason: string) {
     super(`${path} is damaged at ${position}: ${reason}`);
@@ -35,7 +35,7 @@ class DamagedSegmentError extends Error {
   }
 }
 
-/** {@link cleanLogStep} in a thread where nothing is loaded yet. */
+/** The task that a worker runs: loads the codecs, then calls {@link cleanLogStep}. */
 export async function cleanLogStepInWorker(
   step: CleanerStep,
   effects: TaskEffects,
@@ -44,7 +44,7 @@ export async function cleanLogStepInWorker(
   return cleanLogStep(step, effects);
 }
 
-/** One step of a cleaning, off the event loop. Codecs are prepared. */
+/** Runs one step of a cleaning. The codecs must be loaded. */
 export function cleanLogStep(step: CleanerStep, { disk }: TaskEffects): CleanerStepResult {
   try {
     switch (step.kind) {
@@ -74,14 +74,15 @@ function failureOf(error: unknown): StepFailure {
 }
 
 interface Gone {
-  /** Where the batch starts that was not visited, or the end. */
+  /** The start position of the first batch that was not visited, or the end. */
   readonly position: number;
   readonly previousOffset: Offset;
 }
 
 /**
- * Shows the batches of a part of a segment to `visit`, until that returns `false` or enough is read. Each is checked
- * before: nothing may be dropped on the word of a damaged batch, and none may get a right checksum by being rewritten.
+ * Passes the batches of `source` to `visit` until it returns `false` or `maxBytes` are read. Checks each batch first:
+ * data must not be removed because of a damaged batch, and a damaged batch must not get a valid checksum by being
+ * rewritten.
  */
 function visitBatches(
   disk: Disk,
@@ -133,7 +134,8 @@ function mapKeys(disk: Disk, { map: state, clearMap, source, transactions: befor
     if (batch.isControlBatch) {
       transactions.onControlBatch(batch);
     } else if (!transactions.onDataBatch(batch) && !noteKeys(map, batch)) {
-      // Keys of a part of the batch are noted. They are later than what they push out, and stay: nothing is lost.
+      // Some keys of this batch are in the map already. That is safe: their records are newer than those that they
+      // replace, and are kept.
       isFull = true;
       return false;
     }
@@ -151,7 +153,7 @@ function mapKeys(disk: Disk, { map: state, clearMap, source, transactions: befor
   };
 }
 
-/** Whether there was room for all keys of the batch that are not below the map. */
+/** Adds the keys of a batch to the map, except those below its first offset. Returns `false` if the map is full. */
 function noteKeys(map: OffsetMap, batch: RecordBatch): boolean {
   const { baseOffset, count } = batch;
   const { firstOffset } = map.state;
@@ -202,7 +204,7 @@ function copyBatches(disk: Disk, step: CopyStep): CopyResult {
 function finishSegment(disk: Disk, { target }: FinishStep): DoneResult {
   const segment = new CleanedSegment(disk, target, 0);
   try {
-    // Of one in which nothing is left there are no files yet.
+    // If no record was kept, the files do not exist yet.
     segment.persist();
     segment.sync();
   } finally {

@@ -2,7 +2,7 @@ import type { Clock, Timers } from '../../runtime/runtime.ts';
 
 const SLEEP_MAX_MS = 0x7fff_ffff;
 
-/** Waits that can all be ended at once. */
+/** A set of pauses that can all be ended at once. */
 export class Sleepers {
   private readonly timers: Timers;
   private readonly sleeping = new Set<() => void>();
@@ -28,12 +28,12 @@ export class Sleepers {
   }
 }
 
-/** Holds back those who read and write, so that all together keep to a rate. */
+/** Delays the steps of all cleanings, so that together they do not exceed the configured rate. */
 export class CleanerThrottle {
   private readonly clock: Clock;
   private readonly sleepers: Sleepers;
   private readonly bytesPerSecond: () => number;
-  /** When what was read and written so far would be done at the rate. Of the monotonic clock. */
+  /** When all bytes so far would have been processed at the configured rate. Monotonic clock, ms. */
   private dueMs = 0;
 
   constructor(clock: Clock, sleepers: Sleepers, bytesPerSecond: () => number) {
@@ -42,16 +42,16 @@ export class CleanerThrottle {
     this.bytesPerSecond = bytesPerSecond;
   }
 
-  /** What was noted counted at another rate. */
+  /** Forgets the bytes so far. Call it when the rate changes. */
   forget(): void {
     this.dueMs = 0;
   }
 
-  /** Notes `bytes` that took from `startMs` until now, and waits for as long as they came too early. */
+  /** Counts `bytes` that a step has processed since `startMs`, and waits if that was faster than the rate. */
   async pass(bytes: number, startMs: number): Promise<void> {
     const nowMs = this.clock.monotonicMs();
     this.dueMs = Math.max(this.dueMs, startMs) + (bytes / this.bytesPerSecond()) * 1000;
-    // A rate of 0 holds back until there is another.
+    // With a rate of 0 this waits until the rate changes.
     if (this.dueMs > nowMs) await this.sleepers.sleep(Math.min(this.dueMs - nowMs, SLEEP_MAX_MS));
   }
 }

@@ -1,20 +1,18 @@
-/** A secret of 64 bits, as two integers of 32. */
+/** A random 64-bit key for the hash, as two 32-bit integers. */
 export type HashSecret = readonly [number, number];
 
-/**
- * Mixed into the state before each of the three results, so that they differ. The first two are those of HalfSipHash.
- */
+/** Mixed into the state before each of the three results, to make them different. HalfSipHash defines the first two. */
 const FINAL_MARKS = [0xee, 0xdd, 0xbb] as const;
 const WORD_ROUNDS = 2;
 const FINAL_ROUNDS = 4;
 
 /**
- * HalfSipHash-2-4 with a third result: 96 bits of a key, in three integers of 32 bits. It is keyed, so that nobody who
- * writes keys can choose two that count as one, and takes 32-bit arithmetic only, which JavaScript does at full speed:
- * about 100 ns for a key of 20 bytes, a tenth of what a digest of `node:crypto` takes.
+ * HalfSipHash-2-4, extended by a third result: 96 bits in three 32-bit integers. The secret prevents clients from
+ * choosing record keys with the same hash. It needs only 32-bit arithmetic, which is fast in JavaScript: about 100 ns
+ * for a key of 20 bytes, a tenth of a digest of `node:crypto`.
  */
 export class KeyHash {
-  /** The results of the last {@link hash}, unsigned. */
+  /** The results of the last call of {@link hash}, as unsigned integers. */
   first = 0;
   second = 0;
   third = 0;
@@ -32,7 +30,7 @@ export class KeyHash {
     let v3 = 0x74656462 ^ k1;
     const words = length >>> 2;
     let at = start;
-    // The words of the key, one of the bytes left over and the length, and the three results.
+    // Process the words of the key, then a word with the remaining bytes and the length, then the three results.
     for (let turn = 0; turn < words + 4; turn++) {
       let word = 0;
       if (turn < words) {

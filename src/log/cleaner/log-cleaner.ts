@@ -13,42 +13,42 @@ import {
   UncleanableLogError,
 } from './log-cleaning.ts';
 
-/** Logs to look at before other work gets its turn. */
+/** The number of logs to check before yielding to the event loop. */
 const LOGS_PER_TURN = 64;
 
-/** The logs of a broker, as the cleaner sees them. */
+/** The logs that a {@link LogCleaner} works on. */
 export interface CleanedLogs {
-  /** Without those that are on their way from another log directory. */
+  /** The current logs of all partitions, without future logs. */
   readonly all: Iterable<UnifiedLog>;
   /**
-   * Whether it is still the log of its partition, and not being copied: a copy could get a record and miss the
-   * tombstone that deletes it.
+   * Whether the log is still in use and not being moved to another log directory. A copy could otherwise get a record
+   * but miss the tombstone that deletes it.
    */
   mayBeCleaned(log: UnifiedLog): boolean;
-  /** How far the logs of a log directory are compacted has changed. */
-  writeCheckpoint(logDirectory: string): void;
+  /** Writes the cleaner checkpoint of a log directory. Resolves when it is on disk. */
+  writeCheckpoint(logDirectory: string): Promise<void>;
 }
 
 /**
- * Compacts the logs whose cleanup.policy has `compact`: always the one with the largest dirty share, if that is above
- * min.cleanable.dirty.ratio, or with a record older than max.compaction.lag.ms. As many at the same time as there are
- * threads.
+ * Compacts the logs with `cleanup.policy=compact`. The next log is the one with the highest dirty share, if that
+ * exceeds `min.cleanable.dirty.ratio` or a record is older than `max.compaction.lag.ms`. `log.cleaner.threads` logs are
+ * compacted at the same time.
  *
- * A log with a damaged segment is left alone until the next start, and that is said once.
+ * A log with a damaged segment is logged once, and skipped until the next start.
  */
 export class LogCleaner {
   private readonly environment: LogEnvironment;
   private readonly logger: Logger;
   private readonly logs: CleanedLogs;
   private readonly config: () => CleanerConfig;
-  /** The one that looks for logs, and those that are held back. */
+  /** Pauses between checks (`idle`) and pauses of throttled cleanings. */
   private readonly idle: Sleepers;
   private readonly throttled: Sleepers;
   private readonly throttle: CleanerThrottle;
   private readonly running = new Map<UnifiedLog, Promise<void>>();
   private readonly idleMemories: MapMemory[] = [];
   private readonly uncleanable = new WeakSet<UnifiedLog>();
-  /** Logs whose cleaning has failed for now, with the time of the next try (monotonic). */
+  /** Logs whose cleaning has failed, with the time of the next attempt. Monotonic clock, ms. */
   private readonly postponed = new WeakMap<UnifiedLog, number>();
   private driving: Promise<void> | undefined;
   private stopped = false;
@@ -68,14 +68,14 @@ export class LogCleaner {
     this.driving ??= this.drive();
   }
 
-  /** Another rate or number of threads takes effect at once. What runs keeps its memory until it is done. */
+  /** Applies a new rate or number of threads now. Running cleanings keep their memory until they end. */
   onConfigChanged(): void {
     this.throttle.forget();
     this.idle.wakeAll();
     this.throttled.wakeAll();
   }
 
-  /** Ends what runs, after the present step of each: then nothing writes to a log directory any more. */
+  /** Stops all cleanings after their current step. Nothing is written to the log directories afterwards. */
   async shutdown(): Promise<void> {
     this.stopped = true;
     this.idle.wakeAll();
@@ -133,19 +133,22 @@ export class LogCleaner {
       return cleanableRange(log, this.environment.runtime.clock.wallMs());
     } catch (error) {
       const storageError = log.storageError(error);
-      if (!(storageError instanceof KafkaError)) throw storageError;
+      // An error in one log must not stop the compaction of others.
+      if (!(storageError instanceof KafkaError)) this.fail(log, storageError);
       return undefined;
     }
   }
 
   private start(log: UnifiedLog): void {
-    // Other logs were looked at since it was chosen.
+    // Check the range again, since the log may have changed while others were checked.
     const range = this.isWanted(log) ? this.rangeOf(log) : undefined;
     if (range === undefined || range.cleanableBytes === 0) return;
+    let isNoted: Promise<void> | undefined;
     if (log.cleanerCheckpoint === undefined) {
-      // Between compacted segments are gaps. A start after a crash must know that they are no losses.
+      // Compaction leaves gaps between segments. An entry in the checkpoint tells recovery that they are not lost
+      // records.
       log.cleanerCheckpoint = range.firstDirtyOffset;
-      this.logs.writeCheckpoint(log.logDirectory);
+      isNoted = this.logs.writeCheckpoint(log.logDirectory);
     }
     const memory = this.idleMemories.pop() ?? new MapMemory();
     const { environment, throttle } = this;
@@ -156,8 +159,8 @@ export class LogCleaner {
       range,
     );
     const startMs = environment.runtime.clock.monotonicMs();
-    const finished = cleaning
-      .run()
+    const finished = Promise.resolve(isNoted)
+      .then(() => cleaning.run())
       .then(
         summary => this.finish(log, range, summary, startMs),
         error => this.fail(log, error),
@@ -171,20 +174,24 @@ export class LogCleaner {
     this.running.set(log, finished);
   }
 
-  /** Retention has left the log alone meanwhile, and may find it in compaction the next time too. */
+  /**
+   * Applies retention to a log after its cleaning. The periodic check skips logs that are being compacted, and could
+   * otherwise miss this one each time.
+   */
   private deleteOldSegments(log: UnifiedLog): void {
     if (!this.isWanted(log)) return;
     try {
       log.deleteOldSegments();
     } catch (error) {
-      if (!(error instanceof KafkaError)) throw error;
+      if (!(error instanceof KafkaError))
+        this.logger.error('old segments of a log could not be deleted', { log: log.directory, error });
     }
   }
 
   private finish(log: UnifiedLog, range: CleanableRange, summary: CleaningSummary, startMs: number): void {
     const { endOffset, ...counts } = summary;
     log.cleanerCheckpoint = endOffset;
-    this.logs.writeCheckpoint(log.logDirectory);
+    void this.logs.writeCheckpoint(log.logDirectory);
     this.logger.info('a log was compacted', {
       log: log.directory,
       dirtyFrom: String(range.firstDirtyOffset),

@@ -1,7 +1,7 @@
 import { add64, diff64, max64, type Offset, sub64 } from '../../base/int64.ts';
 import { CLEANED_SUFFIX } from '../log-file-names.ts';
 import type { LogEnvironment } from '../log-environment.ts';
-import { LogSegment, NEW_SEGMENT_FILES } from '../log-segment.ts';
+import { LogSegment, NEW_SEGMENT_FILES } from '../segment/log-segment.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import type { LastOfProducer } from './batch-filter.ts';
 import { type CleanableRange, groupSegments } from './cleanable-log.ts';
@@ -18,19 +18,19 @@ import { CLEANER_TASK } from './cleaner-task.ts';
 import type { CleanerThrottle } from './cleaner-throttle.ts';
 import { OFFSET_MAP_ENTRY_BYTES, type OffsetMapState } from './offset-map.ts';
 
-/** What is read in one step, unless the throttle wants less. */
+/** The most bytes to read in one step. */
 const STEP_BYTES = 8 * 1024 * 1024;
 const STEP_BYTES_MIN = 64 * 1024;
-/** Under a throttle a step is what may be read in this part of a second. */
+/** With a rate limit, a step reads at most as much as the rate allows in this time. */
 const THROTTLED_STEP_SECONDS = 0.3;
 const BUFFER_BYTES_MIN = 64 * 1024;
 const BUFFER_BYTES_MAX = 8 * 1024 * 1024;
-/** What a typed array holds on all platforms. */
+/** The largest size of a typed array on all platforms. */
 const MAP_BYTES_MAX = 0x7fff_ffff;
-/** The disk has no room, or the file is gone because the log is: no reason to give up the log directory. */
+/** Error codes of a full disk or of a deleted log. They do not take the log directory offline. */
 const HARMLESS_CODES: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT', 'ENOENT']);
 
-/** The log is no longer there, or no longer what it was when the cleaning began. */
+/** The log was truncated, deleted or closed during the cleaning, or the disk is full. It can be tried again. */
 export class CleaningAbortedError extends Error {
   constructor(reason: string) {
     super(reason);
@@ -38,7 +38,7 @@ export class CleaningAbortedError extends Error {
   }
 }
 
-/** The log cannot be compacted: not now and not later. */
+/** The log has invalid data, or needs more memory than configured. Trying again would not help. */
 export class UncleanableLogError extends Error {
   constructor(reason: string) {
     super(reason);
@@ -47,30 +47,31 @@ export class UncleanableLogError extends Error {
 }
 
 /**
- * Memory for the keys of one log at a time: kept, so that one cleaning need not wait until that of another is freed.
+ * The memory of one offset map. It is kept for the next cleaning, so that no memory has to be allocated and freed each
+ * time.
  */
 export class MapMemory {
   private memory = new SharedArrayBuffer(0);
 
-  /** At least `bytes`, with anything in it. */
+  /** Returns a buffer of at least `bytes`, with arbitrary content. */
   take(bytes: number): SharedArrayBuffer {
     if (this.memory.byteLength < bytes) this.memory = new SharedArrayBuffer(bytes);
     return this.memory;
   }
 }
 
-/** What a cleaning needs of its cleaner. */
+/** The parts of the {@link LogCleaner} that a cleaning uses. */
 export interface CleaningTools {
   readonly environment: LogEnvironment;
   readonly config: CleanerConfig;
   readonly throttle: CleanerThrottle;
   readonly memory: MapMemory;
-  /** Whether the log is still to be compacted. */
+  /** Whether the log must still be compacted. */
   isWanted(log: UnifiedLog): boolean;
 }
 
 export interface CleaningSummary {
-  /** All below is compacted. */
+  /** All records below this offset are now compacted. */
   readonly endOffset: Offset;
   readonly bytesBefore: number;
   readonly bytesAfter: number;
@@ -79,12 +80,12 @@ export interface CleaningSummary {
 }
 
 /**
- * One cleaning of one log. The last offset of each key of the dirty part goes into a map, as many as it holds. Then the
- * segments from the start of the log up to there are copied, in groups, without what the map says is superseded, and
- * each group's copy takes the place of its segments before the next one is begun.
+ * One cleaning of one log. First builds a map with the last offset of each key in the dirty part, up to the capacity of
+ * the map. Then copies all segments up to there, in groups, without the records that a later one in the map replaces.
+ * Each group's copy replaces its segments before the next group starts.
  *
- * Everything that reads or writes records is done in steps by a worker; here is only what comes between. After each
- * step the cleaning ends if the log was truncated, deleted or closed: what is left of it then are `.cleaned` files.
+ * Workers read and write the records, in steps. This class runs on the event loop between the steps. If the log was
+ * truncated, deleted or closed meanwhile, the cleaning ends after the current step and removes its `.cleaned` files.
  */
 export class LogCleaning {
   private readonly tools: CleaningTools;
@@ -108,12 +109,12 @@ export class LogCleaning {
   }
 
   /**
-   * Throws {@link CleaningAbortedError}, {@link UncleanableLogError}, KAFKA_STORAGE_ERROR; some groups may be compacted
-   * then, the others are as they were.
+   * Throws {@link CleaningAbortedError}, {@link UncleanableLogError} or KAFKA_STORAGE_ERROR. Some groups may be
+   * compacted then; the others are unchanged.
    */
   async run(): Promise<CleaningSummary> {
     const { log, range } = this;
-    // Compacted segments are synced before they are put in place. What they replace was to be no less durable.
+    // The compacted segments are fsynced before they replace the old ones, so the old ones must be as durable.
     await log.flush(range.firstUncleanableOffset);
     this.check();
     const map = await this.buildMap();
@@ -121,7 +122,8 @@ export class LogCleaning {
     const segments = log.segments.overlapping(log.segments.first!.baseOffset, endOffset);
     for (const group of groupSegments(segments, range.firstUncleanableOffset, log.config))
       await this.cleanGroup(group, map);
-    // A checkpoint that says more than the directory would leave old records among the new for good.
+    // Sync the new names before the checkpoint is written. If a power failure restored old segments below the
+    // checkpoint, their superseded records would never be removed.
     await this.step({ kind: 'syncNames', directory: log.directory });
     const { bytesBefore, bytesAfter, recordsRead, recordsKept } = this;
     return { endOffset, bytesBefore, bytesAfter, recordsRead, recordsKept };
@@ -133,7 +135,7 @@ export class LogCleaning {
       throw new CleaningAbortedError('the log was changed or closed while it was compacted');
   }
 
-  /** Runs one step in a worker, and waits for as long as it was too fast. */
+  /** Runs one step in a worker, then waits if the rate limit requires it. */
   private async step(input: CleanerStep): Promise<Exclude<CleanerStepResult, { kind: 'failed' }>> {
     const { runtime } = this.tools.environment;
     const startMs = runtime.clock.monotonicMs();
@@ -157,7 +159,7 @@ export class LogCleaning {
     const { firstDirtyOffset, firstUncleanableOffset } = this.range;
     const { dedupeBufferSize, dedupeBufferLoadFactor: loadFactor, threads } = config;
     const bytes = Math.min(Math.floor(dedupeBufferSize / Math.max(1, threads)), MAP_BYTES_MAX);
-    // No more keys than offsets.
+    // There are at most as many keys as offsets.
     const keysMax = diff64(firstUncleanableOffset, firstDirtyOffset);
     const slots = Math.min(Math.floor(bytes / OFFSET_MAP_ENTRY_BYTES), Math.ceil(keysMax / loadFactor) + 2);
     const secret = environment.runtime.random.bytes(8);
@@ -193,7 +195,7 @@ export class LogCleaning {
         source = following(source, result);
       }
       if (isFull) break;
-      // Offsets without records, at the end of a segment, are known too.
+      // The segment may end with offsets that have no records. They count as mapped too.
       const end = dirty[slot + 1]?.baseOffset ?? firstUncleanableOffset;
       map.latestOffset = max64(map.latestOffset, sub64(end, 1));
     }
@@ -247,7 +249,7 @@ export class LogCleaning {
     }
   }
 
-  /** Of the transactions that the copied part of the log has begun. */
+  /** The transactions that are open at the end of the copied part of the log. */
   private transactions: CleanedTransactionsState = NO_TRANSACTIONS;
 
   private async copy(segment: LogSegment, map: OffsetMapState, before: StepTarget): Promise<StepTarget> {
@@ -284,7 +286,7 @@ export class LogCleaning {
     this.bytesAfter += logBytes;
   }
 
-  /** What a group left that was not finished. Where the log is gone, its directory went with it. */
+  /** Removes the `.cleaned` files of an incomplete group, unless the whole directory is gone. */
   private removeCleaned({ baseOffset }: StepTarget): void {
     const { log } = this;
     const { environment } = this.tools;
@@ -302,7 +304,10 @@ function following(source: StepSource, { position, previousOffset }: StepProgres
   return { ...source, position, previousOffset };
 }
 
-/** What the log knows last of its producers, as far as it lies in [`from`, `to`) or is not a batch. */
+/**
+ * Returns the last batches of the active producers that are in [`from`, `to`), and the producers of which only a marker
+ * is left.
+ */
 function lastOfProducers(log: UnifiedLog, from: Offset, to: Offset): LastOfProducer[] {
   const found: LastOfProducer[] = [];
   for (const { producerId, producerEpoch, lastBatch } of log.activeProducers.values()) {

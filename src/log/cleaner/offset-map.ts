@@ -1,36 +1,36 @@
 import { add64, diff64, type Offset } from '../../base/int64.ts';
 import { type HashSecret, KeyHash } from './key-hash.ts';
 
-/** What one key takes: two parts of its hash and its offset, 4 bytes each. */
+/** The size of one entry: two parts of the key's hash and the offset, 4 bytes each. */
 export const OFFSET_MAP_ENTRY_BYTES = 12;
 const ENTRY_WORDS = OFFSET_MAP_ENTRY_BYTES / 4;
-/** Offsets are kept relative to the first, plus 1, in 32 bits: 0 is a free slot. */
+/** Offsets are stored relative to `firstOffset`, plus 1, in 32 bits. 0 marks a free slot. */
 const RELATIVE_OFFSET_MAX = 0xffff_fffe;
 
-/** All of an {@link OffsetMap}, in a form that goes from thread to thread. The memory is shared, not copied. */
+/** The state of an {@link OffsetMap} in a form that can be sent to a worker. The memory is shared, not copied. */
 export interface OffsetMapState {
   readonly memory: SharedArrayBuffer;
   readonly slots: number;
   readonly secret: HashSecret;
-  /** No key has a lower offset. */
+  /** The lowest offset that a key can have. */
   readonly firstOffset: Offset;
-  /** Keys. */
+  /** The number of keys in the map. */
   entries: number;
-  /** Keys that may be in it. */
+  /** The highest number of keys. */
   readonly entriesMax: number;
-  /** All keys up to this offset are in it. */
+  /** All keys up to this offset are in the map. */
   latestOffset: Offset;
 }
 
 /**
- * The last offset of each key of a part of a log, in memory of a fixed size. Keys themselves are not kept, only a hash:
+ * Maps each key in a part of a log to its last offset, in memory of a fixed size. It stores a hash instead of the key:
  *
  *     0 hash, second part   uint32
  *     4 hash, third part    uint32
  *     8 offset - firstOffset + 1, 0 in a free slot
  *
- * The first part of the hash says at which slot a key's search begins; it goes on slot by slot. Two keys count as one
- * only if 64 bits are equal and both searches meet: with ten million keys that has a chance of 1 in 10^10.
+ * The first part of the hash selects the slot where the search for a key starts (linear probing). Two keys are confused
+ * only if the other 64 bits are equal and their searches overlap. With ten million keys the probability is 1 in 10^10.
  */
 export class OffsetMap {
   readonly state: OffsetMapState;
@@ -43,15 +43,15 @@ export class OffsetMap {
     this.keyHash = new KeyHash(state.secret);
   }
 
-  /** Makes all slots free. */
+  /** Removes all keys. */
   clear(): void {
     this.words.fill(0);
     this.state.entries = 0;
   }
 
   /**
-   * Notes that the key at `start` has `offset`, which is not below any noted before. `false` if there is no room for
-   * it, whether or not the key is known: then nothing has changed.
+   * Stores `offset` for the key at `start`. Offsets must not decrease. Returns `false` and changes nothing if the map
+   * is full, even if it has the key already.
    */
   put(bytes: Uint8Array, start: number, length: number, offset: Offset): boolean {
     const { state, words } = this;
@@ -67,19 +67,21 @@ export class OffsetMap {
     return true;
   }
 
-  /** The last offset of the key at `start`; `undefined` if it is not known. */
+  /** Returns the last offset of the key at `start`; `undefined` if the map does not have it. */
   get(bytes: Uint8Array, start: number, length: number): Offset | undefined {
     const word = this.words[this.find(bytes, start, length) + 2]!;
     return word === 0 ? undefined : add64(this.state.firstOffset, word - 1);
   }
 
-  /** Whether the key at `start` has an offset above `offset`. */
+  /** Whether the map has an offset above `offset` for the key at `start`. */
   hasLater(bytes: Uint8Array, start: number, length: number, offset: Offset): boolean {
     const word = this.words[this.find(bytes, start, length) + 2]!;
     return word !== 0 && word - 1 > diff64(offset, this.state.firstOffset);
   }
 
-  /** The index in {@link words} of the key's slot, or of the free one where it belongs. Some slot is always free. */
+  /**
+   * Returns the index in {@link words} of the key's slot, or of the free slot for it. At least one slot is always free.
+   */
   private find(bytes: Uint8Array, start: number, length: number): number {
     const { words, keyHash } = this;
     keyHash.hash(bytes, start, length);

@@ -172,7 +172,7 @@ export const ConsumerGroupMemberMetadataValue = message(
         ),
       }),
       '0+',
-      { nullable: '0+', default: null, tag: 0, tagged: '0+' },
+      { nullable: '0+', tag: 0, tagged: '0+' },
     ),
   },
 );

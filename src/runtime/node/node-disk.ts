@@ -10,13 +10,23 @@ const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
   read: O_RDONLY,
   write: O_RDWR | O_CREAT,
   create: O_RDWR | O_CREAT | O_EXCL,
+  'create-private': O_RDWR | O_CREAT | O_EXCL,
   existing: O_RDWR,
 };
 
+/** The number of threads that libuv has for files, DNS and cryptography, unless UV_THREADPOOL_SIZE says another. */
+const POOL_THREADS = 4;
+const POOL_THREADS_MAX = 1024;
+
 /** The file system of the machine. */
 export class NodeDisk implements Disk {
+  readonly parallelOperations = poolThreads(process.env.UV_THREADPOOL_SIZE);
+
   openSync(path: string, mode: OpenMode): DiskFile {
-    return new NodeDiskFile(path, fs.openSync(path, OPEN_FLAGS[mode], 0o644));
+    return new NodeDiskFile(
+      path,
+      fs.openSync(path, OPEN_FLAGS[mode], mode === 'create-private' ? 0o600 : 0o644),
+    );
   }
 
   readFileSync(path: string): Buffer {
@@ -53,7 +63,29 @@ export class NodeDisk implements Disk {
   }
 
   makeDirectorySync(path: string): void {
-    fs.mkdirSync(path, { recursive: true });
+    if (this.makeOneDirectory(path)) return;
+    this.makeDirectorySync(dirname(path));
+    if (this.makeOneDirectory(path)) return;
+    throw Object.assign(new Error(`ENOENT: no directory can be made at '${path}'`), {
+      code: 'ENOENT',
+      syscall: 'mkdir',
+      path,
+    });
+  }
+
+  /**
+   * Whether there is a directory at `path` now; `false` if its parent is missing. (With `recursive`, Node tries for ever
+   * where the system makes none and says ENOENT, as in /proc.)
+   */
+  private makeOneDirectory(path: string): boolean {
+    try {
+      fs.mkdirSync(path);
+      return true;
+    } catch (error) {
+      if ((error as { code?: string }).code === 'ENOENT') return false;
+      if (fs.statSync(path, { throwIfNoEntry: false })?.isDirectory() === true) return true;
+      throw error;
+    }
   }
 
   renameSync(from: string, to: string): void {
@@ -83,6 +115,18 @@ export class NodeDisk implements Disk {
     }
   }
 
+  syncDirectory(path: string): Promise<void> {
+    if (process.platform === 'win32') return Promise.resolve();
+    const fd = fs.openSync(path, O_RDONLY);
+    return new Promise((resolve, reject) => {
+      fs.fsync(fd, error => {
+        fs.closeSync(fd);
+        if (error === null) resolve();
+        else reject(error);
+      });
+    });
+  }
+
   spaceSync(path: string): { totalBytes: number; usableBytes: number } {
     const stat = fs.statfsSync(path);
     return { totalBytes: stat.blocks * stat.bsize, usableBytes: stat.bavail * stat.bsize };
@@ -91,4 +135,10 @@ export class NodeDisk implements Disk {
   lockSync(path: string): DiskLock {
     return takeLock(path);
   }
+}
+
+/** The size of libuv's thread pool under a value of `UV_THREADPOOL_SIZE`. */
+export function poolThreads(setting: string | undefined): number {
+  const threads = Number.parseInt(setting ?? '', 10);
+  return threads > 0 ? Math.min(threads, POOL_THREADS_MAX) : POOL_THREADS;
 }

@@ -1,6 +1,6 @@
 import { setPriority } from 'node:os';
 import { parentPort } from 'node:worker_threads';
-import { runHere, type TaskReply, type TaskRequest } from './node-executor.ts';
+import { runHere, type TaskReply, type TaskRequest } from './worker-task.ts';
 
 /* The program of one worker thread of {@link NodeExecutor}. */
 

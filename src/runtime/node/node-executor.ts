@@ -1,27 +1,7 @@
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
-import type { Executor, ExecutorTask } from '../runtime.ts';
-import { NodeDisk } from './node-disk.ts';
-
-/** Where the code of a task is: an export of a module, an `ExecutorTask`, which may give a Promise of its output. */
-export interface TaskLocation {
-  /** The URL of the module. */
-  readonly module: string;
-  readonly export: string;
-}
-
-/** What goes to a worker. */
-export interface TaskRequest extends TaskLocation {
-  readonly id: number;
-  readonly input: unknown;
-}
-
-/** What comes back. */
-export interface TaskReply {
-  readonly id: number;
-  readonly output?: unknown;
-  readonly error?: unknown;
-}
+import type { Executor } from '../runtime.ts';
+import { runHere, type TaskLocation, type TaskReply, type TaskRequest } from './worker-task.ts';
 
 interface Pending {
   readonly request: TaskRequest;
@@ -107,13 +87,4 @@ export class NodeExecutor implements Executor {
     });
     return worker;
   }
-}
-
-/** The task at `location`, with `input`. */
-export async function runHere(location: TaskLocation, input: unknown): Promise<unknown> {
-  const module = (await import(location.module)) as Record<string, unknown>;
-  const task = module[location.export];
-  if (typeof task !== 'function')
-    throw new Error(`${location.module} exports no function '${location.export}'`);
-  return await (task as ExecutorTask)(input as never, { disk: new NodeDisk() });
 }

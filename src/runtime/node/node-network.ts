@@ -1,15 +1,26 @@
+import { lookup } from 'node:dns/promises';
 import * as net from 'node:net';
-import type { ListenOptions, Network, ServerSocket, Socket } from '../runtime.ts';
+import type { TLSSocket } from 'node:tls';
+import type {
+  ConnectOptions,
+  ListenOptions,
+  Network,
+  ServerSocket,
+  Socket,
+  TlsSettings,
+} from '../runtime.ts';
 import { NodeSocket } from './node-socket.ts';
+import type { NodeTls } from './node-tls.ts';
 
 /** One read takes up to this much. */
 const RECEIVE_BUFFER_BYTES = 256 * 1024;
 
-/** TCP over `node:net`. */
+/** TCP over `node:net`, and TLS over `node:tls`. */
 export class NodeNetwork implements Network {
   private readonly onAcceptError: (error: Error) => void;
   /** All sockets read into it: a read and its callback are one step of the loop. */
   private readonly receiveBuffer = Buffer.allocUnsafeSlow(RECEIVE_BUFFER_BYTES);
+  private tls: Promise<NodeTls> | undefined;
 
   /**
    * `onAcceptError` hears of connections that could not be taken (EMFILE: no descriptors left). The listener stays
@@ -19,57 +30,103 @@ export class NodeNetwork implements Network {
     this.onAcceptError = onAcceptError;
   }
 
-  listen(options: ListenOptions, onConnection: (socket: Socket) => void): Promise<ServerSocket> {
+  async lookUp(host: string): Promise<readonly string[]> {
+    const found = await lookup(host, { all: true });
+    return found.map(({ address }) => address);
+  }
+
+  async checkTls(settings: TlsSettings): Promise<void> {
+    (await this.loadTls()).check(settings);
+  }
+
+  async listen(options: ListenOptions, onConnection: (socket: Socket) => void): Promise<ServerSocket> {
+    const settings = options.tls;
+    if (settings === undefined) {
+      return this.open(options, socket => onConnection(takeOver(socket, this.receiveBuffer)));
+    }
+    const tls = await this.loadTls();
+    return this.open(options, socket => onConnection(tls.accept(socket, settings)));
+  }
+
+  private open(options: ListenOptions, onAccepted: (socket: net.Socket) => void): Promise<ServerSocket> {
     return new Promise((resolve, reject) => {
-      const server = net.createServer({ noDelay: true, pauseOnConnect: true }, socket => {
-        onConnection(takeOver(socket, this.receiveBuffer));
-      });
+      const server = net.createServer({ noDelay: true, pauseOnConnect: true }, onAccepted);
       server.once('error', reject);
-      server.listen(
-        {
-          host: options.host === '' ? undefined : options.host,
-          port: options.port,
-          backlog: options.backlog,
-        },
-        () => {
-          server.off('error', reject);
-          server.on('error', this.onAcceptError);
-          resolve(new NodeServerSocket(server));
-        },
-      );
+      const where = {
+        host: options.host === '' ? undefined : options.host,
+        port: options.port,
+        backlog: options.backlog,
+        // Node 22.12 and later know it, older ones pass it over. Systems other than Linux may refuse it.
+        reusePort: options.isShared === true && process.platform === 'linux',
+      };
+      server.listen(where, () => {
+        server.off('error', reject);
+        server.on('error', this.onAcceptError);
+        resolve(new NodeServerSocket(server, where.reusePort));
+      });
     });
   }
 
-  connect(options: { host: string; port: number; timeoutMs: number }): Promise<Socket> {
-    return new Promise((resolve, reject) => {
-      let connected: NodeSocket | undefined;
-      const buffer = this.receiveBuffer;
-      const onread = {
-        buffer,
-        callback: (size: number): boolean => {
-          connected?.receive(buffer.subarray(0, size));
-          return true;
-        },
-      };
-      const socket = net.connect({ host: options.host, port: options.port, noDelay: true, onread });
-      const give = setTimeout(() => {
-        const where = `${options.host}:${options.port}`;
-        const error = new Error(`ETIMEDOUT: no connection to ${where} within ${options.timeoutMs} ms`);
-        socket.destroy(Object.assign(error, { code: 'ETIMEDOUT' }));
-      }, options.timeoutMs);
-      const fail = (error: Error): void => {
-        clearTimeout(give);
-        reject(error);
-      };
-      socket.once('error', fail);
-      socket.once('connect', () => {
-        clearTimeout(give);
-        socket.off('error', fail);
-        connected = new NodeSocket(socket);
-        resolve(connected);
-      });
+  /** Nodes without TLS do not load it. The others do when they check their stores, before they listen or connect. */
+  private loadTls(): Promise<NodeTls> {
+    this.tls ??= import('./node-tls.ts').then(module => new module.NodeTls());
+    return this.tls;
+  }
+
+  connect(options: ConnectOptions): Promise<Socket> {
+    return options.tls === undefined ? this.connectPlain(options) : this.connectTls(options);
+  }
+
+  private async connectPlain(options: ConnectOptions): Promise<Socket> {
+    let connected: NodeSocket | undefined;
+    const buffer = this.receiveBuffer;
+    const onread = {
+      buffer,
+      callback: (size: number): boolean => {
+        connected?.receive(buffer.subarray(0, size));
+        return true;
+      },
+    };
+    const socket = net.connect({ host: options.host, port: options.port, noDelay: true, onread });
+    return whenReady(socket, 'connect', options, () => {
+      connected = new NodeSocket(socket);
+      return connected;
     });
   }
+
+  private async connectTls(options: ConnectOptions): Promise<Socket> {
+    const socket = (await this.loadTls()).connect(options);
+    return whenReady(socket, 'secureConnect', options, () => {
+      const connected = new NodeSocket(socket);
+      socket.on('data', chunk => connected.receive(chunk));
+      return connected;
+    });
+  }
+}
+
+/** Resolves with what `make` gives at the event; rejects if the socket fails before, or takes too long. */
+function whenReady(
+  socket: net.Socket | TLSSocket,
+  event: 'connect' | 'secureConnect',
+  { host, port, timeoutMs }: ConnectOptions,
+  make: () => NodeSocket,
+): Promise<NodeSocket> {
+  return new Promise((resolve, reject) => {
+    const give = setTimeout(() => {
+      const error = new Error(`ETIMEDOUT: no connection to ${host}:${port} within ${timeoutMs} ms`);
+      socket.destroy(Object.assign(error, { code: 'ETIMEDOUT' }));
+    }, timeoutMs);
+    const fail = (error: Error): void => {
+      clearTimeout(give);
+      reject(error);
+    };
+    socket.once('error', fail);
+    socket.once(event, () => {
+      clearTimeout(give);
+      socket.off('error', fail);
+      resolve(make());
+    });
+  });
 }
 
 /**
@@ -103,18 +160,44 @@ function takeOver(accepted: net.Socket, buffer: Buffer): NodeSocket {
   return taken;
 }
 
+/** Turns of the event loop in which connections are still taken at a shared port that closes. */
+const LAST_TURNS_MAX = 1_000;
+
+function nextTurn(): Promise<void> {
+  return new Promise(resolve => setImmediate(resolve));
+}
+
 class NodeServerSocket implements ServerSocket {
   readonly port: number;
   private readonly server: net.Server;
+  private readonly isShared: boolean;
 
-  constructor(server: net.Server) {
+  constructor(server: net.Server, isShared: boolean) {
     this.server = server;
+    this.isShared = isShared;
     this.port = (server.address() as net.AddressInfo).port;
   }
 
-  /** The port is free when this returns; connections that were taken stay open. */
-  close(): Promise<void> {
+  /** The port is free when the promise resolves; connections that were taken stay open. */
+  async close(): Promise<void> {
+    if (this.isShared) await this.takeWaiting();
     this.server.close();
-    return new Promise(resolve => setImmediate(resolve));
+    await nextTurn();
+  }
+
+  /**
+   * The system resets connections that wait to be accepted, although others listen at the port. So they are accepted
+   * first: until a turn of the event loop brings none.
+   */
+  private async takeWaiting(): Promise<void> {
+    let hasTaken = false;
+    this.server.on('connection', () => {
+      hasTaken = true;
+    });
+    for (let turn = 0; turn < LAST_TURNS_MAX; turn++) {
+      hasTaken = false;
+      await nextTurn();
+      if (!hasTaken && turn > 0) return;
+    }
   }
 }

@@ -1,8 +1,21 @@
-import type { Clock, Disk, Executor, Network, Random, Runtime, Timers } from '../runtime.ts';
+import type {
+  Clock,
+  Disk,
+  Executor,
+  HttpClient,
+  HttpServer,
+  Network,
+  ProcessStats,
+  Random,
+  Runtime,
+  Timers,
+} from '../runtime.ts';
 import { NodeClock, NodeTimers } from './node-clock.ts';
 import { NodeDisk } from './node-disk.ts';
-import { NodeExecutor, type TaskLocation } from './node-executor.ts';
+import { NodeExecutor } from './node-executor.ts';
+import type { TaskLocation } from './worker-task.ts';
 import { NodeNetwork } from './node-network.ts';
+import { NodeProcessStats } from './node-process-stats.ts';
 import { NodeRandom } from './node-random.ts';
 
 export interface NodeRuntimeOptions {
@@ -20,6 +33,16 @@ export class NodeRuntime implements Runtime {
   readonly disk: Disk = new NodeDisk();
   readonly network: Network;
   readonly executor: Executor;
+  /** Only nodes that check tokens of an identity provider load it: with their first request, when they start. */
+  readonly http: HttpClient = {
+    ask: async request => new (await import('./node-http-client.ts')).NodeHttpClient().ask(request),
+  };
+  /** Only nodes that publish metrics load it. */
+  readonly httpServer: HttpServer = {
+    listen: async (address, answer) =>
+      new (await import('./node-http-server.ts')).NodeHttpServer().listen(address, answer),
+  };
+  readonly process: ProcessStats = new NodeProcessStats();
 
   constructor(options: NodeRuntimeOptions = {}) {
     this.network = new NodeNetwork(options.onAcceptError);

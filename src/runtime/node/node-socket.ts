@@ -7,9 +7,9 @@ export class NodeSocket implements Socket {
   readonly remotePort: number;
   readonly localAddress: string;
   readonly localPort: number;
-  private readonly socket: net.Socket;
+  protected socket: net.Socket;
   private handlers: SocketHandlers | undefined;
-  private error: Error | undefined;
+  protected error: Error | undefined;
   private draining = false;
 
   constructor(socket: net.Socket) {
@@ -40,17 +40,24 @@ export class NodeSocket implements Socket {
     return this.socket.writableLength;
   }
 
-  write(chunks: readonly Uint8Array[]): void {
+  write(chunks: readonly Uint8Array[], onWritten?: () => void): void {
     const { socket } = this;
     if (chunks.length === 0 || !socket.writable) return;
     const last = chunks.length - 1;
+    const written =
+      onWritten === undefined
+        ? this.written
+        : (error?: Error | null): void => {
+            if (!error) onWritten();
+            this.written();
+          };
     if (last === 0) {
-      socket.write(chunks[0]!, this.written);
+      socket.write(chunks[0]!, written);
     } else {
       // Corked chunks leave as one writev.
       socket.cork();
       for (let index = 0; index < last; index++) socket.write(chunks[index]!);
-      socket.write(chunks[last]!, this.written);
+      socket.write(chunks[last]!, written);
       socket.uncork();
     }
     // What the system took at once is not counted here any more.

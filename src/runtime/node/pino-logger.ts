@@ -1,11 +1,15 @@
 import { createRequire } from 'node:module';
 import { type Logger as Pino, pino, stdTimeFunctions } from 'pino';
+import { escapeControl } from '../escape-control.ts';
+import { isSystemError } from '../system-error.ts';
 
 const require = createRequire(import.meta.url);
 
 export interface PinoLoggerOptions {
-  /** Lines for people, with colours; otherwise one JSON object a line. */
+  /** Lines for people; otherwise one JSON object a line. */
   readonly terminal: boolean;
+  /** Whether lines for people have colours. Default: false. */
+  readonly colors?: boolean;
   /** The file descriptor; default 1. */
   readonly descriptor?: number;
 }
@@ -55,7 +59,7 @@ export function createPinoLogger(options: PinoLoggerOptions): PinoLogger {
     const pretty = PinoPretty({
       destination: descriptor,
       sync: true,
-      colorize: true,
+      colorize: options.colors === true,
       translateTime: 'SYS:HH:MM:ss.l',
       singleLine: true,
     });
@@ -98,18 +102,8 @@ function cleanError(error: Error, depth: number): Fields {
   const { code, cause } = error as { code?: unknown; cause?: unknown };
   if (code !== undefined) copy['code'] = clean(code, depth + 1);
   if (cause !== undefined && depth < CLEAN_DEPTH_MAX) copy['cause'] = clean(cause, depth + 1);
+  // An error of the operating system says what failed and where: a directory that cannot be written, say.
+  if (isSystemError(error)) return copy;
   copy['stack'] = places.map(line => escapeControl(line.trim()));
   return copy;
-}
-
-// C0, DEL, C1, line and paragraph separators, and the marks that turn the direction of text.
-// biome-ignore lint/suspicious/noControlCharactersInRegex: these are what it is about
-const CONTROL = /[\u0000-\u001f\u007f-\u009f\u2028\u2029\u200e\u200f\u202a-\u202e\u2066-\u2069]/g;
-
-/** `text` with each control character written as `\x..` or `\u....`. */
-export function escapeControl(text: string): string {
-  return text.replace(CONTROL, character => {
-    const code = character.charCodeAt(0).toString(16);
-    return code.length <= 2 ? `\\x${code.padStart(2, '0')}` : `\\u${code.padStart(4, '0')}`;
-  });
 }

@@ -1,4 +1,6 @@
-import { checkProducedRecords } from '../../log/log-validator.ts';
+import { isLargeBatch, scanLargeBatch } from '../../log/append/large-batches.ts';
+import { checkProducedRecords } from '../../log/append/log-validator.ts';
+import { isInternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { ProduceRequest, ProduceResponse } from '../../protocol/messages/00-produce.ts';
 import type { Input } from '../../protocol/schema.ts';
@@ -12,8 +14,10 @@ import {
 import type { TransactionalEntry } from '../../replication/replica-manager.ts';
 import type { TransactionalBatch } from '../../replication/transactional-appends.ts';
 import type { BrokerServices } from '../broker-services.ts';
-import { defineHandler } from '../handler.ts';
-import { leaderIdAndEpoch } from '../partition-metadata.ts';
+import { defineHandler } from './handler.ts';
+import type { RequestContext } from '../network/request-context.ts';
+import { leaderIdAndEpoch } from './partition-metadata.ts';
+import { authorizationError, type Rights } from './rights.ts';
 
 /**
  * Produce, v0 to v13.
@@ -29,38 +33,61 @@ export const produceHandler = defineHandler({
   request: ProduceRequest,
   response: ProduceResponse,
   authorize: ['Write Topic', 'Write TransactionalId'],
-  handle(context, request, broker) {
+  prepare({ topicData }, { runtime, config, logger, metadata }, rights) {
+    let scans: Promise<void>[] | undefined;
+    for (const { name, topicId, partitionData } of topicData) {
+      for (const { records } of partitionData) {
+        if (records === null || !isLargeBatch(records)) continue;
+        // Records that will be refused need no scan.
+        const topic = name !== '' ? name : metadata().topics.topicById(topicId)?.name;
+        if (topic === undefined || !rights.allowsQuietly('Write Topic', topic)) break;
+        const maxBytes = config.int('batch.decompressed.max.bytes');
+        scans ??= [];
+        scans.push(
+          // Without a scan the batch is validated on the event loop, within a lower limit.
+          scanLargeBatch(runtime.executor, records, maxBytes).catch((error: unknown) => {
+            logger.warn('a large batch could not be checked by a worker', { error: String(error) });
+          }),
+        );
+      }
+    }
+    return scans === undefined ? undefined : Promise.all(scans).then(() => {});
+  },
+  handle(context, request, broker, rights) {
     const { acks } = request;
     if (acks !== 0 && acks !== 1 && acks !== -1) {
       throw new KafkaError(Errors.INVALID_REQUIRED_ACKS, `acks is ${acks}: it may be -1 (all), 0 or 1`);
     }
-    const entries = entriesOf(context.apiVersion, request, broker);
+    const entries = entriesOf(context, request, broker, rights);
     return new Promise((resolve, reject) => {
       const onComplete: AppendCallback = results => {
+        // What is still to be written, and what consumers will read, has a use of its own.
+        context.releaseFrame?.();
         const { produce } = broker.quotas;
         const throttleTimeMs = produce.isEnabled
           ? produce.recordAndGetThrottleMs(context, context.frame.length)
           : 0;
-        // Without an answer nobody can be told, but the connection is muted all the same.
+        // With acks=0 there is no answer with a throttle time, but the connection is muted too.
         if (throttleTimeMs > 0) context.throttle(throttleTimeMs);
         if (acks !== 0) resolve(answer(context.apiVersion, request, results, broker, throttleTimeMs));
         else if (results.every(result => result.errorCode === Errors.NONE)) resolve(undefined);
         else reject(firstError(results));
       };
+      const onWritten = (): void => context.onHandled?.();
       const { replicaManager } = broker;
       const { timeoutMs, transactionalId } = request;
       if (transactionalId === null) {
-        replicaManager.appendRecords(entries, acks, timeoutMs, { origin: 'client' }, onComplete);
+        replicaManager.appendRecords(entries, acks, timeoutMs, { origin: 'client' }, onComplete, onWritten);
       } else {
         checkProducer(entries);
         const operation = transactionOperationOf('Produce', context.apiVersion);
         const transaction = { transactionalId, operation };
-        replicaManager.appendTransactional(entries, acks, timeoutMs, transaction, onComplete);
+        replicaManager.appendTransactional(entries, acks, timeoutMs, transaction, onComplete, onWritten);
       }
     });
   },
   failure(request, errorCode, message) {
-    // With acks=0 there is nobody to tell: the closed connection makes the client look at the metadata again.
+    // With acks=0 there is no answer. The connection is closed, so that the client refreshes its metadata.
     if (request.acks === 0) return undefined;
     const result = failedAppend(new KafkaError(errorCode, message ?? undefined));
     return {
@@ -73,34 +100,58 @@ export const produceHandler = defineHandler({
   },
 });
 
-/** Throws TRANSACTIONAL_ID_AUTHORIZATION_FAILED for transactional records without a transactional id. */
-function entriesOf(version: number, request: ProduceRequest, broker: BrokerServices): TransactionalEntry[] {
+/** The client id with which Apache Kafka allows writes to internal topics. */
+const ADMIN_CLIENT_ID = '__admin_client';
+
+/**
+ * Throws TRANSACTIONAL_ID_AUTHORIZATION_FAILED for transactional records without a transactional id, or with one that
+ * the client may not use.
+ */
+function entriesOf(
+  { apiVersion, clientId, principal }: RequestContext,
+  request: ProduceRequest,
+  broker: BrokerServices,
+  rights: Rights<'Write Topic' | 'Write TransactionalId'>,
+): TransactionalEntry[] {
+  const mayWrite = rights.filter('Write Topic');
+  const mayUseTransactionalId = rights.filter('Write TransactionalId');
   const entries: TransactionalEntry[] = [];
   for (const { name, topicId, partitionData } of request.topicData) {
     const topic = name !== '' ? name : broker.metadata().topics.topicById(topicId)?.name;
+    const isForbidden =
+      topic !== undefined && clientId !== ADMIN_CLIENT_ID && isExistingInternalTopic(topic, broker);
     for (const { index, records } of partitionData) {
       const topicPartition = { topic: topic ?? '', partition: index };
       let refusal: KafkaError | undefined;
       let batch: RecordBatch | undefined;
       if (topic === undefined) refusal = new KafkaError(Errors.UNKNOWN_TOPIC_ID, 'no topic has this id');
+      else if (isForbidden) refusal = internalTopicError(topic);
       else if (records !== null) {
         try {
-          batch = checkProducedRecords(records, version);
+          batch = checkProducedRecords(records, apiVersion);
         } catch (error) {
           if (!(error instanceof KafkaError)) throw error;
-          // They are not what this version of Produce may carry.
+          // This version of Produce cannot carry these records.
           refusal = error;
         }
       }
-      if (batch === undefined || !batch.isTransactional) {
-        entries.push({ topicPartition, records, refusal });
-        continue;
-      }
-      if (request.transactionalId === null) {
+      const isTransactional = batch?.isTransactional === true;
+      if (isTransactional && request.transactionalId === null) {
         throw new KafkaError(
           Errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
           'transactional records need a transactional id in the request',
         );
+      }
+      if (isTransactional && mayUseTransactionalId?.(request.transactionalId!) === false) {
+        throw authorizationError('Write TransactionalId', principal);
+      }
+      if (topic !== undefined && mayWrite?.(topic) === false) {
+        entries.push({ topicPartition, records, refusal: authorizationError('Write Topic', principal) });
+        continue;
+      }
+      if (batch === undefined || !isTransactional) {
+        entries.push({ topicPartition, records, refusal });
+        continue;
       }
       entries.push({ topicPartition, records, refusal, batch: headerOf(batch) });
     }
@@ -108,13 +159,25 @@ function entriesOf(version: number, request: ProduceRequest, broker: BrokerServi
   return entries;
 }
 
-/** What outlives the request: others of the same producer may wait for what it waits for. */
+/** False for an internal topic that does not exist: it gets UNKNOWN_TOPIC_OR_PARTITION like any other. */
+function isExistingInternalTopic(topic: string, broker: BrokerServices): boolean {
+  return isInternalTopic(topic) && broker.metadata().topics.topic(topic) !== undefined;
+}
+
+function internalTopicError(topic: string): KafkaError {
+  return new KafkaError(
+    Errors.INVALID_TOPIC_EXCEPTION,
+    `only brokers write to the internal topic '${topic}': a record of a client would break its groups or transactions`,
+  );
+}
+
+/** Copies the fields that are needed after the request has ended, while the verification of its transaction runs. */
 function headerOf({ producerId, producerEpoch, baseSequence, hasProducerId }: RecordBatch) {
-  // Without a producer id it is refused by the log.
+  // The log refuses a transactional batch without a producer id.
   return hasProducerId ? { producerId, producerEpoch, baseSequence } : undefined;
 }
 
-/** The transactional records of a request are of one producer, in one epoch. */
+/** Throws INVALID_PRODUCER_ID_MAPPING if the transactional records have several producers or epochs. */
 function checkProducer(entries: readonly TransactionalEntry[]): void {
   let first: TransactionalBatch | undefined;
   for (const { batch } of entries) {

@@ -2,27 +2,27 @@ import type { Offset } from '../../base/int64.ts';
 import { MalformedError } from '../../base/byte-reader.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import type { FetchRequest } from '../../protocol/messages/01-fetch.ts';
-import { downConvert } from '../../record/down-convert.ts';
+import { type DownConversion, downConvert } from '../../record/down-convert.ts';
 import { batchesOf, type RecordBatch } from '../../record/record-batch.ts';
 import type { FetchPartition } from '../../replication/fetch-params.ts';
 import type { BrokerServices } from '../broker-services.ts';
 
-/** The magic of the records that a version of Fetch may be answered with. */
+/** The record format (magic) of the answers to a version of Fetch. */
 const FIRST_VERSION_OF_MAGIC_1 = 2;
 const FIRST_VERSION_OF_MAGIC_2 = 4;
 const LAST_VERSION_OF_HARD_LIMITS = 2;
 
-/** One batch; most often it is one with records. */
+/** The bytes of the first read: about one batch, which usually has records. */
 const FIRST_LOOK_BYTES = 1;
-/** About 800 transaction markers. */
+/** The bytes of each further read: about 800 transaction markers. */
 const NEXT_LOOKS_BYTES = 64 * 1024;
 
-/** Whether answers of this version hold records in one of the old formats. */
+/** Whether answers of this version have records in an old format. */
 export function hasOldFormat(version: number): boolean {
   return version < FIRST_VERSION_OF_MAGIC_2;
 }
 
-/** The records in the newest format that `version` may be answered with. */
+/** Converts records to the newest format that clients of `version` can read. */
 export function inVersion(version: number, records: Buffer[], wanted: FetchPartition): Buffer[] {
   if (!hasOldFormat(version)) return records;
   const magic = version >= FIRST_VERSION_OF_MAGIC_1 ? 1 : 0;
@@ -31,8 +31,15 @@ export function inVersion(version: number, records: Buffer[], wanted: FetchParti
   let bytesLeft = wanted.maxBytes;
   for (const slice of records) {
     if (bytesLeft <= 0) break;
-    const conversion = downConvert(slice, magic, nextOffset, bytesLeft);
-    // Up to v2 no more is given than was asked for, be it a part of a message: the client then asks for more.
+    let conversion: DownConversion;
+    try {
+      conversion = downConvert(slice, magic, nextOffset, bytesLeft);
+    } catch (error) {
+      // The converted records are returned. The next fetch begins with the ones that cannot be converted.
+      if (bytesLeft < wanted.maxBytes) break;
+      throw error;
+    }
+    // Up to v2 an answer is cut at the requested size, even within a message. The client then asks for more.
     const bytesMax = version <= LAST_VERSION_OF_HARD_LIMITS ? bytesLeft : conversion.records.length;
     converted.push(conversion.records.subarray(0, bytesMax));
     bytesLeft -= conversion.records.length;
@@ -46,9 +53,14 @@ export function inVersion(version: number, records: Buffer[], wanted: FetchParti
  * consumer knows its position by the records that it gets: where it stands before transaction markers, or in a gap that
  * compaction has left, an answer without records would leave it there for ever. So it reads, and waits, behind them.
  */
-export async function behindUnreadable(request: FetchRequest, broker: BrokerServices): Promise<FetchRequest> {
+export async function behindUnreadable(
+  request: FetchRequest,
+  broker: BrokerServices,
+  mayRead?: (topic: string) => boolean,
+): Promise<FetchRequest> {
   const topics = await Promise.all(
     request.topics.map(async each => {
+      if (mayRead?.(each.topic) === false) return each;
       const partitions = await Promise.all(
         each.partitions.map(async wanted => {
           const { partition, fetchOffset } = wanted;
@@ -61,7 +73,7 @@ export async function behindUnreadable(request: FetchRequest, broker: BrokerServ
   return { ...request, topics };
 }
 
-/** What is wrong with the partition or its records is for the read itself to say. */
+/** Errors of the partition or its records are left to the read that follows. */
 async function readableFrom(
   topic: string,
   partition: number,
@@ -91,7 +103,7 @@ async function readableFrom(
 
 function isReadable(batch: RecordBatch, offset: Offset): boolean {
   if (batch.isControlBatch || batch.count <= 0) return false;
-  // Only of a batch that begins before it is it not clear.
+  // A batch that begins before the offset may have no record from it on.
   if (batch.baseOffset >= offset) return true;
   for (const record of batch.records()) if (record.offset >= offset) return true;
   return false;

@@ -12,27 +12,36 @@ import {
 } from '../../replication/fetch-params.ts';
 import {
   FINAL_EPOCH,
+  INITIAL_EPOCH,
   type FetchContext,
   NO_SESSION,
   type RequestedPartition,
 } from '../../replication/fetch-session.ts';
 import type { TargetRead } from '../../replication/fetch-target.ts';
 import type { BrokerServices } from '../broker-services.ts';
-import { type Answer, defineHandler, type RequestContext } from '../handler.ts';
-import { leaderIdAndEpoch } from '../partition-metadata.ts';
+import { type Answer, defineHandler } from './handler.ts';
+import type { RequestContext } from '../network/request-context.ts';
+import { leaderIdAndEpoch } from './partition-metadata.ts';
 import { behindUnreadable, hasOldFormat, inVersion } from './01-fetch-old-formats.ts';
 
 const READ_COMMITTED = 1;
-/** The length of an answer, in front of it. */
+/** The size of the length field in front of a response. */
 const LENGTH_BYTES = 4;
-/** The replica id of tools that compare replicas: they read all that any replica has. */
+/** The replica id of tools that compare replicas. They read from any replica, up to the end of its log. */
 const DEBUGGING_CONSUMER = -2;
 const FIRST_VERSION_OF_RACKS = 11;
 const FIRST_VERSION_OF_TOPIC_IDS = 13;
 const FIRST_VERSION_OF_REPLICA_STATE = 15;
 const FIRST_VERSION_OF_CURRENT_LEADER = 12;
 
-/** One partition's part of an answer. */
+/** The errors of partitions for which no log was read. */
+const WITHOUT_LOG: ReadonlySet<number> = new Set([
+  Errors.UNKNOWN_TOPIC_OR_PARTITION,
+  Errors.UNKNOWN_TOPIC_ID,
+  Errors.TOPIC_AUTHORIZATION_FAILED,
+]);
+
+/** The answer for one partition. */
 interface PartitionAnswer {
   readonly wanted: FetchPartition;
   readonly result: FetchPartitionResult;
@@ -55,10 +64,12 @@ export const fetchHandler = defineHandler({
   largeAnswers: true,
   authorize: ['Read Topic', 'ClusterAction Cluster'],
   isExempt: (context, request) => followerIdOf(context, request) !== CONSUMER,
-  handle(context, request, broker) {
+  handle(context, request, broker, rights) {
     const isConsumer = followerIdOf(context, request) === CONSUMER;
-    if (!isConsumer || !hasOldFormat(context.apiVersion)) return serve(context, request, broker);
-    return behindUnreadable(request, broker).then(moved => serve(context, moved, broker));
+    if (!isConsumer && !rights.allows('ClusterAction Cluster')) return refusedFollower(request);
+    const mayRead = isConsumer ? rights.filter('Read Topic') : undefined;
+    if (!isConsumer || !hasOldFormat(context.apiVersion)) return serve(context, request, broker, mayRead);
+    return behindUnreadable(request, broker, mayRead).then(moved => serve(context, moved, broker, mayRead));
   },
   failure(request, errorCode, _message, context) {
     if (context.apiVersion >= 7) return { errorCode };
@@ -77,15 +88,37 @@ export const fetchHandler = defineHandler({
 });
 
 type FetchAnswer = Answer<Input<typeof FetchResponse>>;
+type MayRead = ((topic: string) => boolean) | undefined;
+
+/**
+ * The answer to a client that sends a replica id without the right ClusterAction. It gets no session, and its fetch
+ * offsets do not count as a follower's. An incremental fetch is told to start a new session, which then fails.
+ */
+function refusedFollower({ sessionEpoch, topics }: FetchRequest): FetchAnswer {
+  if (sessionEpoch > INITIAL_EPOCH) return { errorCode: Errors.FETCH_SESSION_ID_NOT_FOUND };
+  return {
+    responses: topics.map(({ topic, topicId, partitions }) => ({
+      topic,
+      topicId,
+      partitions: partitions.map(({ partition }) => ({
+        partitionIndex: partition,
+        errorCode: Errors.TOPIC_AUTHORIZATION_FAILED,
+        highWatermark: -1,
+        records: [],
+      })),
+    })),
+  };
+}
 
 function serve(
   context: RequestContext,
   request: FetchRequest,
   broker: BrokerServices,
+  mayRead: MayRead,
 ): FetchAnswer | Promise<FetchAnswer> {
   const session = openSession(context, request, broker);
   if (session.errorCode !== Errors.NONE) return { errorCode: session.errorCode };
-  const params = paramsOf(context, request, broker);
+  const params = { mayRead, ...paramsOf(context, request, broker) };
   return new Promise(resolve => {
     const cancel = broker.replicaManager.fetch(params, session, reads => {
       const throttleTimeMs = throttleOf(context, params, session, reads, broker);
@@ -94,10 +127,11 @@ function serve(
         return;
       }
       const { sessionId, included } = session.finish(reads);
-      const answers = answersOf(context, included);
-      if (answers instanceof Promise)
-        answers.then(ready => resolve(responseOf(context, sessionId, ready, broker)));
-      else resolve(responseOf(context, sessionId, answers, broker));
+      const answers = included.map(read => answerOf(context, read));
+      context.onSent?.(() => {
+        for (const { result } of included) for (const slice of result.data?.slices ?? []) slice.release();
+      });
+      resolve(responseOf(context, sessionId, answers, broker));
     });
     if (cancel !== undefined) {
       context.onClose(() => {
@@ -153,7 +187,7 @@ function replicaIdOf({ apiVersion }: RequestContext, request: FetchRequest): num
   return apiVersion >= FIRST_VERSION_OF_REPLICA_STATE ? request.replicaState.replicaId : request.replicaId;
 }
 
-/** Whose state the leader keeps; {@link CONSUMER} for everybody else. */
+/** The id of the fetching replica, or {@link CONSUMER} for a client. */
 function followerIdOf(context: RequestContext, request: FetchRequest): number {
   return Math.max(CONSUMER, replicaIdOf(context, request));
 }
@@ -163,7 +197,7 @@ function paramsOf(context: RequestContext, request: FetchRequest, broker: Broker
   const maxBytes = Math.min(
     request.maxBytes,
     broker.config.int('fetch.max.bytes'),
-    // More than its quota has room for would be held back however often it is asked for.
+    // An answer larger than the quota of the client would be held back each time.
     replicaId === CONSUMER ? Math.floor(broker.quotas.fetch.maxValueInWindow(context)) : request.maxBytes,
   );
   const isDebugging = replicaIdOf(context, request) === DEBUGGING_CONSUMER;
@@ -229,44 +263,23 @@ function sizeOf(
   return ofRecords.reduce((size, bytes) => size + bytes, LENGTH_BYTES + writer.size);
 }
 
-/** How many bytes a length takes in the flexible versions: 7 bits each. */
+/** Returns the size of an unsigned varint, bytes. */
 function uvarintBytes(value: number): number {
   let bytes = 1;
   for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) bytes++;
   return bytes;
 }
 
-/** Loads the records of the partitions that go into the answer; at once where all are in memory. */
-function answersOf(
-  context: RequestContext,
-  reads: readonly TargetRead[],
-): PartitionAnswer[] | Promise<PartitionAnswer[]> {
-  let isReady = true;
-  const answers = reads.map(({ target, result }) => {
-    const answer = loadRecords(context, target.wanted, result);
-    if (answer instanceof Promise) isReady = false;
-    return answer;
-  });
-  return isReady ? (answers as PartitionAnswer[]) : Promise.all(answers);
-}
-
-function loadRecords(
-  context: RequestContext,
-  wanted: FetchPartition,
-  result: FetchPartitionResult,
-): PartitionAnswer | Promise<PartitionAnswer> {
-  const slices = result.data?.slices ?? [];
-  const loads = slices.map(slice => slice.load());
-  const convert = (records: Buffer[]): PartitionAnswer => {
-    try {
-      const inFormat = inVersion(context.apiVersion, records, wanted);
-      return { wanted, result, errorCode: result.errorCode, records: inFormat };
-    } catch (error) {
-      return unreadable(wanted, result, error);
-    }
-  };
-  if (loads.every(load => Buffer.isBuffer(load))) return convert(loads as Buffer[]);
-  return Promise.all(loads).then(convert, error => unreadable(wanted, result, error));
+/** The records of one partition, in the format of the request's version. All of them are in memory. */
+function answerOf(context: RequestContext, { target, result }: TargetRead): PartitionAnswer {
+  const { wanted } = target;
+  try {
+    const records = (result.data?.slices ?? []).map(slice => slice.load() as Buffer);
+    const inFormat = inVersion(context.apiVersion, records, wanted);
+    return { wanted, result, errorCode: result.errorCode, records: inFormat };
+  } catch (error) {
+    return unreadable(wanted, result, error);
+  }
 }
 
 function unreadable(wanted: FetchPartition, result: FetchPartitionResult, error: unknown): PartitionAnswer {
@@ -296,15 +309,15 @@ function responseOf(
 
 function partitionOf(context: RequestContext, answer: PartitionAnswer, broker: BrokerServices) {
   const { wanted, result, errorCode, records } = answer;
-  // Kafka has an empty list where it did not come as far as a log, else null for what was not asked.
-  const isUnknown = errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION || errorCode === Errors.UNKNOWN_TOPIC_ID;
+  // Like Kafka: an empty list if no log was read, null if aborted transactions were not requested.
+  const isWithoutLog = WITHOUT_LOG.has(errorCode);
   const partition = {
     partitionIndex: wanted.partition,
     errorCode,
     highWatermark: result.highWatermark,
     lastStableOffset: result.lastStableOffset,
     logStartOffset: result.logStartOffset,
-    abortedTransactions: result.abortedTransactions ?? (isUnknown ? [] : null),
+    abortedTransactions: result.abortedTransactions ?? (isWithoutLog ? [] : null),
     preferredReadReplica: result.preferredReadReplica,
     records,
     ...(result.divergingEpoch === undefined ? {} : { divergingEpoch: result.divergingEpoch }),

@@ -1,31 +1,35 @@
 import type { LeaderEpoch, Offset, Timestamp } from '../../base/int64.ts';
-import type { FetchIsolation } from '../../log/fetch-data-info.ts';
+import type { FetchIsolation } from '../../log/read/fetch-data-info.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { Errors, errorCodeOf, KafkaError } from '../../protocol/errors.ts';
 import { ListOffsetsRequest, ListOffsetsResponse } from '../../protocol/messages/02-list-offsets.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { BrokerServices } from '../broker-services.ts';
-import { defineHandler, type RequestContext } from '../handler.ts';
+import { defineHandler } from './handler.ts';
+import type { RequestContext } from '../network/request-context.ts';
 
 const CONSUMER = -1;
 /** The replica id of tools that compare replicas. */
 const DEBUGGING_CONSUMER = -2;
 const LATEST = -1;
-/** There is no tiered storage that anything could wait for. */
+const MAX_TIMESTAMP = -3;
+/** The timestamp that asks for the first offset not yet in tiered storage, which does not exist here. */
 const EARLIEST_PENDING_UPLOAD = -6;
 const FIRST_VERSION_OF_LEADER_EPOCHS = 4;
 const FIRST_VERSION_OF_OFFSET_NOT_AVAILABLE = 5;
-/** The first version of ListOffsets that knows each of the timestamps with a meaning of their own. */
+/** The first version of ListOffsets that knows each special timestamp. */
 const FIRST_VERSION_OF: ReadonlyMap<Timestamp, number> = new Map([
   [LATEST, 0],
   [-2, 0], // earliest
-  [-3, 7], // of the largest timestamp
+  [MAX_TIMESTAMP, 7],
   [-4, 8], // earliest on a local disk
   [-5, 9], // latest in tiered storage
   [EARLIEST_PENDING_UPLOAD, 11],
 ]);
 
 type RequestedPartition = ListOffsetsRequest['topics'][number]['partitions'][number];
+/** The most look-ups by time in one turn of the event loop. Each may take 0.2 ms. */
+const LOOKUPS_PER_TURN = 16;
 
 interface ListedOffset {
   readonly errorCode: number;
@@ -33,6 +37,10 @@ interface ListedOffset {
   readonly offset: Offset;
   readonly leaderEpoch: LeaderEpoch;
   readonly oldStyleOffsets: Offset[];
+}
+
+interface ListedPartition extends ListedOffset {
+  readonly partitionIndex: number;
 }
 
 const NONE: ListedOffset = { errorCode: 0, timestamp: -1, offset: -1, leaderEpoch: -1, oldStyleOffsets: [] };
@@ -48,7 +56,8 @@ export const listOffsetsHandler = defineHandler({
   request: ListOffsetsRequest,
   response: ListOffsetsResponse,
   authorize: ['Describe Topic'],
-  handle(context, request, broker) {
+  async handle(context, request, broker, rights) {
+    const mayDescribe = rights.filter('Describe Topic');
     const seen = new Set<string>();
     const duplicates = new Set<string>();
     for (const { name, partitions } of request.topics) {
@@ -57,17 +66,27 @@ export const listOffsetsHandler = defineHandler({
         (seen.has(key) ? duplicates : seen).add(key);
       }
     }
-    return {
-      topics: request.topics.map(({ name, partitions }) => ({
-        name,
-        partitions: partitions.map(wanted => ({
-          partitionIndex: wanted.partitionIndex,
-          ...(duplicates.has(`${name}-${wanted.partitionIndex}`)
-            ? { ...NONE, errorCode: Errors.INVALID_REQUEST }
-            : listOne(context, request, name, wanted, broker)),
-        })),
-      })),
-    };
+    const topics: { name: string; partitions: ListedPartition[] }[] = [];
+    let lookups = 0;
+    for (const { name, partitions } of request.topics) {
+      if (mayDescribe?.(name) === false) {
+        topics.push({ name, partitions: partitions.map(forbidden) });
+        continue;
+      }
+      const listed: ListedPartition[] = [];
+      for (const wanted of partitions) {
+        const { partitionIndex, timestamp } = wanted;
+        if (duplicates.has(`${name}-${partitionIndex}`)) {
+          listed.push({ ...NONE, partitionIndex, errorCode: Errors.INVALID_REQUEST });
+          continue;
+        }
+        if (readsRecords(timestamp) && ++lookups % LOOKUPS_PER_TURN === 0)
+          await new Promise<void>(resolve => broker.runtime.timers.soon(resolve));
+        listed.push({ partitionIndex, ...(await listOne(context, request, name, wanted, broker)) });
+      }
+      topics.push({ name, partitions: listed });
+    }
+    return { topics };
   },
   failure: (request, errorCode) => ({
     topics: request.topics.map(({ name, partitions }) => ({
@@ -77,19 +96,28 @@ export const listOffsetsHandler = defineHandler({
   }),
 });
 
+function forbidden({ partitionIndex }: RequestedPartition): ListedPartition {
+  return { ...NONE, partitionIndex, errorCode: Errors.TOPIC_AUTHORIZATION_FAILED };
+}
+
+/** Whether records must be read to find the offset. */
+function readsRecords(timestamp: Timestamp): boolean {
+  return timestamp >= 0 || timestamp === MAX_TIMESTAMP;
+}
+
 /** A follower, or a tool that compares replicas, asks for the end of the log itself. */
 function isolationOf({ replicaId, isolationLevel }: ListOffsetsRequest): FetchIsolation {
   if (replicaId !== CONSUMER) return 'logEnd';
   return isolationLevel === 1 ? 'txnCommitted' : 'highWatermark';
 }
 
-function listOne(
+async function listOne(
   context: RequestContext,
   request: ListOffsetsRequest,
   topic: string,
   wanted: RequestedPartition,
   broker: BrokerServices,
-): ListedOffset {
+): Promise<ListedOffset> {
   try {
     const { timestamp } = wanted;
     const isolation = isolationOf(request);
@@ -107,7 +135,7 @@ function listOne(
     }
     if (timestamp === EARLIEST_PENDING_UPLOAD) return NONE;
     if (timestamp === LATEST && isolation !== 'logEnd') checkOffsetsAreKnown(context, partition, log);
-    const found = log.fetchOffsetByTimestamp(timestamp, isolation);
+    const found = await log.fetchOffsetByTimestamp(timestamp, isolation);
     if (found === undefined) {
       if (isolation !== 'logEnd') checkOffsetsAreKnown(context, partition, log);
       return NONE;
@@ -134,7 +162,7 @@ function checkOffsetsAreKnown(context: RequestContext, partition: Partition, log
   );
 }
 
-/** v0: the newest first, the high watermark standing for the end of the log. */
+/** The answer of v0: the start offsets of segments, newest first. The high watermark replaces those above it. */
 function segmentStarts(log: UnifiedLog, timestamp: Timestamp, maxCount: number): Offset[] {
   const { highWatermark } = log;
   const offsets = log.legacyFetchOffsetsBefore(timestamp, maxCount);

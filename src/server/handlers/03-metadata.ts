@@ -6,11 +6,13 @@ import type { TopicImage } from '../../metadata/topics-image.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { MetadataRequest, MetadataResponse } from '../../protocol/messages/03-metadata.ts';
 import type { Input } from '../../protocol/schema.ts';
-import { CLUSTER_OPERATIONS, TOPIC_OPERATIONS } from '../authorized-operations.ts';
 import type { BrokerServices } from '../broker-services.ts';
-import { defineHandler, type RequestContext } from '../handler.ts';
-import { endpointForClient, PartitionDescriber } from '../partition-metadata.ts';
+import { defineHandler } from './handler.ts';
+import type { RequestContext } from '../network/request-context.ts';
+import { endpointForClient, PartitionDescriber } from './partition-metadata.ts';
+import type { Rights } from './rights.ts';
 
+type MetadataRights = Rights<'Describe Topic' | 'Create Topic' | 'Create Cluster' | 'Describe Cluster'>;
 type TopicResponse = NonNullable<Input<typeof MetadataResponse>['topics']>[number];
 
 /**
@@ -22,7 +24,7 @@ export const metadata = defineHandler({
   request: MetadataRequest,
   response: MetadataResponse,
   authorize: ['Describe Topic', 'Create Topic', 'Create Cluster', 'Describe Cluster'],
-  handle(context, request, broker) {
+  handle(context, request, broker, rights) {
     const { apiVersion } = context;
     checkTopics(request, apiVersion);
     const image = broker.metadata();
@@ -30,11 +32,11 @@ export const metadata = defineHandler({
     return {
       brokers,
       clusterId: broker.clusterId,
-      // Brokers pass on what the controller must decide: any of them may be called the controller.
+      // Brokers forward requests for the controller, so the answer may name any of them as the controller.
       controllerId: brokers.length === 0 ? -1 : brokers[broker.runtime.random.below(brokers.length)]!.nodeId,
-      topics: topicsOf(context, request, broker, image),
+      topics: topicsOf(context, request, broker, image, rights),
       ...(request.includeClusterAuthorizedOperations
-        ? { clusterAuthorizedOperations: CLUSTER_OPERATIONS }
+        ? { clusterAuthorizedOperations: clusterOperations(rights) }
         : {}),
     };
   },
@@ -48,7 +50,7 @@ export const metadata = defineHandler({
   }),
 });
 
-/** Versions 10 and 11 carry topic ids that no broker of their time could answer. */
+/** Versions 10 and 11 have a field for topic ids, which brokers support only from version 12 on. */
 function checkTopics({ topics }: MetadataRequest, apiVersion: number): void {
   if (topics === null || apiVersion >= 12) return;
   for (const { name, topicId } of topics) {
@@ -72,20 +74,25 @@ function reachableBrokers(cluster: ClusterImage, context: RequestContext, servic
 }
 
 function topicsOf(
-  { apiVersion, listenerName }: RequestContext,
+  context: RequestContext,
   request: MetadataRequest,
   broker: BrokerServices,
   image: MetadataImage,
+  rights: MetadataRights,
 ): TopicResponse[] {
+  const { apiVersion, listenerName } = context;
   const describer = new PartitionDescriber(image.cluster, listenerName, {
     leaveOutUnreachable: apiVersion === 0,
     tellMissingListener: apiVersion >= 6,
   });
-  const withOperations = request.includeTopicAuthorizedOperations;
+  const describe = (topic: TopicImage): TopicResponse =>
+    withOperations(rights, request, describeTopic(topic, describer));
   const wanted = request.topics;
   const answers: TopicResponse[] = [];
   if (wanted === null || (apiVersion === 0 && wanted.length === 0)) {
-    for (const topic of image.topics.topics()) answers.push(describe(topic, describer, withOperations));
+    for (const topic of image.topics.topics()) {
+      if (rights.allowsQuietly('Describe Topic', topic.name)) answers.push(describe(topic));
+    }
     return answers;
   }
 
@@ -94,31 +101,56 @@ function topicsOf(
   if (ids.size > 0) {
     for (const topicId of ids) {
       const topic = image.topics.topicById(topicId);
-      answers.push(
-        topic === undefined
-          ? { errorCode: Errors.UNKNOWN_TOPIC_ID, name: null, topicId }
-          : describe(topic, describer, withOperations),
-      );
+      if (topic === undefined) answers.push({ errorCode: Errors.UNKNOWN_TOPIC_ID, name: null, topicId });
+      else if (rights.allows('Describe Topic', topic.name)) answers.push(describe(topic));
+      else answers.push({ errorCode: Errors.TOPIC_AUTHORIZATION_FAILED, name: null, topicId });
     }
     return answers;
   }
 
+  const mayCreate = request.allowAutoTopicCreation && broker.config.boolean('auto.create.topics.enable');
   const missing: string[] = [];
-  // A name is null only beside an id, or in a request that asks for nothing.
+  // Names are null only in entries with a topic id.
   const names = new Set(wanted.map(topic => topic.name).filter(name => name !== null));
   for (const name of names) {
+    if (!rights.allows('Describe Topic', name)) {
+      // The answer does not reveal whether the topic exists.
+      answers.push({ ...failed(name, Errors.TOPIC_AUTHORIZATION_FAILED), isInternal: false });
+      continue;
+    }
     const topic = image.topics.topic(name);
-    if (topic !== undefined) answers.push(describe(topic, describer, withOperations));
-    else if (topicNameProblem(name) === undefined) missing.push(name);
-    else answers.push(failed(name, Errors.INVALID_TOPIC_EXCEPTION));
+    if (topic !== undefined) answers.push(describe(topic));
+    else missing.push(name);
   }
-  for (const name of missing) answers.push(failed(name, Errors.UNKNOWN_TOPIC_OR_PARTITION));
-  const mayCreate = request.allowAutoTopicCreation && broker.config.boolean('auto.create.topics.enable');
-  if (mayCreate && missing.length > 0) broker.autoCreateTopics(missing);
+  const created: string[] = [];
+  for (const name of missing) {
+    if (mayCreate && !rights.allowsQuietly('Create Cluster') && !rights.allows('Create Topic', name)) {
+      answers.push(failed(name, Errors.TOPIC_AUTHORIZATION_FAILED));
+      continue;
+    }
+    const isValid = topicNameProblem(name) === undefined;
+    const errorCode = isValid ? Errors.UNKNOWN_TOPIC_OR_PARTITION : Errors.INVALID_TOPIC_EXCEPTION;
+    answers.push(withOperations(rights, request, failed(name, errorCode)));
+    if (isValid) created.push(name);
+  }
+  if (mayCreate && created.length > 0) broker.autoCreateTopics(created, context);
   return answers;
 }
 
-function describe(topic: TopicImage, describer: PartitionDescriber, withOperations: boolean): TopicResponse {
+function clusterOperations(rights: MetadataRights): number {
+  return rights.allows('Describe Cluster') ? rights.operationsOn('Cluster') : 0;
+}
+
+function withOperations(
+  rights: MetadataRights,
+  { includeTopicAuthorizedOperations }: MetadataRequest,
+  topic: TopicResponse,
+): TopicResponse {
+  if (!includeTopicAuthorizedOperations) return topic;
+  return { ...topic, topicAuthorizedOperations: rights.operationsOn('Topic', topic.name!) };
+}
+
+function describeTopic(topic: TopicImage, describer: PartitionDescriber): TopicResponse {
   return {
     errorCode: Errors.NONE,
     name: topic.name,
@@ -128,11 +160,10 @@ function describe(topic: TopicImage, describer: PartitionDescriber, withOperatio
       partitionIndex,
       ...describer.describe(partition),
     })),
-    ...(withOperations ? { topicAuthorizedOperations: TOPIC_OPERATIONS } : {}),
   };
 }
 
-/** A client that asked for a topic which is being created now asks again. */
+/** The answer for a topic that cannot be described. Clients retry if the topic is being created. */
 function failed(name: string, errorCode: number): TopicResponse {
   return { errorCode, name, topicId: ZERO_UUID, isInternal: isInternalTopic(name) };
 }

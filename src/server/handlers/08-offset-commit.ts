@@ -1,9 +1,9 @@
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { OffsetCommitRequest, OffsetCommitResponse } from '../../protocol/messages/08-offset-commit.ts';
-import { CommittedTopics, failedTopics } from '../committed-topics.ts';
-import { defineHandler } from '../handler.ts';
+import { CommittedTopics, failedTopics } from '../broker/committed-topics.ts';
+import { defineHandler } from './handler.ts';
 
-/** Topics have ids instead of names from here on. */
+/** The first version with topic ids in place of names. */
 const TOPIC_ID_MIN_VERSION = 10;
 
 /**
@@ -19,11 +19,13 @@ export const offsetCommit = defineHandler({
   request: OffsetCommitRequest,
   response: OffsetCommitResponse,
   authorize: ['Read Group', 'Read Topic'],
-  handle({ apiVersion }, request, broker) {
+  handle({ apiVersion }, request, broker, rights) {
     if (apiVersion === 0) {
       throw new KafkaError(Errors.UNSUPPORTED_VERSION, 'offsets of version 0 were kept in ZooKeeper');
     }
-    const topics = new CommittedTopics(request.topics, apiVersion >= TOPIC_ID_MIN_VERSION, broker.metadata());
+    rights.require('Read Group', request.groupId);
+    const byId = apiVersion >= TOPIC_ID_MIN_VERSION;
+    const topics = new CommittedTopics(request.topics, byId, broker.metadata(), rights.filter('Read Topic'));
     const { present } = topics;
     if (present.length === 0) return { topics: topics.answer([]) };
     return broker.groupCoordinator

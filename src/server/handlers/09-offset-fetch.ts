@@ -5,15 +5,16 @@ import { errorCodeOf, Errors, KafkaError } from '../../protocol/errors.ts';
 import { OffsetFetchRequest, OffsetFetchResponse } from '../../protocol/messages/09-offset-fetch.ts';
 import type { Input } from '../../protocol/schema.ts';
 import type { BrokerServices } from '../broker-services.ts';
-import { defineHandler } from '../handler.ts';
+import { defineHandler } from './handler.ts';
+import type { Rights } from './rights.ts';
 
 type Answer = Input<typeof OffsetFetchResponse>;
 
-/** An error of the group has a field of its own from here on. */
+/** The first version with an error code for the group. */
 const TOP_LEVEL_ERROR_MIN_VERSION = 2;
-/** A request may ask for several groups from here on. */
+/** The first version that can ask for several groups. */
 const GROUPS_MIN_VERSION = 8;
-/** Topics have ids instead of names from here on. */
+/** The first version with topic ids in place of names. */
 const TOPIC_ID_MIN_VERSION = 10;
 const INVALID_OFFSET = -1;
 
@@ -29,12 +30,12 @@ export const offsetFetch = defineHandler({
   request: OffsetFetchRequest,
   response: OffsetFetchResponse,
   authorize: ['Describe Group', 'Describe Topic'],
-  handle({ apiVersion }, request, broker) {
+  handle({ apiVersion }, request, broker, rights) {
     if (apiVersion === 0) {
       throw new KafkaError(Errors.UNSUPPORTED_VERSION, 'offsets of version 0 were kept in ZooKeeper');
     }
     const fetches = groupsOf(request, apiVersion).map(group =>
-      fetchGroup(group, request.requireStable, apiVersion, broker),
+      fetchGroup(group, request.requireStable, apiVersion, broker, rights),
     );
     return Promise.all(fetches).then(groups =>
       apiVersion >= GROUPS_MIN_VERSION ? { groups } : singleAnswer(groups[0]!, request, apiVersion),
@@ -52,50 +53,68 @@ function groupsOf(request: OffsetFetchRequest, apiVersion: number): OffsetFetchG
   return [{ groupId: request.groupId, memberId: null, memberEpoch: -1, topics }];
 }
 
-/** Never rejects: an error is the group's own. */
+/** Never rejects. An error is returned in the answer for the group. */
 async function fetchGroup(
   group: OffsetFetchGroup,
   requireStable: boolean,
   apiVersion: number,
   broker: BrokerServices,
+  rights: Rights<'Describe Group' | 'Describe Topic'>,
 ): Promise<OffsetFetchGroupAnswer> {
-  const { groupId } = group;
+  const { groupId, topics } = group;
+  const byId = apiVersion >= TOPIC_ID_MIN_VERSION;
   try {
-    if (apiVersion < TOPIC_ID_MIN_VERSION)
-      return await broker.groupCoordinator.fetchOffsets(group, requireStable);
-    return group.topics === null
-      ? withTopicIds(await broker.groupCoordinator.fetchOffsets(group, requireStable), broker.metadata())
-      : await fetchById(group, group.topics, requireStable, broker);
+    rights.require('Describe Group', groupId);
+    const mayDescribe = rights.filter('Describe Topic');
+    if (topics !== null) {
+      return byId || mayDescribe !== undefined
+        ? await fetchSome(group, topics, requireStable, broker, byId, mayDescribe)
+        : await broker.groupCoordinator.fetchOffsets(group, requireStable);
+    }
+    const all = await broker.groupCoordinator.fetchOffsets(group, requireStable);
+    const visible = all.topics?.filter(({ name }) => rights.allowsQuietly('Describe Topic', name)) ?? [];
+    const answer = { ...all, topics: visible };
+    return byId ? withTopicIds(answer, broker.metadata()) : answer;
   } catch (error) {
     return { groupId, errorCode: errorCodeOf(error) };
   }
 }
 
-async function fetchById(
+/** Asks the coordinator for the topics that are known, by their ids, and that the client may see. */
+async function fetchSome(
   group: OffsetFetchGroup,
   topics: NonNullable<OffsetFetchGroup['topics']>,
   requireStable: boolean,
   broker: BrokerServices,
+  byId: boolean,
+  mayDescribe: ((topic: string) => boolean) | undefined,
 ): Promise<OffsetFetchGroupAnswer> {
   const image = broker.metadata();
-  const named = topics.map(topic => ({ ...topic, name: image.topics.topicById(topic.topicId)?.name ?? '' }));
-  const known = named.filter(topic => topic.name !== '');
-  const answer = await broker.groupCoordinator.fetchOffsets({ ...group, topics: known }, requireStable);
+  const resolved = topics.map(topic => {
+    const name = byId ? image.topics.topicById(topic.topicId)?.name : topic.name;
+    let refusal: number | undefined;
+    if (name === undefined) refusal = Errors.UNKNOWN_TOPIC_ID;
+    else if (mayDescribe?.(name) === false) refusal = Errors.TOPIC_AUTHORIZATION_FAILED;
+    return { topic: { ...topic, name: name ?? '' }, refusal };
+  });
+  const asked = resolved.filter(({ refusal }) => refusal === undefined).map(({ topic }) => topic);
+  const answer = await broker.groupCoordinator.fetchOffsets({ ...group, topics: asked }, requireStable);
   let next = 0;
   return {
     ...answer,
-    topics: named.map(({ name, topicId, partitionIndexes }) =>
-      name !== ''
+    topics: resolved.map(({ topic: { topicId, partitionIndexes }, refusal }, index) =>
+      refusal === undefined
         ? answer.topics![next++]!
         : {
+            name: topics[index]!.name,
             topicId,
-            partitions: partitionIndexes.map(index => failedPartition(index, Errors.UNKNOWN_TOPIC_ID)),
+            partitions: partitionIndexes.map(partition => failedPartition(partition, refusal)),
           },
     ),
   };
 }
 
-/** Offsets of topics that are gone have no id to be told by: they are left out. */
+/** Leaves out the offsets of deleted topics, because they have no topic id. */
 function withTopicIds(answer: OffsetFetchGroupAnswer, image: MetadataImage): OffsetFetchGroupAnswer {
   const topics = [];
   for (const topic of answer.topics ?? []) {
@@ -105,7 +124,7 @@ function withTopicIds(answer: OffsetFetchGroupAnswer, image: MetadataImage): Off
   return { ...answer, topics };
 }
 
-/** The answer of the versions that know only one group. */
+/** The answer in versions that ask for one group. */
 function singleAnswer(
   group: OffsetFetchGroupAnswer,
   request: OffsetFetchRequest,

@@ -1,3 +1,5 @@
+import { isSharePartitionKey } from '../../coordinator/share/share-state-apis.ts';
+import { NO_LEADER } from '../../metadata/partition-registration.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, errorName, KafkaError } from '../../protocol/errors.ts';
 import {
@@ -5,13 +7,15 @@ import {
   FindCoordinatorResponse,
 } from '../../protocol/messages/10-find-coordinator.ts';
 import type { BrokerServices } from '../broker-services.ts';
-import { defineHandler, type RequestContext } from '../handler.ts';
-import { endpointForClient } from '../partition-metadata.ts';
+import { defineHandler } from './handler.ts';
+import type { RequestContext } from '../network/request-context.ts';
+import { endpointForClient } from './partition-metadata.ts';
+import type { Rights } from './rights.ts';
 
 const CoordinatorType = { GROUP: 0, TRANSACTION: 1, SHARE: 2 } as const;
-/** A request may ask for several keys from here on. */
+/** The first version that can ask for several keys. */
 const BATCH_MIN_VERSION = 4;
-/** Share coordinators exist from here on. */
+/** The first version that can ask for share coordinators. */
 const SHARE_MIN_VERSION = 6;
 const NO_NODE = { nodeId: -1, host: '', port: -1 };
 
@@ -20,26 +24,27 @@ const NO_NODE = { nodeId: -1, host: '', port: -1 };
  * transactions end with TRANSACTION_ABORTABLE, v6 adds share groups.
  *
  * The coordinator of a group is the leader of its partition of `__consumer_offsets`, that of a transactional id the
- * leader of its partition of `__transaction_state`; the topics are created when the first client asks. Coordinators of
- * share groups do not exist: COORDINATOR_NOT_AVAILABLE.
+ * leader of its partition of `__transaction_state`, that of a share partition (`groupId:topicId:partition`) the leader
+ * of its partition of `__share_group_state`; the topics are created when somebody asks first. From v1 on, a client that
+ * has to wait is told what for.
  */
 export const findCoordinator = defineHandler({
   request: FindCoordinatorRequest,
   response: FindCoordinatorResponse,
   authorize: ['Describe Group', 'Describe TransactionalId', 'ClusterAction Cluster'],
-  handle(context, request, broker) {
+  handle(context, request, broker, rights) {
     const { apiVersion } = context;
     const { keyType } = request;
     if (keyType < CoordinatorType.GROUP || keyType > CoordinatorType.SHARE) {
       throw new KafkaError(Errors.INVALID_REQUEST, `${keyType} is not a type of coordinator`);
     }
     if (apiVersion < BATCH_MIN_VERSION) {
-      const found = find(context, keyType, request.key, broker);
-      return { ...found, errorMessage: errorName(found.errorCode) };
+      const found = find(context, keyType, request.key, broker, rights);
+      return { errorMessage: errorName(found.errorCode), ...found };
     }
     const coordinators = request.coordinatorKeys.map(key => ({
       key,
-      ...find(context, keyType, key, broker),
+      ...find(context, keyType, key, broker, rights),
     }));
     return { coordinators };
   },
@@ -53,23 +58,61 @@ export const findCoordinator = defineHandler({
   },
 });
 
-function find(context: RequestContext, keyType: number, key: string, broker: BrokerServices) {
+function find(
+  context: RequestContext,
+  keyType: number,
+  key: string,
+  broker: BrokerServices,
+  rights: Rights<'Describe Group' | 'Describe TransactionalId' | 'ClusterAction Cluster'>,
+) {
+  if (keyType === CoordinatorType.GROUP && !rights.allows('Describe Group', key)) {
+    return { errorCode: Errors.GROUP_AUTHORIZATION_FAILED, ...NO_NODE };
+  }
+  if (keyType === CoordinatorType.TRANSACTION && !rights.allows('Describe TransactionalId', key)) {
+    return { errorCode: Errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED, ...NO_NODE };
+  }
   if (keyType === CoordinatorType.SHARE && context.apiVersion < SHARE_MIN_VERSION) {
     return { errorCode: Errors.INVALID_REQUEST, ...NO_NODE };
   }
-  const unavailable = { errorCode: Errors.COORDINATOR_NOT_AVAILABLE, ...NO_NODE };
-  if (keyType === CoordinatorType.SHARE) return unavailable;
-  const isGroup = keyType === CoordinatorType.GROUP;
-  const name = isGroup ? InternalTopic.CONSUMER_OFFSETS : InternalTopic.TRANSACTION_STATE;
-  const coordinator = isGroup ? broker.groupCoordinator : broker.transactionCoordinator;
+  if (keyType === CoordinatorType.SHARE) {
+    rights.require('ClusterAction Cluster');
+    if (!isSharePartitionKey(key)) return { errorCode: Errors.INVALID_REQUEST, ...NO_NODE };
+  }
+  const unavailable = (errorMessage: string) => ({
+    errorCode: Errors.COORDINATOR_NOT_AVAILABLE,
+    errorMessage,
+    ...NO_NODE,
+  });
+  const { name, coordinator } = coordinatorOf(keyType, broker);
   const { topics, cluster } = broker.metadata();
   const topic = topics.topic(name);
   if (topic === undefined) {
-    broker.autoCreateTopics([name]);
-    return unavailable;
+    broker.autoCreateTopics([name], context);
+    const failure = broker.topicCreationFailure(name);
+    return unavailable(
+      failure === undefined ? `${name} is being created` : `${name} cannot be created: ${failure}`,
+    );
   }
-  const leader = topic.partitions[coordinator.partitionFor(key)]?.leader ?? -1;
+  const partition = coordinator.partitionFor(key);
+  const leader = topic.partitions[partition]?.leader ?? NO_LEADER;
   const endpoint = endpointForClient(broker, context, cluster.broker(leader));
-  if (endpoint === undefined) return unavailable;
+  if (endpoint === undefined) {
+    return unavailable(
+      leader === NO_LEADER
+        ? `${name}-${partition} has no leader: none of its replicas is in sync and running`
+        : `broker ${leader}, which leads ${name}-${partition}, cannot be reached on listener ${context.listenerName}`,
+    );
+  }
   return { errorCode: Errors.NONE, nodeId: leader, host: endpoint.host, port: endpoint.port };
+}
+
+function coordinatorOf(keyType: number, broker: BrokerServices) {
+  switch (keyType) {
+    case CoordinatorType.GROUP:
+      return { name: InternalTopic.CONSUMER_OFFSETS, coordinator: broker.groupCoordinator };
+    case CoordinatorType.TRANSACTION:
+      return { name: InternalTopic.TRANSACTION_STATE, coordinator: broker.transactionCoordinator };
+    default:
+      return { name: InternalTopic.SHARE_GROUP_STATE, coordinator: broker.shareCoordinator };
+  }
 }

@@ -1,9 +1,9 @@
 import { JoinGroupRequest, JoinGroupResponse } from '../../protocol/messages/11-join-group.ts';
-import { defineHandler } from '../handler.ts';
+import { defineHandler } from './handler.ts';
 
-/** There is no rebalance timeout of its own before. */
+/** The first version with a rebalance timeout. */
 const REBALANCE_TIMEOUT_MIN_VERSION = 1;
-/** The protocol's name may be null from here on. */
+/** The first version in which the protocol name may be null. */
 const NULL_PROTOCOL_NAME_MIN_VERSION = 7;
 
 /**
@@ -17,7 +17,8 @@ export const joinGroup = defineHandler({
   request: JoinGroupRequest,
   response: JoinGroupResponse,
   authorize: ['Read Group'],
-  handle({ apiVersion, clientId, clientAddress }, request, broker) {
+  handle({ apiVersion, clientId, clientAddress }, request, broker, rights) {
+    rights.require('Read Group', request.groupId);
     const member = { apiVersion, clientId: clientId ?? '', clientHost: `/${clientAddress}` };
     const { sessionTimeoutMs } = request;
     const wanted =

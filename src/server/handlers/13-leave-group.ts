@@ -1,8 +1,8 @@
 import { Errors } from '../../protocol/errors.ts';
 import { LeaveGroupRequest, LeaveGroupResponse } from '../../protocol/messages/13-leave-group.ts';
-import { defineHandler } from '../handler.ts';
+import { defineHandler } from './handler.ts';
 
-/** Several members may leave at once from here on. */
+/** The first version in which several members can leave at once. */
 const MEMBERS_MIN_VERSION = 3;
 
 /**
@@ -12,7 +12,8 @@ export const leaveGroup = defineHandler({
   request: LeaveGroupRequest,
   response: LeaveGroupResponse,
   authorize: ['Read Group'],
-  handle({ apiVersion }, request, broker) {
+  handle({ apiVersion }, request, broker, rights) {
+    rights.require('Read Group', request.groupId);
     if (apiVersion >= MEMBERS_MIN_VERSION) return broker.groupCoordinator.leaveGroup(request);
     const members = [{ memberId: request.memberId, groupInstanceId: null, reason: null }];
     return broker.groupCoordinator.leaveGroup({ ...request, members }).then(answer => ({

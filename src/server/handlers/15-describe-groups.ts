@@ -1,7 +1,6 @@
 import { Errors } from '../../protocol/errors.ts';
 import { DescribeGroupsRequest, DescribeGroupsResponse } from '../../protocol/messages/15-describe-groups.ts';
-import { GROUP_OPERATIONS } from '../authorized-operations.ts';
-import { defineHandler } from '../handler.ts';
+import { defineHandler } from './handler.ts';
 
 /**
  * DescribeGroups, v0 to v6. v1 adds the throttle time, v3 what the client may do, v4 static members, v5 is flexible,
@@ -11,16 +10,19 @@ export const describeGroups = defineHandler({
   request: DescribeGroupsRequest,
   response: DescribeGroupsResponse,
   authorize: ['Describe Group'],
-  handle({ apiVersion }, request, broker) {
-    const groups = broker.groupCoordinator.describeGroups(request.groups, apiVersion);
-    if (!request.includeAuthorizedOperations) return { groups };
-    return {
-      groups: groups.map(group =>
-        (group.errorCode ?? Errors.NONE) === Errors.NONE
-          ? { ...group, authorizedOperations: GROUP_OPERATIONS }
+  handle({ apiVersion }, request, broker, rights) {
+    const mayDescribe = rights.filter('Describe Group');
+    const visible = request.groups.filter(groupId => mayDescribe?.(groupId) !== false);
+    const hidden = request.groups.filter(groupId => mayDescribe?.(groupId) === false);
+    const groups = broker.groupCoordinator
+      .describeGroups(visible, apiVersion)
+      .map((group, index) =>
+        request.includeAuthorizedOperations && (group.errorCode ?? Errors.NONE) === Errors.NONE
+          ? { ...group, authorizedOperations: rights.operationsOn('Group', visible[index]) }
           : group,
-      ),
-    };
+      );
+    const errorCode = Errors.GROUP_AUTHORIZATION_FAILED;
+    return { groups: [...groups, ...hidden.map(groupId => ({ groupId, errorCode }))] };
   },
   failure: (request, errorCode) => ({
     groups: request.groups.map(groupId => ({ groupId, errorCode })),

@@ -1,33 +1,48 @@
+import { SOFTWARE_NAME } from '../../client/client-connection.ts';
+import { ApiKeys } from '../../protocol/api-keys.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { ApiVersionsRequest, ApiVersionsResponse } from '../../protocol/messages/18-api-versions.ts';
 import { FeatureName, SUPPORTED_FEATURES } from '../../metadata/features.ts';
-import { defineNodeHandler } from '../handler.ts';
+import { defineNodeHandler } from './handler.ts';
 
 /** What a client may call itself (KIP-511). */
-const SOFTWARE_NAME = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
+const NAME_PATTERN = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
+
+/** The keys of our own APIs, which only our own clients are told of. */
+const OWN_APIS_FROM = 30_000;
+
+/** Apache Kafka 4.4 added this API, together with version 5. */
+const NEWEST_API = ApiKeys.UNREGISTER_CONTROLLER;
 
 /**
  * ApiVersions, 0 to 5. v1 the throttle time; v3 the client's software name and the cluster's features; v4 features
- * whose lowest level is 0 (older clients cannot read those); v5 the cluster and node that the client means to reach.
- * A newer version is answered by the router before any handler.
+ * whose lowest level is 0 (older clients cannot read those); v5 the cluster and node that the client means to reach,
+ * both or neither. A newer version is answered by the router before any handler.
  */
 export const apiVersions = defineNodeHandler({
   request: ApiVersionsRequest,
   response: ApiVersionsResponse,
   authorize: [],
-  handle({ apiVersion }, request, node) {
+  handle(context, request, node) {
+    const { apiVersion, listenerKind } = context;
     if (apiVersion >= 3) {
       const { clientSoftwareName, clientSoftwareVersion } = request;
-      if (!SOFTWARE_NAME.test(clientSoftwareName) || !SOFTWARE_NAME.test(clientSoftwareVersion)) {
+      if (!NAME_PATTERN.test(clientSoftwareName) || !NAME_PATTERN.test(clientSoftwareVersion)) {
         throw new KafkaError(
           Errors.INVALID_REQUEST,
           'the name or version of the client software is not well formed',
         );
       }
+      context.identify?.({ name: clientSoftwareName, version: clientSoftwareVersion });
     }
-    const wrongCluster = request.clusterId !== null && request.clusterId !== node.clusterId;
-    const wrongNode = request.nodeId !== -1 && request.nodeId !== node.nodeId;
-    if (wrongCluster || wrongNode) {
+    const { clusterId, nodeId } = request;
+    const namesNode = nodeId !== -1;
+    if ((clusterId !== null) !== namesNode) {
+      throw new KafkaError(Errors.INVALID_REQUEST, 'a cluster id needs a node id beside it, and the reverse');
+    }
+    // Only brokers compare them, as in Apache Kafka.
+    const isCompared = namesNode && listenerKind === 'broker';
+    if (isCompared && (clusterId !== node.clusterId || nodeId !== node.nodeId)) {
       throw new KafkaError(
         Errors.REBOOTSTRAP_REQUIRED,
         'this is not the node that the client means to reach',
@@ -35,8 +50,11 @@ export const apiVersions = defineNodeHandler({
     }
 
     const apiKeys = [];
-    for (const { apiKey, minVersion, maxVersion } of node.apis.all()) {
-      apiKeys.push({ apiKey, minVersion, maxVersion });
+    for (const { apiKey, minVersion, maxVersion, refusal } of node.apis.all()) {
+      if (apiKey >= OWN_APIS_FROM && request.clientSoftwareName !== SOFTWARE_NAME) continue;
+      // kafka-python fails on an API that it does not know.
+      if (apiKey === NEWEST_API && apiVersion < 5) continue;
+      if (refusal === undefined || refusal.isAdvertised) apiKeys.push({ apiKey, minVersion, maxVersion });
     }
     const supportedFeatures = [];
     for (const [name, { min, max }] of SUPPORTED_FEATURES) {

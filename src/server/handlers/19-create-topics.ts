@@ -1,5 +1,10 @@
+import type { CreatableTopicResult } from '../../controller/topic-control-manager.ts';
+import { InternalTopic } from '../../metadata/topic-name.ts';
+import { Errors } from '../../protocol/errors.ts';
 import { CreateTopicsRequest, CreateTopicsResponse } from '../../protocol/messages/19-create-topics.ts';
-import { defineControllerHandler } from '../handler.ts';
+import { allowedTopics } from './allowed-topics.ts';
+import { defineControllerHandler } from './handler.ts';
+import { authorizationError } from './rights.ts';
 
 const FIRST_STRICT_VERSION = 6;
 
@@ -11,13 +16,34 @@ export const createTopics = defineControllerHandler({
   request: CreateTopicsRequest,
   response: CreateTopicsResponse,
   authorize: ['Create Cluster', 'Create Topic', 'DescribeConfigs Topic'],
-  async handle(context, request, { controller, quotas }) {
+  async handle(context, request, { controller, quotas }, rights) {
     const quota = quotas.mutationQuota(context, FIRST_STRICT_VERSION);
-    const topics = await controller.createTopics(request, partitions => quota.apply(partitions));
+    const mayCreateAny = rights.allowsQuietly('Create Cluster');
+    const { allowed, refused } = allowedTopics(
+      request.topics,
+      // The controller refuses the name of the metadata log with an error of its own.
+      name => mayCreateAny || name === InternalTopic.CLUSTER_METADATA || rights.allows('Create Topic', name),
+    );
+    const created = await controller.createTopics({ ...request, topics: allowed }, partitions =>
+      quota.apply(partitions),
+    );
+    const topics = created.map(topic =>
+      topic.errorCode !== Errors.NONE || rights.allowsQuietly('DescribeConfigs Topic', topic.name)
+        ? topic
+        : withoutConfigs(topic),
+    );
     return {
       throttleTimeMs: quota.throttleTimeMs,
-      // What only newer versions carry is left out of the answer to an older one.
-      topics: context.apiVersion >= 5 ? topics : topics.map(topic => ({ ...topic, configs: [] })),
+      // Older versions have no field for the configuration.
+      topics: [
+        ...(context.apiVersion >= 5 ? topics : topics.map(topic => ({ ...topic, configs: [] }))),
+        ...refused.map(({ name }) => ({
+          name,
+          errorCode: Errors.TOPIC_AUTHORIZATION_FAILED,
+          errorMessage: authorizationError('Create Topic', context.principal).message,
+          configs: [],
+        })),
+      ],
     };
   },
   failure(request, errorCode, errorMessage) {
@@ -25,3 +51,14 @@ export const createTopics = defineControllerHandler({
     return { topics: [...names].map(name => ({ name, errorCode, errorMessage, configs: [] })) };
   },
 });
+
+/** The answer for a topic whose configuration the client may not see. */
+function withoutConfigs(topic: CreatableTopicResult): CreatableTopicResult {
+  return {
+    ...topic,
+    topicConfigErrorCode: Errors.TOPIC_AUTHORIZATION_FAILED,
+    numPartitions: -1,
+    replicationFactor: -1,
+    configs: [],
+  };
+}

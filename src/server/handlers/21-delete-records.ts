@@ -1,17 +1,22 @@
 import type { Offset } from '../../base/int64.ts';
+import { Errors } from '../../protocol/errors.ts';
 import { DeleteRecordsRequest, DeleteRecordsResponse } from '../../protocol/messages/21-delete-records.ts';
-import { defineHandler } from '../handler.ts';
+import { defineHandler } from './handler.ts';
+
+const FORBIDDEN = { lowWatermark: -1, errorCode: Errors.TOPIC_AUTHORIZATION_FAILED };
 
 /** DeleteRecords, v0 to v2 (KIP-107). v1 is as v0; v2 is flexible. */
 export const deleteRecords = defineHandler({
   request: DeleteRecordsRequest,
   response: DeleteRecordsResponse,
   authorize: ['Delete Topic'],
-  handle(_context, { topics, timeoutMs }, broker) {
+  handle(_context, { topics, timeoutMs }, broker, rights) {
     const offsets = offsetsOf(topics);
-    const entries = Array.from(offsets, ([topic, partitions]) =>
+    const mayDelete = rights.filter('Delete Topic');
+    const allowed = Array.from(offsets).filter(([topic]) => mayDelete?.(topic) !== false);
+    const entries = allowed.flatMap(([topic, partitions]) =>
       Array.from(partitions, ([partition, offset]) => ({ topicPartition: { topic, partition }, offset })),
-    ).flat();
+    );
     return new Promise(resolve => {
       broker.replicaManager.deleteRecords(entries, timeoutMs, results => {
         let next = 0;
@@ -20,7 +25,7 @@ export const deleteRecords = defineHandler({
             name,
             partitions: Array.from(partitions.keys(), partitionIndex => ({
               partitionIndex,
-              ...results[next++]!,
+              ...(mayDelete?.(name) === false ? FORBIDDEN : results[next++]!),
             })),
           })),
         });
@@ -39,7 +44,7 @@ export const deleteRecords = defineHandler({
   }),
 });
 
-/** By topic and partition: of what is named twice, the last word counts. */
+/** Offsets by topic and partition. If a partition is named twice, the last entry counts. */
 function offsetsOf(topics: DeleteRecordsRequest['topics']): Map<string, Map<number, Offset>> {
   const offsets = new Map<string, Map<number, Offset>>();
   for (const { name, partitions } of topics) {

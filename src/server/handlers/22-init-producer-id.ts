@@ -3,10 +3,10 @@ import {
   InitProducerIdRequest,
   InitProducerIdResponse,
 } from '../../protocol/messages/22-init-producer-id.ts';
-import { defineHandler } from '../handler.ts';
-import { producerErrorCode } from '../producer-error-code.ts';
+import { defineHandler } from './handler.ts';
+import { producerErrorCode } from './producer-error-code.ts';
 
-/** Clients know PRODUCER_FENCED from here on. */
+/** The first version whose clients know PRODUCER_FENCED. */
 const FENCED_MIN_VERSION = 4;
 
 /**
@@ -19,8 +19,14 @@ const FENCED_MIN_VERSION = 4;
 export const initProducerIdHandler = defineHandler({
   request: InitProducerIdRequest,
   response: InitProducerIdResponse,
-  authorize: ['Write TransactionalId', 'IdempotentWrite Cluster'],
-  async handle({ apiVersion }, request, broker) {
+  authorize: ['Write TransactionalId', 'IdempotentWrite Cluster', 'Write Topic'],
+  async handle({ apiVersion }, request, broker, rights) {
+    const { transactionalId } = request;
+    if (transactionalId !== null) rights.require('Write TransactionalId', transactionalId);
+    // The right to write to any topic includes idempotent writes (KIP-679).
+    else if (!rights.allowsQuietly('IdempotentWrite Cluster') && !rights.allowsSome('Write Topic')) {
+      rights.require('IdempotentWrite Cluster');
+    }
     if ((request.producerId === -1) !== (request.producerEpoch === -1)) {
       throw new KafkaError(
         Errors.INVALID_REQUEST,

@@ -5,7 +5,7 @@ import {
   OffsetForLeaderEpochResponse,
 } from '../../protocol/messages/23-offset-for-leader-epoch.ts';
 import type { BrokerServices } from '../broker-services.ts';
-import { defineHandler } from '../handler.ts';
+import { defineHandler } from './handler.ts';
 
 /**
  * OffsetForLeaderEpoch, v0 to v4: where the records of a leader epoch end, for those who look for truncated records.
@@ -16,15 +16,23 @@ export const offsetForLeaderEpochHandler = defineHandler({
   request: OffsetForLeaderEpochRequest,
   response: OffsetForLeaderEpochResponse,
   authorize: ['Describe Topic', 'ClusterAction Cluster'],
-  handle: (_context, request, broker) => ({
-    topics: request.topics.map(({ topic, partitions }) => ({
-      topic,
-      partitions: partitions.map(({ partition, currentLeaderEpoch, leaderEpoch }) => ({
-        partition,
-        ...endOffsetOf(broker, topic, partition, currentLeaderEpoch, leaderEpoch),
+  handle(_context, request, broker, rights) {
+    // Followers need no rights on single topics.
+    const mayDescribe = rights.allowsQuietly('ClusterAction Cluster')
+      ? undefined
+      : rights.filter('Describe Topic');
+    return {
+      topics: request.topics.map(({ topic, partitions }) => ({
+        topic,
+        partitions: partitions.map(({ partition, currentLeaderEpoch, leaderEpoch }) => ({
+          partition,
+          ...(mayDescribe?.(topic) === false
+            ? { errorCode: Errors.TOPIC_AUTHORIZATION_FAILED }
+            : endOffsetOf(broker, topic, partition, currentLeaderEpoch, leaderEpoch)),
+        })),
       })),
-    })),
-  }),
+    };
+  },
   failure: (request, errorCode) => ({
     topics: request.topics.map(({ topic, partitions }) => ({
       topic,

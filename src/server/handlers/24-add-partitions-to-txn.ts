@@ -1,22 +1,23 @@
 import { type TopicPartition, topicPartitionKey } from '../../log/topic-partition.ts';
+import { isInternalTopic } from '../../metadata/topic-name.ts';
 import { Errors } from '../../protocol/errors.ts';
 import {
   AddPartitionsToTxnRequest,
   AddPartitionsToTxnResponse,
 } from '../../protocol/messages/24-add-partitions-to-txn.ts';
 import type { BrokerServices } from '../broker-services.ts';
-import { defineHandler } from '../handler.ts';
-import { partitionsByTopic } from '../partitions-by-topic.ts';
-import { producerErrorCode } from '../producer-error-code.ts';
+import { defineHandler } from './handler.ts';
+import { partitionsByTopic } from './partitions-by-topic.ts';
+import { producerErrorCode } from './producer-error-code.ts';
 
 type RequestedTransaction = AddPartitionsToTxnRequest['transactions'][number];
 type TransactionResult = AddPartitionsToTxnResponse['resultsByTransaction'][number];
 
-/** Clients know PRODUCER_FENCED from here on. */
+/** The first version whose clients know PRODUCER_FENCED. */
 const FENCED_MIN_VERSION = 2;
-/** Brokers ask from here on, for several transactions at once. */
+/** The first version that brokers send, for several transactions at once. */
 const BROKER_MIN_VERSION = 4;
-/** Brokers add partitions for producers of transaction version 2 from here on. */
+/** The first version in which brokers add partitions for producers of transaction version 2. */
 const EPOCH_BUMP_MIN_VERSION = 5;
 
 /**
@@ -33,13 +34,22 @@ export const addPartitionsToTxn = defineHandler({
   response: AddPartitionsToTxnResponse,
   authorize: ['Write TransactionalId', 'Write Topic', 'ClusterAction Cluster'],
   isExempt: ({ apiVersion }) => apiVersion >= BROKER_MIN_VERSION,
-  async handle({ apiVersion }, request, broker) {
+  async handle({ apiVersion }, request, broker, rights) {
     if (apiVersion >= BROKER_MIN_VERSION) {
+      rights.require('ClusterAction Cluster');
       const transactionVersion = apiVersion >= EPOCH_BUMP_MIN_VERSION ? 2 : 0;
       const resultsByTransaction = await addPartitions(request.transactions, transactionVersion, broker);
       return { resultsByTransaction };
     }
-    const [result] = await addPartitions([transactionOf(request)], 0, broker);
+    rights.require('Write TransactionalId', request.v3AndBelowTransactionalId);
+    const transaction = transactionOf(request);
+    const mayWrite = rights.filter('Write Topic');
+    const [result] = await addPartitions(
+      [transaction],
+      0,
+      broker,
+      topic => !isInternalTopic(topic) && mayWrite?.(topic) !== false,
+    );
     const { topicResults } = result!;
     for (const { resultsByPartition } of topicResults) {
       for (const each of resultsByPartition)
@@ -65,20 +75,24 @@ function transactionOf(request: AddPartitionsToTxnRequest): RequestedTransaction
   };
 }
 
-/** What the handler does for brokers; a broker needs no connection to ask its own coordinator. */
+/**
+ * What the handler does for brokers; a broker needs no connection to ask its own coordinator. `mayWrite`: whether the
+ * producer may write to a topic; left out if it may to any.
+ */
 export function addPartitions(
   transactions: readonly RequestedTransaction[],
   transactionVersion: number,
   broker: BrokerServices,
+  mayWrite?: (topic: string) => boolean,
 ): Promise<TransactionResult[]> {
   return Promise.all(
     transactions.map(async transaction => {
       const partitions = partitionsOf(transaction);
       const { transactionalId, verifyOnly } = transaction;
-      const missing = missingAmong(partitions, broker);
-      const codes = missing ?? (await codesFor(transaction, partitions, transactionVersion, broker));
+      const refused = refusalsOf(partitions, broker, mayWrite);
+      const codes = refused ?? (await codesFor(transaction, partitions, transactionVersion, broker));
       const results = topicResults(partitions, at => codes[at]!);
-      const isOfWhole = missing === undefined && !verifyOnly;
+      const isOfWhole = refused === undefined && !verifyOnly;
       return {
         transactionalId,
         topicResults: isOfWhole ? withEmptyTopics(results, transaction) : results,
@@ -87,15 +101,20 @@ export function addPartitions(
   );
 }
 
-/** Where partitions are not there, a code for each; else `undefined`. */
-function missingAmong(
+/** Returns an error code for each partition if one is unknown or forbidden, or `undefined`. */
+function refusalsOf(
   partitions: readonly TopicPartition[],
   broker: BrokerServices,
+  mayWrite: ((topic: string) => boolean) | undefined,
 ): readonly number[] | undefined {
   const { topics } = broker.metadata();
-  const isThere = partitions.map(({ topic, partition }) => topics.partition(topic, partition) !== undefined);
-  if (!isThere.includes(false)) return undefined;
-  return isThere.map(there => (there ? Errors.OPERATION_NOT_ATTEMPTED : Errors.UNKNOWN_TOPIC_OR_PARTITION));
+  const codes = partitions.map(({ topic, partition }) => {
+    if (mayWrite?.(topic) === false) return Errors.TOPIC_AUTHORIZATION_FAILED;
+    return topics.partition(topic, partition) === undefined
+      ? Errors.UNKNOWN_TOPIC_OR_PARTITION
+      : Errors.OPERATION_NOT_ATTEMPTED;
+  });
+  return codes.every(code => code === Errors.OPERATION_NOT_ATTEMPTED) ? undefined : codes;
 }
 
 /** One for each partition, which are all there. The synchronous half is done when this returns. */
@@ -113,7 +132,7 @@ async function codesFor(
   return partitions.map(() => code);
 }
 
-/** Each partition once. */
+/** Removes duplicate partitions. */
 function partitionsOf({ topics }: RequestedTransaction): TopicPartition[] {
   const all = new Map<string, TopicPartition>();
   for (const { name, partitions } of topics) {

@@ -3,10 +3,10 @@ import {
   AddOffsetsToTxnRequest,
   AddOffsetsToTxnResponse,
 } from '../../protocol/messages/25-add-offsets-to-txn.ts';
-import { defineHandler } from '../handler.ts';
-import { producerErrorCode } from '../producer-error-code.ts';
+import { defineHandler } from './handler.ts';
+import { producerErrorCode } from './producer-error-code.ts';
 
-/** Clients know PRODUCER_FENCED from here on. */
+/** The first version whose clients know PRODUCER_FENCED. */
 const FENCED_MIN_VERSION = 2;
 
 /**
@@ -19,7 +19,9 @@ export const addOffsetsToTxn = defineHandler({
   request: AddOffsetsToTxnRequest,
   response: AddOffsetsToTxnResponse,
   authorize: ['Write TransactionalId', 'Read Group'],
-  async handle({ apiVersion }, { groupId, ...producer }, broker) {
+  async handle({ apiVersion }, { groupId, ...producer }, broker, rights) {
+    rights.require('Write TransactionalId', producer.transactionalId);
+    rights.require('Read Group', groupId);
     const partition = broker.groupCoordinator.partitionFor(groupId);
     const code = await broker.transactionCoordinator.addPartitions({
       ...producer,

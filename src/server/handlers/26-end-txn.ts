@@ -1,10 +1,10 @@
 import { EndTxnRequest, EndTxnResponse } from '../../protocol/messages/26-end-txn.ts';
-import { defineHandler } from '../handler.ts';
-import { producerErrorCode } from '../producer-error-code.ts';
+import { defineHandler } from './handler.ts';
+import { producerErrorCode } from './producer-error-code.ts';
 
-/** Clients know PRODUCER_FENCED from here on. */
+/** The first version whose clients know PRODUCER_FENCED. */
 const FENCED_MIN_VERSION = 2;
-/** A client that sends it from here on goes on with the epoch that it is given. */
+/** The first version whose clients continue with the producer epoch of the answer. */
 const EPOCH_BUMP_MIN_VERSION = 5;
 
 /**
@@ -18,7 +18,8 @@ export const endTxn = defineHandler({
   request: EndTxnRequest,
   response: EndTxnResponse,
   authorize: ['Write TransactionalId'],
-  async handle({ apiVersion }, { committed, ...producer }, broker) {
+  async handle({ apiVersion }, { committed, ...producer }, broker, rights) {
+    rights.require('Write TransactionalId', producer.transactionalId);
     const answer = await broker.transactionCoordinator.endTransaction({
       ...producer,
       isCommit: committed,

@@ -8,15 +8,15 @@ import {
 } from '../../protocol/messages/27-write-txn-markers.ts';
 import { type TransactionMarker, transactionMarkerBatch } from '../../record/transaction-marker.ts';
 import type { BrokerServices } from '../broker-services.ts';
-import { defineHandler } from '../handler.ts';
+import { defineHandler } from './handler.ts';
 
 type RequestedMarker = WriteTxnMarkersRequest['markers'][number];
 
 const ALL_REPLICAS = -1;
-/** Before other work gets its turn: about 5 ms. */
+/** The most markers in one turn of the event loop, which takes about 5 ms. */
 const MARKERS_PER_TURN = 500;
 
-/** A coordinator of groups that is not ready yet, in words that the coordinator of transactions knows. */
+/** Errors of a group coordinator that is not ready. They are returned as NOT_LEADER_OR_FOLLOWER, which is retried. */
 const NOT_READY: ReadonlySet<number> = new Set([
   Errors.COORDINATOR_NOT_AVAILABLE,
   Errors.COORDINATOR_LOAD_IN_PROGRESS,
@@ -36,7 +36,10 @@ export const writeTxnMarkers = defineHandler({
   response: WriteTxnMarkersResponse,
   authorize: ['Alter Cluster', 'ClusterAction Cluster'],
   isExempt: () => true,
-  handle: (_context, request, broker) => writeTransactionMarkers(request, broker),
+  handle(_context, request, broker, rights) {
+    if (!rights.allowsQuietly('Alter Cluster')) rights.require('ClusterAction Cluster');
+    return writeTransactionMarkers(request, broker);
+  },
   failure({ markers }, errorCode) {
     const results = new MarkerResults();
     for (const marker of markers) {
@@ -48,7 +51,7 @@ export const writeTxnMarkers = defineHandler({
   },
 });
 
-/** What the handler does; the coordinator of this broker needs no connection for it. */
+/** Writes the markers. The transaction coordinator of this broker calls it directly. */
 export async function writeTransactionMarkers(
   { markers }: Pick<WriteTxnMarkersRequest, 'markers'>,
   broker: BrokerServices,
@@ -57,7 +60,7 @@ export async function writeTransactionMarkers(
   const writes: Promise<void>[] = [];
   const begin = (marker: TransactionMarker, partitions: readonly TopicPartition[]): void => {
     const written = write(marker, partitions, results, broker);
-    // It may be known to have failed before all have begun, and is looked at then.
+    // A partition may fail before all partitions have started. Its result is read later.
     written.catch(() => {});
     writes.push(written);
   };
@@ -84,7 +87,7 @@ function markerOf(requested: RequestedMarker): TransactionMarker {
   return { producerId, producerEpoch, coordinatorEpoch, isCommit: transactionResult, transactionVersion };
 }
 
-/** Each partition once. */
+/** Removes duplicate partitions. */
 function* partitionsOf({ topics }: RequestedMarker): Iterable<TopicPartition> {
   const seen = new Map<string, Set<number>>();
   for (const { name, partitionIndexes } of topics) {
@@ -156,7 +159,7 @@ async function completeInGroups(
   results.add(marker.producerId, topicPartition, errorCode);
 }
 
-/** The last word on each partition, by producer. */
+/** The last result of each partition, by producer. */
 class MarkerResults {
   private readonly producers = new Map<ProducerId, Map<string, Map<number, number>>>();
 

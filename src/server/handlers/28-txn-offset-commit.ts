@@ -3,12 +3,12 @@ import {
   TxnOffsetCommitRequest,
   TxnOffsetCommitResponse,
 } from '../../protocol/messages/28-txn-offset-commit.ts';
-import { CommittedTopics, failedTopics } from '../committed-topics.ts';
-import { defineHandler } from '../handler.ts';
+import { CommittedTopics, failedTopics } from '../broker/committed-topics.ts';
+import { defineHandler } from './handler.ts';
 
-/** Clients know that a coordinator may be loading from here on. Those before (KAFKA-7296) end at that code. */
+/** The first version whose clients retry after COORDINATOR_LOAD_IN_PROGRESS. Older ones fail (KAFKA-7296). */
 const LOAD_IN_PROGRESS_MIN_VERSION = 2;
-/** Topics have ids instead of names from here on. */
+/** The first version with topic ids in place of names. */
 const TOPIC_ID_MIN_VERSION = 6;
 
 /**
@@ -19,14 +19,17 @@ const TOPIC_ID_MIN_VERSION = 6;
  * - v3: flexible; generation, member and instance, which fence members that have been replaced (KIP-447).
  * - v4: TRANSACTION_ABORTABLE, where the partition does not belong to the open transaction (KIP-890).
  * - v5: the partition is added to the transaction here: no AddOffsetsToTxn has come before (KIP-890).
- * - v6: topics by id.
+ * - v6: topics by id; GROUP_ID_NOT_FOUND for a member of a group that is not there.
  */
 export const txnOffsetCommit = defineHandler({
   request: TxnOffsetCommitRequest,
   response: TxnOffsetCommitResponse,
   authorize: ['Write TransactionalId', 'Read Group', 'Read Topic'],
-  handle({ apiVersion }, request, broker) {
-    const topics = new CommittedTopics(request.topics, apiVersion >= TOPIC_ID_MIN_VERSION, broker.metadata());
+  handle({ apiVersion }, request, broker, rights) {
+    rights.require('Write TransactionalId', request.transactionalId);
+    rights.require('Read Group', request.groupId);
+    const byId = apiVersion >= TOPIC_ID_MIN_VERSION;
+    const topics = new CommittedTopics(request.topics, byId, broker.metadata(), rights.filter('Read Topic'));
     const { present } = topics;
     if (present.length === 0) return { topics: topics.answer([]) };
     return broker.groupCoordinator

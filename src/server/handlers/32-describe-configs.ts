@@ -14,8 +14,9 @@ import {
   DescribeConfigsRequest,
   DescribeConfigsResponse,
 } from '../../protocol/messages/32-describe-configs.ts';
-import { failedResources } from '../failed-resources.ts';
-import { defineNodeHandler } from '../handler.ts';
+import { failedResources } from './failed-resources.ts';
+import { aclResourceTypeOf } from './config-resource-rights.ts';
+import { defineNodeHandler } from './handler.ts';
 import type { NodeServices } from '../node-services.ts';
 
 /**
@@ -26,12 +27,14 @@ export const describeConfigs = defineNodeHandler({
   request: DescribeConfigsRequest,
   response: DescribeConfigsResponse,
   authorize: ['DescribeConfigs Cluster', 'DescribeConfigs Topic', 'DescribeConfigs Group'],
-  handle({ apiVersion }, request, node) {
+  handle({ apiVersion }, request, node, rights) {
     const results = request.resources.map(({ resourceType, resourceName, configurationKeys }) => {
       try {
-        // An empty list asks for everything too, in Kafka.
+        const type = aclResourceTypeOf(resourceType);
+        if (type !== undefined) rights.require(`DescribeConfigs ${type}`, resourceName);
+        // As in Kafka, an empty list asks for all keys.
         const wanted = configurationKeys?.length ? new Set(configurationKeys) : undefined;
-        // Of a logger Kafka gives the documentation, which is empty, unasked.
+        // Like Kafka, the answer for a logger always has documentation, which is empty.
         const isLogger = resourceType === ConfigResourceType.BROKER_LOGGER;
         const configs = describeResource(node, resourceType, resourceName)
           .filter(config => wanted?.has(config.name) ?? true)

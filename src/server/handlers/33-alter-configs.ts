@@ -1,6 +1,7 @@
 import { AlterConfigsRequest, AlterConfigsResponse } from '../../protocol/messages/33-alter-configs.ts';
-import { failedResources } from '../failed-resources.ts';
-import { defineControllerHandler } from '../handler.ts';
+import { failedResources } from './failed-resources.ts';
+import { alterableResources } from './config-resource-rights.ts';
+import { defineControllerHandler } from './handler.ts';
 
 /**
  * AlterConfigs, 0 to 2: replaces the whole configuration of a resource. Clients of today use IncrementalAlterConfigs.
@@ -9,8 +10,10 @@ export const alterConfigs = defineControllerHandler({
   request: AlterConfigsRequest,
   response: AlterConfigsResponse,
   authorize: ['AlterConfigs Cluster', 'AlterConfigs Topic', 'AlterConfigs Group'],
-  async handle(_context, request, { controller }) {
-    return { responses: await controller.legacyAlterConfigs(request) };
+  async handle(_context, request, { controller }, rights) {
+    const { allowed, refusals } = alterableResources(request.resources, rights);
+    const responses = await controller.legacyAlterConfigs({ ...request, resources: allowed });
+    return { responses: [...responses, ...refusals] };
   },
   failure: ({ resources }, errorCode, errorMessage) => ({
     responses: failedResources(resources, errorCode, errorMessage),

@@ -3,7 +3,7 @@ import {
   AlterReplicaLogDirsRequest,
   AlterReplicaLogDirsResponse,
 } from '../../protocol/messages/34-alter-replica-log-dirs.ts';
-import { defineHandler } from '../handler.ts';
+import { defineHandler } from './handler.ts';
 
 /**
  * AlterReplicaLogDirs, v0 to v2 (KIP-113). v1 is as v0; v2 is flexible. The answer says whether the move has begun, or
@@ -26,7 +26,7 @@ export const alterReplicaLogDirs = defineHandler({
   failure: (request, errorCode) => answer(request, () => errorCode),
 });
 
-/** Each partition once: of what is named in several directories, the last word counts. */
+/** Log directories by partition. If a partition is named in several directories, the last one counts. */
 function answer(
   { dirs }: AlterReplicaLogDirsRequest,
   alter: (topic: string, partition: number, logDir: string) => number,

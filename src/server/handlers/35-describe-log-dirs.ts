@@ -1,10 +1,10 @@
-import type { LogDirDescription } from '../../log/log-manager.ts';
+import type { LogDirDescription } from '../../log/directories/log-manager.ts';
 import { Errors } from '../../protocol/errors.ts';
 import {
   DescribeLogDirsRequest,
   DescribeLogDirsResponse,
 } from '../../protocol/messages/35-describe-log-dirs.ts';
-import { defineHandler } from '../handler.ts';
+import { defineHandler } from './handler.ts';
 
 /**
  * DescribeLogDirs, 0 to 5. v3 a top-level error; v4 the space of the file system (KIP-827); v5 whether a directory gets
@@ -30,6 +30,8 @@ export const describeLogDirs = defineHandler({
     }));
     return { errorCode: Errors.NONE, results };
   },
+  // Versions before 3 have no error code, so a refused request gets an answer without directories.
+  failure: (_request, errorCode) => ({ errorCode, results: [] }),
 });
 
 function topicsOf(

@@ -1,8 +1,10 @@
+import { Errors } from '../../protocol/errors.ts';
 import {
   CreatePartitionsRequest,
   CreatePartitionsResponse,
 } from '../../protocol/messages/37-create-partitions.ts';
-import { defineControllerHandler } from '../handler.ts';
+import { allowedTopics } from './allowed-topics.ts';
+import { defineControllerHandler } from './handler.ts';
 
 const FIRST_STRICT_VERSION = 3;
 
@@ -11,10 +13,17 @@ export const createPartitions = defineControllerHandler({
   request: CreatePartitionsRequest,
   response: CreatePartitionsResponse,
   authorize: ['Alter Topic'],
-  async handle(context, request, { controller, quotas }) {
+  async handle(context, request, { controller, quotas }, rights) {
     const quota = quotas.mutationQuota(context, FIRST_STRICT_VERSION);
-    const results = await controller.createPartitions(request, partitions => quota.apply(partitions));
-    return { throttleTimeMs: quota.throttleTimeMs, results };
+    const { allowed, refused } = allowedTopics(request.topics, name => rights.allows('Alter Topic', name));
+    const results = await controller.createPartitions({ ...request, topics: allowed }, partitions =>
+      quota.apply(partitions),
+    );
+    const errorCode = Errors.TOPIC_AUTHORIZATION_FAILED;
+    return {
+      throttleTimeMs: quota.throttleTimeMs,
+      results: [...results, ...refused.map(({ name }) => ({ name, errorCode, errorMessage: null }))],
+    };
   },
   failure(request, errorCode, errorMessage) {
     const names = new Set(request.topics.map(topic => topic.name));

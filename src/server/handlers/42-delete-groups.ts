@@ -1,13 +1,21 @@
+import { Errors } from '../../protocol/errors.ts';
 import { DeleteGroupsRequest, DeleteGroupsResponse } from '../../protocol/messages/42-delete-groups.ts';
-import { defineHandler } from '../handler.ts';
+import { defineHandler } from './handler.ts';
 
 /** DeleteGroups, v0 to v3. v2 is flexible, v3 adds messages. */
 export const deleteGroups = defineHandler({
   request: DeleteGroupsRequest,
   response: DeleteGroupsResponse,
   authorize: ['Delete Group'],
-  handle: (_context, request, broker) =>
-    broker.groupCoordinator.deleteGroups(request.groupsNames).then(results => ({ results })),
+  async handle(_context, request, broker, rights) {
+    const mayDelete = rights.filter('Delete Group');
+    const names = [...new Set(request.groupsNames)];
+    const allowed = names.filter(groupId => mayDelete?.(groupId) !== false);
+    const results = await broker.groupCoordinator.deleteGroups(allowed);
+    const forbidden = names.filter(groupId => mayDelete?.(groupId) === false);
+    const errorCode = Errors.GROUP_AUTHORIZATION_FAILED;
+    return { results: [...results, ...forbidden.map(groupId => ({ groupId, errorCode }))] };
+  },
   failure: (request, errorCode) => ({
     results: request.groupsNames.map(groupId => ({ groupId, errorCode })),
   }),

@@ -6,8 +6,11 @@ import {
   IncrementalAlterConfigsResponse,
 } from '../../protocol/messages/44-incremental-alter-configs.ts';
 import type { BrokerServices } from '../broker-services.ts';
-import { failedResources } from '../failed-resources.ts';
-import { defineControllerHandler, forwarded, type Handler } from '../handler.ts';
+import { failedResources } from './failed-resources.ts';
+import { alterableResources } from './config-resource-rights.ts';
+import { defineControllerHandler, forwarded } from './handler.ts';
+import { rightsOf } from './rights.ts';
+import type { Handler } from './served-api.ts';
 import type { NodeServices } from '../node-services.ts';
 
 /**
@@ -17,12 +20,16 @@ import type { NodeServices } from '../node-services.ts';
 export const incrementalAlterConfigs = defineControllerHandler({
   request: IncrementalAlterConfigsRequest,
   response: IncrementalAlterConfigsResponse,
-  authorize: ['AlterConfigs Cluster', 'AlterConfigs Topic', 'AlterConfigs Group'],
-  async handle(_context, request, services) {
+  authorize: ['AlterConfigs Cluster', 'AlterConfigs Topic', 'AlterConfigs Group', 'ClusterAction Cluster'],
+  async handle(_context, request, services, rights) {
     const { controller } = services;
-    return {
-      responses: await alterLoggersFirst(services, request, rest => controller.incrementalAlterConfigs(rest)),
-    };
+    const checkLoggers = () => rights.require('ClusterAction Cluster');
+    const responses = await alterLoggersFirst(services, request, checkLoggers, async rest => {
+      const { allowed, refusals } = alterableResources(rest.resources, rights);
+      const altered = await controller.incrementalAlterConfigs({ ...rest, resources: allowed });
+      return [...altered, ...refusals];
+    });
+    return { responses };
   },
   failure: ({ resources }, errorCode, errorMessage) => ({
     responses: failedResources(resources, errorCode, errorMessage),
@@ -37,12 +44,14 @@ export const incrementalAlterConfigsOfBroker: Handler<BrokerServices> = {
     if (!request.resources.some(isLogger)) {
       return broker.forwarding.forward(context, request, incrementalAlterConfigs);
     }
-    const responses = await alterLoggersFirst(broker, request, async rest => {
+    // Brokers of Kafka require another right than its controllers.
+    const checkLoggers = () => rightsOf(context, broker.authorizer).require('AlterConfigs Cluster');
+    const responses = await alterLoggersFirst(broker, request, checkLoggers, async rest => {
       try {
         const answer = await broker.forwarding.forwardPart(context, rest, incrementalAlterConfigs);
         return (answer as IncrementalAlterConfigsResponse).responses;
       } catch (error) {
-        // What became of the loggers is told in any case.
+        // The results of the loggers are returned even if the rest fails.
         if (!(error instanceof KafkaError)) throw error;
         return failedResources(rest.resources, error.code, error.message);
       }
@@ -63,12 +72,13 @@ const keyOf = ({ resourceType, resourceName }: ConfigResourceName): string =>
   configResourceKey(resourceType, resourceName);
 
 /**
- * Changes the loggers that `request` names, has `alterRest` do the rest, and gives the answers in the order of the
- * request. Each resource succeeds or fails by itself. Rejects as `alterRest` does.
+ * Changes the loggers that `request` names, if `checkLoggers` does not throw, has `alterRest` do the rest, and gives the
+ * answers in the order of the request. Each resource succeeds or fails by itself. Rejects as `alterRest` does.
  */
 async function alterLoggersFirst(
   { loggers }: NodeServices,
   request: IncrementalAlterConfigsRequest,
+  checkLoggers: () => void,
   alterRest: (rest: IncrementalAlterConfigsRequest) => Promise<readonly ResourceResult[]>,
 ): Promise<readonly ResourceResult[]> {
   const altered = request.resources.filter(isLogger);
@@ -83,6 +93,7 @@ async function alterLoggersFirst(
       if (counts.get(resourceName) !== 1) {
         throw new KafkaError(Errors.INVALID_REQUEST, 'a resource may be in a request only once');
       }
+      checkLoggers();
       loggers.alter(resource, request.validateOnly);
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
@@ -93,7 +104,7 @@ async function alterLoggersFirst(
   }
   const rest = request.resources.filter(resource => !isLogger(resource));
   if (rest.length > 0) {
-    // Apache Kafka's controller answers in an order of its own.
+    // The order of the answers differs from that of Apache Kafka's controller.
     for (const result of await alterRest({ ...request, resources: rest })) results.set(keyOf(result), result);
   }
   return request.resources.map(

@@ -2,7 +2,7 @@ import {
   ListPartitionReassignmentsRequest,
   ListPartitionReassignmentsResponse,
 } from '../../protocol/messages/46-list-partition-reassignments.ts';
-import { defineControllerHandler } from '../handler.ts';
+import { defineControllerHandler } from './handler.ts';
 
 /** ListPartitionReassignments, 0: those under way, of the topics named or of all. */
 export const listPartitionReassignments = defineControllerHandler({
@@ -10,4 +10,12 @@ export const listPartitionReassignments = defineControllerHandler({
   response: ListPartitionReassignmentsResponse,
   authorize: ['Describe Cluster'],
   handle: (_context, request, { controller }) => controller.listPartitionReassignments(request),
+  failure: ({ topics }, errorCode, errorMessage) => ({
+    errorCode,
+    errorMessage,
+    topics: (topics ?? []).map(({ name, partitionIndexes }) => ({
+      name,
+      partitions: partitionIndexes.map(partitionIndex => ({ partitionIndex })),
+    })),
+  }),
 });

@@ -4,7 +4,7 @@ import {
   DescribeClientQuotasRequest,
   DescribeClientQuotasResponse,
 } from '../../protocol/messages/48-describe-client-quotas.ts';
-import { defineHandler } from '../handler.ts';
+import { defineHandler } from './handler.ts';
 
 /** DescribeClientQuotas, 0 and 1 (flexible): the quotas of the entities that match, as the metadata has them. */
 export const describeClientQuotas = defineHandler({

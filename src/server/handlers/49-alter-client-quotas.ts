@@ -2,7 +2,7 @@ import {
   AlterClientQuotasRequest,
   AlterClientQuotasResponse,
 } from '../../protocol/messages/49-alter-client-quotas.ts';
-import { defineControllerHandler } from '../handler.ts';
+import { defineControllerHandler } from './handler.ts';
 
 /** AlterClientQuotas, 0 and 1 (flexible): sets and removes quotas of users, client ids, both, and IP addresses. */
 export const alterClientQuotas = defineControllerHandler({

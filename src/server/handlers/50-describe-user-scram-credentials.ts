@@ -3,7 +3,7 @@ import {
   DescribeUserScramCredentialsRequest,
   DescribeUserScramCredentialsResponse,
 } from '../../protocol/messages/50-describe-user-scram-credentials.ts';
-import { defineHandler } from '../handler.ts';
+import { defineHandler } from './handler.ts';
 
 /**
  * DescribeUserScramCredentials, 0: with which mechanisms users may log in, never with what. kafka-configs asks it of
@@ -17,7 +17,7 @@ export const describeUserScramCredentials = defineHandler({
     const known = broker.metadata().scram.byUser();
     const asked = new Map<string, number>();
     for (const { name } of users ?? []) asked.set(name, (asked.get(name) ?? 0) + 1);
-    // Nobody by name stands for everybody.
+    // An empty list asks for all users.
     const names = asked.size === 0 ? known.keys() : asked.keys();
     const results = Array.from(names, user => {
       const failed = (errorCode: number, errorMessage: string) => {
@@ -35,4 +35,9 @@ export const describeUserScramCredentials = defineHandler({
     });
     return { errorCode: Errors.NONE, errorMessage: '', results };
   },
+  failure: ({ users }, errorCode, errorMessage) => ({
+    errorCode,
+    errorMessage,
+    results: (users ?? []).map(({ name }) => ({ user: name, errorCode, errorMessage })),
+  }),
 });

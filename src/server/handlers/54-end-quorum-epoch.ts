@@ -2,7 +2,7 @@ import {
   EndQuorumEpochRequest,
   EndQuorumEpochResponse,
 } from '../../protocol/messages/54-end-quorum-epoch.ts';
-import { defineControllerHandler } from '../handler.ts';
+import { defineControllerHandler } from './handler.ts';
 
 /**
  * EndQuorumEpoch, 0 and 1: the leader goes, and says who should follow it. v1 directory ids of those, and the addresses

@@ -1,5 +1,5 @@
 import { AlterPartitionRequest, AlterPartitionResponse } from '../../protocol/messages/56-alter-partition.ts';
-import { defineControllerHandler } from '../handler.ts';
+import { defineControllerHandler } from './handler.ts';
 
 /**
  * AlterPartition, 0 to 3: a leader asks for another ISR. v1 the state of recovery after an unclean election; v2 topics

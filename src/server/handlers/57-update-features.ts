@@ -1,5 +1,5 @@
 import { UpdateFeaturesRequest, UpdateFeaturesResponse } from '../../protocol/messages/57-update-features.ts';
-import { defineControllerHandler } from '../handler.ts';
+import { defineControllerHandler } from './handler.ts';
 
 /**
  * UpdateFeatures, 0 to 2. v1 safe and unsafe downgrades in place of `allowDowngrade`, and `validateOnly`; v2 one error

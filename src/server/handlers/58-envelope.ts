@@ -3,9 +3,11 @@ import { addressText } from '../../base/ip-address.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { EnvelopeRequest, EnvelopeResponse } from '../../protocol/messages/58-envelope.ts';
 import type { ControllerServices } from '../controller-services.ts';
-import { defineControllerHandler, type Handler, type RequestContext } from '../handler.ts';
-import type { HandlerTable } from '../handler-table.ts';
-import { deserializePrincipal } from '../kafka-principal.ts';
+import { defineControllerHandler } from './handler.ts';
+import type { Handler } from './served-api.ts';
+import type { RequestContext } from '../network/request-context.ts';
+import type { HandlerTable } from './handler-table.ts';
+import { deserializePrincipal, type ForwardedPrincipal } from '../kafka-principal.ts';
 import {
   apiKeyOf,
   apiVersionOf,
@@ -13,7 +15,7 @@ import {
   encodeResponse,
   isServedVersion,
   UnanswerableRequestError,
-} from '../request-codec.ts';
+} from '../network/request-codec.ts';
 
 /**
  * Envelope, 0 (KIP-590): a request that a broker passes on for a client, with the client's principal and address. It
@@ -29,13 +31,15 @@ export function envelopeHandler(forwardable: HandlerTable<ControllerServices>): 
     response: EnvelopeResponse,
     authorize: ['ClusterAction Cluster'],
     async handle(context, { requestData, requestPrincipal, clientHostAddress }, controller) {
+      const principal = principalOf(requestPrincipal);
+      const clientAddress = clientAddressOf(clientHostAddress);
       const handler = embeddedHandler(requestData, forwardable);
       const { body, ...header } = decodeEmbedded(handler, requestData);
       const embedded: RequestContext = {
         ...header,
         apiKey: handler.apiKey,
-        principal: principalOf(requestPrincipal),
-        clientAddress: clientAddressOf(clientHostAddress),
+        ...principal,
+        clientAddress,
         localAddress: context.localAddress,
         listenerName: context.listenerName,
         listenerKind: context.listenerKind,
@@ -43,12 +47,13 @@ export function envelopeHandler(forwardable: HandlerTable<ControllerServices>): 
         receivedMs: context.receivedMs,
         frame: requestData,
         onClose: callback => context.onClose(callback),
-        // The broker mutes its client by what the answer says; other clients are behind this connection too.
+        onDisconnect: callback => context.onDisconnect(callback),
+        // The broker mutes its client by the throttle time of the answer. This connection serves other clients too.
         throttle() {},
       };
       const answer = await answerOf(handler, embedded, body, controller);
       const framed = encodeResponse(handler, header.apiVersion, header.correlationId, answer);
-      // The length in front is the frame's and has no place inside another response.
+      // The length field belongs to the frame and is not part of the enveloped response.
       return { responseData: Buffer.concat(framed).subarray(4), errorCode: Errors.NONE };
     },
   });
@@ -91,7 +96,7 @@ function invalid(error: unknown): unknown {
   return new KafkaError(Errors.INVALID_REQUEST, `the request in the envelope: ${error.message}`);
 }
 
-function principalOf(bytes: Buffer | null): string {
+function principalOf(bytes: Buffer | null): ForwardedPrincipal {
   try {
     if (bytes !== null) return deserializePrincipal(bytes);
   } catch (error) {
@@ -111,7 +116,7 @@ function clientAddressOf(bytes: Buffer): string {
   return address;
 }
 
-/** What the handler answers, or what it says of its failure. */
+/** Returns the answer of the handler, or its answer for a failure. */
 async function answerOf(
   handler: Handler<ControllerServices>,
   context: RequestContext,

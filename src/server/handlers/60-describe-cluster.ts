@@ -4,20 +4,24 @@ import {
   DescribeClusterRequest,
   DescribeClusterResponse,
 } from '../../protocol/messages/60-describe-cluster.ts';
-import { CLUSTER_OPERATIONS } from '../authorized-operations.ts';
-import { defineNodeHandler, type RequestContext } from '../handler.ts';
+import { defineNodeHandler } from './handler.ts';
+import type { RequestContext } from '../network/request-context.ts';
 import type { NodeServices } from '../node-services.ts';
-import { endpointForClient } from '../partition-metadata.ts';
+import { endpointForClient } from './partition-metadata.ts';
 
 const EndpointType = { BROKER: 1, CONTROLLER: 2 } as const;
 
-/** DescribeCluster, 0 to 2. v1 asks for brokers or controllers (KIP-919); v2 for fenced brokers too (KIP-1073). */
+/**
+ * DescribeCluster, 0 to 2. v1 asks for brokers or controllers (KIP-919); v2 for fenced brokers too (KIP-1073). As in
+ * Kafka, brokers tell everybody, and controllers only those who may alter the cluster.
+ */
 export const describeCluster = defineNodeHandler({
   request: DescribeClusterRequest,
   response: DescribeClusterResponse,
-  authorize: ['Describe Cluster'],
-  handle(context, request, node) {
+  authorize: ['Describe Cluster', 'Alter Cluster'],
+  handle(context, request, node, rights) {
     const { apiVersion, listenerKind, listenerName } = context;
+    if (listenerKind === 'controller') rights.require('Alter Cluster');
     const served = listenerKind === 'broker' ? EndpointType.BROKER : EndpointType.CONTROLLER;
     const { endpointType } = request;
     if (endpointType !== served) {
@@ -35,7 +39,7 @@ export const describeCluster = defineNodeHandler({
       listenerKind === 'broker'
         ? brokersOf(image, context, node, request.includeFencedBrokers)
         : controllersOf(image, listenerName);
-    // Brokers pass on what the controller must decide: any of them may be called the controller.
+    // Brokers forward requests for the controller, so the answer may name any of them as the controller.
     const wantedController =
       listenerKind === 'broker' ? anyOf(brokers, node) : (node.quorum.leaderAndEpoch().leaderId ?? -1);
     return {
@@ -44,7 +48,11 @@ export const describeCluster = defineNodeHandler({
       controllerId: brokers.some(node => node.brokerId === wantedController) ? wantedController : -1,
       brokers,
       ...(request.includeClusterAuthorizedOperations
-        ? { clusterAuthorizedOperations: CLUSTER_OPERATIONS }
+        ? {
+            clusterAuthorizedOperations: rights.allows('Describe Cluster')
+              ? rights.operationsOn('Cluster')
+              : 0,
+          }
         : {}),
     };
   },

@@ -6,7 +6,8 @@ import {
 } from '../../protocol/messages/61-describe-producers.ts';
 import type { Input } from '../../protocol/schema.ts';
 import type { BrokerServices } from '../broker-services.ts';
-import { defineHandler } from '../handler.ts';
+import { defineHandler } from './handler.ts';
+import { authorizationError } from './rights.ts';
 
 type TopicResponse = NonNullable<Input<typeof DescribeProducersResponse>['topics']>[number];
 type PartitionResponse = NonNullable<TopicResponse['partitions']>[number];
@@ -20,11 +21,14 @@ export const describeProducers = defineHandler({
   response: DescribeProducersResponse,
   authorize: ['Read Topic'],
   largeAnswers: true,
-  handle(_context, { topics }, broker) {
+  handle({ principal }, { topics }, broker, rights) {
+    const mayRead = rights.filter('Read Topic');
     return {
       topics: Array.from(partitionsOf(topics), ([name, indexes]) => ({
         name,
-        partitions: describeTopic(name, indexes, broker),
+        partitions: describeTopic(name, indexes, broker, topic =>
+          mayRead?.(topic) === false ? authorizationError('Read Topic', principal) : undefined,
+        ),
       })),
     };
   },
@@ -36,7 +40,7 @@ export const describeProducers = defineHandler({
   }),
 });
 
-/** Each partition once: a short request could ask for a long answer many times. */
+/** Removes duplicate partitions, so that a short request cannot cause a very long answer. */
 function partitionsOf(topics: DescribeProducersRequest['topics']): Map<string, Set<number>> {
   const partitions = new Map<string, Set<number>>();
   for (const { name, partitionIndexes } of topics) {
@@ -51,10 +55,13 @@ function describeTopic(
   topic: string,
   indexes: Iterable<number>,
   broker: BrokerServices,
+  refusalOf: (topic: string) => KafkaError | undefined,
 ): PartitionResponse[] {
   const problem = topicNameProblem(topic);
   if (problem !== undefined) return refusals(indexes, Errors.INVALID_TOPIC_EXCEPTION, problem);
-  // Only the topic's own refusal has a message, as in Apache Kafka: that of a partition has none.
+  const refusal = refusalOf(topic);
+  if (refusal !== undefined) return refusals(indexes, refusal.code, refusal.message);
+  // As in Apache Kafka, only the errors of topics have a message.
   if (broker.metadata().topics.topic(topic) === undefined)
     return refusals(indexes, Errors.UNKNOWN_TOPIC_OR_PARTITION, `there is no topic '${topic}'`);
   return Array.from(indexes, index => describe(topic, index, broker));

@@ -2,7 +2,7 @@ import {
   BrokerRegistrationRequest,
   BrokerRegistrationResponse,
 } from '../../protocol/messages/62-broker-registration.ts';
-import { defineControllerHandler } from '../handler.ts';
+import { defineControllerHandler } from './handler.ts';
 
 /**
  * BrokerRegistration, 0 to 4. v1 is for migrations from ZooKeeper; v2 the log directories; v3 the epoch of the life

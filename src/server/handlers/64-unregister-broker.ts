@@ -2,7 +2,7 @@ import {
   UnregisterBrokerRequest,
   UnregisterBrokerResponse,
 } from '../../protocol/messages/64-unregister-broker.ts';
-import { defineControllerHandler } from '../handler.ts';
+import { defineControllerHandler } from './handler.ts';
 
 /** UnregisterBroker, 0: forgets a broker that will not come back. */
 export const unregisterBroker = defineControllerHandler({

@@ -1,8 +1,9 @@
+import { Errors } from '../../protocol/errors.ts';
 import {
   DescribeTransactionsRequest,
   DescribeTransactionsResponse,
 } from '../../protocol/messages/65-describe-transactions.ts';
-import { defineHandler } from '../handler.ts';
+import { defineHandler } from './handler.ts';
 
 /**
  * DescribeTransactions, v0: what the transactions of some ids do, each asked of its coordinator (KIP-664). Each id has
@@ -12,9 +13,26 @@ export const describeTransactions = defineHandler({
   request: DescribeTransactionsRequest,
   response: DescribeTransactionsResponse,
   authorize: ['Describe TransactionalId', 'Describe Topic'],
-  handle: (_context, { transactionalIds }, broker) => ({
-    transactionStates: broker.transactionCoordinator.describeTransactions(transactionalIds),
-  }),
+  handle(_context, { transactionalIds }, broker, rights) {
+    const mayDescribe = rights.filter('Describe TransactionalId');
+    const mayDescribeTopic = rights.filter('Describe Topic');
+    const allowed = transactionalIds.filter(id => mayDescribe?.(id) !== false);
+    const described = broker.transactionCoordinator
+      .describeTransactions(allowed)
+      .map(state =>
+        mayDescribeTopic === undefined
+          ? state
+          : { ...state, topics: state.topics?.filter(({ topic }) => mayDescribeTopic(topic)) ?? [] },
+      );
+    const forbidden = transactionalIds.filter(id => mayDescribe?.(id) === false);
+    const errorCode = Errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+    return {
+      transactionStates: [
+        ...described,
+        ...forbidden.map(transactionalId => ({ transactionalId, errorCode })),
+      ],
+    };
+  },
   failure: ({ transactionalIds }, errorCode) => ({
     transactionStates: transactionalIds.map(transactionalId => ({ transactionalId, errorCode })),
   }),

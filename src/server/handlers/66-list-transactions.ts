@@ -2,7 +2,7 @@ import {
   ListTransactionsRequest,
   ListTransactionsResponse,
 } from '../../protocol/messages/66-list-transactions.ts';
-import { defineHandler } from '../handler.ts';
+import { defineHandler } from './handler.ts';
 
 /**
  * ListTransactions, v0 to v2: the transactional ids that this broker serves, by state and producer id (KIP-664). v1
@@ -12,5 +12,11 @@ export const listTransactions = defineHandler({
   request: ListTransactionsRequest,
   response: ListTransactionsResponse,
   authorize: ['Describe TransactionalId'],
-  handle: (_context, request, broker) => broker.transactionCoordinator.listTransactions(request),
+  async handle(_context, request, broker, rights) {
+    const answer = await broker.transactionCoordinator.listTransactions(request);
+    const transactionStates = answer.transactionStates?.filter(({ transactionalId }) =>
+      rights.allowsQuietly('Describe TransactionalId', transactionalId),
+    );
+    return { ...answer, transactionStates: transactionStates ?? [] };
+  },
 });

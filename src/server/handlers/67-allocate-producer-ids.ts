@@ -2,7 +2,7 @@ import {
   AllocateProducerIdsRequest,
   AllocateProducerIdsResponse,
 } from '../../protocol/messages/67-allocate-producer-ids.ts';
-import { defineControllerHandler } from '../handler.ts';
+import { defineControllerHandler } from './handler.ts';
 
 /** AllocateProducerIds, 0: a block of ids for one broker to give away. */
 export const allocateProducerIds = defineControllerHandler({

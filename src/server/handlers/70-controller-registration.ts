@@ -2,7 +2,7 @@ import {
   ControllerRegistrationRequest,
   ControllerRegistrationResponse,
 } from '../../protocol/messages/70-controller-registration.ts';
-import { defineControllerHandler } from '../handler.ts';
+import { defineControllerHandler } from './handler.ts';
 
 /** ControllerRegistration, 0: a controller says where it listens and what it supports. */
 export const controllerRegistration = defineControllerHandler({

@@ -5,9 +5,9 @@ import {
   ListConfigResourcesRequest,
   ListConfigResourcesResponse,
 } from '../../protocol/messages/74-list-config-resources.ts';
-import { defineHandler } from '../handler.ts';
+import { defineHandler } from './handler.ts';
 
-/** What is listed where no types are asked for. */
+/** The resource types that are listed if a request names none. */
 const ALL_TYPES: readonly number[] = [
   ConfigResourceType.TOPIC,
   ConfigResourceType.BROKER,

@@ -1,4 +1,5 @@
 import { ZERO_UUID } from '../../base/uuid.ts';
+import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { isInternalTopic, topicNameProblem } from '../../metadata/topic-name.ts';
 import type { TopicImage } from '../../metadata/topics-image.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
@@ -7,10 +8,10 @@ import {
   DescribeTopicPartitionsResponse,
 } from '../../protocol/messages/75-describe-topic-partitions.ts';
 import type { Input } from '../../protocol/schema.ts';
-import { TOPIC_OPERATIONS } from '../authorized-operations.ts';
-import { defineHandler } from '../handler.ts';
-import { PartitionDescriber } from '../partition-metadata.ts';
+import { defineHandler } from './handler.ts';
+import { PartitionDescriber } from './partition-metadata.ts';
 
+type Cursor = NonNullable<DescribeTopicPartitionsRequest['cursor']>;
 type TopicResponse = NonNullable<Input<typeof DescribeTopicPartitionsResponse>['topics']>[number];
 
 /**
@@ -21,7 +22,7 @@ export const describeTopicPartitions = defineHandler({
   request: DescribeTopicPartitionsRequest,
   response: DescribeTopicPartitionsResponse,
   authorize: ['Describe Topic'],
-  handle({ listenerName }, request, broker) {
+  handle({ listenerName }, request, broker, rights) {
     const { cursor } = request;
     if (cursor !== null && cursor.partitionIndex < 0) {
       throw new KafkaError(Errors.INVALID_REQUEST, `the cursor is at partition ${cursor.partitionIndex}`);
@@ -38,33 +39,60 @@ export const describeTopicPartitions = defineHandler({
     }
     if (cursor !== null) names = names.filter(name => name >= cursor.topicName);
 
-    const describer = new PartitionDescriber(image.cluster, listenerName, {
-      leaveOutUnreachable: false,
-      tellMissingListener: false,
-    });
+    const mayDescribe = all
+      ? (name: string) => rights.allowsQuietly('Describe Topic', name)
+      : (rights.filter('Describe Topic') ?? (() => true));
+    const visible = names.filter(mayDescribe);
+    const forbidden = all ? [] : names.filter(name => !mayDescribe(name));
     const limit = broker.config.int('max.request.partition.size.limit');
-    let left = Math.max(1, Math.min(limit, request.responsePartitionLimit));
-    const topics: TopicResponse[] = [];
-    for (const name of names) {
-      if (left === 0) return { topics, nextCursor: { topicName: name, partitionIndex: 0 } };
-      const topic = image.topics.topic(name);
-      if (topic === undefined) {
-        topics.push(unknownTopic(name));
-        continue;
-      }
-      const start = cursor?.topicName === name ? cursor.partitionIndex : 0;
-      const end = Math.min(topic.partitions.length, start + left);
-      topics.push(describe(topic, start, end, describer));
-      if (end < topic.partitions.length)
-        return { topics, nextCursor: { topicName: name, partitionIndex: end } };
-      left -= Math.max(0, end - start);
-    }
-    return { topics };
+    const partitionsMax = Math.max(1, Math.min(limit, request.responsePartitionLimit));
+    const { topics, nextCursor } = pageOf(image, listenerName, visible, cursor, partitionsMax);
+    return {
+      topics: [
+        ...topics.map(topic => ({
+          ...topic,
+          topicAuthorizedOperations: rights.operationsOn('Topic', topic.name!),
+        })),
+        ...forbidden.map(name => ({ errorCode: Errors.TOPIC_AUTHORIZATION_FAILED, name })),
+      ],
+      nextCursor,
+    };
   },
   failure: (request, errorCode) => ({
     topics: request.topics.map(({ name }) => ({ errorCode, name })),
   }),
 });
+
+/** The topics of `names` from the cursor on, with up to `partitionsMax` partitions, and where the next page begins. */
+function pageOf(
+  image: MetadataImage,
+  listenerName: string,
+  names: readonly string[],
+  cursor: Cursor | null,
+  partitionsMax: number,
+): { topics: TopicResponse[]; nextCursor: Cursor | null } {
+  const describer = new PartitionDescriber(image.cluster, listenerName, {
+    leaveOutUnreachable: false,
+    tellMissingListener: false,
+  });
+  let left = partitionsMax;
+  const topics: TopicResponse[] = [];
+  for (const name of names) {
+    if (left === 0) return { topics, nextCursor: { topicName: name, partitionIndex: 0 } };
+    const topic = image.topics.topic(name);
+    if (topic === undefined) {
+      topics.push(unknownTopic(name));
+      continue;
+    }
+    const start = cursor?.topicName === name ? cursor.partitionIndex : 0;
+    const end = Math.min(topic.partitions.length, start + left);
+    topics.push(describe(topic, start, end, describer));
+    if (end < topic.partitions.length)
+      return { topics, nextCursor: { topicName: name, partitionIndex: end } };
+    left -= Math.max(0, end - start);
+  }
+  return { topics, nextCursor: null };
+}
 
 function describe(
   topic: TopicImage,
@@ -88,7 +116,6 @@ function describe(
     topicId: topic.id,
     isInternal: isInternalTopic(topic.name),
     partitions,
-    topicAuthorizedOperations: TOPIC_OPERATIONS,
   };
 }
 
@@ -101,6 +128,5 @@ function unknownTopic(name: string): TopicResponse {
     name,
     topicId: ZERO_UUID,
     isInternal: isInternalTopic(name),
-    topicAuthorizedOperations: TOPIC_OPERATIONS,
   };
 }

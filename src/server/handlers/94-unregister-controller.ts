@@ -2,7 +2,7 @@ import {
   UnregisterControllerRequest,
   UnregisterControllerResponse,
 } from '../../protocol/messages/94-unregister-controller.ts';
-import { defineControllerHandler } from '../handler.ts';
+import { defineControllerHandler } from './handler.ts';
 
 /** UnregisterController, 0: forgets a controller that will not come back. */
 export const unregisterController = defineControllerHandler({

@@ -1,7 +1,11 @@
+import { ApiKeys } from '../../protocol/api-keys.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import type { ControllerServices } from '../controller-services.ts';
-import { forwarded, type Handler } from '../handler.ts';
-import { HandlerTable } from '../handler-table.ts';
+import { forKnownClients } from './delegation-token-logins.ts';
+import { forwarded } from './handler.ts';
+import type { Handler } from './served-api.ts';
+import { HandlerTable } from './handler-table.ts';
+import { refusedApis } from './refused-apis.ts';
 import { produceHandler } from './00-produce.ts';
 import { fetchHandler } from './01-fetch.ts';
 import { fetchMetadataLog } from './01-fetch-metadata-log.ts';
@@ -16,6 +20,7 @@ import { leaveGroup } from './13-leave-group.ts';
 import { syncGroup } from './14-sync-group.ts';
 import { describeGroups } from './15-describe-groups.ts';
 import { listGroups } from './16-list-groups.ts';
+import { saslHandshake } from './17-sasl-handshake.ts';
 import { apiVersions } from './18-api-versions.ts';
 import { createTopics } from './19-create-topics.ts';
 import { deleteTopics } from './20-delete-topics.ts';
@@ -27,11 +32,19 @@ import { addOffsetsToTxn } from './25-add-offsets-to-txn.ts';
 import { endTxn } from './26-end-txn.ts';
 import { writeTxnMarkers } from './27-write-txn-markers.ts';
 import { txnOffsetCommit } from './28-txn-offset-commit.ts';
+import { describeAcls } from './29-describe-acls.ts';
+import { createAcls } from './30-create-acls.ts';
+import { deleteAcls } from './31-delete-acls.ts';
 import { describeConfigs } from './32-describe-configs.ts';
 import { alterConfigs } from './33-alter-configs.ts';
 import { alterReplicaLogDirs } from './34-alter-replica-log-dirs.ts';
 import { describeLogDirs } from './35-describe-log-dirs.ts';
+import { saslAuthenticate } from './36-sasl-authenticate.ts';
 import { createPartitions } from './37-create-partitions.ts';
+import { createDelegationToken } from './38-create-delegation-token.ts';
+import { renewDelegationToken } from './39-renew-delegation-token.ts';
+import { expireDelegationToken } from './40-expire-delegation-token.ts';
+import { describeDelegationToken } from './41-describe-delegation-token.ts';
 import { deleteGroups } from './42-delete-groups.ts';
 import { electLeaders } from './43-elect-leaders.ts';
 import { incrementalAlterConfigs, incrementalAlterConfigsOfBroker } from './44-incremental-alter-configs.ts';
@@ -41,6 +54,7 @@ import { offsetDelete } from './47-offset-delete.ts';
 import { describeClientQuotas } from './48-describe-client-quotas.ts';
 import { alterClientQuotas } from './49-alter-client-quotas.ts';
 import { describeUserScramCredentials } from './50-describe-user-scram-credentials.ts';
+import { alterUserScramCredentials } from './51-alter-user-scram-credentials.ts';
 import { vote } from './52-vote.ts';
 import { beginQuorumEpoch } from './53-begin-quorum-epoch.ts';
 import { endQuorumEpoch } from './54-end-quorum-epoch.ts';
@@ -57,25 +71,48 @@ import { unregisterBroker } from './64-unregister-broker.ts';
 import { describeTransactions } from './65-describe-transactions.ts';
 import { listTransactions } from './66-list-transactions.ts';
 import { allocateProducerIds } from './67-allocate-producer-ids.ts';
+import { consumerGroupHeartbeat } from './68-consumer-group-heartbeat.ts';
+import { consumerGroupDescribe } from './69-consumer-group-describe.ts';
 import { controllerRegistration } from './70-controller-registration.ts';
+import { getTelemetrySubscriptions } from './71-get-telemetry-subscriptions.ts';
+import { pushTelemetry } from './72-push-telemetry.ts';
 import { assignReplicasToDirs } from './73-assign-replicas-to-dirs.ts';
 import { listConfigResources } from './74-list-config-resources.ts';
 import { describeTopicPartitions } from './75-describe-topic-partitions.ts';
+import { shareGroupHeartbeat } from './76-share-group-heartbeat.ts';
+import { shareGroupDescribe } from './77-share-group-describe.ts';
+import { shareFetch } from './78-share-fetch.ts';
+import { shareAcknowledge } from './79-share-acknowledge.ts';
 import { addRaftVoter } from './80-add-raft-voter.ts';
 import { removeRaftVoter } from './81-remove-raft-voter.ts';
 import { updateRaftVoter } from './82-update-raft-voter.ts';
+import { initializeShareGroupState } from './83-initialize-share-group-state.ts';
+import { readShareGroupState } from './84-read-share-group-state.ts';
+import { writeShareGroupState } from './85-write-share-group-state.ts';
+import { deleteShareGroupState } from './86-delete-share-group-state.ts';
+import { readShareGroupStateSummary } from './87-read-share-group-state-summary.ts';
+import { describeShareGroupOffsets } from './90-describe-share-group-offsets.ts';
+import { alterShareGroupOffsets } from './91-alter-share-group-offsets.ts';
+import { deleteShareGroupOffsets } from './92-delete-share-group-offsets.ts';
+import { streamsGroupHeartbeat } from './88-streams-group-heartbeat.ts';
+import { streamsGroupDescribe } from './89-streams-group-describe.ts';
+import { streamsGroupTopologyDescriptionUpdate } from './93-streams-group-topology-description-update.ts';
 import { unregisterController } from './94-unregister-controller.ts';
+import { describeCauses } from './30000-describe-causes.ts';
 
-/** What the active controller decides. Clients may send it to any broker, which passes it on as it is. */
+/** APIs that the active controller serves. Clients may send them to any broker, which forwards them unchanged. */
 const forwardable: readonly Handler<ControllerServices>[] = [
   createTopics,
   deleteTopics,
+  createAcls,
+  deleteAcls,
   alterConfigs,
   createPartitions,
   electLeaders,
   alterPartitionReassignments,
   listPartitionReassignments,
   alterClientQuotas,
+  alterUserScramCredentials,
   describeQuorum,
   updateFeatures,
   unregisterBroker,
@@ -84,8 +121,15 @@ const forwardable: readonly Handler<ControllerServices>[] = [
   unregisterController,
 ];
 
-/** Every API of broker listeners. An API is advertised by being in this list, and only then. */
-export const brokerHandlers: readonly Handler<BrokerServices>[] = [
+/** APIs that are forwarded in the same way, but only for clients that have authenticated. */
+const ofTokens: readonly Handler<ControllerServices>[] = [
+  createDelegationToken,
+  renewDelegationToken,
+  expireDelegationToken,
+];
+
+/** The APIs that work on broker listeners. An API is advertised by being in this list. */
+const servedByBrokers: readonly Handler<BrokerServices>[] = [
   produceHandler,
   fetchHandler,
   listOffsetsHandler,
@@ -99,6 +143,7 @@ export const brokerHandlers: readonly Handler<BrokerServices>[] = [
   syncGroup,
   describeGroups,
   listGroups,
+  saslHandshake,
   apiVersions,
   deleteRecords,
   initProducerIdHandler,
@@ -108,9 +153,12 @@ export const brokerHandlers: readonly Handler<BrokerServices>[] = [
   endTxn,
   writeTxnMarkers,
   txnOffsetCommit,
+  describeAcls,
   describeConfigs,
   alterReplicaLogDirs,
   describeLogDirs,
+  saslAuthenticate,
+  describeDelegationToken,
   deleteGroups,
   offsetDelete,
   describeClientQuotas,
@@ -119,22 +167,54 @@ export const brokerHandlers: readonly Handler<BrokerServices>[] = [
   describeProducers,
   describeTransactions,
   listTransactions,
+  consumerGroupHeartbeat,
+  consumerGroupDescribe,
+  getTelemetrySubscriptions,
+  pushTelemetry,
+  streamsGroupHeartbeat,
+  streamsGroupDescribe,
+  streamsGroupTopologyDescriptionUpdate,
   listConfigResources,
   describeTopicPartitions,
+  shareFetch,
+  shareAcknowledge,
+  initializeShareGroupState,
+  readShareGroupState,
+  writeShareGroupState,
+  deleteShareGroupState,
+  readShareGroupStateSummary,
+  shareGroupHeartbeat,
+  shareGroupDescribe,
+  describeShareGroupOffsets,
+  alterShareGroupOffsets,
+  deleteShareGroupOffsets,
   incrementalAlterConfigsOfBroker,
   ...forwardable.map(forwarded),
+  ...ofTokens.map(forwarded).map(forKnownClients),
 ];
 
-/** Every API of controller listeners, likewise. */
-export const controllerHandlers: readonly Handler<ControllerServices>[] = [
+/** All APIs of broker listeners, including those that are refused. */
+export const brokerHandlers: readonly Handler<BrokerServices>[] = [
+  ...servedByBrokers,
+  ...refusedApis('broker', servedByBrokers),
+];
+
+/** The APIs of broker listeners that Apache Kafka does not have. Only our own clients are told of them. */
+export const ownHandlers: readonly Handler<BrokerServices>[] = [describeCauses];
+
+/** The APIs that work on controller listeners, except Envelope. */
+const servedByControllers: readonly Handler<ControllerServices>[] = [
   fetchMetadataLog,
+  saslHandshake,
   apiVersions,
+  describeAcls,
   describeConfigs,
+  saslAuthenticate,
+  describeDelegationToken,
   vote,
   beginQuorumEpoch,
   endQuorumEpoch,
   alterPartition,
-  envelopeHandler(new HandlerTable([incrementalAlterConfigs, ...forwardable])),
   fetchSnapshot,
   describeCluster,
   brokerRegistration,
@@ -145,4 +225,18 @@ export const controllerHandlers: readonly Handler<ControllerServices>[] = [
   updateRaftVoter,
   incrementalAlterConfigs,
   ...forwardable,
+  ...ofTokens.map(forKnownClients),
+];
+const refusedByControllers = refusedApis('controller', [
+  ...servedByControllers,
+  { apiKey: ApiKeys.ENVELOPE },
+]);
+
+/** All APIs of controller listeners. Brokers of Apache Kafka also forward the APIs that are refused here. */
+export const controllerHandlers: readonly Handler<ControllerServices>[] = [
+  ...servedByControllers,
+  envelopeHandler(
+    new HandlerTable([incrementalAlterConfigs, ...forwardable, ...ofTokens, ...refusedByControllers]),
+  ),
+  ...refusedByControllers,
 ];

@@ -1,16 +1,16 @@
 import { QuotaEntityType } from '../../config/quota-keys.ts';
 import type { ClientQuotaEntity } from '../../metadata/client-quotas-image.ts';
 
-/** The limit that holds for a client, and with whom the client shares it. */
+/** The limit that applies to a client. All clients with the same `user` and `clientId` here share it. */
 export interface ClientLimit {
   readonly bound: number;
-  /** `undefined`: whoever the user is. */
+  /** The user whose clients share the limit; `undefined` if it does not depend on the user. */
   readonly user: string | undefined;
-  /** `undefined`: whatever the client id is. */
+  /** The client id whose clients share the limit; `undefined` if it does not depend on the client id. */
   readonly clientId: string | undefined;
 }
 
-/** The limits of a user, or of all that have none of their own. */
+/** The limits of one user, or the defaults for all users. */
 interface UserLimits {
   own: number | undefined;
   everyClientId: number | undefined;
@@ -18,10 +18,10 @@ interface UserLimits {
 }
 
 /**
- * The limits of one kind for users and client ids, and which of them holds for a client. The first of these that there
- * is, as in Kafka:
+ * The limits of one kind of quota for users and client ids. The first existing one of these applies to a client, as in
+ * Kafka:
  *
- * | level | the quota of                            | what counts against it                     |
+ * | level | quota of                                | connections that share it                  |
  * |------:|-----------------------------------------|--------------------------------------------|
  * |     1 | the user with the client id             | the user's connections with that client id |
  * |     2 | the user with any client id             | the user's connections with that client id |
@@ -32,21 +32,21 @@ interface UserLimits {
  * |     7 | the client id                           | connections with that client id            |
  * |     8 | any client id                           | connections with that client id            |
  *
- * For a client that gives no client id only 3 and 6 do.
+ * Only levels 3 and 6 apply to a client without a client id.
  */
 export class ClientQuotaLimits {
   private readonly users = new Map<string, UserLimits>();
   private readonly everyUser = noLimits();
-  /** Of client ids whoever the user is; `own` is not used. */
+  /** The limits of client ids that do not depend on the user. `own` is unused. */
   private readonly anybody = noLimits();
   private count = 0;
 
-  /** How many limits there are. */
+  /** The number of limits. */
   get size(): number {
     return this.count;
   }
 
-  /** Sets the limit of an entity of a user, a client id or both; null removes it. */
+  /** Sets the limit of a user, of a client id or of a combination; null removes it. */
   set(entity: ClientQuotaEntity, bound: number | null): void {
     const user = entity.find(part => part.entityType === QuotaEntityType.USER);
     const clientId = entity.find(part => part.entityType === QuotaEntityType.CLIENT_ID);
@@ -58,7 +58,7 @@ export class ClientQuotaLimits {
     if (typeof name === 'string' && isEmpty(limits)) this.users.delete(name);
   }
 
-  /** The limit of a client; `undefined` if it has none. `clientId` is empty for a client that gives none. */
+  /** Returns the limit of a client; `undefined` if it has none. `clientId` is empty if the client has none. */
   resolve(user: string, clientId: string): ClientLimit | undefined {
     const ofUser = this.users.get(user);
     return (

@@ -7,9 +7,9 @@ import { type ClientLimit, ClientQuotaLimits } from './client-quota-limits.ts';
 import type { QuotaUsage } from './quota-usage.ts';
 import { RecentMap } from './recent-map.ts';
 
-/** Whose request it is: part of what a handler knows of it. */
+/** The client that sent a request. {@link RequestContext} has these fields. */
 export interface QuotaClient {
-  /** `Type:name`. */
+  /** The principal, as `Type:name`. */
   readonly principal: string;
   readonly clientId: string | null;
 }
@@ -17,37 +17,37 @@ export interface QuotaClient {
 export interface ClientQuotaOptions {
   readonly quota: ClientQuotaKey;
   readonly window: RateWindow;
-  /** A client is held back for so long at most, ms. */
+  /** The longest throttle time, in ms. */
   readonly throttleMaxMs: number;
-  /** Makes what measures one client. Left out: a rate over the window. */
+  /** Creates the meter for one limit. Default: a rate over `window`. */
   readonly meter?: () => QuotaMeter;
 }
 
-/** Measures what those who share a limit use, and how long they must wait. Times are monotonic, ms. */
+/** Measures the usage of one limit, and computes throttle times. Times are in ms, on the monotonic clock. */
 export interface QuotaMeter {
   record(value: number, nowMs: number, bound: number): void;
-  /** 0 if nobody has to wait. */
+  /** Returns the throttle time; 0 if the usage is within the limit. */
   throttleMs(bound: number, nowMs: number): number;
-  /** Per second. */
+  /** Returns the usage per second. */
   measure(nowMs: number): number;
 }
 
-/** What those who share a limit have used of it. */
+/** The usage of one limit, by all clients that share it. */
 interface Sensor {
   limit: ClientLimit;
-  /** Of {@link ClientQuotaManager.changes}, when the limit was looked up. */
+  /** The value of {@link ClientQuotaManager.changes} when the limit was looked up. */
   limitOf: number;
   readonly meter: QuotaMeter;
   throttledUntilMs: number;
   throttleCount: number;
 }
 
-/** The longest throttle time that an answer can tell. */
+/** The longest throttle time that fits into a response. */
 export const THROTTLE_MS_MAX = 0x7fff_ffff;
 
 /**
- * One kind of quota of users and client ids on this broker: measures what clients use, and says for how long a client
- * that has used more than its limit must wait. Clients without a limit are not measured.
+ * One kind of quota for users and client ids on this broker. Measures the usage of clients, and returns throttle times
+ * for clients above their limit. Clients without a limit are not measured.
  */
 export class ClientQuotaManager {
   private readonly clock: Clock;
@@ -55,7 +55,7 @@ export class ClientQuotaManager {
   private readonly options: ClientQuotaOptions;
   private readonly limits = new ClientQuotaLimits();
   private readonly sensors = new RecentMap<Sensor>();
-  /** How often quotas have changed. */
+  /** The number of changes of the quotas. */
   private changes = 0;
 
   constructor(clock: Clock, logger: LimitedLogger, options: ClientQuotaOptions) {
@@ -64,18 +64,18 @@ export class ClientQuotaManager {
     this.options = options;
   }
 
-  /** Whether there is any quota of this kind. While there is none, clients cost no more than this question. */
+  /** Whether there is any quota of this kind. If not, this check is the only cost for a request. */
   get isEnabled(): boolean {
     return this.limits.size > 0;
   }
 
-  /** The quota of `entity` from now on; null for none. */
+  /** Sets the quota of `entity`; null removes it. */
   update(entity: ClientQuotaEntity, bound: number | null): void {
     this.limits.set(entity, bound);
     this.changes++;
   }
 
-  /** Records what `client` has used, and gives for how long it is to be held back for it, ms. */
+  /** Records a usage of `client`. Returns the resulting throttle time, in ms. */
   recordAndGetThrottleMs(client: QuotaClient, value: number): number {
     const nowMs = this.clock.monotonicMs();
     const sensor = this.sensorOf(client, nowMs);
@@ -84,21 +84,21 @@ export class ClientQuotaManager {
     return this.throttleMs(sensor, nowMs);
   }
 
-  /** For how long `client` is to be held back for what it has used before, ms. */
+  /** Returns the throttle time for the earlier usage of `client`, in ms. */
   getThrottleMs(client: QuotaClient): number {
     const nowMs = this.clock.monotonicMs();
     const sensor = this.sensorOf(client, nowMs);
     return sensor === undefined ? 0 : this.throttleMs(sensor, nowMs);
   }
 
-  /** Records without holding back, or takes back what was recorded at this moment with a negative value. */
+  /** Records a usage without throttling. A negative value takes back a usage that was recorded at the same time. */
   record(client: QuotaClient, value: number): void {
     const nowMs = this.clock.monotonicMs();
     const sensor = this.sensorOf(client, nowMs);
     sensor?.meter.record(value, nowMs, sensor.limit.bound);
   }
 
-  /** The most that `client` can use at once without being held back for certain, if it has used nothing before. */
+  /** The highest usage in one window that never leads to throttling, if `client` has used nothing before. */
   maxValueInWindow({ principal, clientId }: QuotaClient): number {
     if (!this.isEnabled) return Number.POSITIVE_INFINITY;
     const limit = this.limits.resolve(userOf(principal), clientId ?? '');
@@ -107,7 +107,7 @@ export class ClientQuotaManager {
     return (limit.bound * (samples - 1) * sampleMs) / 1_000;
   }
 
-  /** Everybody who has been here lately, since quotas last changed, and has a limit; and those who are held back. */
+  /** The current usage of all recently used limits, and of all throttled clients. */
   *usages(): Iterable<QuotaUsage> {
     const nowMs = this.clock.monotonicMs();
     for (const { limit, limitOf, meter, throttledUntilMs, throttleCount } of this.sensors.values()) {
@@ -152,7 +152,8 @@ export class ClientQuotaManager {
     sensor.throttleCount++;
     const { quota } = this.options;
     const { bound, user, clientId } = sensor.limit;
-    this.logger.info(`${quota} ${keyOf(sensor.limit)}`, 'a client is held back by its quota', {
+    const subject = { type: 'quota', name: user ?? clientId ?? '' } as const;
+    this.logger.cause(`${quota} ${keyOf(sensor.limit)}`, subject, 'a client is held back by its quota', {
       quota,
       user,
       clientId,
@@ -164,12 +165,12 @@ export class ClientQuotaManager {
   }
 }
 
-/** The name of a principal. It may hold colons, its type none. */
+/** Returns the name of a principal. It can contain colons, but the type before it cannot. */
 function userOf(principal: string): string {
   return principal.slice(principal.indexOf(':') + 1);
 }
 
-/** The length keeps a user and a client id apart, whatever they hold. */
+/** Returns the key of a limit. The length of the user makes it unique for any combination of names. */
 function keyOf({ user, clientId }: ClientLimit): string {
   if (user === undefined) return `c${clientId}`;
   return clientId === undefined ? `u${user}` : `b${user.length}:${user}${clientId}`;

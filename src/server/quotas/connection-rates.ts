@@ -6,15 +6,15 @@ import type { Clock } from '../../runtime/runtime.ts';
 import type { QuotaUsage } from './quota-usage.ts';
 import { RecentMap } from './recent-map.ts';
 
-/** How many connections a node takes in a second, whoever makes them. */
+/** The limits for new connections per second, independent of the client. */
 export interface ConnectionRateLimits {
-  /** `max.connection.creation.rate`; infinite for no limit. */
+  /** `max.connection.creation.rate`; Infinity if it is not limited. */
   readonly node: number;
-  /** Of each listener, by its name: its own, else the node's. */
+  /** The limit of each listener by name: its own, else that of the node. */
   readonly listeners: ReadonlyMap<string, number>;
   /**
-   * The listener for other brokers, where clients have another one: what clients do does not keep brokers from each
-   * other, so that only its own limit is for it.
+   * The inter-broker listener, if clients have another one. Only its own limit applies to it, so that clients cannot
+   * keep brokers from connecting to each other.
    */
   readonly protectedListener: string | undefined;
 }
@@ -33,8 +33,8 @@ interface IpSensor {
 }
 
 /**
- * How fast connections come: to the node, to each listener, and from each IP address (`connection_creation_rate`,
- * KIP-612). Nobody waits for longer than a sample.
+ * Measures and limits new connections per second: for the node, for each listener, and for each IP address
+ * (`connection_creation_rate`, KIP-612). A connection is never delayed for longer than one sample.
  */
 export class ConnectionRates {
   private readonly clock: Clock;
@@ -43,7 +43,7 @@ export class ConnectionRates {
   private limits: ConnectionRateLimits;
   private readonly nodeRate: SampledRate;
   private readonly listenerRates = new Map<string, SampledRate>();
-  /** Of addresses in the one way in which they are written. */
+  /** The limits of IP addresses, by {@link canonical} address. */
   private readonly ips = new Map<string, number>();
   private everyIp: number | undefined;
   private readonly sensors = new RecentMap<IpSensor>();
@@ -56,7 +56,7 @@ export class ConnectionRates {
     this.nodeRate = new SampledRate(window);
   }
 
-  /** Other limits from now on. What waits is let in, or waits on, by these. */
+  /** Sets new limits. They also apply to connections that are waiting. */
   setLimits(limits: ConnectionRateLimits): void {
     this.limits = limits;
   }
@@ -69,14 +69,14 @@ export class ConnectionRates {
     return false;
   }
 
-  /** The limit of an address, or with null of every address that has none of its own; null for none. */
+  /** Sets the limit of an IP address, or with `ip` null the default for all addresses. With `bound` null removes it. */
   update(ip: string | null, bound: number | null): void {
     if (ip === null) this.everyIp = bound ?? undefined;
     else if (bound === null) this.ips.delete(canonical(ip));
     else this.ips.set(canonical(ip), bound);
   }
 
-  /** Counts a connection to a listener, and gives for how long it is to wait before it is let in, ms. */
+  /** Counts a new connection to a listener. Returns the delay before it may be accepted, in ms. */
   recordAndGetDelayMs(listenerName: string): number {
     const nowMs = this.clock.monotonicMs();
     const delays = this.sharedRates(listenerName).map(([rate, bound]) => {
@@ -92,8 +92,8 @@ export class ConnectionRates {
   }
 
   /**
-   * Counts a connection of an address that is let in, and gives 0; or for how long the address has made too many, ms:
-   * then the connection is none, and is not counted anywhere.
+   * Counts a new connection from an IP address and returns 0 if it is within the limit. Else returns the throttle time
+   * in ms, and does not count the connection; it must be closed.
    */
   recordIpAndGetThrottleMs(listenerName: string, address: string): number {
     if (this.ips.size === 0 && this.everyIp === undefined) return 0;
@@ -118,7 +118,7 @@ export class ConnectionRates {
     return throttleMs;
   }
 
-  /** Every address that has a limit and has been here lately. */
+  /** The current usage of all IP addresses that have a limit and have connected recently. */
   *usages(): Iterable<QuotaUsage> {
     const nowMs = this.clock.monotonicMs();
     for (const { ip, rate, throttledUntilMs, throttleCount } of this.sensors.values()) {
@@ -137,7 +137,7 @@ export class ConnectionRates {
     }
   }
 
-  /** What a connection to the listener counts for, with its limits. */
+  /** The rates that a connection to the listener counts for, with their limits. */
   private sharedRates(listenerName: string): [rate: SampledRate, bound: number][] {
     const { node, listeners, protectedListener } = this.limits;
     let own = this.listenerRates.get(listenerName);
@@ -160,7 +160,7 @@ export class ConnectionRates {
   }
 }
 
-/** An address has several texts, and one of IPv4 may come as one of IPv6. */
+/** Returns the address in a unique notation. An IPv4 address can also be written as an IPv6 address. */
 function canonical(address: string): string {
   let bytes: Buffer;
   try {

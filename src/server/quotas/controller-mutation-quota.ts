@@ -4,7 +4,7 @@ import { Errors, KafkaError } from '../../protocol/errors.ts';
 import type { Clock } from '../../runtime/runtime.ts';
 import type { ClientQuotaManager, QuotaClient, QuotaMeter } from './client-quota-manager.ts';
 
-/** Decides by a bucket of tokens; the rate is there to be shown. */
+/** Decides with a token bucket. The measured rate is only for display. */
 export class MutationMeter implements QuotaMeter {
   private readonly bucket: TokenBucket;
   private readonly rate: SampledRate;
@@ -29,16 +29,16 @@ export class MutationMeter implements QuotaMeter {
 }
 
 /**
- * `controller_mutation_rate` (KIP-599) for one request that creates or deletes partitions. A strict quota refuses what
- * comes while there is a debt; one that is not takes everything, as for clients whose version does not know the error.
- * Both take what makes the debt.
+ * Applies `controller_mutation_rate` (KIP-599) to one request that creates or deletes partitions. The change that
+ * exceeds the quota is still accepted. After that, a strict quota refuses changes until the debt is paid. A permissive
+ * one accepts all changes and only returns throttle times, for clients whose request version does not know the error.
  */
 export class ControllerMutationQuota {
   private readonly clock: Clock;
   private readonly manager: ClientQuotaManager;
   private readonly client: QuotaClient;
   private readonly isStrict: boolean;
-  /** Monotonic, ms. */
+  /** The end of the throttle time. Monotonic clock, ms. */
   private throttledUntilMs = 0;
 
   constructor(clock: Clock, manager: ClientQuotaManager, client: QuotaClient, isStrict: boolean) {
@@ -48,7 +48,7 @@ export class ControllerMutationQuota {
     this.isStrict = isStrict;
   }
 
-  /** Counts `partitions` that are about to be created or deleted. Throws THROTTLING_QUOTA_EXCEEDED. */
+  /** Counts `partitions` that will be created or deleted. Throws THROTTLING_QUOTA_EXCEEDED. */
   apply(partitions: number): void {
     if (!this.manager.isEnabled) return;
     const { manager, client } = this;
@@ -64,7 +64,7 @@ export class ControllerMutationQuota {
     manager.record(client, partitions);
   }
 
-  /** For how long the client is still to be held back, ms: the request may have waited since. */
+  /** The remaining throttle time, in ms. Part of it may have passed since {@link apply}. */
   get throttleTimeMs(): number {
     if (this.throttledUntilMs === 0) return 0;
     return Math.max(0, Math.round(this.throttledUntilMs - this.clock.monotonicMs()));

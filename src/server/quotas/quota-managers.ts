@@ -12,7 +12,7 @@ import { RequestTimeQuota } from './request-time-quota.ts';
 
 const LOG_PERIOD_MS = 10_000;
 
-/** The quotas of the clients of a node. As a publisher they follow the metadata: a change needs no restart. */
+/** All client quotas of a node. They follow the metadata, so that changes apply without a restart. */
 export class QuotaManagers implements MetadataPublisher {
   readonly name = 'client-quotas';
   readonly produce: ClientQuotaManager;
@@ -55,7 +55,10 @@ export class QuotaManagers implements MetadataPublisher {
     ]);
   }
 
-  /** For one request of `client`: strict from the version on that knows THROTTLING_QUOTA_EXCEEDED. */
+  /**
+   * Creates the quota for one request of `client`. It is strict from the version on that supports
+   * THROTTLING_QUOTA_EXCEEDED.
+   */
   mutationQuota(
     client: QuotaClient & { readonly apiVersion: number },
     strictSinceVersion: number,
@@ -76,13 +79,13 @@ export class QuotaManagers implements MetadataPublisher {
     }
   }
 
-  /** Everybody who has a limit and has used something of it lately, by quota. */
+  /** The current usage of all recently used limits, by quota. */
   *usages(): Iterable<QuotaUsage> {
     for (const manager of this.managers.values()) yield* manager.usages();
     yield* this.connections.usages();
   }
 
-  /** Those who are held back now. */
+  /** The limits whose clients are being throttled. */
   *throttled(): Iterable<QuotaUsage> {
     for (const usage of this.usages()) if (usage.throttledForMs > 0) yield usage;
   }

@@ -1,9 +1,9 @@
-/** How many entries, and characters of their keys, are kept at most. */
+/** The highest number of entries, and of characters in all keys together. */
 const ENTRIES_MAX = 20_000;
 const KEY_CHARACTERS_MAX = 4 * 1024 * 1024;
-/** An entry that was not used for so long is dropped, ms. Kafka's figure. */
+/** The time after which an unused entry is removed, in ms. The same as in Kafka. */
 const IDLE_MS = 3_600_000;
-/** An entry keeps its place for so long, so that a busy one does not move with each use. */
+/** The shortest time between two moves of an entry in the order of use, in ms. It saves work for busy entries. */
 const PLACE_MS = 60_000;
 
 interface Entry<V> {
@@ -12,11 +12,11 @@ interface Entry<V> {
 }
 
 /**
- * What is known of those who have been here lately. Clients choose the keys (a client id is one): those that were not
- * used for the longest time give way.
+ * A map of recently used entries. Clients can choose the keys (such as client ids), so its size is limited: the least
+ * recently used entries are removed.
  */
 export class RecentMap<V> {
-  /** Those not used for longest come first. */
+  /** The entries, the least recently used first. */
   private readonly entries = new Map<string, Entry<V>>();
   private characters = 0;
 
@@ -35,7 +35,7 @@ export class RecentMap<V> {
     return entry.value;
   }
 
-  /** `key` is not there yet. */
+  /** Adds an entry. `key` must not exist yet. */
   add(key: string, value: V, nowMs: number): void {
     this.entries.set(key, { value, usedMs: nowMs });
     this.characters += key.length;

@@ -1,13 +1,13 @@
 import type { Clock } from '../../runtime/runtime.ts';
 import type { ClientQuotaManager, QuotaClient } from './client-quota-manager.ts';
 
-/** The rate of one ms of work in each ms is 100 percent. */
+/** One ms of work per ms is 100 percent. */
 const PERCENT_PER_MS = 100 / 1_000;
 
 /**
- * `request_percentage`: the part of its time that a node may spend on the requests of a client. 100 percent are all of
- * the event loop. The time of a request is that of decoding it, of the synchronous half of its handler, and of encoding
- * its answer.
+ * Applies `request_percentage`, the share of a node's time that the requests of a client may take. 100 percent is the
+ * whole event loop. The measured time of a request includes decoding, the synchronous part of its handler, and encoding
+ * the response.
  */
 export class RequestTimeQuota {
   private readonly clock: Clock;
@@ -22,17 +22,17 @@ export class RequestTimeQuota {
     return this.manager.isEnabled;
   }
 
-  /** Monotonic, ms. */
+  /** The monotonic clock, in ms. */
   nowMs(): number {
     return this.clock.monotonicMs();
   }
 
-  /** Records `busyMs` of work for `client`, and gives for how long it is to be held back, ms. */
+  /** Records `busyMs` of work for `client`. Returns the resulting throttle time, in ms. */
   recordAndGetThrottleMs(client: QuotaClient, busyMs: number): number {
     return this.manager.recordAndGetThrottleMs(client, busyMs * PERCENT_PER_MS);
   }
 
-  /** Records work that counts at the next request only. */
+  /** Records work that can lead to throttling only at the client's next request. */
   record(client: QuotaClient, busyMs: number): void {
     this.manager.record(client, busyMs * PERCENT_PER_MS);
   }

@@ -1,59 +1,30 @@
-import type { Logger } from '../../base/logger.ts';
 import type { Uuid } from '../../base/uuid.ts';
-import { type Api, type HostAndPort, NetworkClient } from '../../client/network-client.ts';
-import { Errors, errorName, KafkaError } from '../../protocol/errors.ts';
+import type { HostAndPort } from '../../client/network-client.ts';
 import { MetadataRequest, MetadataResponse } from '../../protocol/messages/03-metadata.ts';
-import { ApiVersionsRequest, ApiVersionsResponse } from '../../protocol/messages/18-api-versions.ts';
 import {
   DescribeConfigsRequest,
   DescribeConfigsResponse,
 } from '../../protocol/messages/32-describe-configs.ts';
 import {
-  DescribeLogDirsRequest,
-  DescribeLogDirsResponse,
-} from '../../protocol/messages/35-describe-log-dirs.ts';
-import { ElectLeadersRequest, ElectLeadersResponse } from '../../protocol/messages/43-elect-leaders.ts';
-import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
 } from '../../protocol/messages/44-incremental-alter-configs.ts';
-import {
-  AlterPartitionReassignmentsRequest,
-  AlterPartitionReassignmentsResponse,
-} from '../../protocol/messages/45-alter-partition-reassignments.ts';
-import {
-  ListPartitionReassignmentsRequest,
-  ListPartitionReassignmentsResponse,
-} from '../../protocol/messages/46-list-partition-reassignments.ts';
-import { DescribeQuorumRequest, DescribeQuorumResponse } from '../../protocol/messages/55-describe-quorum.ts';
-import {
-  DescribeClusterRequest,
-  DescribeClusterResponse,
-} from '../../protocol/messages/60-describe-cluster.ts';
-import {
-  UnregisterBrokerRequest,
-  UnregisterBrokerResponse,
-} from '../../protocol/messages/64-unregister-broker.ts';
-import {
-  RemoveRaftVoterRequest,
-  RemoveRaftVoterResponse,
-} from '../../protocol/messages/81-remove-raft-voter.ts';
-import type { Infer, Input, Message } from '../../protocol/schema.ts';
-import type { Runtime } from '../../runtime/runtime.ts';
+import type { AlterUserScramCredentialsRequest } from '../../protocol/messages/51-alter-user-scram-credentials.ts';
+import type { Acl } from '../../security/acl/acl.ts';
+import type { TopicPartition } from '../records/topic-leaders.ts';
+import { listAcls } from './acls.ts';
+import { ClusterClient, failOn, topLevel } from './cluster-client.ts';
+import { type BrokerDescription, type ClusterDescription, describeCluster } from './cluster-nodes.ts';
+import { electLeaders, ElectionType } from './elections.ts';
+import { describeFeatures } from './features.ts';
+import { describeLogDirs } from './log-dirs.ts';
+import { describeQuorum, removeVoter } from './quorum.ts';
+import { alterReassignments, listReassignments, type Reassignment } from './reassignments.ts';
+import { alterScramCredentials } from './scram-users.ts';
+import { unregisterBroker } from './unregister.ts';
 
-export interface BrokerDescription {
-  readonly id: number;
-  readonly host: string;
-  readonly port: number;
-  readonly rack: string | null;
-  /** It is not running, or has not been let in: it leads nothing. */
-  readonly fenced: boolean;
-}
-
-export interface ClusterDescription {
-  readonly clusterId: string;
-  readonly brokers: readonly BrokerDescription[];
-}
+export type { TopicPartition } from '../records/topic-leaders.ts';
+export type { BrokerDescription, ClusterDescription } from './cluster-nodes.ts';
 
 /** Lists hold broker ids. */
 export interface PartitionDescription {
@@ -63,18 +34,6 @@ export interface PartitionDescription {
   readonly leader: number;
   readonly replicas: readonly number[];
   readonly isr: readonly number[];
-}
-
-export interface TopicPartition {
-  readonly topic: string;
-  readonly partition: number;
-}
-
-export interface Reassignment extends TopicPartition {
-  /** All replicas while it lasts: the ones that stay, that come and that go. */
-  readonly replicas: readonly number[];
-  readonly adding: readonly number[];
-  readonly removing: readonly number[];
 }
 
 export interface VoterDescription {
@@ -124,21 +83,10 @@ export interface BrokerConfigEntry {
   readonly layers: readonly BrokerConfigLayer[];
 }
 
-const CLIENT_ID = 'odradek-admin';
-const REQUEST_TIMEOUT_MS = 15_000;
-/** How long an answer is sought from one broker after the other: they may be electing a controller. */
-const PATIENCE_MS = 45_000;
-/** The same as long as none has answered at all, which is rather an address that is wrong. */
-const FIRST_PATIENCE_MS = 3_000;
-const RETRY_MS = 250;
-const CONNECT_TIMEOUT_MS = 5_000;
-const MAX_FRAME_BYTES = 100 * 1024 * 1024;
 const KRAFT_VERSION = 'kraft.version';
-const METADATA_TOPIC = '__cluster_metadata';
 const RESOURCE_TYPES = { topic: 2, broker: 4 } as const;
 const SET = 0;
 const DELETE = 1;
-const PREFERRED = 0;
 /** Where a value comes from that was set for the topic or the broker. */
 const DYNAMIC_SOURCES: ReadonlySet<number> = new Set([1, 2]);
 
@@ -150,60 +98,11 @@ const LAYER_SOURCES: ReadonlyMap<number, BrokerConfigLayer['source']> = new Map(
   [5, 'default'],
 ]);
 
-/** Failures that another broker, or the same one a little later, may not have. */
-const RETRIABLE: ReadonlySet<number> = new Set([
-  Errors.NETWORK_EXCEPTION,
-  Errors.REQUEST_TIMED_OUT,
-  Errors.NOT_CONTROLLER,
-  Errors.BROKER_NOT_AVAILABLE,
-  Errors.COORDINATOR_NOT_AVAILABLE,
-  Errors.NOT_LEADER_OR_FOLLOWER,
-]);
-
-/**
- * What the tools ask a cluster for. Requests go to any broker that answers; every one of them may be repeated without
- * harm, and is, for a while. Methods reject with `KafkaError`, whose message says what was asked for.
- */
-export class AdminClient {
-  private readonly runtime: Runtime;
-  private readonly client: NetworkClient;
-  /** The one that answered last comes first. */
-  private addresses: HostAndPort[];
-  private hasAnswered = false;
-  private closed = false;
-
-  constructor(runtime: Runtime, logger: Logger, bootstrap: readonly HostAndPort[]) {
-    this.runtime = runtime;
-    this.addresses = [...bootstrap];
-    this.client = new NetworkClient(runtime, logger, {
-      clientId: CLIENT_ID,
-      connectTimeoutMs: CONNECT_TIMEOUT_MS,
-      maxFrameBytes: MAX_FRAME_BYTES,
-    });
-  }
-
-  close(): void {
-    this.closed = true;
-    this.client.close();
-  }
-
+/** What `odradek cluster`, `config diff` and `acl why` ask a cluster for. Every request may be repeated without harm. */
+export class AdminClient extends ClusterClient {
   /** With brokers that are fenced. */
-  async describeCluster(): Promise<ClusterDescription> {
-    const answer = await this.ask(
-      'describe the cluster',
-      { request: DescribeClusterRequest, response: DescribeClusterResponse },
-      version => (version >= 2 ? { includeFencedBrokers: true } : {}),
-      topLevel,
-    );
-    const brokers = answer.brokers.map(({ brokerId, host, port, rack, isFenced }) => ({
-      id: brokerId,
-      host,
-      port,
-      rack,
-      fenced: isFenced,
-    }));
-    for (const { fenced, host, port } of brokers) if (!fenced) this.remember({ host, port });
-    return { clusterId: answer.clusterId, brokers: brokers.sort((a, b) => a.id - b.id) };
+  describeCluster(): Promise<ClusterDescription> {
+    return describeCluster(this);
   }
 
   /** All partitions, those of internal topics too, by topic and number; as the broker at `from` knows them, or any. */
@@ -228,81 +127,29 @@ export class AdminClient {
   }
 
   /** The size in bytes of each replica that a broker holds, by {@link partitionName}. */
-  async replicaSizes({ id, host, port }: BrokerDescription): Promise<Map<string, number>> {
-    const what = `ask broker ${id} for the sizes of its logs`;
-    const answer = await this.send(
-      what,
-      { host, port },
-      { request: DescribeLogDirsRequest, response: DescribeLogDirsResponse },
-      { topics: null },
+  async replicaSizes(broker: BrokerDescription): Promise<Map<string, number>> {
+    const directories = await describeLogDirs(this, broker);
+    const replicas = directories.flatMap(directory => directory.replicas).filter(({ isFuture }) => !isFuture);
+    return new Map(
+      replicas.map(({ topic, partition, size }) => [partitionName(topic, partition), Number(size)]),
     );
-    failOn(what, answer);
-    const sizes = new Map<string, number>();
-    for (const { topics } of answer.results) {
-      for (const { name, partitions } of topics) {
-        for (const { partitionIndex, partitionSize, isFutureKey } of partitions) {
-          if (!isFutureKey) sizes.set(partitionName(name, partitionIndex), Number(partitionSize));
-        }
-      }
-    }
-    return sizes;
   }
 
-  async reassignments(): Promise<Reassignment[]> {
-    const answer = await this.ask(
-      'list the reassignments',
-      { request: ListPartitionReassignmentsRequest, response: ListPartitionReassignmentsResponse },
-      { topics: null, timeoutMs: REQUEST_TIMEOUT_MS },
-      topLevel,
-    );
-    return answer.topics.flatMap(({ name, partitions }) =>
-      partitions.map(each => ({
-        topic: name,
-        partition: each.partitionIndex,
-        replicas: each.replicas,
-        adding: each.addingReplicas,
-        removing: each.removingReplicas,
-      })),
-    );
+  reassignments(): Promise<Reassignment[]> {
+    return listReassignments(this);
   }
 
   /** Gives partitions new lists of replicas. What must be copied is copied after this has resolved. */
   async reassign(
     targets: readonly (TopicPartition & { readonly replicas: readonly number[] })[],
   ): Promise<void> {
-    const what = 'reassign partitions';
-    const topics = Array.from(byTopic(targets), ([name, each]) => ({
-      name,
-      partitions: each.map(({ partition, replicas }) => ({
-        partitionIndex: partition,
-        replicas: [...replicas],
-      })),
-    }));
-    const answer = await this.ask(
-      what,
-      { request: AlterPartitionReassignmentsRequest, response: AlterPartitionReassignmentsResponse },
-      { topics, timeoutMs: REQUEST_TIMEOUT_MS },
-      topLevel,
-    );
-    for (const { name, partitions } of answer.responses) {
-      for (const { partitionIndex, errorCode, errorMessage } of partitions) {
-        failOn(`reassign ${partitionName(name, partitionIndex)}`, { errorCode, errorMessage });
-      }
-    }
+    const [refusal] = (await alterReassignments(this, targets)).values();
+    if (refusal !== undefined) throw refusal;
   }
 
   /** Lets the first replica of each partition lead it, where it is in sync; elsewhere the leader stays. */
   async electPreferredLeaders(partitions: readonly TopicPartition[]): Promise<void> {
-    const topicPartitions = Array.from(byTopic(partitions), ([topic, each]) => ({
-      topic,
-      partitions: each.map(({ partition }) => partition),
-    }));
-    await this.ask(
-      'elect the preferred leaders',
-      { request: ElectLeadersRequest, response: ElectLeadersResponse },
-      { electionType: PREFERRED, topicPartitions, timeoutMs: REQUEST_TIMEOUT_MS },
-      topLevel,
-    );
+    await electLeaders(this, ElectionType.PREFERRED, partitions);
   }
 
   /**
@@ -367,6 +214,11 @@ export class AdminClient {
     );
   }
 
+  /** All ACLs. Rejects with SECURITY_DISABLED where the cluster has no authorizer. */
+  acls(): Promise<Acl[]> {
+    return listAcls(this);
+  }
+
   async alterConfigs(changes: readonly ConfigChange[]): Promise<void> {
     const resources = new Map<string, { type: number; name: string; changes: ConfigChange[] }>();
     for (const change of changes) {
@@ -402,17 +254,7 @@ export class AdminClient {
   }
 
   async quorum(): Promise<QuorumDescription> {
-    const what = 'describe the metadata quorum';
-    const answer = await this.ask(
-      what,
-      { request: DescribeQuorumRequest, response: DescribeQuorumResponse },
-      { topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }] },
-      response => topLevel(response) ?? topLevel(response.topics[0]?.partitions[0] ?? {}),
-    );
-    const partition = answer.topics[0]?.partitions[0];
-    if (partition === undefined)
-      throw new KafkaError(Errors.UNKNOWN_SERVER_ERROR, `${what}: the answer is empty`);
-    const { leaderId, leaderEpoch, currentVoters } = partition;
+    const { leaderId, leaderEpoch, voters: currentVoters } = await describeQuorum(this);
     const leader = currentVoters.find(({ replicaId }) => replicaId === leaderId);
     const voters = currentVoters.map(each => ({
       id: each.replicaId,
@@ -420,100 +262,23 @@ export class AdminClient {
       lag: Number(leader?.logEndOffset ?? each.logEndOffset) - Number(each.logEndOffset),
       silentMs: silenceOf(each.lastFetchTimestamp, leader?.lastFetchTimestamp),
     }));
-    const { finalizedFeatures } = await this.ask(
-      'ask for the levels of features',
-      { request: ApiVersionsRequest, response: ApiVersionsResponse },
-      { clientSoftwareName: CLIENT_ID, clientSoftwareVersion: '1' },
-      topLevel,
-    );
-    const level = finalizedFeatures.find(({ name }) => name === KRAFT_VERSION)?.maxVersionLevel ?? 0;
+    const { features } = await describeFeatures(this);
+    const level = features.find(({ name }) => name === KRAFT_VERSION)?.level ?? 0;
     return { leaderId, leaderEpoch, isDynamic: level > 0, voters: voters.sort((a, b) => a.id - b.id) };
   }
 
-  async unregisterBroker(id: number): Promise<void> {
-    await this.ask(
-      `unregister broker ${id}`,
-      { request: UnregisterBrokerRequest, response: UnregisterBrokerResponse },
-      { brokerId: id },
-      topLevel,
-    );
+  /** Makes users of SCRAM, or gives them new passwords. */
+  setScramCredentials(upsertions: AlterUserScramCredentialsRequest['upsertions']): Promise<void> {
+    return alterScramCredentials(this, upsertions);
+  }
+
+  unregisterBroker(id: number): Promise<void> {
+    return unregisterBroker(this, id);
   }
 
   /** Takes a voter out of a quorum whose voters are in its log (KIP-853). */
-  async removeVoter(clusterId: string, id: number, directoryId: Uuid): Promise<void> {
-    await this.ask(
-      `remove voter ${id} from the metadata quorum`,
-      { request: RemoveRaftVoterRequest, response: RemoveRaftVoterResponse },
-      { clusterId, voterId: id, voterDirectoryId: directoryId },
-      topLevel,
-    );
-  }
-
-  /** Asks one broker after the other until one answers without an error that may pass. */
-  private async ask<Req extends Message, Res extends Message>(
-    what: string,
-    api: Api<Req, Res>,
-    body: Input<Req> | ((version: number) => Input<Req>),
-    failure: (response: Infer<Res>) => Failure | undefined,
-  ): Promise<Infer<Res>> {
-    const { clock, timers } = this.runtime;
-    const startMs = clock.monotonicMs();
-    for (let attempt = 0; ; attempt++) {
-      const address = this.addresses[attempt % this.addresses.length]!;
-      try {
-        const answer = await this.send(what, address, api, body);
-        failOn(what, failure(answer) ?? { errorCode: Errors.NONE });
-        if (attempt > 0) this.prefer(address);
-        return answer;
-      } catch (error) {
-        const patienceMs = this.hasAnswered ? PATIENCE_MS : FIRST_PATIENCE_MS;
-        const isLast = clock.monotonicMs() - startMs > patienceMs;
-        if (!(error instanceof KafkaError) || !RETRIABLE.has(error.code) || isLast || this.closed)
-          throw error;
-      }
-      if ((attempt + 1) % this.addresses.length === 0) {
-        await new Promise<void>(resolve => timers.after(RETRY_MS, resolve));
-      }
-    }
-  }
-
-  /** Asks the broker at `from`, once; or, where that is undefined, any of them. */
-  private async askAt<Req extends Message, Res extends Message>(
-    from: HostAndPort | undefined,
-    what: string,
-    api: Api<Req, Res>,
-    body: Input<Req> | ((version: number) => Input<Req>),
-    failure: (response: Infer<Res>) => Failure | undefined,
-  ): Promise<Infer<Res>> {
-    if (from === undefined) return await this.ask(what, api, body, failure);
-    const answer = await this.send(what, from, api, body);
-    failOn(what, failure(answer) ?? { errorCode: Errors.NONE });
-    return answer;
-  }
-
-  private async send<Req extends Message, Res extends Message>(
-    what: string,
-    address: HostAndPort,
-    api: Api<Req, Res>,
-    body: Input<Req> | ((version: number) => Input<Req>),
-  ): Promise<Infer<Res>> {
-    try {
-      const answer = await this.client.send(address, api, body, { timeoutMs: REQUEST_TIMEOUT_MS });
-      this.hasAnswered = true;
-      return answer;
-    } catch (error) {
-      if (!(error instanceof KafkaError)) throw error;
-      throw new KafkaError(error.code, `cannot ${what}: ${error.message}`);
-    }
-  }
-
-  private remember(address: HostAndPort): void {
-    const known = this.addresses.some(({ host, port }) => host === address.host && port === address.port);
-    if (!known) this.addresses.push(address);
-  }
-
-  private prefer(address: HostAndPort): void {
-    this.addresses = [address, ...this.addresses.filter(each => each !== address)];
+  removeVoter(clusterId: string, id: number, directoryId: Uuid): Promise<void> {
+    return removeVoter(this, id, directoryId, clusterId);
   }
 }
 
@@ -522,35 +287,10 @@ export function partitionName(topic: string, partition: number): string {
   return `${topic}-${partition}`;
 }
 
-interface Failure {
-  readonly errorCode?: number;
-  readonly errorMessage?: string | null;
-}
-
 /** `leaderMs`: when the leader, which is up to date all the time, has last fetched, by its own clock. */
 function silenceOf(fetchedMs: number | bigint, leaderMs: number | bigint | undefined): number {
   if (leaderMs === undefined || leaderMs < 0 || fetchedMs < 0) return -1;
   return Math.max(0, Number(leaderMs) - Number(fetchedMs));
-}
-
-function topLevel(response: Failure): Failure {
-  return response;
-}
-
-function failOn(what: string, { errorCode = Errors.NONE, errorMessage }: Failure): void {
-  if (errorCode === Errors.NONE) return;
-  const detail = errorMessage == null || errorMessage === '' ? '' : `: ${errorMessage}`;
-  throw new KafkaError(errorCode, `cannot ${what}: ${errorName(errorCode)}${detail}`);
-}
-
-function byTopic<T extends TopicPartition>(partitions: readonly T[]): Map<string, T[]> {
-  const topics = new Map<string, T[]>();
-  for (const each of partitions) {
-    const others = topics.get(each.topic);
-    if (others === undefined) topics.set(each.topic, [each]);
-    else others.push(each);
-  }
-  return topics;
 }
 
 function compare(a: string, b: string): number {

@@ -91,7 +91,7 @@ async function brokerThatDiffers(
 
 /** Brokers that may take replicas: the ones that run. */
 export function runningBrokers({ brokers }: ClusterView): PlannedBroker[] {
-  return brokers.filter(({ fenced }) => !fenced).map(({ id, rack }) => ({ id, rack }));
+  return brokers.filter(({ fenced }) => !fenced).map(({ id, rack, host }) => ({ id, rack, host }));
 }
 
 /** Partitions as the planner wants them: a replica is as large as the one of the leader. */

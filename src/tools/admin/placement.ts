@@ -2,6 +2,8 @@
 export interface PlannedBroker {
   readonly id: number;
   readonly rack: string | null;
+  /** What it advertises; `undefined` if that is not known. */
+  readonly host?: string;
 }
 
 /** A partition as it is. The first replica is preferred as leader. */
@@ -20,7 +22,7 @@ const NONE = -1;
  * Which broker holds which replicas, while a plan is made. Brokers, partitions and topics are indexes here.
  *
  * The rule of racks: a partition has replicas on as many racks as it can, and on none more than it must. Where a broker
- * has no rack, each broker counts as a rack of its own, so that the rule says nothing.
+ * has no rack, brokers of one host count as a rack, since they fail together.
  */
 export class Placement {
   readonly brokers: readonly PlannedBroker[];
@@ -56,7 +58,9 @@ export class Placement {
 
     const racks = new Map<string, number>();
     const hasRacks = this.brokers.every(broker => broker.rack !== null);
-    this.rackOf = this.brokers.map(({ rack }, index) => (hasRacks ? indexIn(racks, rack!) : index));
+    this.rackOf = this.brokers.map(({ id, rack, host }) =>
+      indexIn(racks, hasRacks ? rack! : (host?.toLowerCase() ?? `broker ${id}`)),
+    );
     this.rackSizes = [];
     for (const rack of this.rackOf) this.rackSizes[rack] = (this.rackSizes[rack] ?? 0) + 1;
 

@@ -9,6 +9,7 @@ import {
   type TopicPartition,
 } from './admin-client.ts';
 import { type PlannedChange, PlanError } from './reassignment-planner.ts';
+import { FOLLOWER_RATE, FOLLOWER_REPLICAS, LEADER_RATE, LEADER_REPLICAS } from './replication-throttles.ts';
 
 export interface Progress {
   /** Partitions. */
@@ -31,10 +32,6 @@ const POLL_MS = 500;
 /** Without any progress for so long it is said what stands in the way, and waiting ends if something does. */
 const STALLED_MS = 30_000;
 const SETTLE_MS = 15_000;
-const LEADER_RATE = 'leader.replication.throttled.rate';
-const FOLLOWER_RATE = 'follower.replication.throttled.rate';
-const LEADER_REPLICAS = 'leader.replication.throttled.replicas';
-const FOLLOWER_REPLICAS = 'follower.replication.throttled.replicas';
 const RATES = [LEADER_RATE, FOLLOWER_RATE];
 const REPLICAS = [LEADER_REPLICAS, FOLLOWER_REPLICAS];
 

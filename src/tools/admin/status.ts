@@ -1,7 +1,9 @@
+import { hostRisks } from './host-risks.ts';
 import { bytesText, textTable } from '../text-table.ts';
 import type { ToolContext } from '../tool-context.ts';
 import { type AdminClient, partitionName, type PartitionDescription } from './admin-client.ts';
-import { loadOf, plannedPartitions, readCluster } from './cluster-view.ts';
+import { ConfigType, describeConfigs } from './configs.ts';
+import { type ClusterView, loadOf, plannedPartitions, readCluster } from './cluster-view.ts';
 
 /** Partitions that are listed one by one. */
 const LISTED_MAX = 20;
@@ -28,9 +30,14 @@ export async function printStatus(context: ToolContext, admin: AdminClient, json
   }));
   const offline = view.partitions.filter(({ leader }) => leader < 0);
   const underReplicated = view.partitions.filter(({ isr, replicas }) => isr.length < replicas.length);
+  const hosts = new Set(view.brokers.map(({ host }) => host.toLowerCase()));
+  // On a single host everything depends on it, which needs no table.
+  const risks =
+    hosts.size === 1 ? [] : hostRisks(view.brokers, view.partitions, await minInsyncReplicas(admin, view));
   if (json) {
     const partitions = { total: view.partitions.length, offline, underReplicated, reassigning };
-    context.print(JSON.stringify({ clusterId: view.clusterId, brokers, controllers, partitions }, null, 2));
+    const state = { clusterId: view.clusterId, brokers, controllers, partitions, hostRisks: risks };
+    context.print(JSON.stringify(state, null, 2));
     return;
   }
   context.print(`Cluster ${view.clusterId}`);
@@ -67,6 +74,31 @@ export async function printStatus(context: ToolContext, admin: AdminClient, json
   );
   for (const each of underReplicated.slice(0, LISTED_MAX)) context.print(`  ${lineOf(each)}`);
   if (underReplicated.length > LISTED_MAX) context.print(`  and ${underReplicated.length - LISTED_MAX} more`);
+  for (const { host, partitions } of risks) {
+    context.print(
+      `If host ${host} fails, ${partitions.length} partitions have fewer replicas than min.insync.replicas ` +
+        `(${partitions[0]}${partitions.length > 1 ? ', ...' : ''}): see 'odradek cluster rebalance'`,
+    );
+  }
+}
+
+/** Of the topics that have two replicas on one host. */
+async function minInsyncReplicas(
+  admin: AdminClient,
+  { brokers, partitions }: ClusterView,
+): Promise<Map<string, number>> {
+  const hostOf = new Map(brokers.map(({ id, host }) => [id, host.toLowerCase()]));
+  const crowded = partitions.filter(
+    ({ replicas }) => new Set(replicas.map(id => hostOf.get(id))).size < replicas.length,
+  );
+  const topics = [...new Set(crowded.map(({ topic }) => topic))];
+  const configs = await describeConfigs(admin, ConfigType.topic, topics);
+  return new Map(
+    Array.from(configs, ([topic, entries]) => [
+      topic,
+      Number(entries.find(({ name }) => name === 'min.insync.replicas')?.value ?? 1),
+    ]),
+  );
 }
 
 function lineOf({ topic, partition, leader, replicas, isr }: PartitionDescription): string {

@@ -12,7 +12,7 @@
   <version>1</version>
   <packaging>pom</packaging>
   <properties>
-    <client.version>4.3.0</client.version>
+    <client.version>4.4.0</client.version>
   </properties>
   <dependencies>
     <dependency>

@@ -1,7 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!--
   Fetches Kafka Streams with what it needs, and the tests of it that are published: StreamsSmokeTest and its parts:
-  mvn -f test/conformance/java/streams-pom.xml -Dstreams.version=4.3.0 -DoutputDirectory=DIR dependency:copy-dependencies
+  mvn -f test/conformance/java/streams-pom.xml -Dstreams.version=4.4.0 -DoutputDirectory=DIR dependency:copy-dependencies
 -->
 <project xmlns="http://maven.apache.org/POM/4.0.0"
          xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
@@ -12,7 +12,7 @@
   <version>1</version>
   <packaging>pom</packaging>
   <properties>
-    <streams.version>4.3.0</streams.version>
+    <streams.version>4.4.0</streams.version>
   </properties>
   <dependencies>
     <dependency>

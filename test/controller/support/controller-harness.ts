@@ -1,12 +1,13 @@
 import { randomUuid, type Uuid } from '../../../src/base/uuid.ts';
 import { loadKafkaConfig } from '../../../src/config/config-loader.ts';
 import type { KafkaConfig } from '../../../src/config/kafka-config.ts';
-import { silentLogger } from '../../../src/base/logger.ts';
+import { type Logger, silentLogger } from '../../../src/base/logger.ts';
 import type { Policies } from '../../../src/controller/policies.ts';
 import { QuorumController } from '../../../src/controller/quorum-controller.ts';
 import { defaultBootstrapRecords } from '../../../src/metadata/bootstrap-metadata.ts';
 import { SUPPORTED_FEATURES } from '../../../src/metadata/features.ts';
 import { MetadataLoader } from '../../../src/metadata/metadata-loader.ts';
+import { errorName, type KafkaError } from '../../../src/protocol/errors.ts';
 import type { MetadataRecord } from '../../../src/metadata/metadata-record.ts';
 import { METADATA_VERSION_LATEST } from '../../../src/metadata/metadata-version.ts';
 import type { BrokerHeartbeatRequest } from '../../../src/protocol/messages/63-broker-heartbeat.ts';
@@ -48,6 +49,7 @@ export class ControllerHarness {
       config?: Readonly<Record<string, string>>;
       bootstrap?: readonly MetadataRecord[];
       quorum?: FakeQuorum;
+      logger?: Logger;
       /** May use the clock of the harness, which is made before them. */
       policies?: (clock: ManualRuntime) => Policies;
     } = {},
@@ -55,12 +57,18 @@ export class ControllerHarness {
     this.quorum = options.quorum ?? new FakeQuorum();
     this.loader = new MetadataLoader(silentLogger, this.quorum);
     this.config = testConfig(options.config);
-    this.controller = new QuorumController(this.clock, silentLogger, this.quorum, this.loader, {
-      config: this.config,
-      clusterId: CLUSTER_ID,
-      bootstrapRecords: options.bootstrap ?? defaultBootstrapRecords(METADATA_VERSION_LATEST),
-      policies: options.policies?.(this.clock),
-    });
+    this.controller = new QuorumController(
+      this.clock,
+      options.logger ?? silentLogger,
+      this.quorum,
+      this.loader,
+      {
+        config: this.config,
+        clusterId: CLUSTER_ID,
+        bootstrapRecords: () => options.bootstrap ?? defaultBootstrapRecords(METADATA_VERSION_LATEST),
+        policies: options.policies?.(this.clock),
+      },
+    );
     this.loader.addPublisher(this.controller);
     this.quorum.register(this.loader);
   }
@@ -164,3 +172,22 @@ export function heartbeat(
     ...changes,
   };
 }
+
+/** The name of the error that a request gets, or NONE. */
+export async function errorOf(promise: Promise<unknown>): Promise<string> {
+  return promise.then(
+    () => 'NONE',
+    (error: KafkaError) => errorName(error.code),
+  );
+}
+
+/** Creates the topic `t` with one partition on `brokerIds`. */
+export async function withTopic(harness: ControllerHarness, brokerIds: number[]): Promise<void> {
+  const assignments = [{ partitionIndex: 0, brokerIds }];
+  const topic = { name: 't', numPartitions: -1, replicationFactor: -1, assignments, configs: [] };
+  await harness.controller.createTopics({ topics: [topic], timeoutMs: 1000, validateOnly: false });
+}
+
+/** The partition of the topic of {@link withTopic}. */
+export const partitionOf = (harness: ControllerHarness) =>
+  harness.controller.image().topics.partition('t', 0);

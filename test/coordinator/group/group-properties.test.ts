@@ -269,5 +269,5 @@ describe('a group under members that crash, appends that fail and coordinators t
       }),
       { numRuns: 60 },
     );
-  }, 60_000);
+  });
 });

@@ -301,6 +301,31 @@ describe('expiry of offsets', () => {
   });
 });
 
+describe('a coordinator that lacks replicas', () => {
+  it('is read at the committed offset, and says which offsets are not settled', async () => {
+    const h = await GroupHarness.started();
+    await h.commit(5);
+    await h.commit(7, { partition: 1 });
+    h.partitions.autoCommit = false;
+    h.coordinator.commitOffsets(h.commitRequest(6), 9).catch(() => {});
+    await h.clock.settle();
+    await h.failOver();
+    // Its followers are about to say how far the offsets are committed.
+    await expect(h.fetchAll()).rejects.toThrow('COORDINATOR_LOAD_IN_PROGRESS');
+    h.partitions.isUnderMinIsr = true;
+    expect(await h.fetchAll()).toEqual({ 't-0': 5, 't-1': 7 });
+    expect(await h.fetchAll('g', true)).toEqual({ 't-0': 'UNSTABLE_OFFSET_COMMIT', 't-1': 7 });
+    expect(h.coordinator.listGroups([], []).groups).toHaveLength(1);
+    expect(h.state()).toBe('Empty');
+    expect(await h.commit(8)).toBe('COORDINATOR_LOAD_IN_PROGRESS');
+    h.partitions.isUnderMinIsr = false;
+    h.partitions.autoCommit = true;
+    h.partitions.commit();
+    expect(await h.fetchAll('g', true)).toEqual({ 't-0': 6, 't-1': 7 });
+    expect(await h.commit(8)).toBe('NONE');
+  });
+});
+
 describe('a log that Apache Kafka has written', () => {
   async function loaded(write: (append: Appender) => void): Promise<GroupHarness> {
     const h = new GroupHarness();
@@ -384,10 +409,12 @@ describe('a log that Apache Kafka has written', () => {
     expect(await h.fetchAll()).toEqual({ 't-0': 11 });
   });
 
-  it('serves nothing if a record in it is damaged', async () => {
-    const h = await loaded(append => append([[commitRecord(1)[0], Buffer.from([0, 77])]]));
-    await expect(h.fetchAll()).rejects.toThrow('NOT_COORDINATOR');
-    expect(h.logger.messages('error')).toEqual(['a coordinator shard failed to load']);
+  it('is served without a record that is damaged', async () => {
+    const h = await loaded(append =>
+      append([[commitRecord(1)[0], Buffer.from([0, 77])], commitRecord(5, 1)]),
+    );
+    expect(await h.fetchAll()).toEqual({ 't-1': 5 });
+    expect(h.logger.messages('error')).toEqual(['skipped a record that a coordinator cannot read']);
   });
 
   it('is read in the versions before, too', () => {

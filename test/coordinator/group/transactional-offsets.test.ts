@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ClientTransaction } from '../../../src/coordinator/runtime/partition-writer.ts';
-import { VerificationGuard } from '../../../src/log/verification-guard.ts';
+import { VerificationGuard } from '../../../src/log/append/verification-guard.ts';
 import { Errors, KafkaError } from '../../../src/protocol/errors.ts';
 import { GroupHarness } from '../group-harness.ts';
 import { Pending } from '../pending.ts';
@@ -170,6 +170,7 @@ describe('TxnOffsetCommit to a group', () => {
   it('that is not there makes one, unless it names a generation', async () => {
     const h = await GroupHarness.started();
     expect(await h.commitIn(9, 1, { memberId: 'm', generationId: 3 })).toBe('ILLEGAL_GENERATION');
+    expect(await h.commitIn(9, 1, { memberId: 'm', generationId: 3, version: 6 })).toBe('GROUP_ID_NOT_FOUND');
     expect(h.state()).toBe('GROUP_ID_NOT_FOUND');
     expect(await h.commitIn(9, 1)).toBe('NONE');
     expect(h.state()).toBe('Empty');

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { MemoryLogger } from '../../../src/base/logger.ts';
 import { TimelineMap } from '../../../src/base/timeline-map.ts';
 import { CoordinatorRuntime } from '../../../src/coordinator/runtime/coordinator-runtime.ts';
@@ -8,6 +8,7 @@ import type {
   CoordinatorShardContext,
 } from '../../../src/coordinator/runtime/coordinator-shard.ts';
 import { Errors, KafkaError } from '../../../src/protocol/errors.ts';
+import { RecordBatchBuilder } from '../../../src/record/record-batch-builder.ts';
 import { ManualRuntime } from '../../support/manual-runtime.ts';
 import { MemoryPartitions } from '../memory-partition.ts';
 import { outcomeOf, type Pending } from '../pending.ts';
@@ -320,9 +321,44 @@ describe('a shard', () => {
     expect(h.shards).toHaveLength(1);
   });
 
+  it('lets others have their turn while it replays many records, and takes turns with other shards', async () => {
+    const h = new Harness();
+    for (const partition of [0, 1]) {
+      const builder = new RecordBatchBuilder();
+      const key = Buffer.from(`${partition}`);
+      for (let i = 0; i < 2_000; i++) builder.append({ timestamp: 0, key, value: Buffer.from(`${i}`) });
+      h.partitions.append({ topic: 'state', partition }, 1, builder.build());
+    }
+    /** The partitions whose records were replayed, by turn of the event loop. */
+    const turns: Set<string>[] = [];
+    const { replay } = MapShard.prototype;
+    const replaying = vi.spyOn(MapShard.prototype, 'replay').mockImplementation(function (
+      this: MapShard,
+      record,
+    ) {
+      h.clock.nowMs += 1 / 64;
+      turns.at(-1)!.add(record[0]);
+      replay.call(this, record);
+    });
+    try {
+      const loads = [h.runtime.load(0, 1), h.runtime.load(1, 1)];
+      while (h.runtime.activePartitions().length < 2) {
+        turns.push(new Set());
+        h.clock.turnOnce();
+        await new Promise(resolve => setImmediate(resolve));
+      }
+      await Promise.all(loads);
+    } finally {
+      replaying.mockRestore();
+    }
+    expect(turns.every(({ size }) => size <= 1)).toBe(true);
+    expect(turns.filter(({ size }) => size === 1).length).toBeGreaterThanOrEqual(10);
+    expect([h.now('0'), h.shards[1]!.map.get('1')]).toEqual(['1999', '1999']);
+  });
+
   it('that is unloaded while it loads never serves', async () => {
     const h = new Harness();
-    h.partitions.append({ topic: 'state', partition: 0 }, 0, await batchOf('a', '1'));
+    h.partitions.append({ topic: 'state', partition: 0 }, 0, batchOf('a', '1'));
     const load = h.runtime.load(0, 1);
     h.runtime.unload(0, 2);
     await h.clock.settle();
@@ -360,16 +396,36 @@ describe('a shard', () => {
     expect(h.now('a')).toBe('1');
   });
 
-  it('fails to load a damaged log, and says so', async () => {
+  it('skips a damaged batch and a record that it cannot take, and says where they are', async () => {
     const h = new Harness();
-    const batch = await batchOf('a', '1');
-    batch[batch.length - 2]! ^= 1;
-    h.partitions.append({ topic: 'state', partition: 0 }, 0, batch);
+    const damaged = batchOf('a', '1');
+    damaged[damaged.length - 2]! ^= 1;
+    const batches = [batchOf('a', '0'), damaged, batchOf('b', 'poison'), batchOf('c', '3')];
+    for (const batch of batches) h.partitions.append({ topic: 'state', partition: 0 }, 0, batch);
     const load = h.runtime.load(0, 1);
     await h.clock.settle();
     await load;
-    expect(() => h.get('a')).toThrow('NOT_COORDINATOR');
-    expect(h.logger.messages('error')).toEqual(['a coordinator shard failed to load']);
+    expect([h.get('a'), h.get('b'), h.get('c')]).toEqual(['0', undefined, '3']);
+    const errors = h.logger.entries.filter(({ level }) => level === 'error').map(({ fields }) => fields);
+    expect(errors).toEqual([
+      { topic: 'state', partition: 0, offset: 1, reason: 'the checksum of the batch is wrong' },
+      { topic: 'state', partition: 0, offset: 2, reason: 'Error: poisoned' },
+    ]);
+    const write = h.write([['d', '4']]);
+    await h.clock.settle();
+    expect(write.value).toBe('ok');
+  });
+
+  it('writes a bounded number of lines about records that it cannot read', async () => {
+    const h = new Harness();
+    for (let i = 0; i < 500; i++) {
+      h.partitions.append({ topic: 'state', partition: 0 }, 0, batchOf('a', 'poison'));
+    }
+    const load = h.runtime.load(0, 1);
+    await h.clock.settle();
+    await load;
+    expect(h.logger.messages('error')).toHaveLength(20);
+    expect(h.logger.entries.at(-1)!.fields).toMatchObject({ records: 500, unreadable: 500 });
   });
 });
 
@@ -419,8 +475,7 @@ describe('a timer of a shard', () => {
   });
 });
 
-async function batchOf(key: string, value: string): Promise<Buffer> {
-  const writer = await Harness.active(0);
-  writer.write([[key, value]]);
-  return writer.partitions.log().batches[0]!;
+function batchOf(key: string, value: string): Buffer {
+  const record = { key: Buffer.from(key), value: Buffer.from(value), timestamp: 0 };
+  return new RecordBatchBuilder().append(record).build();
 }

@@ -10,7 +10,7 @@ import {
   withAborted,
 } from '../../../src/log/cleaner/cleaned-transactions.ts';
 import { OFFSET_MAP_ENTRY_BYTES, OffsetMap } from '../../../src/log/cleaner/offset-map.ts';
-import type { AbortedTxn } from '../../../src/log/transaction-index.ts';
+import type { AbortedTxn } from '../../../src/log/segment/transaction-index.ts';
 import { ControlRecordType, endTransactionMarkerBatch } from '../../../src/record/control-records.ts';
 import { TimestampType } from '../../../src/record/record.ts';
 import { RecordBatch } from '../../../src/record/record-batch.ts';

@@ -2,7 +2,7 @@ import type { LogConfig } from '../../../src/config/log-config.ts';
 import { silentLogger, type Logger } from '../../../src/base/logger.ts';
 import type { Offset, ProducerId } from '../../../src/base/int64.ts';
 import type { CleanerConfig } from '../../../src/log/cleaner/cleaner-config.ts';
-import type { LogManagerOptions } from '../../../src/log/log-manager.ts';
+import type { LogManagerOptions } from '../../../src/log/directories/log-manager.ts';
 import type { UnifiedLog } from '../../../src/log/unified-log.ts';
 import type { CompressionType } from '../../../src/compression/compression-type.ts';
 import { batchesOf } from '../../../src/record/record-batch.ts';

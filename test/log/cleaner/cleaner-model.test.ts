@@ -245,7 +245,35 @@ async function check(model: Model, { log }: OpenedLog): Promise<void> {
   expect(epochs.every((entry, at) => at === 0 || entry.startOffset > epochs[at - 1]!.startOffset)).toBe(true);
 }
 
+async function runCommands(steps: Iterable<Command>): Promise<void> {
+  const real: Real = { opened: await openCompacted(CONFIG) };
+  const model: Model = { written: new Map(), committed: [], open: new Map(), sequences: new Map(), marks: 0 };
+  await fc.asyncModelRun(() => ({ model, real }), steps);
+  await pass(20_000).run(model, real);
+}
+
 describe('a compacted log against a plain map', () => {
+  it('knows its aborted transactions when the power fails after a recovery', () =>
+    runCommands([
+      append([['a', null]], 0, CompressionType.NONE),
+      append([['a', null]], 0, CompressionType.NONE),
+      restart,
+      append([['a', 0]], 4, CompressionType.NONE),
+      append(
+        [
+          ['a', 18],
+          ['a', 64],
+        ],
+        0,
+        CompressionType.NONE,
+      ),
+      endTransaction(4, false),
+      restart,
+      crash(0, 1000, 'lose'),
+      append([['a', 90]], 0, CompressionType.NONE),
+      crash(0, 1000, 'lose'),
+    ]));
+
   it('has the last committed record of each key, whatever is written, cleaned and broken off', async () => {
     const codec = fc.constantFrom(
       CompressionType.NONE,
@@ -279,20 +307,6 @@ describe('a compacted log against a plain map', () => {
       ],
       { maxCommands: 80, size: '+1' },
     );
-    await fc.assert(
-      fc.asyncProperty(commands, async steps => {
-        const real: Real = { opened: await openCompacted(CONFIG) };
-        const model: Model = {
-          written: new Map(),
-          committed: [],
-          open: new Map(),
-          sequences: new Map(),
-          marks: 0,
-        };
-        await fc.asyncModelRun(() => ({ model, real }), steps);
-        await pass(20_000).run(model, real);
-      }),
-      { numRuns: 60 },
-    );
-  }, 120_000);
+    await fc.assert(fc.asyncProperty(commands, runCommands), { numRuns: 60 });
+  }, 300_000);
 });

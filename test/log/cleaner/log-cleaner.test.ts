@@ -387,6 +387,7 @@ describe('LogCleaner', () => {
     expect(checkpoint).toBeLessThanOrEqual(100);
     log.truncateTo(10);
     expect(log.cleanerCheckpoint).toBe(10);
+    await runtime.settle();
     expect(runtime.disk.contentOf(CHECKPOINT).toString()).toBe('0\n1\norders 0 10\n');
   });
 

@@ -10,6 +10,7 @@ import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
 } from '../../../src/protocol/messages/44-incremental-alter-configs.ts';
+import { untilPublished } from '../published.ts';
 import type { DifferentialCase, Session } from '../session.ts';
 
 const TOPIC = 2;
@@ -25,9 +26,6 @@ const DESCRIBE_VERSION = 4;
 
 type Resource = readonly [type: number, name: string];
 type Change = readonly [key: string, operation: number, value: string | null];
-
-/** What Apache Kafka publishes reaches its broker a moment after the answer. */
-const published = () => new Promise(resolve => setTimeout(resolve, 200));
 
 function alter(session: Session, step: string, resources: [Resource, Change[]][], validateOnly = false) {
   return session.send(step, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, {
@@ -62,11 +60,19 @@ async function describe(
   [resourceType, resourceName]: Resource,
   keys: string[],
 ) {
-  await published();
+  await untilPublished(session);
   const resources = [{ resourceType, resourceName, configurationKeys: keys.length === 0 ? null : keys }];
   const body = { resources, includeSynonyms: true };
   await session.send(step, DescribeConfigsRequest, DescribeConfigsResponse, body, {
     version: DESCRIBE_VERSION,
+    // A key of groups that only we have.
+    keep: answer => ({
+      ...answer,
+      results: answer.results.map(result => ({
+        ...result,
+        configs: result.configs.filter(({ name }) => name !== 'share.key.order.enable'),
+      })),
+    }),
   });
 }
 

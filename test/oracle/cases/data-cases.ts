@@ -217,6 +217,19 @@ export const dataCases: readonly DifferentialCase[] = [
   },
   {
     ...BATCHES,
+    name: 'to the topics that brokers write',
+    async run(session) {
+      const offsets = { name: '__consumer_offsets', topicId: await session.idOf('__consumer_offsets') };
+      await produce(session, 'one that exists', offsets, batch());
+      await produce(session, 'a bad batch', offsets, batch({ crcDelta: 1 }));
+      // By name: by id nobody can ask for it.
+      if (session.version >= 13) return;
+      const missing = { name: '__share_group_state', topicId: UNKNOWN_ID };
+      await produce(session, 'one that does not exist', missing, batch());
+    },
+  },
+  {
+    ...BATCHES,
     name: 'a batch above max.message.bytes',
     async run(session) {
       const target = await topic(session, 't', 1, { 'max.message.bytes': '200' });

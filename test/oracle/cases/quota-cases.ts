@@ -17,6 +17,7 @@ import {
   DescribeUserScramCredentialsResponse,
 } from '../../../src/protocol/messages/50-describe-user-scram-credentials.ts';
 import { batch } from '../raw-batch.ts';
+import { untilPublished } from '../published.ts';
 import type { DifferentialCase, Session } from '../session.ts';
 import type { WireClient } from '../wire-client.ts';
 
@@ -73,33 +74,6 @@ async function limited(
   await set(false);
   await act(clientId);
   await set(true);
-}
-
-/**
- * A controller answers before the broker has read what it wrote. The broker reads in order: when it knows of a quota
- * that comes and goes it knows of all before.
- */
-async function untilPublished(session: Session): Promise<void> {
-  const client = await session.connect();
-  const name = session.name('marker');
-  for (const remove of [false, true]) {
-    await client.send(AlterClientQuotasRequest, AlterClientQuotasResponse, 1, {
-      entries: [
-        {
-          entity: [{ entityType: 'user', entityName: name }],
-          ops: [{ key: 'producer_byte_rate', value: PLENTY, remove }],
-        },
-      ],
-      validateOnly: false,
-    });
-    for (let attempt = 0; attempt < 100; attempt++) {
-      const components = [{ entityType: 'user', matchType: EXACT, match: name }];
-      const body = { components, strict: true };
-      const answer = await client.send(DescribeClientQuotasRequest, DescribeClientQuotasResponse, 1, body);
-      if ((answer.entries?.length === 0) === remove) break;
-      await new Promise(resolve => setTimeout(resolve, 50));
-    }
-  }
 }
 
 function produceTo(client: WireClient, version: number, named: object, records: Buffer, clientId?: string) {

@@ -155,7 +155,7 @@ export const topicCases: readonly DifferentialCase[] = [
     async run(session) {
       const body = { topics: [{ name: session.name('auto') }], allowAutoTopicCreation: true };
       await metadata(session, 'first', body);
-      await new Promise(resolve => setTimeout(resolve, 400));
+      await session.untilLed(session.name('auto'));
       await session.send('second', MetadataRequest, MetadataResponse, body, {
         keep: ({ topics }) => topics.map(({ topicId: _, ...topic }) => topic),
       });

@@ -6,7 +6,7 @@ import { randomUuid } from '../../../src/base/uuid.ts';
 import { loadKafkaConfig } from '../../../src/config/config-loader.ts';
 import type { KafkaConfig } from '../../../src/config/kafka-config.ts';
 import { logConfigOf } from '../../../src/config/topic-config.ts';
-import { loadMetaProperties } from '../../../src/log/meta-properties.ts';
+import { loadMetaProperties } from '../../../src/log/directories/meta-properties.ts';
 import { MetadataImage } from '../../../src/metadata/metadata-image.ts';
 import { FileQuorumStateStore } from '../../../src/raft/quorum-state-store.ts';
 import type {
@@ -18,7 +18,7 @@ import type {
 import { RaftDriver } from '../../../src/raft/raft-driver.ts';
 import { NodeRuntime } from '../../../src/runtime/node/node-runtime.ts';
 import type { ControllerServices } from '../../../src/server/controller-services.ts';
-import { HandlerTable } from '../../../src/server/handler-table.ts';
+import { HandlerTable } from '../../../src/server/handlers/handler-table.ts';
 import { fetchMetadataLog } from '../../../src/server/handlers/01-fetch-metadata-log.ts';
 import { apiVersions } from '../../../src/server/handlers/18-api-versions.ts';
 import { vote } from '../../../src/server/handlers/52-vote.ts';
@@ -29,10 +29,10 @@ import { fetchSnapshot } from '../../../src/server/handlers/59-fetch-snapshot.ts
 import { addRaftVoter } from '../../../src/server/handlers/80-add-raft-voter.ts';
 import { removeRaftVoter } from '../../../src/server/handlers/81-remove-raft-voter.ts';
 import { updateRaftVoter } from '../../../src/server/handlers/82-update-raft-voter.ts';
-import { KafkaMetadataLog } from '../../../src/server/kafka-metadata-log.ts';
-import { RaftNetwork } from '../../../src/server/raft-network.ts';
-import { RequestRouter } from '../../../src/server/request-router.ts';
-import { SocketServer } from '../../../src/server/socket-server.ts';
+import { KafkaMetadataLog } from '../../../src/server/quorum/kafka-metadata-log.ts';
+import { RaftNetwork } from '../../../src/server/quorum/raft-network.ts';
+import { RequestRouter } from '../../../src/server/network/request-router.ts';
+import { SocketServer } from '../../../src/server/network/socket-server.ts';
 import { formatStorage, type InitialVoters } from '../../../src/tools/storage-formatter.ts';
 import { freePort } from '../../support/free-ports.ts';
 
@@ -116,6 +116,7 @@ export class QuorumNode implements RaftListener {
       segmentMs: 600_000,
       retentionBytes: 64 * 1024,
       retentionMs: 600_000,
+      isObserver: !config.processRoles.has('controller'),
     });
     const self = { id: this.id, directoryId: this.directoryId };
     this.network = new RaftNetwork(runtime, logger, config, { clusterId, directoryId: self.directoryId });
@@ -124,8 +125,8 @@ export class QuorumNode implements RaftListener {
       logger,
       {
         self,
-        staticVoters: this.network.staticVoters,
-        bootstrapIds: this.network.bootstrapIds,
+        staticVoters: this.network.members.staticVoters,
+        bootstrapIds: this.network.members.bootstrapIds,
         electionTimeoutMs: config.int('controller.quorum.election.timeout.ms'),
         electionBackoffMaxMs: config.int('controller.quorum.election.backoff.max.ms'),
         fetchTimeoutMs: config.int('controller.quorum.fetch.timeout.ms'),
@@ -175,8 +176,9 @@ export class QuorumNode implements RaftListener {
       apis: handlers,
       metadata: () => MetadataImage.EMPTY,
       kraftVersion: () => this.driver.kraftVersion,
-      quorum: this.network,
-      raft: this.network,
+      quorum: this.network.members,
+      raft: this.network.requests,
+      membership: this.network.membership,
     } as unknown as ControllerServices;
     this.server = new SocketServer(runtime, logger, {
       maxFrameBytes: 1024 * 1024,

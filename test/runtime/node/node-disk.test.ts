@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
@@ -16,7 +16,7 @@ afterEach(() => {
 });
 
 describe('NodeDisk', () => {
-  test('opens files in the four modes', () => {
+  test('opens files in the modes for reading and writing', () => {
     const path = join(directory, 'a');
     const code = (mode: 'read' | 'existing' | 'create'): unknown => {
       try {
@@ -34,6 +34,13 @@ describe('NodeDisk', () => {
       'opened',
     ]);
     disk.openSync(path, 'write').closeSync();
+  });
+
+  test('makes private files that only their owner may read', () => {
+    const path = join(directory, 'secret');
+    disk.openSync(path, 'create-private').closeSync();
+    expect(statSync(path).mode & 0o777).toBe(0o600);
+    expect(() => disk.openSync(path, 'create-private')).toThrow(/EEXIST/);
   });
 
   test('writes more chunks than one system call takes, empty ones among them, and reads them back', async () => {
@@ -67,6 +74,16 @@ describe('NodeDisk', () => {
     disk.replaceFileSync(path, Buffer.from('two'));
     expect(disk.readFileSync(path).toString()).toBe('two');
     expect(disk.readDirectorySync(directory)).toEqual([{ name: 'a', isDirectory: false }]);
+  });
+
+  test('makes directories with their parents, and gives up where the system makes none', () => {
+    disk.makeDirectorySync(join(directory, 'a/b/c'));
+    disk.makeDirectorySync(join(directory, 'a/b/c'));
+    expect(disk.statSync(join(directory, 'a/b/c'))).toMatchObject({ isDirectory: true });
+    writeFileSync(join(directory, 'f'), '');
+    expect(() => disk.makeDirectorySync(join(directory, 'f'))).toThrow('EEXIST');
+    expect(() => disk.makeDirectorySync(join(directory, 'f/a'))).toThrow('ENOTDIR');
+    if (process.platform === 'linux') expect(() => disk.makeDirectorySync('/proc/a/b')).toThrow("'/proc/a'");
   });
 
   test('says what is there, through links too', () => {

@@ -73,6 +73,9 @@ async function pair(): Promise<{ server: Heard; client: Heard }> {
   return { server, client };
 }
 
+const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
+const canSharePorts = process.platform === 'linux' && (major > 22 || (major === 22 && minor >= 12));
+
 describe('NodeNetwork', () => {
   test('carries chunks in order and knows both ends', async () => {
     const { server, client } = await pair();
@@ -133,6 +136,30 @@ describe('NodeNetwork', () => {
     client.socket.write([Buffer.from('still here')]);
     await server.until(() => server.chunks.length > 0);
     expect(server.bytes.toString()).toBe('still here');
+  });
+
+  test('shares a port where both listeners want that, and loses no connection when one closes', async () => {
+    const taken = [0, 0];
+    const listen = (index: number, port: number) =>
+      network.listen({ host: '127.0.0.1', port, backlog: 500, isShared: true }, socket => {
+        taken[index]!++;
+        socket.setHandlers({ onData() {}, onDrain() {}, onClose() {} });
+        socket.destroy();
+      });
+    const first = await listen(0, 0);
+    const second = await listen(1, first.port).catch((error: { code?: string }) => error.code);
+    servers.push(first);
+    if (typeof second !== 'object') {
+      expect([second, canSharePorts]).toEqual(['EADDRINUSE', false]);
+      return;
+    }
+    const connect = () => network.connect({ host: '127.0.0.1', port: first.port, timeoutMs: 5_000 });
+    const connections = Array.from({ length: 200 }, connect);
+    await second.close();
+    const opened = await Promise.all([...connections, ...Array.from({ length: 20 }, connect)]);
+    for (const socket of opened) socket.destroy();
+    while (taken[0]! + taken[1]! < opened.length) await new Promise(resolve => setImmediate(resolve));
+    expect(taken[1]).toBeGreaterThan(0);
   });
 
   test('says why a connection failed', async () => {

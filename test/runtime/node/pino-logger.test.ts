@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { Logger } from '../../../src/base/logger.ts';
-import { createPinoLogger, escapeControl } from '../../../src/runtime/node/pino-logger.ts';
+import { escapeControl } from '../../../src/runtime/escape-control.ts';
+import { createPinoLogger } from '../../../src/runtime/node/pino-logger.ts';
 
 let directory: string;
 
@@ -79,6 +80,24 @@ describe('the log', () => {
       cause: { message: 'deeper' },
     });
     expect(line.error.stack[0]).toMatch(/^at .*pino-logger\.test\.ts/);
+  });
+
+  test('has no places in the program for what the operating system refuses', () => {
+    let error: unknown;
+    try {
+      openSync(join(directory, 'none/file'), 'w');
+    } catch (caught) {
+      error = caught;
+    }
+    const line = JSON.parse(logged(false, logger => logger.error('failed', { error })));
+    expect(line.error).toEqual({ type: 'Error', message: (error as Error).message, code: 'ENOENT' });
+  });
+
+  test('has colours only if it is told to', () => {
+    const path = join(directory, 'log');
+    expect(logged(true, logger => logger.info('plain'))).not.toContain('\u001b');
+    createPinoLogger({ terminal: true, colors: true, descriptor: openSync(path, 'w') }).info('coloured');
+    expect(readFileSync(path, 'utf8')).toContain('\u001b');
   });
 
   test('gives the size of bytes and not the bytes', () => {

@@ -5,9 +5,13 @@ import { Errors } from '../../../src/protocol/errors.ts';
 import { ApiVersionsRequest, ApiVersionsResponse } from '../../../src/protocol/messages/18-api-versions.ts';
 import type { Input } from '../../../src/protocol/schema.ts';
 import type { BrokerServices } from '../../../src/server/broker-services.ts';
-import { HandlerTable } from '../../../src/server/handler-table.ts';
+import { HandlerTable } from '../../../src/server/handlers/handler-table.ts';
 import { metadata } from '../../../src/server/handlers/03-metadata.ts';
 import { apiVersions } from '../../../src/server/handlers/18-api-versions.ts';
+import { unregisterController } from '../../../src/server/handlers/94-unregister-controller.ts';
+import { ownHandlers } from '../../../src/server/handlers/index.ts';
+import { forwarded } from '../../../src/server/handlers/handler.ts';
+import type { Handler } from '../../../src/server/handlers/served-api.ts';
 import { ask, imageOf } from './handler-harness.ts';
 
 let kraftLevel = 0;
@@ -16,10 +20,14 @@ const image = imageOf(
   metadataRecord('FeatureLevelRecord', { name: 'group.version', featureLevel: 1 }),
 );
 
-async function request(version: number, body: Input<typeof ApiVersionsRequest> = {}) {
+async function request(
+  version: number,
+  body: Input<typeof ApiVersionsRequest> = {},
+  served: readonly Handler<BrokerServices>[] = [apiVersions, metadata],
+) {
   const client = version >= 3 ? { clientSoftwareName: 'test', clientSoftwareVersion: '1.0-x' } : {};
   const services = {
-    apis: new HandlerTable<BrokerServices>([apiVersions, metadata]),
+    apis: new HandlerTable(served),
     metadata: () => image,
     kraftVersion: () => kraftLevel,
     clusterId: 'cluster',
@@ -37,6 +45,20 @@ describe('ApiVersions', () => {
       { apiKey: 3, minVersion: 0, maxVersion: 13 },
       { apiKey: 18, minVersion: 0, maxVersion: 5 },
     ]);
+  });
+
+  test('an API that came with version 5 is listed from there on, because older clients fail on its key', async () => {
+    const keys = async (version: number) =>
+      (await request(version, {}, [forwarded(unregisterController)])).apiKeys;
+    expect(await keys(4)).toEqual([]);
+    expect(await keys(5)).toEqual([{ apiKey: 94, minVersion: 0, maxVersion: 0 }]);
+  });
+
+  test('an API of our own is listed for our own clients only, because others may fail on its key', async () => {
+    const keys = async (clientSoftwareName: string) =>
+      (await request(5, { clientSoftwareName }, ownHandlers)).apiKeys.map(({ apiKey }) => apiKey);
+    expect(await keys('apache-kafka-java')).toEqual([]);
+    expect(await keys('odradek')).toEqual([30_000]);
   });
 
   test('version 3 leaves out features whose lowest level is 0, which its clients cannot read', async () => {
@@ -74,7 +96,14 @@ describe('ApiVersions', () => {
 
   test('version 5 tells a client that it has reached another node than it means', async () => {
     expect((await request(5, { clusterId: 'cluster', nodeId: 1 })).errorCode).toBe(0);
-    expect((await request(5, { clusterId: 'other' })).errorCode).toBe(Errors.REBOOTSTRAP_REQUIRED);
-    expect((await request(5, { nodeId: 2 })).errorCode).toBe(Errors.REBOOTSTRAP_REQUIRED);
+    const reached = async (clusterId: string, nodeId: number) =>
+      (await request(5, { clusterId, nodeId })).errorCode;
+    expect(await reached('other', 1)).toBe(Errors.REBOOTSTRAP_REQUIRED);
+    expect(await reached('cluster', 2)).toBe(Errors.REBOOTSTRAP_REQUIRED);
+  });
+
+  test('version 5 refuses a client that names only the cluster or only the node', async () => {
+    expect((await request(5, { clusterId: 'cluster' })).errorCode).toBe(Errors.INVALID_REQUEST);
+    expect((await request(5, { nodeId: 1 })).errorCode).toBe(Errors.INVALID_REQUEST);
   });
 });

@@ -10,8 +10,9 @@ import {
 import { EnvelopeRequest, EnvelopeResponse } from '../../../src/protocol/messages/58-envelope.ts';
 import type { Input } from '../../../src/protocol/schema.ts';
 import type { ControllerServices } from '../../../src/server/controller-services.ts';
-import { defineControllerHandler, type RequestContext } from '../../../src/server/handler.ts';
-import { HandlerTable } from '../../../src/server/handler-table.ts';
+import { defineControllerHandler } from '../../../src/server/handlers/handler.ts';
+import type { RequestContext } from '../../../src/server/network/request-context.ts';
+import { HandlerTable } from '../../../src/server/handlers/handler-table.ts';
 import { envelopeHandler } from '../../../src/server/handlers/58-envelope.ts';
 import { serializePrincipal } from '../../../src/server/kafka-principal.ts';
 import { requestFrame } from '../fake-network.ts';
@@ -46,7 +47,7 @@ const inner = (version = 4): Buffer =>
 async function send(fields: Partial<Input<typeof EnvelopeRequest>> = {}) {
   const body = {
     requestData: inner(),
-    requestPrincipal: serializePrincipal('User:alice'),
+    requestPrincipal: serializePrincipal({ principal: 'User:alice', isTokenAuthenticated: true }),
     clientHostAddress: Buffer.from([10, 1, 2, 3]),
     ...fields,
   };
@@ -72,6 +73,7 @@ describe('Envelope', () => {
       correlationId: 77,
       clientId: 'client',
       principal: 'User:alice',
+      isTokenAuthenticated: true,
       clientAddress: '10.1.2.3',
     });
     const reader = new ByteReader(responseData!);
@@ -80,6 +82,12 @@ describe('Envelope', () => {
     const answer = codecOf(DeleteTopicsResponse, 4).decode(reader);
     expect(answer.responses).toMatchObject([{ name: 'orders', errorCode: 0 }]);
     expect(reader.remaining).toBe(0);
+  });
+
+  test('bytes behind the request in it are ignored', async () => {
+    const { errorCode } = await send({ requestData: Buffer.concat([inner(), Buffer.alloc(3)]) });
+    expect(errorCode).toBe(Errors.NONE);
+    expect(contexts).toHaveLength(1);
   });
 
   test('an error of the request is inside', async () => {
@@ -106,7 +114,6 @@ describe('Envelope', () => {
     ],
     ['without a header', { requestData: inner().subarray(0, 7) }],
     ['that is cut', { requestData: inner().subarray(0, 20) }],
-    ['with bytes behind it', { requestData: Buffer.concat([inner(), Buffer.alloc(1)]) }],
     ['from a client without an address', { clientHostAddress: Buffer.alloc(5) }],
     [
       'that is another envelope',

@@ -10,7 +10,7 @@ import type { Input } from '../../../src/protocol/schema.ts';
 import { describeCluster } from '../../../src/server/handlers/60-describe-cluster.ts';
 import { broker } from './cluster-image.ts';
 import type { NodeServices } from '../../../src/server/node-services.ts';
-import type { QuorumAccess } from '../../../src/server/quorum-access.ts';
+import type { QuorumAccess } from '../../../src/server/quorum/quorum-access.ts';
 import { ask, imageOf, LOCAL_ADDRESS } from './handler-harness.ts';
 
 const image = imageOf(

@@ -51,7 +51,7 @@ import {
 } from '../../../src/protocol/messages/94-unregister-controller.ts';
 import type { Input, Message } from '../../../src/protocol/schema.ts';
 import type { ControllerServices } from '../../../src/server/controller-services.ts';
-import type { Handler } from '../../../src/server/handler.ts';
+import type { Handler } from '../../../src/server/handlers/served-api.ts';
 import { electLeaders } from '../../../src/server/handlers/43-elect-leaders.ts';
 import { alterPartitionReassignments } from '../../../src/server/handlers/45-alter-partition-reassignments.ts';
 import { listPartitionReassignments } from '../../../src/server/handlers/46-list-partition-reassignments.ts';
@@ -133,7 +133,8 @@ describe('the APIs between brokers and the controller', () => {
       version >= 1 ? Errors.INVALID_REPLICATION_FACTOR : 0,
     );
     harness.quorum.elect(2);
-    expect(await move(null)).toMatchObject({ errorCode: Errors.NOT_CONTROLLER, responses: [] });
+    const errorCode = Errors.NOT_CONTROLLER;
+    expect(await move(null)).toMatchObject({ errorCode, responses: [{ partitions: [{ errorCode }] }] });
   });
 
   it.each(versions(3))('AlterPartition, version %i', async version => {
@@ -182,7 +183,7 @@ describe('the APIs between brokers and the controller', () => {
       });
     const results = (code: number) =>
       version >= 2 ? [] : [expect.objectContaining({ feature: 'share.version', errorCode: code })];
-    expect(await update(1)).toMatchObject({ errorCode: 0, results: results(0) });
+    expect(await update(2)).toMatchObject({ errorCode: 0, results: results(0) });
     const code = Errors.INVALID_UPDATE_VERSION;
     expect(await update(9)).toMatchObject({ errorCode: code, results: results(code) });
     harness.quorum.elect(2);
@@ -254,7 +255,7 @@ describe('the APIs between brokers and the controller', () => {
     expect(await askFor(unregisterController, forget, 0, { controllerId: 9 })).toMatchObject({
       errorCode: 0,
     });
-    expect(await askFor(unregisterController, forget, 0, { controllerId: 9 })).toMatchObject({
+    expect(await askFor(unregisterController, forget, 0, { controllerId: 8 })).toMatchObject({
       errorCode: Errors.CONTROLLER_ID_NOT_REGISTERED,
     });
   });

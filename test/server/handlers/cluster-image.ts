@@ -6,6 +6,7 @@ export const ORDERS_ID: Uuid = 'b3JkZXJzb3JkZXJzb3JkZQ';
 export function broker(
   brokerId: number,
   options: {
+    epoch?: number;
     fenced?: boolean;
     listener?: string;
     rack?: string;
@@ -17,7 +18,7 @@ export function broker(
     brokerId,
     isMigratingZkBroker: false,
     incarnationId: ZERO_UUID,
-    brokerEpoch: brokerId,
+    brokerEpoch: options.epoch ?? brokerId,
     endPoints: [
       {
         name: options.listener ?? 'PLAINTEXT',

@@ -4,7 +4,8 @@ import { ByteWriter } from '../../../src/base/byte-writer.ts';
 import { codecOf } from '../../../src/protocol/codec.ts';
 import { errorCodeOf, Errors } from '../../../src/protocol/errors.ts';
 import type { BrokerServices } from '../../../src/server/broker-services.ts';
-import type { Handler, RequestContext } from '../../../src/server/handler.ts';
+import type { Handler } from '../../../src/server/handlers/served-api.ts';
+import type { RequestContext } from '../../../src/server/network/request-context.ts';
 import { offsetCommit } from '../../../src/server/handlers/08-offset-commit.ts';
 import { offsetFetch } from '../../../src/server/handlers/09-offset-fetch.ts';
 import { findCoordinator } from '../../../src/server/handlers/10-find-coordinator.ts';
@@ -35,6 +36,7 @@ interface Topic {
 class Server {
   readonly harness: GroupHarness;
   readonly created: string[] = [];
+  creationFailure: string | undefined;
   readonly topics: Topic[] = [{ name: 't', id: T, partitions: [{ leader: 1 }, { leader: 1 }] }];
 
   constructor(harness: GroupHarness) {
@@ -61,6 +63,7 @@ class Server {
         cluster: { broker: (id: number) => (id === 1 ? broker : undefined) },
       }),
       autoCreateTopics: (names: string[]) => this.created.push(...names),
+      topicCreationFailure: () => this.creationFailure,
     } as unknown as BrokerServices;
   }
 
@@ -277,6 +280,23 @@ describe('FindCoordinator', () => {
     expect(server.created).toEqual(['__consumer_offsets']);
   });
 
+  it('says what the client waits for', async () => {
+    const server = await Server.start();
+    const topic = server.topics.pop()!;
+    const messages = async () => {
+      const one = await server.ask(findCoordinator, 3, { key: 'g' });
+      const many = await server.ask(findCoordinator, 6, { coordinatorKeys: ['g'] });
+      expect(many.coordinators[0].errorMessage).toBe(one.errorMessage);
+      return one.errorMessage;
+    };
+    expect(await messages()).toBe('__consumer_offsets is being created');
+    server.creationFailure = 'too few brokers';
+    expect(await messages()).toBe('__consumer_offsets cannot be created: too few brokers');
+    topic.partitions[0]!.leader = -1;
+    server.topics.push(topic);
+    expect(await messages()).toMatch(/^__consumer_offsets-0 has no leader/);
+  });
+
   it('does not name a leader that is not there, nor coordinators that do not exist', async () => {
     const server = await Server.start();
     server.topics[1]!.partitions[0]!.leader = 2;
@@ -285,7 +305,7 @@ describe('FindCoordinator', () => {
         .errorCode;
     expect(await ask(6, 0)).toBe(Errors.COORDINATOR_NOT_AVAILABLE);
     expect(await ask(6, 1)).toBe(Errors.COORDINATOR_NOT_AVAILABLE);
-    expect(await ask(6, 2)).toBe(Errors.COORDINATOR_NOT_AVAILABLE);
+    expect(await ask(6, 2)).toBe(Errors.INVALID_REQUEST);
     expect(await ask(5, 2)).toBe(Errors.INVALID_REQUEST);
     expect(await ask(6, 3)).toBe(Errors.INVALID_REQUEST);
   });

@@ -5,9 +5,10 @@ import { ByteReader } from '../../../src/base/byte-reader.ts';
 import { LimitedLogger, MemoryLogger } from '../../../src/base/logger.ts';
 import { codecOf } from '../../../src/protocol/codec.ts';
 import { type Infer, type Input, inVersions, type Message } from '../../../src/protocol/schema.ts';
-import type { Handler, ListenerKind } from '../../../src/server/handler.ts';
-import { HandlerTable } from '../../../src/server/handler-table.ts';
-import { RequestRouter } from '../../../src/server/request-router.ts';
+import type { AuthorizingNode, Handler } from '../../../src/server/handlers/served-api.ts';
+import type { ListenerKind } from '../../../src/server/network/request-context.ts';
+import { HandlerTable } from '../../../src/server/handlers/handler-table.ts';
+import { RequestRouter } from '../../../src/server/network/request-router.ts';
 import { requestFrame } from '../fake-network.ts';
 
 /** The image that `records` give. */
@@ -25,22 +26,23 @@ export function imageOf(...records: MetadataRecord[]): MetadataImage {
 export const LOCAL_ADDRESS = { host: '10.0.0.200', port: 19092 };
 
 /** Sends one request through the router, as bytes, and decodes what comes back; `undefined` for a closed connection. */
-export async function ask<Services, Q extends Message, A extends Message>(
+export async function ask<Services extends AuthorizingNode, Q extends Message, A extends Message>(
   handler: Handler<Services>,
   partialServices: Partial<Services>,
   [request, response]: readonly [Q, A],
   version: number,
   body: Input<Q>,
   listener: { name: string; kind: ListenerKind } = { name: 'PLAINTEXT', kind: 'broker' },
+  principal = 'User:ANONYMOUS',
 ): Promise<Infer<A> | undefined> {
   const table = new HandlerTable([handler]);
   const logger = new MemoryLogger();
-  const services = { apis: table, ...partialServices } as Services;
+  const services = { apis: table, ...partialServices } as unknown as Services;
   const router = new RequestRouter(table, services, new LimitedLogger(logger, () => 0, 1));
   const routed = router.decode(
     requestFrame(request, version, body).subarray(4),
     {
-      principal: 'User:ANONYMOUS',
+      principal,
       listenerName: listener.name,
       listenerKind: listener.kind,
       clientAddress: '10.0.0.1',

@@ -27,7 +27,7 @@ import {
 } from '../../../src/protocol/messages/66-list-transactions.ts';
 import type { Infer, Input, Message } from '../../../src/protocol/schema.ts';
 import type { BrokerServices } from '../../../src/server/broker-services.ts';
-import type { Handler } from '../../../src/server/handler.ts';
+import type { Handler } from '../../../src/server/handlers/served-api.ts';
 import { findCoordinator } from '../../../src/server/handlers/10-find-coordinator.ts';
 import { initProducerIdHandler } from '../../../src/server/handlers/22-init-producer-id.ts';
 import { addPartitionsToTxn } from '../../../src/server/handlers/24-add-partitions-to-txn.ts';
@@ -53,6 +53,7 @@ const IMAGE = imageOf(
 class Server {
   readonly harness: TransactionHarness;
   readonly created: string[] = [];
+  creationFailure: string | undefined;
   image = IMAGE;
 
   constructor(harness: TransactionHarness) {
@@ -74,6 +75,7 @@ class Server {
       groupCoordinator: { partitionFor: (groupId: string) => groupId.length },
       metadata: () => this.image,
       autoCreateTopics: (names: readonly string[]) => void this.created.push(...names),
+      topicCreationFailure: () => this.creationFailure,
     } as unknown as BrokerServices;
     const [answer] = await Promise.all([
       ask(handler, services, api, version, body),

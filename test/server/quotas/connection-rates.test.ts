@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { LimitedLogger, MemoryLogger } from '../../../src/base/logger.ts';
 import { ConnectionRates, type ConnectionRateLimits } from '../../../src/server/quotas/connection-rates.ts';
-import { connectionRateLimits } from '../../../src/server/listener-limits.ts';
+import { connectionRateLimits } from '../../../src/server/network/listener-limits.ts';
 import { brokerConfig } from '../../support/broker-config.ts';
 import { ManualRuntime } from '../../support/manual-runtime.ts';
 

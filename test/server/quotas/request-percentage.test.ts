@@ -11,13 +11,13 @@ import {
   BrokerHeartbeatResponse,
 } from '../../../src/protocol/messages/63-broker-heartbeat.ts';
 import type { Input, Message } from '../../../src/protocol/schema.ts';
-import { defineNodeHandler } from '../../../src/server/handler.ts';
-import { HandlerTable } from '../../../src/server/handler-table.ts';
+import { defineNodeHandler } from '../../../src/server/handlers/handler.ts';
+import { HandlerTable } from '../../../src/server/handlers/handler-table.ts';
 import { fetchHandler } from '../../../src/server/handlers/01-fetch.ts';
 import type { NodeServices } from '../../../src/server/node-services.ts';
 import { NO_RATE_LIMITS } from '../../../src/server/quotas/connection-rates.ts';
 import { QuotaManagers } from '../../../src/server/quotas/quota-managers.ts';
-import { RequestRouter } from '../../../src/server/request-router.ts';
+import { RequestRouter } from '../../../src/server/network/request-router.ts';
 import { brokerConfig } from '../../support/broker-config.ts';
 import { ManualRuntime } from '../../support/manual-runtime.ts';
 import { requestFrame, responseBody } from '../fake-network.ts';
@@ -52,7 +52,7 @@ describe('the quota of request time', () => {
     request: FetchRequest,
     response: FetchResponse,
     authorize: ['Read Topic', 'ClusterAction Cluster'],
-    isExempt: (context, request) => fetchHandler.isExempt(context, request),
+    isExempt: (context, request) => fetchHandler.isExempt(context, request, { authorizer: undefined }),
     handle,
   });
 

@@ -245,6 +245,52 @@ export interface RecordsDeletedEvent {
   readonly lowWatermark: Offset;
 }
 
+/** The share group of the run is configured, and begins. */
+export interface ShareGroupEvent {
+  readonly kind: 'shareGroup';
+  readonly ordersKeys: boolean;
+}
+
+/** A member of a share group got a record. */
+export interface ShareAcquiredEvent {
+  readonly kind: 'shareAcquired';
+  readonly partition: PartitionKey;
+  readonly offset: Offset;
+  readonly key: string;
+  readonly deliveryCount: number;
+  /** How many events the history had when the member asked for records. */
+  readonly asked: number;
+}
+
+/** A member got a batch that its leader's disk has damaged: it rejects the records, as Kafka's consumers do. */
+export interface ShareDamagedEvent {
+  readonly kind: 'shareDamaged';
+  readonly partition: PartitionKey;
+  readonly firstOffset: Offset;
+  /** Inclusive. */
+  readonly lastOffset: Offset;
+}
+
+/** A member is about to tell the broker what became of a record. */
+export interface ShareEndingEvent {
+  readonly kind: 'shareEnding';
+  readonly op: number;
+  readonly partition: PartitionKey;
+  readonly offset: Offset;
+  /** It accepts or rejects the record, so that nobody shall get it again. Otherwise it gives the record back. */
+  readonly isFinal: boolean;
+}
+
+/** The broker has answered. */
+export interface ShareEndedEvent {
+  readonly kind: 'shareEnded';
+  readonly op: number;
+  /** Kafka's error name, `NONE` for success. */
+  readonly error: string;
+  /** The acquisition lock cannot have been over, and the leader is still the one that gave the record out. */
+  readonly isLocked: boolean;
+}
+
 /** Anything else that belongs into a timeline: faults, phases. */
 export interface NoteEvent {
   readonly kind: 'note';
@@ -273,6 +319,11 @@ export type Observation =
   | TransactionPollEvent
   | DeleteRecordsEvent
   | RecordsDeletedEvent
+  | ShareGroupEvent
+  | ShareAcquiredEvent
+  | ShareDamagedEvent
+  | ShareEndingEvent
+  | ShareEndedEvent
   | ProtocolErrorEvent
   | NoteEvent;
 

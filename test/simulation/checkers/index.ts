@@ -6,6 +6,7 @@ import type { History } from './history.ts';
 import { checkMetadataLinearizable } from './metadata-linearizability.ts';
 import { checkMetadataLogs } from './metadata-logs.ts';
 import { checkReplicaLogs } from './replica-logs.ts';
+import { checkShareGroups } from './share-groups.ts';
 import { checkTransactions } from './transactions.ts';
 
 export const checkers: readonly Checker[] = [
@@ -14,6 +15,7 @@ export const checkers: readonly Checker[] = [
   checkReplicaLogs,
   checkCompaction,
   checkTransactions,
+  checkShareGroups,
   checkMetadataLogs,
   checkMetadataLinearizable,
 ];

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { add64, type Int64, type Offset } from '../../../src/base/int64.ts';
 import type { Uuid } from '../../../src/base/uuid.ts';
-import type { ProducerStateEntry } from '../../../src/log/producer-state-entry.ts';
+import type { ProducerStateEntry } from '../../../src/log/producers/producer-state-entry.ts';
 import type { TopicPartition } from '../../../src/log/topic-partition.ts';
 import type { MetadataImage } from '../../../src/metadata/metadata-image.ts';
 import { parseElectionState } from '../../../src/raft/quorum-state-store.ts';

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { Offset } from '../../../src/base/int64.ts';
 import { PARTITION_METADATA } from '../../../src/log/log-file-names.ts';
-import { PartitionMetadataFile } from '../../../src/log/partition-metadata-file.ts';
+import { PartitionMetadataFile } from '../../../src/log/directories/partition-metadata-file.ts';
 import type { MetadataImage } from '../../../src/metadata/metadata-image.ts';
 import { batchesOf, type RecordBatch } from '../../../src/record/record-batch.ts';
 import type { SimNode, WorldView } from '../simulation-types.ts';

@@ -1,4 +1,6 @@
 import type { Offset, Timestamp } from '../../../src/base/int64.ts';
+import { offsetByTimestamp } from '../../../src/log/read/log-offset-lookup.ts';
+import { runNow } from '../../../src/log/segment/read-steps.ts';
 import type { UnifiedLog } from '../../../src/log/unified-log.ts';
 import { batchesOf } from '../../../src/record/record-batch.ts';
 import type { WorldView } from '../simulation-types.ts';
@@ -133,7 +135,7 @@ function checkLog(
     const expected = records.find(
       ({ offset, timestamp }) => timestamp >= target && offset >= log.logStartOffset,
     );
-    const answer = log.fetchOffsetByTimestamp(target, 'logEnd')?.offset;
+    const answer = runNow(offsetByTimestamp(log, target, log.logEndOffset))?.offset;
     if (answer !== expected?.offset)
       findings.add(
         'S3',

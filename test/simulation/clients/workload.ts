@@ -1,9 +1,10 @@
 import type { Offset } from '../../../src/base/int64.ts';
 import { add64 } from '../../../src/base/int64.ts';
-import { History, type PartitionKey } from '../checkers/history.ts';
+import { History, type PartitionKey, partitionKey } from '../checkers/history.ts';
 import { checkAll } from '../checkers/index.ts';
 import { Probe } from '../checkers/probe.ts';
 import { readFinalState } from '../checkers/read-final-state.ts';
+import { SHARED_TOPIC, SHARE_WRITER, shareStates } from '../checkers/share-groups.ts';
 import { transactionStates } from '../checkers/transactions.ts';
 import { checkLookups, checkRecovery, type Rest, takeRest } from '../checkers/recovery.ts';
 import type {
@@ -15,6 +16,7 @@ import type {
 } from '../simulation-types.ts';
 import type { FaultKind } from '../world-options.ts';
 import { ClusterClient } from './cluster-client.ts';
+import { drawShareGroup, type SharePlan } from './share-plan.ts';
 import { type AdminSettings, SimAdmin } from './sim-admin.ts';
 import { SimConsumer } from './sim-consumer.ts';
 import { SimFeatureAdmin } from './sim-feature-admin.ts';
@@ -22,6 +24,8 @@ import { drawKeyedWriter, SimKeyedWriter } from './sim-keyed-writer.ts';
 import { drawLogAdmin, SimLogAdmin } from './sim-log-admin.ts';
 import { SimOperator } from './sim-operator.ts';
 import { SimProducer } from './sim-producer.ts';
+import { SimShareAdmin } from './sim-share-admin.ts';
+import { SimShareConsumer } from './sim-share-consumer.ts';
 import { SimTransactionalProducer } from './sim-transactional-producer.ts';
 import { SimTransactionalReader } from './sim-transactional-reader.ts';
 import { drawSwarm, finalConsumer, type Swarm } from './swarm.ts';
@@ -65,6 +69,7 @@ export function createWorkload(world: WorldView): Workload {
     const { lossAllowed, uncleanElection, faults } = at.options;
     const end = readFinalState(at);
     for (const state of transactionStates(end)) at.sometimes(state);
+    for (const state of shareStates(history)) at.sometimes(state);
     const violations: Violation[] = checkAll(history, end, {
       lossAllowed,
       uncleanElections: uncleanElection,
@@ -96,9 +101,10 @@ function lookForCompaction(world: WorldView): void {
 function makeClients(world: WorldView, swarm: Swarm, history: History, makeClient: ClientMaker): SimClient[] {
   const keyed = drawKeyedWriter(world.randomFor('compacted'), world.options);
   const transactions = drawTransactions(world.randomFor('transactions'), world.options);
+  const sharing = drawShareGroup(world.randomFor('share group'), world.options);
   const admins: AdminSettings = {
     dataTopics: swarm.dataTopics,
-    otherTopics: [keyed?.plan, transactions?.topic].filter(plan => plan !== undefined),
+    otherTopics: [keyed?.plan, transactions?.topic, sharing?.writer.plan].filter(plan => plan !== undefined),
     shortLived: swarm.shortLived,
     replicationFactor: world.options.replicationFactor,
     thinkMs: swarm.adminThinkMs,
@@ -131,7 +137,39 @@ function makeClients(world: WorldView, swarm: Swarm, history: History, makeClien
   const operators = world.options.lossAllowed ? [new SimOperator(makeClient('operator'), world)] : [];
   const transactional =
     transactions === undefined ? [] : transactionalClients(world, transactions, history, makeClient);
-  return [...last.writers, ...transactional, ...consumers, last, ...operators];
+  const shared = sharing === undefined ? [] : shareClients(world, sharing, history, makeClient);
+  return [...last.writers, ...transactional, ...shared, ...consumers, last, ...operators];
+}
+
+/** Who writes keyed records, and the members of the share group that divide them. */
+function shareClients(
+  world: WorldView,
+  { writer, admin, members }: SharePlan,
+  history: History,
+  makeClient: ClientMaker,
+): SimClient[] {
+  const topics = [SHARED_TOPIC];
+  const keyed = new Awaited(new SimKeyedWriter(makeClient(SHARE_WRITER, topics), writer, history));
+  const admins = new SimShareAdmin(makeClient('share-admin', topics), admin, history);
+  const options = {
+    whenConfigured: admins.whenConfigured,
+    whenWritten: keyed.whenStopped,
+    leadershipOf: (broker: number, partition: PartitionKey) => leadershipOf(world, broker, partition),
+  };
+  const consumers = members.map(
+    (settings, index) =>
+      new SimShareConsumer(makeClient(`sharer-${index + 1}`, topics), settings, history, options),
+  );
+  return [keyed, admins, ...consumers];
+}
+
+/** The life of a broker's process, and the epoch in which it leads the partition. */
+function leadershipOf(world: WorldView, broker: number, partition: PartitionKey): string {
+  const { process, server } = world.node(broker);
+  const led = [...(server?.services?.replicaManager.partitions() ?? [])].find(
+    ({ topicId, topicPartition }) => partitionKey(topicId, topicPartition.partition) === partition,
+  );
+  return `${process.incarnation} ${led?.isLeader === true ? led.leaderEpoch : 'follows'}`;
 }
 
 /** Who writes in transactions, and who reads what they commit. */

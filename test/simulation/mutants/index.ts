@@ -3,6 +3,7 @@ import { logMutants } from './log-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { raftMutants } from './raft-mutants.ts';
 import { replicationMutants } from './replication-mutants.ts';
+import { shareMutants } from './share-mutants.ts';
 import { transactionMutants } from './transaction-mutants.ts';
 
 const list: readonly Mutant[] = [
@@ -11,6 +12,7 @@ const list: readonly Mutant[] = [
   ...controllerMutants,
   ...logMutants,
   ...transactionMutants,
+  ...shareMutants,
 ];
 
 /** All mutants by name. `canary` is the one that must be found in every run of the tests. */

@@ -1,11 +1,11 @@
-import { AppendQueue } from '../../../src/log/append-queue.ts';
+import { AppendQueue } from '../../../src/log/append/append-queue.ts';
 import { OffsetMap } from '../../../src/log/cleaner/offset-map.ts';
 import { LeaderEpochFileCache } from '../../../src/log/leader-epoch-file-cache.ts';
 import { LogCutter } from '../../../src/log/log-cutter.ts';
-import { LogSegment } from '../../../src/log/log-segment.ts';
-import { OffsetIndex } from '../../../src/log/offset-index.ts';
-import { ProducerStateEntry } from '../../../src/log/producer-state-entry.ts';
-import { ProducerStateManager } from '../../../src/log/producer-state-manager.ts';
+import { LogSegment } from '../../../src/log/segment/log-segment.ts';
+import { OffsetIndex } from '../../../src/log/segment/offset-index.ts';
+import { ProducerStateEntry } from '../../../src/log/producers/producer-state-entry.ts';
+import { ProducerStateManager } from '../../../src/log/producers/producer-state-manager.ts';
 import { UnifiedLog } from '../../../src/log/unified-log.ts';
 import { RecordBatch } from '../../../src/record/record-batch.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';

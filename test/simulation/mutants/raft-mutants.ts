@@ -1,12 +1,12 @@
 import type { Int64 } from '../../../src/base/int64.ts';
 import { ConfigurationsImage } from '../../../src/metadata/configurations-image.ts';
+import { Elections } from '../../../src/raft/elections.ts';
 import { LeaderState } from '../../../src/raft/leader-state.ts';
 import { LogSummary } from '../../../src/raft/log-summary.ts';
 import { FileQuorumStateStore } from '../../../src/raft/quorum-state-store.ts';
 import { RaftCore } from '../../../src/raft/raft-core.ts';
 import { RaftReplica } from '../../../src/raft/raft-replica.ts';
-import { RaftReplication } from '../../../src/raft/raft-replication.ts';
-import { KafkaMetadataLog } from '../../../src/server/kafka-metadata-log.ts';
+import { KafkaMetadataLog } from '../../../src/server/quorum/kafka-metadata-log.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';
 
 /** Defects of the metadata quorum. */
@@ -15,7 +15,7 @@ export const raftMutants: readonly Mutant[] = [
     name: 'raft-commit-old-epoch',
     description: 'A leader commits entries of earlier epochs by counting replicas.',
     caughtBy: ['M4', 'M6', 'M3'],
-    apply: () => patch(RaftReplication, 'mayCommit', () => () => true),
+    apply: () => patch(RaftCore, 'mayCommit', () => () => true),
   },
   {
     name: 'raft-vote-not-kept',
@@ -29,13 +29,14 @@ export const raftMutants: readonly Mutant[] = [
     caughtBy: ['M2', 'M1'],
     apply: () =>
       patch(
-        RaftCore,
+        Elections,
         'handleVote',
         original =>
           function (this: Inner, request: Inner) {
-            const { state } = this;
+            const { replica } = this;
+            const { state } = replica;
             if ((state.name === 'unattached' || state.name === 'prospective') && !request.preVote) {
-              if (request.epoch === this.currentEpoch) this.state = { ...state, votedKey: undefined };
+              if (request.epoch === replica.epoch) replica.epochState = { ...state, votedKey: undefined };
             }
             original.call(this, request);
           },
@@ -47,7 +48,7 @@ export const raftMutants: readonly Mutant[] = [
     caughtBy: ['M4', 'M6', 'exit'],
     apply: () =>
       patch(
-        RaftCore,
+        Elections,
         'handleVote',
         original =>
           function (this: Inner, request: Inner) {

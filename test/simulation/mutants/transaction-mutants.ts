@@ -3,11 +3,11 @@ import { TransactionCompleter } from '../../../src/coordinator/transaction/trans
 import { TransactionManager } from '../../../src/coordinator/transaction/transaction-manager.ts';
 import { TransactionState } from '../../../src/coordinator/transaction/transaction-state.ts';
 import { TransactionCoordinator } from '../../../src/coordinator/transaction-coordinator.ts';
-import { ProducerStateManager } from '../../../src/log/producer-state-manager.ts';
+import { ProducerStateManager } from '../../../src/log/producers/producer-state-manager.ts';
 import { UnifiedLog } from '../../../src/log/unified-log.ts';
 import { Errors, KafkaError } from '../../../src/protocol/errors.ts';
 import { Partition } from '../../../src/replication/partition.ts';
-import { TransactionMarkerChannel } from '../../../src/server/transaction-marker-channel.ts';
+import { TransactionMarkerChannel } from '../../../src/server/transactions/transaction-marker-channel.ts';
 import { type Inner, type Mutant, patch, patchGetter } from './mutant.ts';
 
 /** Defects of transactions, in their coordinator, in the logs and in groups. */

@@ -1,7 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!--
   Fetches an Apache Kafka broker and its tools, which the tests take as the oracle:
-  mvn -f test/support/apache-kafka/pom.xml -Dbroker.version=4.3.0 -DoutputDirectory=DIR dependency:copy-dependencies
+  mvn -f test/support/apache-kafka/pom.xml -Dbroker.version=4.4.0 -DoutputDirectory=DIR dependency:copy-dependencies
 -->
 <project xmlns="http://maven.apache.org/POM/4.0.0"
          xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
@@ -12,7 +12,7 @@
   <version>1</version>
   <packaging>pom</packaging>
   <properties>
-    <broker.version>4.3.0</broker.version>
+    <broker.version>4.4.0</broker.version>
     <log4j.version>2.25.4</log4j.version>
   </properties>
   <dependencies>

@@ -30,7 +30,7 @@ const (
 var input = bufio.NewReader(os.Stdin)
 
 func main() {
-	ctx, cancel := context.WithTimeout(context.Background(), 150*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), 270*time.Second)
 	defer cancel()
 	if err := run(ctx, os.Args[1]); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -157,7 +157,7 @@ func write(ctx context.Context, bootstrap string) error {
 // Two sessions share the group and come at the same time, so that partitions move between transactions. Each aborts
 // its second transaction.
 func copyInSessions(ctx context.Context, bootstrap string, admin *kadm.Client) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
 	const members = 2
 	copied := make(chan int, members)

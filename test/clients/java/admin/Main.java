@@ -30,7 +30,7 @@ import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.config.ConfigResource;
 
 /**
- * The whole of the 4.3 Admin client that a broker without transactions and ACLs can serve. Prints "name TAB value"
+ * The whole of the 4.4 Admin client that a broker without transactions and ACLs can serve. Prints "name TAB value"
  * for each thing learnt; a call that fails prints the simple name of the exception. Arguments: bootstrap prefix
  */
 public final class Main {

@@ -74,7 +74,8 @@ public final class Main {
       try {
         producer.initTransactions();
         while (!STOPPED.get()) transfer(producer, random, name + "-" + number++);
-      } catch (KafkaException error) {
+      } catch (KafkaException | IllegalStateException error) {
+        // The latter is thrown by a 4.4 client that is fenced while it sends.
         print("note", name + ": " + error.getClass().getSimpleName() + " " + error.getMessage());
       }
       producer.close(Duration.ZERO);
@@ -111,7 +112,7 @@ public final class Main {
         producer.abortTransaction();
       }
       print(commit ? "committed" : "aborted", id);
-    } catch (KafkaException error) {
+    } catch (KafkaException | IllegalStateException error) {
       print(asked ? "unknown" : "aborted", id);
       throw error;
     }

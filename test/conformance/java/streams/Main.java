@@ -1,4 +1,7 @@
+import java.io.FileInputStream;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -49,6 +52,9 @@ import org.apache.kafka.streams.state.WindowStore;
  * read BOOTSTRAP ISOLATION TOPIC...: prints "record TOPIC PARTITION OFFSET TIMESTAMP KEY VALUE" for what is there,
  *   and "end PARTITION OFFSET" for where that ends; with the isolation level "follow" it goes on with what comes,
  *   read_committed, until it is ended.
+ *
+ * The system property client.properties may name a file with how clients log in; group.protocol is that of the
+ * application, classic or streams.
  *
  * | in | key | value |
  * |---|---|---|
@@ -128,8 +134,13 @@ public final class Main {
     config.put(StreamsConfig.STATESTORE_CACHE_MAX_BYTES_CONFIG, "0");
     config.put(StreamsConfig.DEFAULT_KEY_SERDE_CLASS_CONFIG, Serdes.StringSerde.class.getName());
     config.put(StreamsConfig.DEFAULT_VALUE_SERDE_CLASS_CONFIG, Serdes.StringSerde.class.getName());
-    config.put(StreamsConfig.consumerPrefix(ConsumerConfig.SESSION_TIMEOUT_MS_CONFIG), "6000");
-    config.put(StreamsConfig.consumerPrefix(ConsumerConfig.HEARTBEAT_INTERVAL_MS_CONFIG), "1000");
+    String protocol = System.getProperty("group.protocol", "classic");
+    config.put(StreamsConfig.GROUP_PROTOCOL_CONFIG, protocol);
+    if (protocol.equals("classic")) {
+      // In a streams group the broker sets these.
+      config.put(StreamsConfig.consumerPrefix(ConsumerConfig.SESSION_TIMEOUT_MS_CONFIG), "6000");
+      config.put(StreamsConfig.consumerPrefix(ConsumerConfig.HEARTBEAT_INTERVAL_MS_CONFIG), "1000");
+    }
     config.put(StreamsConfig.consumerPrefix(ConsumerConfig.AUTO_OFFSET_RESET_CONFIG), "earliest");
     config.put(StreamsConfig.producerPrefix(ProducerConfig.TRANSACTION_TIMEOUT_CONFIG), "6000");
     KafkaStreams streams = new KafkaStreams(builder.build(config), config);
@@ -266,6 +277,14 @@ public final class Main {
 
   private static Properties patience(String bootstrap) {
     Properties config = new Properties();
+    String file = System.getProperty("client.properties");
+    if (file != null) {
+      try (InputStream settings = new FileInputStream(file)) {
+        config.load(settings);
+      } catch (IOException error) {
+        throw new UncheckedIOException(error);
+      }
+    }
     config.put("bootstrap.servers", bootstrap);
     config.put("request.timeout.ms", "5000");
     config.put("reconnect.backoff.max.ms", "200");

@@ -1,0 +1,3 @@
+#!/bin/sh
+# Lists, describes and deletes consumer groups and resets their offsets, as Apache Kafka's tool does.
+exec "$(dirname "$(readlink -f "$0")")/odradek.mjs" kafka-consumer-groups "$@"

@@ -1,0 +1,3 @@
+#!/bin/sh
+# Shows and changes the levels of features, with the flags and the output of Apache Kafka's tool.
+exec "$(dirname "$(readlink -f "$0")")/odradek.mjs" kafka-features "$@"

@@ -1,0 +1,3 @@
+#!/bin/sh
+# Elects leaders of partitions, with the flags and the output of Apache Kafka's tool.
+exec "$(dirname "$(readlink -f "$0")")/odradek.mjs" kafka-leader-election "$@"

@@ -1,0 +1,206 @@
+/*
+ * Runs a program of dist/program/ with V8's code cache: functions that V8 compiled in an earlier run are read from a file
+ * instead of being compiled again. (`module.enableCompileCache()` of newer versions of Node keeps only the functions that
+ * run while a module loads.)
+ *
+ * Each command has its own cache, because a cache takes time in proportion to its size. A cache is written when the
+ * command has ended without an error or the server has been running for a moment, and again when a file was missing in
+ * it. Its name has V8's version tag, which stands for the version, the flags and the processor. It is kept beside the
+ * program, where whoever could change it could change the program too; if that directory cannot be written, in the user's
+ * own directory for caches. If neither can be written, the program runs without a cache.
+ *
+ *   cache: CRC-32 of all that follows (4 bytes) | length of the index (4 bytes) | index | code of each file
+ *   index: JSON, { name of a file: [CRC-32 of its source, length of its code] }
+ *   The index and each code are padded to a multiple of 8 bytes: V8 copies code that is not aligned.
+ */
+import fs from 'node:fs';
+import { createRequire } from 'node:module';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { cachedDataVersionTag } from 'node:v8';
+import vm from 'node:vm';
+import { crc32 } from 'node:zlib';
+
+/** How long a server runs before its cache is written, which then also has the code of its first requests. */
+const SERVER_RUNS_MS = 2_000;
+/** The caches that a directory holds. The oldest are those of earlier versions and other flags. */
+const MAX_CACHES = 100;
+
+const HEADER_BYTES = 8;
+const ALIGNMENT = 8;
+
+/**
+ * Runs the file `entry` in `directory`. It exports the promise `done`, which resolves when the command has ended or the
+ * server has started.
+ *
+ * @param {string} directory
+ * @param {string} entry
+ * @param {string | undefined} command the first argument of the program
+ */
+export function loadProgram(directory, entry, command) {
+  const [, name = 'odradek'] = /^-*([a-z][a-z-]{0,39})$/.exec(command ?? '') ?? [];
+  const cache = new CodeCache(directory, name);
+  const modules = new Map();
+  const requirePackage = createRequire(join(directory, entry));
+  const load = id => {
+    if (!id.startsWith('./')) return requirePackage(id);
+    const known = modules.get(id);
+    if (known !== undefined) return known.exports;
+    const module = { exports: {} };
+    modules.set(id, module);
+    const path = join(directory, id);
+    cache.compile(id, path).runInThisContext()(module.exports, load, module, path, directory, importModule);
+    return module.exports;
+  };
+  const saveAtExit = code => {
+    if (code === 0) cache.save();
+  };
+  process.once('exit', saveAtExit);
+  load(`./${entry}`).done.then(() => {
+    const saveNow = () => {
+      process.off('exit', saveAtExit);
+      cache.save();
+    };
+    setTimeout(saveNow, SERVER_RUNS_MS).unref();
+  });
+}
+
+/** For a package, it looks in the same places as a file of the program. */
+const importModule = specifier => import(specifier);
+
+class CodeCache {
+  /** Where the cache may be. The user's own directory comes first: it has one if the other could not be written. */
+  #directories;
+  #name;
+  /** What the cache file held, by the name of the source file. */
+  #known = new Map();
+  #scripts = new Map();
+  #isComplete = true;
+
+  constructor(directory, command) {
+    this.#directories = [userDirectory(), directory].filter(each => each !== undefined);
+    const place = crc32(directory).toString(16);
+    this.#name = `${command}-${cachedDataVersionTag().toString(16)}-${place}.cache`;
+    for (const each of this.#directories) {
+      const known = readCache(each, this.#name);
+      if (known === undefined) continue;
+      this.#known = known;
+      // If it has to be written again, then in the same place.
+      this.#directories = [each, ...this.#directories.filter(other => other !== each)];
+      return;
+    }
+    this.#directories.reverse();
+  }
+
+  compile(id, path) {
+    const source = fs.readFileSync(path);
+    const checksum = crc32(source);
+    const known = this.#known.get(id);
+    const cachedData = known?.checksum === checksum ? known.code : undefined;
+    // All in the first line: stack traces have the lines of the file.
+    const code = `(function (exports, require, module, __filename, __dirname, importModule) { 'use strict'; ${source}\n})`;
+    const script = new vm.Script(code, { filename: path, cachedData });
+    if (cachedData === undefined || script.cachedDataRejected) this.#isComplete = false;
+    this.#scripts.set(id, { checksum, script });
+    return script;
+  }
+
+  /** Writes the cache if a file was missing in it. Frees the memory that the cache takes. */
+  save() {
+    const codes = this.#known;
+    const scripts = this.#scripts;
+    this.#known = new Map();
+    this.#scripts = new Map();
+    if (this.#isComplete) return;
+    this.#isComplete = true;
+    for (const [id, { checksum, script }] of scripts) {
+      codes.set(id, { checksum, code: script.createCachedData() });
+    }
+    const bytes = encodeCache(codes);
+    this.#directories.some(directory => writeCache(directory, this.#name, bytes));
+  }
+}
+
+function userDirectory() {
+  try {
+    return join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'odradek');
+  } catch {
+    // The user has no home.
+    return undefined;
+  }
+}
+
+/** Whether nobody else can put a file there, except who can change the program. */
+function isSafe(directory) {
+  if (process.platform === 'win32') return true;
+  const { uid, mode } = fs.statSync(directory);
+  return (mode & 0o002) === 0 && (directory !== userDirectory() || uid === process.geteuid());
+}
+
+function readCache(directory, name) {
+  try {
+    const bytes = fs.readFileSync(join(directory, name));
+    return isSafe(directory) && crc32(bytes.subarray(4)) === bytes.readUInt32LE(0)
+      ? decodeCache(bytes)
+      : undefined;
+  } catch {
+    // There is none, or it may not be read.
+    return undefined;
+  }
+}
+
+function decodeCache(bytes) {
+  const indexEnd = HEADER_BYTES + bytes.readUInt32LE(4);
+  const codes = new Map();
+  let start = aligned(indexEnd);
+  for (const [id, [checksum, length]] of JSON.parse(bytes.toString('utf8', HEADER_BYTES, indexEnd))) {
+    codes.set(id, { checksum, code: bytes.subarray(start, start + length) });
+    start = aligned(start + length);
+  }
+  return codes;
+}
+
+function encodeCache(codes) {
+  const index = [...codes].map(([id, { checksum, code }]) => [id, [checksum, code.length]]);
+  const indexBytes = Buffer.from(JSON.stringify(index));
+  const header = Buffer.alloc(HEADER_BYTES);
+  header.writeUInt32LE(indexBytes.length, 4);
+  const parts = [header, indexBytes, ...[...codes.values()].map(({ code }) => code)];
+  const bytes = Buffer.concat(
+    parts.flatMap(part => [part, Buffer.alloc(aligned(part.length) - part.length)]),
+  );
+  bytes.writeUInt32LE(crc32(bytes.subarray(4)), 0);
+  return bytes;
+}
+
+function aligned(length) {
+  return Math.ceil(length / ALIGNMENT) * ALIGNMENT;
+}
+
+/** Returns whether it was written. It is complete as soon as it has its name: others may be starting. */
+function writeCache(directory, name, bytes) {
+  const unfinished = join(directory, `${name}.${process.pid}`);
+  try {
+    if (directory === userDirectory()) fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
+    if (!isSafe(directory)) return false;
+    fs.writeFileSync(unfinished, bytes);
+    fs.renameSync(unfinished, join(directory, name));
+    removeOldest(directory);
+    return true;
+  } catch {
+    // The directory or its files cannot be written, or the disk is full.
+    try {
+      fs.unlinkSync(unfinished);
+    } catch {}
+    return false;
+  }
+}
+
+function removeOldest(directory) {
+  const caches = fs.readdirSync(directory).filter(name => name.includes('.cache'));
+  if (caches.length <= MAX_CACHES) return;
+  const byAge = caches
+    .map(name => ({ path: join(directory, name), writtenMs: fs.statSync(join(directory, name)).mtimeMs }))
+    .sort((a, b) => a.writtenMs - b.writtenMs);
+  for (const { path } of byAge.slice(0, -MAX_CACHES)) fs.rmSync(path, { force: true });
+}

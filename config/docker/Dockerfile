@@ -1,0 +1,39 @@
+# An image with this version. From the folder of the project:
+#
+#   docker build -f config/docker/Dockerfile -t odradek:0.1.0 .
+#   docker run -d --name odradek -p 9092:9092 -v odradek:/var/lib/odradek --stop-timeout 120 \
+#     --memory 2g --ulimit nofile=100000:100000 --log-opt max-size=50m --log-opt max-file=5 odradek:0.1.0
+#
+# The commands are in it too: docker exec odradek odradek topic list
+
+FROM node:24-slim AS build
+WORKDIR /build
+COPY package.json package-lock.json tsconfig.json ./
+COPY bin bin
+COPY src src
+# `npm ci` builds dist/ as well. What only a build needs is left behind.
+RUN npm ci --no-audit --no-fund \
+ && npm prune --omit=dev --no-audit --no-fund \
+ && rm -r src package-lock.json tsconfig.json
+
+FROM node:24-slim
+COPY --from=build /build /opt/odradek
+COPY config/docker/server.properties /etc/odradek/server.properties
+RUN ln -s /opt/odradek/bin/odradek.mjs /usr/local/bin/odradek \
+ && install -d -o node -g node /var/lib/odradek
+
+# What clients are told to connect to. Operations on files: three threads for each log directory and four more.
+ENV ADVERTISED_HOST=localhost \
+    UV_THREADPOOL_SIZE=16
+# The user `node`, by its number: Kubernetes only knows that a number is not root.
+USER 1000:1000
+WORKDIR /var/lib/odradek
+VOLUME /var/lib/odradek
+# Clients; metrics and health.
+EXPOSE 9092 9404
+
+HEALTHCHECK --interval=10s --timeout=5s --start-period=1h --start-interval=1s \
+  CMD ["node", "-e", "fetch('http://localhost:9404/readyz').then(({ ok }) => process.exit(ok ? 0 : 1), () => process.exit(1))"]
+
+ENTRYPOINT ["node", "--initial-old-space-size=128", "/opt/odradek/bin/odradek.mjs"]
+CMD ["server", "start", "/etc/odradek/server.properties", "--format-if-new"]

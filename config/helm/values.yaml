@@ -1,0 +1,46 @@
+# Build the image with config/docker/Dockerfile and push it to a registry that your cluster reaches.
+image:
+  repository: odradek
+  # Default: the version of the chart.
+  tag: ""
+  pullPolicy: IfNotPresent
+
+# 22 characters, from `odradek storage random-uuid`. Default: made of the namespace and the name of the release, so that a
+# release that is installed again finds its volumes. It cannot change later.
+clusterId: ""
+
+# Keys of server.properties for all nodes, over those in files/: { retention.ms: 86400000 }. docs/CONFIGURATION.md has all.
+config:
+  default.replication.factor: 3
+  min.insync.replicas: 2
+
+# Names of Secrets: each is a folder below /etc/odradek/secrets, for certificates and passwords.
+secrets: []
+
+# The voters of the metadata quorum, an odd number up to 9. It cannot change later: each node's file names all of them.
+controllers:
+  replicas: 3
+  storage: 5Gi
+  storageClass: ""
+  resources:
+    requests: { cpu: 100m, memory: 256Mi }
+    limits: { memory: 1Gi }
+
+# More can be added at any time: `odradek cluster rebalance` moves partitions to them. Before there are fewer, empty the last
+# one with `odradek cluster decommission`.
+brokers:
+  replicas: 3
+  storage: 100Gi
+  storageClass: ""
+  # One core and a little more is what a broker can use. The memory is for the page cache too.
+  resources:
+    requests: { cpu: 500m, memory: 1Gi }
+    limits: { memory: 4Gi }
+
+# For a node to hand over its leaderships and to close its logs.
+stopSeconds: 120
+
+# As Kubernetes has them.
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []

@@ -1,0 +1,92 @@
+# Alerts for a cluster of Odradek. In prometheus.yml: rule_files: [prometheus-rules.yml]
+# docs/METRICS.md says what each metric is.
+groups:
+  - name: odradek
+    rules:
+      - alert: KafkaNoActiveController
+        expr: sum(kafka_controller_kafkacontroller_activecontrollercount) != 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} nodes are the active controller, and one must be"
+          description: "Topics cannot be changed, and partitions of a broker that fails get no leader."
+      - alert: KafkaPartitionsWithoutLeader
+        expr: max(kafka_controller_kafkacontroller_offlinepartitionscount) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} partitions have no leader: nobody can write to them or read them"
+          description: "odradek cluster status names them. Start the brokers that have their replicas."
+      - alert: KafkaUnderMinIsr
+        expr: sum(kafka_server_replicamanager_underminisrpartitioncount) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} partitions have fewer replicas in sync than min.insync.replicas"
+          description: "Producers with acks=all get NOT_ENOUGH_REPLICAS."
+      - alert: KafkaUnderReplicated
+        expr: sum by (instance) (kafka_server_replicamanager_underreplicatedpartitions) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} partitions led by {{ $labels.instance }} lack followers in sync"
+          description: "A broker is down, or slower than its leaders."
+      - alert: KafkaUncleanElection
+        expr: sum(increase(kafka_controller_controllerstats_uncleanleaderelections_total[10m])) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "A partition got a leader that may lack records"
+          description: "The log of the active controller names the partition. Records that only others had are lost."
+      - alert: KafkaLogDirectoryFailed
+        expr: kafka_log_logmanager_offlinelogdirectorycount > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} log directories of {{ $labels.instance }} have failed"
+          description: "Repair or replace the disk, and start the broker again."
+      - alert: KafkaDiskFull
+        expr: odradek_log_directory_seconds_to_full < 86400
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.logDirectory }} of {{ $labels.instance }} is full in {{ $value | humanizeDuration }}"
+          description: "As fast as it filled in the last hour. docs/OPERATIONS.md has what to do about a disk that fills up."
+      - alert: KafkaDiskNearlyFull
+        expr: odradek_log_directory_free_bytes / odradek_log_directory_total_bytes < 0.1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.logDirectory }} of {{ $labels.instance }} has {{ $value | humanizePercentage }} left"
+          description: "Producers are refused when less than log.dirs.min.free.bytes is free."
+      - alert: KafkaGroupLag
+        expr: max by (consumergroup, topic) (kafka_consumergroup_lag_seconds_max) > 600
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
+          description: "Its consumers are down, too few or too slow."
+      - alert: KafkaTransactionOpenForLong
+        expr: odradek_transaction_open_seconds_max > 3600
+        labels: { severity: warning }
+        annotations:
+          summary: "A transaction has been open for {{ $value | humanizeDuration }}"
+          description: "Consumers with isolation.level=read_committed wait for it. odradek_transaction_open_seconds names it."
+      - alert: KafkaEventLoopBlocked
+        expr: nodejs_eventloop_lag_p99_seconds > 0.5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} answers {{ $value | humanizeDuration }} late"
+          description: "The node does more than its core can, or its machine is too busy."
+      - alert: KafkaFailedLogins
+        expr: sum by (instance, listener) (rate(kafka_server_socket_server_metrics_failed_authentication_total[5m])) > 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value | humanize }} logins a second fail at {{ $labels.listener }} of {{ $labels.instance }}"
+          description: "A client has an old password or certificate, or somebody guesses. The log names the addresses."
+      - alert: KafkaCertificateExpires
+        expr: odradek_certificate_days_left < 14
+        labels: { severity: warning }
+        annotations:
+          summary: "The certificate of {{ $labels.listener }} of {{ $labels.instance }} expires in {{ $value | humanize }} days"
+          description: "Put a new one in its place: the node reads it without a restart."

@@ -1,0 +1,87 @@
+import type { LogFields, Subject, SubjectJournal, SubjectType } from './logger.ts';
+
+/** A decision of this node, and why it was taken. */
+export interface Cause {
+  /** Wall clock, ms. */
+  readonly atMs: number;
+  /** A short sentence without values that change from decision to decision. */
+  readonly message: string;
+  readonly details: ReadonlyMap<string, string>;
+}
+
+/** The newest causes that are kept of one subject, and of all subjects of a type. */
+const OF_SUBJECT_MAX = 50;
+const OF_TYPE_MAX = 2_000;
+/** Longer values are cut: clients choose some of them. */
+const VALUE_MAX_LENGTH = 200;
+
+/**
+ * What this node has decided of late, by what the decisions were about: why a member has left its group, which replica
+ * was too slow for an ISR, who created a topic. It is in memory only, for people who ask `odradek why`. If there are too
+ * many causes, those of the subject that has been quiet for longest are dropped.
+ */
+export class CauseJournal implements SubjectJournal {
+  /** When the journal begins, wall clock, ms. */
+  readonly sinceMs: number;
+  private readonly wallMs: () => number;
+  private readonly sections = new Map<SubjectType, Section>();
+
+  constructor(wallMs: () => number) {
+    this.wallMs = wallMs;
+    this.sinceMs = wallMs();
+  }
+
+  note(subject: Subject, message: string, fields: LogFields = {}): void {
+    const { type, name } = subject;
+    let section = this.sections.get(type);
+    if (section === undefined) this.sections.set(type, (section = new Section()));
+    section.add(name, { atMs: this.wallMs(), message, details: detailsOf(subject, fields) });
+  }
+
+  /** The causes of a subject, the oldest first. */
+  of({ type, name }: Subject): readonly Cause[] {
+    return this.sections.get(type)?.byName.get(name) ?? [];
+  }
+
+  /** The names of the subjects of a type that there are causes of. */
+  names(type: SubjectType): Iterable<string> {
+    return this.sections.get(type)?.byName.keys() ?? [];
+  }
+}
+
+/** The causes of all subjects of one type. */
+class Section {
+  /** The subject whose last cause is the oldest comes first. */
+  readonly byName = new Map<string, Cause[]>();
+  private count = 0;
+
+  add(name: string, cause: Cause): void {
+    const causes = this.byName.get(name) ?? [];
+    this.byName.delete(name);
+    this.byName.set(name, causes);
+    causes.push(cause);
+    if (causes.length > OF_SUBJECT_MAX) causes.shift();
+    else this.count++;
+    if (this.count > OF_TYPE_MAX) this.forgetQuietest();
+  }
+
+  private forgetQuietest(): void {
+    for (const [name, { length }] of this.byName) {
+      this.byName.delete(name);
+      this.count -= length;
+      return;
+    }
+  }
+}
+
+/** The fields as text, without the one that names the subject: `groupId`, `topic`. */
+function detailsOf({ type }: Subject, fields: LogFields): Map<string, string> {
+  const details = new Map<string, string>();
+  for (const [name, value] of Object.entries(fields)) {
+    if (value === undefined || value === null || value === '' || name === type || name === `${type}Id`)
+      continue;
+    const text = Array.isArray(value) ? value.join(', ') : String(value);
+    details.set(name, text.length > VALUE_MAX_LENGTH ? `${text.slice(0, VALUE_MAX_LENGTH)}...` : text);
+  }
+  return details;
+}

@@ -1,0 +1,74 @@
+import { crc32c } from './crc32c.ts';
+
+/** The types of Prometheus. */
+export type MetricType = 'counter' | 'gauge' | 'untyped';
+
+/** The longest text of a label, in UTF-16 units. Clients choose some of the texts. */
+const LABEL_MAX_LENGTH = 200;
+const ESCAPED: Readonly<Record<string, string>> = { '\\': '\\\\', '"': '\\"', '\n': '\\n' };
+
+/** Metrics in the text format of Prometheus (version 0.0.4), written one family after the other. */
+export class MetricPage {
+  private text = '';
+  private name = '';
+
+  /** Begins the family `name`. A page may have each family only once. */
+  open(name: string, type: MetricType, help: string): void {
+    this.name = name;
+    this.text += `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`;
+  }
+
+  /** Adds a sample to the open family. `labels` comes from {@link metricLabels}, `suffix` is `_sum` or `_count`. */
+  add(value: number | bigint | boolean, labels = '', suffix = ''): void {
+    this.text += `${this.name}${suffix}${labels} ${valueText(value)}\n`;
+  }
+
+  /** Writes a family that has one sample without labels. */
+  single(name: string, type: MetricType, help: string, value: number | bigint | boolean): void {
+    this.open(name, type, help);
+    this.add(value);
+  }
+
+  /** The characters that {@link take} would return. */
+  get length(): number {
+    return this.text.length;
+  }
+
+  /** Returns the text since the last call. */
+  take(): string {
+    const { text } = this;
+    this.text = '';
+    return text;
+  }
+}
+
+/**
+ * The labels of a sample, as they stand in the page. Values may be any text of a client. A long one is cut, and then
+ * ends with a checksum, so that two of them stay apart.
+ */
+export function metricLabels(labels: Readonly<Record<string, string | number>>): string {
+  return metricLabelsOf(Object.entries(labels));
+}
+
+/** {@link metricLabels} for names that are not known before. They must be valid, and different. */
+export function metricLabelsOf(labels: Iterable<readonly [name: string, value: string | number]>): string {
+  const texts = Array.from(labels, ([name, value]) => `${name}="${labelText(String(value))}"`);
+  return `{${texts.join(',')}}`;
+}
+
+function labelText(value: string): string {
+  const isShort = value.length <= LABEL_MAX_LENGTH;
+  const text = isShort ? value : `${value.slice(0, LABEL_MAX_LENGTH)}~${checksum(value)}`;
+  return text.replace(/[\\"\n]/g, character => ESCAPED[character]!);
+}
+
+function checksum(value: string): string {
+  return crc32c(Buffer.from(value, 'utf8')).toString(16).padStart(8, '0');
+}
+
+function valueText(value: number | bigint | boolean): string {
+  if (value === true) return '1';
+  if (value === false) return '0';
+  if (value === Number.POSITIVE_INFINITY) return '+Inf';
+  return value === Number.NEGATIVE_INFINITY ? '-Inf' : String(value);
+}

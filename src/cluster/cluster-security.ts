@@ -1,0 +1,147 @@
+import type { AlterUserScramCredentialsRequest } from '../protocol/messages/51-alter-user-scram-credentials.ts';
+import type { Acl } from '../security/acl/acl.ts';
+import {
+  SALT_SEED_BYTES,
+  SCRAM_ITERATIONS_MIN,
+  saltedPassword,
+  scramMechanism,
+  scramText,
+} from '../security/sasl/scram-credential.ts';
+import { createAuthority, issueCertificate } from '../security/tls/certificate-authority.ts';
+import {
+  type ClientAccess,
+  javaSettings,
+  kafkajsSettings,
+  librdkafkaSettings,
+} from '../tools/security/client-settings.ts';
+import { type Login, loginEntry, type LoginMechanism } from '../tools/security/secured-configuration.ts';
+import type { ClientSettings, ClusterOptions, SecurityOptions, UserOptions } from './cluster.ts';
+import { clientListener, HOST } from './node-plan.ts';
+import { checkOneOf, checkOptions, shown } from './option-check.ts';
+import { aclsOf } from './user-rights.ts';
+
+/** May do everything. */
+const ADMIN = 'admin';
+/**
+ * The nodes: they connect to each other without TLS, on listeners of their own. Clients use another listener, where
+ * everybody has to log in.
+ */
+const NODES = 'ANONYMOUS';
+const VALID_DAYS = 365;
+const MECHANISMS: readonly LoginMechanism[] = ['SCRAM-SHA-512', 'SCRAM-SHA-256', 'PLAIN'];
+const USER_OPTIONS: readonly (keyof UserOptions)[] = ['password', 'mechanism', 'allow', 'deny'];
+/** What Kafka's own syntax takes without quotes. */
+const USER_NAME = /^[\w.@-]+$/;
+
+export type ScramUpsertion = AlterUserScramCredentialsRequest['upsertions'][number];
+
+interface User extends Login {
+  readonly mechanism: LoginMechanism;
+}
+
+interface SecuritySources {
+  readonly nowMs: number;
+  readonly randomBytes: (size: number) => Buffer;
+}
+
+/** The authority, the users and the ACLs of a secured cluster in this process. */
+export class ClusterSecurity {
+  /** The certificate that clients must trust (PEM). */
+  readonly ca: string;
+  /** Keys of `server.properties` for every node. */
+  readonly properties: Readonly<Record<string, string>>;
+  readonly acls: readonly Acl[];
+  private readonly users: ReadonlyMap<string, User>;
+  private readonly randomBytes: (size: number) => Buffer;
+
+  /** Throws RangeError for options that make no sense. */
+  constructor(options: SecurityOptions, { nowMs, randomBytes }: SecuritySources) {
+    checkOptions('security', options, ['users']);
+    const { users = {} } = options;
+    if (typeof users !== 'object' || users === null || Array.isArray(users)) {
+      throw new RangeError(
+        `security.users: ${shown(users)}: it is an object with the options of each user by name`,
+      );
+    }
+    const given = Object.entries({ [ADMIN]: {}, ...users });
+    this.users = new Map(given.map(([name, user]) => [name, checkedUser(name, user)]));
+    this.acls = given.flatMap(([name, user]) => aclsOf(`security.users.${name}`, name, user));
+    this.randomBytes = randomBytes;
+    const issue = { nowMs, randomBytes, validDays: VALID_DAYS };
+    const authority = createAuthority({ ...issue, commonName: 'Kafka test cluster' });
+    const node = issueCertificate(authority, [HOST, 'localhost'], { ...issue, commonName: 'node' });
+    this.ca = authority.certificate;
+    this.properties = {
+      'ssl.keystore.type': 'PEM',
+      'ssl.keystore.key': node.privateKey,
+      'ssl.keystore.certificate.chain': node.certificate,
+      ...this.loginProperties(),
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'super.users': `User:${NODES};User:${ADMIN}`,
+    };
+  }
+
+  private loginProperties(): Record<string, string> {
+    const users = [...this.users.values()];
+    const mechanisms = new Set(users.map(({ mechanism }) => mechanism));
+    const plain = users.filter(({ mechanism }) => mechanism === 'PLAIN');
+    const passwords = Object.fromEntries(plain.map(({ user, password }) => [`user_${user}`, password]));
+    const prefix = `listener.name.${clientListener(true).toLowerCase()}`;
+    return {
+      'sasl.enabled.mechanisms': [...mechanisms].join(','),
+      ...(plain.length === 0
+        ? {}
+        : { [`${prefix}.plain.sasl.jaas.config`]: loginEntry(plain[0]!, 'PLAIN', passwords) }),
+    };
+  }
+
+  /** The credentials of the users of SCRAM, for AlterUserScramCredentials. */
+  credentials(): ScramUpsertion[] {
+    return [...this.users.values()].flatMap(({ user: name, password, mechanism: mechanismName }) => {
+      const mechanism = scramMechanism(mechanismName);
+      if (mechanism === undefined) return [];
+      const salt = Buffer.from(scramText(this.randomBytes(SALT_SEED_BYTES)), 'utf8');
+      const iterations = SCRAM_ITERATIONS_MIN;
+      const salted = saltedPassword(mechanism, password, salt, iterations);
+      return [{ name, mechanism: mechanism.type, iterations, salt, saltedPassword: salted }];
+    });
+  }
+
+  /** `authorityPath` is a file with {@link ca}. Throws RangeError for an unknown user. */
+  clientSettings(name = ADMIN, brokers: readonly string[], authorityPath: string): ClientSettings {
+    const user = this.users.get(name);
+    if (user === undefined) {
+      throw new RangeError(`there is no user '${name}'; there are ${[...this.users.keys()].join(', ')}`);
+    }
+    const { mechanism } = user;
+    const access: ClientAccess = { brokers, login: user, mechanism, authorityPath, authority: this.ca };
+    return {
+      kafkajs: kafkajsSettings(access),
+      librdkafka: librdkafkaSettings(access),
+      java: javaSettings(access),
+    };
+  }
+}
+
+function checkedUser(name: string, options: UserOptions): User {
+  const owner = `security.users.${name}`;
+  if (!USER_NAME.test(name)) {
+    throw new RangeError(`security.users: '${name}': a name has letters, digits, '.', '_', '@' and '-'`);
+  }
+  checkOptions(owner, options, USER_OPTIONS);
+  const { password = `${name}-secret`, mechanism = 'SCRAM-SHA-512' } = options;
+  if (typeof password !== 'string' || password === '') {
+    throw new RangeError(`${owner}.password: ${shown(password)}: it is a text that is not empty`);
+  }
+  checkOneOf(`${owner}.mechanism`, mechanism, MECHANISMS);
+  return { user: name, password, mechanism };
+}
+
+/** `undefined` for a cluster without security. Throws RangeError. */
+export function securityOf(
+  { security = false }: ClusterOptions,
+  sources: SecuritySources,
+): ClusterSecurity | undefined {
+  if (security === false) return undefined;
+  return new ClusterSecurity(security === true ? {} : security, sources);
+}

@@ -1,0 +1,29 @@
+import type { ConfigSource } from './kafka-config.ts';
+
+/** Something about one key, or about a place of the file if `key` is empty. */
+export interface ConfigMessage {
+  readonly key: string;
+  readonly source: ConfigSource;
+  readonly message: string;
+}
+
+/** `file:line: key: message`. */
+export function formatConfigMessage({ key, source, message }: ConfigMessage): string {
+  const subject = key === '' ? message : `${key}: ${message}`;
+  return source.kind === 'default' ? subject : `${formatSource(source)}: ${subject}`;
+}
+
+export function formatSource(source: ConfigSource): string {
+  switch (source.kind) {
+    case 'default':
+      return 'default';
+    case 'file':
+      return `${source.file}:${source.line}`;
+    case 'override':
+      return '--override';
+    case 'dynamic-broker':
+      return 'set for this broker';
+    case 'dynamic-default':
+      return 'set for all brokers';
+  }
+}

@@ -1,0 +1,132 @@
+import { join, resolve } from 'node:path';
+import { parsePropertiesFile } from './properties-file.ts';
+
+/** The machine that a configuration is read on. */
+export interface ConfigMachine {
+  readonly environment: Readonly<Record<string, string | undefined>>;
+  /** Throws if there is no such file. The path is absolute. */
+  readFile(path: string): Uint8Array;
+  /** Whether there is a file or directory. The path is absolute. */
+  has(path: string): boolean;
+}
+
+export type Resolved =
+  | { readonly ok: true; readonly text: string; readonly warning: string | undefined }
+  | { readonly ok: false; readonly problem: string };
+
+type ProviderKind = 'env' | 'file' | 'directory';
+
+interface Provider {
+  readonly kind: ProviderKind;
+  /** The parameters that limit what may be read: `allowlist.pattern` of variables, `allowed.paths` of files. */
+  readonly allowed: string | undefined;
+}
+
+/** Apache Kafka's classes, by the last part of their names. */
+const PROVIDER_CLASSES: ReadonlyMap<string, ProviderKind> = new Map([
+  ['EnvVarConfigProvider', 'env'],
+  ['FileConfigProvider', 'file'],
+  ['DirectoryConfigProvider', 'directory'],
+]);
+
+/** `${provider:path:key}` or `${provider:key}`. */
+const REFERENCE = /\$\{([^}:]*):(?:([^}]*):)?([^}]*)\}/g;
+
+/**
+ * Replaces references to values that stand elsewhere, as Apache Kafka's config providers do: `${env:NAME}`,
+ * `${file:PATH:KEY}` for a key of a properties file, `${directory:PATH:FILE}` for the content of a file. These three
+ * need no `config.providers`; others may be named there, with one of Apache Kafka's classes. `${file:PATH}` is the
+ * content of the file.
+ */
+export class ConfigReferences {
+  private readonly machine: ConfigMachine;
+  private readonly workingDirectory: string;
+  private readonly providers = new Map<string, Provider | { readonly unknownClass: string }>();
+
+  /** `textOf` gives the text of a key of the configuration. */
+  constructor(machine: ConfigMachine, workingDirectory: string, textOf: (key: string) => string | undefined) {
+    this.machine = machine;
+    this.workingDirectory = workingDirectory;
+    const named = (textOf('config.providers') ?? '').split(',').map(name => name.trim());
+    for (const name of new Set(['env', 'file', 'directory', ...named.filter(each => each !== '')])) {
+      const className = textOf(`config.providers.${name}.class`);
+      const kind =
+        className === undefined
+          ? (name as ProviderKind)
+          : PROVIDER_CLASSES.get(className.slice(className.lastIndexOf('.') + 1));
+      if (kind === undefined || !['env', 'file', 'directory'].includes(kind)) {
+        this.providers.set(name, { unknownClass: className ?? '(none)' });
+        continue;
+      }
+      const parameter = kind === 'env' ? 'allowlist.pattern' : 'allowed.paths';
+      this.providers.set(name, { kind, allowed: textOf(`config.providers.${name}.param.${parameter}`) });
+    }
+  }
+
+  resolve(text: string): Resolved {
+    if (!text.includes('${')) return { ok: true, text, warning: undefined };
+    let problem: string | undefined;
+    let warning: string | undefined;
+    const resolved = text.replace(
+      REFERENCE,
+      (reference, name: string, path: string | undefined, key: string) => {
+        const provider = this.providers.get(name);
+        if (provider === undefined) {
+          warning = `${reference} is taken as it is: config.providers names no ${name}`;
+          return reference;
+        }
+        try {
+          return this.lookUp(name, provider, path, key);
+        } catch (error) {
+          problem ??= `${reference}: ${(error as Error).message}`;
+          return reference;
+        }
+      },
+    );
+    const [, variable] = /\$\{([^}:]*)\}/.exec(resolved) ?? [];
+    if (variable !== undefined) {
+      warning = `\${${variable}} is taken as it is; the variable of the environment is \${env:${variable}}`;
+    }
+    return problem === undefined ? { ok: true, text: resolved, warning } : { ok: false, problem };
+  }
+
+  private lookUp(
+    name: string,
+    provider: Provider | { readonly unknownClass: string },
+    path: string | undefined,
+    key: string,
+  ): string {
+    if ('unknownClass' in provider) {
+      const classes = [...PROVIDER_CLASSES.keys()].join(', ');
+      throw new Error(`config.providers.${name}.class is ${provider.unknownClass}; it can be ${classes}`);
+    }
+    const { kind, allowed } = provider;
+    if (kind === 'env') {
+      const value = this.machine.environment[key];
+      const isAllowed = allowed === undefined || new RegExp(`^(?:${allowed})$`).test(key);
+      if (!isAllowed) throw new Error(`config.providers.${name}.param.allowlist.pattern leaves ${key} out`);
+      if (path !== undefined) throw new Error('a variable has no path');
+      if (value === undefined) throw new Error(`the environment has no variable ${key}`);
+      return value;
+    }
+    const file = resolve(this.workingDirectory, kind === 'directory' ? join(path ?? '', key) : (path ?? key));
+    const folders = allowed?.split(',').map(each => resolve(this.workingDirectory, each.trim()));
+    if (folders !== undefined && !folders.some(each => file === each || file.startsWith(join(each, '/')))) {
+      throw new Error(`config.providers.${name}.param.allowed.paths leaves ${file} out`);
+    }
+    const content = this.read(file);
+    if (kind === 'directory' || path === undefined) return Buffer.from(content).toString().trim();
+    const entry = parsePropertiesFile(file, content).entries.findLast(each => each.key === key);
+    if (entry === undefined) throw new Error(`${file} has no key ${key}`);
+    return entry.value;
+  }
+
+  private read(file: string): Uint8Array {
+    try {
+      return this.machine.readFile(file);
+    } catch (error) {
+      const { code, message } = error as { code?: string; message: string };
+      throw new Error(code === 'ENOENT' ? `there is no file ${file}` : message);
+    }
+  }
+}

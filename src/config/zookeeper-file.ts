@@ -1,0 +1,25 @@
+/**
+ * What to add to a file that was written for Apache Kafka with ZooKeeper, so that one node starts with it; `undefined`
+ * if it is not such a file. `textOf` gives the text of a key.
+ */
+export function linesForZookeeperFile(textOf: (key: string) => string | undefined): string | undefined {
+  if (textOf('process.roles') !== undefined || textOf('zookeeper.connect') === undefined) return undefined;
+  const id = textOf('node.id') ?? textOf('broker.id');
+  const isId = id !== undefined && /^\d+$/.test(id);
+  const given = textOf('listeners');
+  const clients = given || `PLAINTEXT://${textOf('host.name') ?? ''}:${textOf('port') ?? '9092'}`;
+  const port = [9093, 9094, 9095, 9096].find(each => !clients.includes(`:${each}`))!;
+  const protocols = textOf('listener.security.protocol.map');
+  const lines = [
+    'process.roles=broker,controller',
+    ...(isId ? [] : ['node.id=1', ...(id === undefined ? [] : ['broker.id=1'])]),
+    `listeners=${clients},CONTROLLER://:${port}`,
+    'controller.listener.names=CONTROLLER',
+    `controller.quorum.voters=${isId ? id : '1'}@localhost:${port}`,
+    ...(protocols === undefined ? [] : [`listener.security.protocol.map=${protocols},CONTROLLER:PLAINTEXT`]),
+  ];
+  return [
+    'the file is for Apache Kafka with ZooKeeper, which is gone. Add these lines at its end for a single node:',
+    ...lines.map(line => `  ${line}`),
+  ].join('\n');
+}

@@ -1,0 +1,27 @@
+import type { Uuid } from '../../../base/uuid.ts';
+import type { Assignment } from '../consumer/assignment.ts';
+
+/** What an assignor knows of a member. */
+export interface AssignorMember {
+  readonly memberId: string;
+  readonly instanceId: string | null;
+  /** Topics that exist, and to which the member subscribes. */
+  readonly topicIds: ReadonlySet<Uuid>;
+  /** What the last target assignment gave it. */
+  readonly assignment: Assignment;
+}
+
+export interface AssignorInput {
+  /** In the order of `hashOrder`. */
+  readonly members: readonly AssignorMember[];
+  /** Whether all members subscribe to the same topics. */
+  readonly isHomogeneous: boolean;
+  /** The partitions of each topic that a member subscribes to. */
+  readonly partitionCounts: ReadonlyMap<Uuid, number>;
+}
+
+/**
+ * Decides which member gets which partition: a pure function, the same as the assignor of that name in Apache Kafka
+ * 4.4. A member that is missing in the result gets nothing.
+ */
+export type Assignor = (input: AssignorInput) => ReadonlyMap<string, Assignment>;

@@ -1,0 +1,130 @@
+import type { Uuid } from '../../../base/uuid.ts';
+import type { Assignment } from '../consumer/assignment.ts';
+import type { AssignorInput } from './assignor.ts';
+import { compareUuids } from './hash-order.ts';
+import { LoadBalancer } from './load-balancer.ts';
+
+/** How often the topics are gone through to even out the load. Usually two times are enough. */
+const ROUNDS_MAX = 16;
+
+const NOBODY = -1;
+
+/**
+ * The uniform assignment of members that subscribe to different topics. Members keep what they have and still
+ * subscribe to; what is free goes to the subscribers with the fewest partitions; then partitions move from those with
+ * most to those with fewest, topic by topic, until no topic has subscribers that are more than one apart.
+ */
+export class BalancedAssignment {
+  private readonly input: AssignorInput;
+  /** Topic -> its subscribers, as places in the list of members. */
+  private readonly subscribers = new Map<Uuid, number[]>();
+  /** Topic -> the member that has each partition. */
+  private readonly owners = new Map<Uuid, number[]>();
+  /** How many partitions each member has. */
+  private readonly loads: number[];
+
+  constructor(input: AssignorInput) {
+    this.input = input;
+    const { members, partitionCounts } = input;
+    this.loads = members.map(() => 0);
+    members.forEach(({ topicIds }, index) => {
+      for (const topicId of topicIds) {
+        const subscribers = this.subscribers.get(topicId);
+        if (subscribers !== undefined) subscribers.push(index);
+        else this.subscribers.set(topicId, [index]);
+      }
+    });
+    for (const topicId of this.subscribers.keys()) {
+      this.owners.set(topicId, new Array<number>(partitionCounts.get(topicId)!).fill(NOBODY));
+    }
+    members.forEach(({ topicIds, assignment }, index) => {
+      for (const [topicId, partitions] of assignment) {
+        if (!topicIds.has(topicId)) continue;
+        for (const partition of partitions) this.give(topicId, partition, index);
+      }
+    });
+  }
+
+  assign(): Map<string, Assignment> {
+    this.assignFree();
+    this.balance();
+    const result = this.input.members.map(() => new Map<Uuid, number[]>());
+    for (const [topicId, owners] of this.owners) {
+      owners.forEach((owner, partition) => {
+        const partitions = result[owner]!.get(topicId);
+        if (partitions === undefined) result[owner]!.set(topicId, [partition]);
+        else partitions.push(partition);
+      });
+    }
+    return new Map(this.input.members.map(({ memberId }, index) => [memberId, result[index]!]));
+  }
+
+  private give(topicId: Uuid, partition: number, member: number): void {
+    const owners = this.owners.get(topicId)!;
+    const former = owners[partition]!;
+    if (former !== NOBODY) this.loads[former]!--;
+    owners[partition] = member;
+    this.loads[member]!++;
+  }
+
+  private assignFree(): void {
+    const withFree = [...this.owners.keys()].filter(topicId => this.owners.get(topicId)!.includes(NOBODY));
+    for (const topicId of withFree.sort((a, b) => this.compareTopics(a, b))) {
+      const balancer = new LoadBalancer(this.subscribers.get(topicId)!, this.loads);
+      this.owners.get(topicId)!.forEach((owner, partition) => {
+        if (owner === NOBODY) this.give(topicId, partition, balancer.nextLeastLoaded());
+      });
+    }
+  }
+
+  private balance(): void {
+    const topicIds = [...this.owners.keys()]
+      .filter(topicId => this.subscribers.get(topicId)!.length > 1)
+      .sort((a, b) => this.compareTopics(a, b));
+    /** The last topic of which partitions have moved: one round after it there is nothing left to do. */
+    let last = -1;
+    for (let round = 0; round < ROUNDS_MAX; round++) {
+      for (let i = 0; i < topicIds.length; i++) {
+        if (i === last) return;
+        if (this.balanceTopic(topicIds[i]!) || last === -1) last = i;
+      }
+    }
+  }
+
+  /** Returns whether partitions have moved. */
+  private balanceTopic(topicId: Uuid): boolean {
+    const balancer = new LoadBalancer(this.subscribers.get(topicId)!, this.loads);
+    if (balancer.imbalance <= 1) return false;
+    /** Member -> its partitions of the topic; the last one is given away first. */
+    const partitions = new Map<number, number[]>();
+    this.owners.get(topicId)!.forEach((owner, partition) => {
+      const owned = partitions.get(owner);
+      if (owned === undefined) partitions.set(owner, [partition]);
+      else owned.push(partition);
+    });
+    let hasMoved = false;
+    while (!balancer.isBalanced) {
+      let from = balancer.nextMostLoaded();
+      while (from !== undefined && (partitions.get(from)?.length ?? 0) === 0) {
+        balancer.excludeMostLoaded();
+        from = balancer.nextMostLoaded();
+      }
+      if (from === undefined) break;
+      const partition = partitions.get(from)!.pop()!;
+      const to = balancer.nextLeastLoaded();
+      // It has come to the member that would give as much as the other has.
+      if (balancer.isBalanced) break;
+      this.give(topicId, partition, to);
+      hasMoved = true;
+    }
+    return hasMoved;
+  }
+
+  /** Topics with many partitions for each subscriber first, then those with few subscribers, then by id. */
+  private compareTopics(a: Uuid, b: Uuid): number {
+    const { partitionCounts } = this.input;
+    const [countA, countB] = [this.subscribers.get(a)!.length, this.subscribers.get(b)!.length];
+    const [shareA, shareB] = [partitionCounts.get(a)! / countA, partitionCounts.get(b)! / countB];
+    return shareB - shareA || countA - countB || compareUuids(a, b);
+  }
+}

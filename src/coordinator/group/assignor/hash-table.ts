@@ -1,0 +1,105 @@
+const LOAD_FACTOR = 0.75;
+const DEFAULT_CAPACITY = 16;
+/** A small table grows when more keys than this share one place; a larger one keeps them there. */
+const PLACE_MAX = 8;
+const SMALL_CAPACITY = 64;
+
+/** A key with the hash that Java gives it. */
+interface Entry<K, V> {
+  readonly key: K;
+  readonly hash: number;
+  readonly value: V;
+}
+
+/**
+ * A map that is walked in the order of a `java.util.HashMap` with the same history. Apache Kafka's assignor of share
+ * groups takes partitions from the members that it meets first: to decide as it does, ours meets them in the same
+ * order.
+ */
+export class HashTable<K, V> {
+  private readonly hashOf: (key: K) => number;
+  private readonly entries = new Map<K, Entry<K, V>>();
+  private places: Entry<K, V>[][];
+
+  /** `capacity`: the least number of places, as the constructor of `HashMap` takes it. */
+  constructor(hashOf: (key: K) => number, capacity = DEFAULT_CAPACITY) {
+    this.hashOf = hashOf;
+    let size = 1;
+    while (size < capacity) size *= 2;
+    this.places = Array.from({ length: size }, () => []);
+  }
+
+  /** A table of the size that Kafka's assignors choose for `count` keys. */
+  static forCount<K, V>(hashOf: (key: K) => number, count: number): HashTable<K, V> {
+    return new HashTable(hashOf, Math.floor((count + 1) / LOAD_FACTOR + 1));
+  }
+
+  get size(): number {
+    return this.entries.size;
+  }
+
+  get(key: K): V | undefined {
+    return this.entries.get(key)?.value;
+  }
+
+  has(key: K): boolean {
+    return this.entries.has(key);
+  }
+
+  /** As `put` of a new key: it comes last in its place. */
+  add(key: K, value: V): void {
+    if (this.entries.has(key)) return;
+    const place = this.insert(key, value, 'last');
+    if (place.length > PLACE_MAX && this.places.length < SMALL_CAPACITY) this.grow();
+    if (this.isFull) this.grow();
+  }
+
+  /** As `computeIfAbsent`: a new key comes first in its place. */
+  getOrAdd(key: K, make: () => V): V {
+    if (this.isFull) this.grow();
+    const known = this.entries.get(key);
+    if (known !== undefined) return known.value;
+    const value = make();
+    const place = this.insert(key, value, 'first');
+    if (place.length > PLACE_MAX - 1 && this.places.length < SMALL_CAPACITY) this.grow();
+    return value;
+  }
+
+  delete(key: K): void {
+    const entry = this.entries.get(key);
+    if (entry === undefined) return;
+    this.entries.delete(key);
+    const place = this.placeOf(entry);
+    place.splice(place.indexOf(entry), 1);
+  }
+
+  /** The keys as they stand now: the table may change while they are gone through. */
+  keys(): K[] {
+    return this.places.flatMap(place => place.map(({ key }) => key));
+  }
+
+  private get isFull(): boolean {
+    return this.entries.size > this.places.length * LOAD_FACTOR;
+  }
+
+  private insert(key: K, value: V, where: 'first' | 'last'): Entry<K, V>[] {
+    const hash = this.hashOf(key);
+    const entry = { key, hash: hash ^ (hash >>> 16), value };
+    this.entries.set(key, entry);
+    const place = this.placeOf(entry);
+    if (where === 'first') place.unshift(entry);
+    else place.push(entry);
+    return place;
+  }
+
+  private placeOf({ hash }: Entry<K, V>): Entry<K, V>[] {
+    return this.places[hash & (this.places.length - 1)]!;
+  }
+
+  /** Keys that go on sharing a place keep their order there. */
+  private grow(): void {
+    const former = this.places;
+    this.places = Array.from({ length: former.length * 2 }, () => []);
+    for (const place of former) for (const entry of place) this.placeOf(entry).push(entry);
+  }
+}

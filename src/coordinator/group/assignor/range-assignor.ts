@@ -1,0 +1,48 @@
+import type { Uuid } from '../../../base/uuid.ts';
+import type { Assignment } from '../consumer/assignment.ts';
+import type { AssignorInput, AssignorMember } from './assignor.ts';
+
+/**
+ * The assignor `range`: of every topic each subscriber gets a row of partitions, the first ones one more where they
+ * do not come out even. Topics with as many partitions as each other are so assigned alike, as joins need it. Static
+ * members come first, by their instance ids, and so keep their partitions when they restart.
+ */
+export function assignRanges({ members, partitionCounts }: AssignorInput): Map<string, Assignment> {
+  const subscribers = new Map<Uuid, number>();
+  for (const { topicIds } of members) {
+    for (const topicId of topicIds) subscribers.set(topicId, (subscribers.get(topicId) ?? 0) + 1);
+  }
+  /** Of each topic, how many members have had their row, and where the next one begins. */
+  const progress = new Map<Uuid, { served: number; next: number }>();
+  const assignments = new Map<string, Assignment>();
+  for (const { memberId, topicIds } of [...members].sort(compareMembers)) {
+    const assignment = new Map<Uuid, readonly number[]>();
+    for (const topicId of topicIds) {
+      const { served, next } = progress.get(topicId) ?? { served: 0, next: 0 };
+      const partitions = partitionCounts.get(topicId)!;
+      const members = subscribers.get(topicId)!;
+      const count = Math.floor(partitions / members) + (served < partitions % members ? 1 : 0);
+      progress.set(topicId, { served: served + 1, next: next + count });
+      if (count > 0)
+        assignment.set(
+          topicId,
+          Array.from({ length: count }, (_, i) => next + i),
+        );
+    }
+    assignments.set(memberId, assignment);
+  }
+  return assignments;
+}
+
+function compareMembers(a: AssignorMember, b: AssignorMember): number {
+  if (a.instanceId !== null && b.instanceId !== null) return compare(a.instanceId, b.instanceId);
+  if (a.instanceId !== null) return -1;
+  if (b.instanceId !== null) return 1;
+  return compare(a.memberId, b.memberId);
+}
+
+/** By UTF-16 units, as Java compares strings. */
+function compare(a: string, b: string): number {
+  if (a === b) return 0;
+  return a < b ? -1 : 1;
+}

@@ -1,0 +1,82 @@
+import type { Uuid } from '../../../base/uuid.ts';
+import type { Assignment } from '../consumer/assignment.ts';
+import type { AssignorInput } from './assignor.ts';
+import { BalancedAssignment } from './balanced-assignment.ts';
+import { hashOrder, uuidHashCode } from './hash-order.ts';
+
+/**
+ * The assignor `uniform`: every member gets as many partitions as every other, or one more; within that, members keep
+ * what they have. Where not all subscribe to the same topics it comes as near to that as their subscriptions let it.
+ */
+export function assignUniformly(input: AssignorInput): ReadonlyMap<string, Assignment> {
+  if (input.partitionCounts.size === 0) return new Map();
+  return input.isHomogeneous ? assignEvenly(input) : new BalancedAssignment(input).assign();
+}
+
+/** For members that all subscribe to the same topics. */
+function assignEvenly({ members, partitionCounts }: AssignorInput): Map<string, Assignment> {
+  const assigned = new Map<Uuid, Set<number>>();
+  for (const { assignment } of members) {
+    for (const [topicId, partitions] of assignment) {
+      const known = assigned.get(topicId) ?? new Set();
+      for (const partition of partitions) known.add(partition);
+      assigned.set(topicId, known);
+    }
+  }
+  const free: { topicId: Uuid; partition: number }[] = [];
+  let total = 0;
+  for (const topicId of hashOrder([...partitionCounts.keys()], uuidHashCode, true)) {
+    const count = partitionCounts.get(topicId)!;
+    total += count;
+    for (let partition = 0; partition < count; partition++) {
+      if (assigned.get(topicId)?.has(partition) !== true) free.push({ topicId, partition });
+    }
+  }
+  const quota = Math.floor(total / members.length);
+  /** How many members may still have one partition more than the others. */
+  let extras = total % members.length;
+  const kept = members.map(({ memberId, assignment }, index) => {
+    let room = quota + (extras > 0 ? 1 : 0);
+    let hasExtra = extras > 0;
+    const keeps = new Map<Uuid, Set<number>>();
+    for (const topicId of hashOrder([...assignment.keys()], uuidHashCode)) {
+      if (!partitionCounts.has(topicId)) continue;
+      const partitions = assignment.get(topicId)!;
+      const inOrder = partitions.length <= room ? partitions : hashOrder(partitions, id => id, true);
+      keeps.set(topicId, new Set(inOrder.slice(0, room)));
+      for (const partition of inOrder.slice(room)) free.push({ topicId, partition });
+      room -= Math.min(room, partitions.length);
+    }
+    // Somebody behind this member may have the partition more already, and then keeps it.
+    if (room > 0 && hasExtra && members.length - index > extras) {
+      room--;
+      hasExtra = false;
+    }
+    if (hasExtra) extras--;
+    return { memberId, keeps, room };
+  });
+  let next = 0;
+  const result = new Map<string, Assignment>();
+  for (const { memberId, keeps, room } of kept) {
+    for (const { topicId, partition } of free.slice(next, next + room)) {
+      const partitions = keeps.get(topicId);
+      if (partitions === undefined) keeps.set(topicId, new Set([partition]));
+      else partitions.add(partition);
+    }
+    next += room;
+    result.set(memberId, sorted(keeps));
+  }
+  return result;
+}
+
+function sorted(assignment: ReadonlyMap<Uuid, ReadonlySet<number>>): Assignment {
+  const result = new Map<Uuid, readonly number[]>();
+  for (const [topicId, partitions] of assignment) {
+    if (partitions.size > 0)
+      result.set(
+        topicId,
+        [...partitions].sort((a, b) => a - b),
+      );
+  }
+  return result;
+}

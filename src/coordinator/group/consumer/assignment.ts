@@ -1,0 +1,75 @@
+import type { Uuid } from '../../../base/uuid.ts';
+
+/** Partitions by topic id. No topic is without a partition; partitions ascend. */
+export type Assignment = ReadonlyMap<Uuid, readonly number[]>;
+
+/** The partitions of a member, each with the member epoch in which it got it: commits of earlier epochs are stale. */
+export type AssignmentWithEpochs = ReadonlyMap<Uuid, ReadonlyMap<number, number>>;
+
+export const NO_ASSIGNMENT: Assignment = new Map();
+export const NO_PARTITIONS: AssignmentWithEpochs = new Map();
+
+/** An assignment as it stands in requests, responses and records. */
+export type TopicPartitions = readonly {
+  readonly topicId: Uuid;
+  readonly partitions: readonly number[];
+}[];
+
+export function sameAssignment(a: Assignment, b: Assignment): boolean {
+  if (a === b) return true;
+  if (a.size !== b.size) return false;
+  for (const [topicId, partitions] of a) {
+    const others = b.get(topicId);
+    if (others?.length !== partitions.length) return false;
+    if (partitions.some((partition, i) => partition !== others[i])) return false;
+  }
+  return true;
+}
+
+export function sameWithEpochs(a: AssignmentWithEpochs, b: AssignmentWithEpochs): boolean {
+  if (a === b) return true;
+  if (a.size !== b.size) return false;
+  for (const [topicId, partitions] of a) {
+    const others = b.get(topicId);
+    if (others?.size !== partitions.size) return false;
+    for (const [partition, epoch] of partitions) if (others.get(partition) !== epoch) return false;
+  }
+  return true;
+}
+
+export function assignmentOf(topics: TopicPartitions): Assignment {
+  const assignment = new Map<Uuid, readonly number[]>();
+  for (const { topicId, partitions } of topics) {
+    if (partitions.length > 0)
+      assignment.set(
+        topicId,
+        [...partitions].sort((a, b) => a - b),
+      );
+  }
+  return assignment;
+}
+
+export function topicPartitionsOf(assignment: Assignment): { topicId: Uuid; partitions: number[] }[] {
+  return Array.from(assignment, ([topicId, partitions]) => ({ topicId, partitions: [...partitions] }));
+}
+
+/** Without the epochs. */
+export function partitionsOf(assigned: AssignmentWithEpochs): Assignment {
+  const assignment = new Map<Uuid, readonly number[]>();
+  for (const [topicId, partitions] of assigned) {
+    assignment.set(
+      topicId,
+      [...partitions.keys()].sort((a, b) => a - b),
+    );
+  }
+  return assignment;
+}
+
+/** All partitions with the same epoch. */
+export function withEpoch(assignment: Assignment, epoch: number): AssignmentWithEpochs {
+  const assigned = new Map<Uuid, ReadonlyMap<number, number>>();
+  for (const [topicId, partitions] of assignment) {
+    assigned.set(topicId, new Map(partitions.map(partition => [partition, epoch])));
+  }
+  return assigned;
+}

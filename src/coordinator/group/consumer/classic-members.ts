@@ -1,0 +1,250 @@
+import { Errors, errorCodeOf, KafkaError } from '../../../protocol/errors.ts';
+import type { JoinGroupRequest } from '../../../protocol/messages/11-join-group.ts';
+import type { HeartbeatRequest } from '../../../protocol/messages/12-heartbeat.ts';
+import type { LeaveGroupRequest } from '../../../protocol/messages/13-leave-group.ts';
+import type { SyncGroupRequest } from '../../../protocol/messages/14-sync-group.ts';
+import {
+  type CoordinatorResult,
+  type CoordinatorShardContext,
+  emptyResult,
+} from '../../runtime/coordinator-shard.ts';
+import type { GroupRequestContext, HeartbeatAnswer, LeaveGroupAnswer } from '../classic-group-manager.ts';
+import type { JoinGroupAnswer, Respond, SyncGroupAnswer } from '../classic-group-member.ts';
+import { decodeSubscription } from '../consumer-protocol.ts';
+import type { GroupRecord } from '../group-records.ts';
+import { randomUuidString } from '../member-id.ts';
+import { partitionsOf, topicPartitionsOf } from './assignment.ts';
+import type { ConsumerGroup } from './consumer-group.ts';
+import type { ConsumerGroupManager, ConsumerGroupSurroundings } from './consumer-group-manager.ts';
+import { type ConsumerMember, MemberState, newMember } from './consumer-member.ts';
+import { GroupEdit } from './group-edit.ts';
+import { assignmentByIds, classicAssignment } from './group-migration.ts';
+import { knownMember, knownStaticMember, replaceMember } from './member-identity.ts';
+
+type Result<T = void> = CoordinatorResult<T, GroupRecord>;
+
+/** Since JoinGroup v4 a new dynamic member first gets its id, and joins with it in a second request. */
+const KNOWN_MEMBER_ID_MIN_VERSION = 4;
+
+/**
+ * Members of the classic protocol in a consumer group: while a group changes its protocol member by member, the
+ * coordinator assigns to all of them. Their generation is their member epoch, and nobody is the leader: each finds its
+ * partitions in the answer to its SyncGroup. A member that has a next step to take is told to join again.
+ *
+ * | timer | runs                                                  | then            |
+ * |-------|-------------------------------------------------------|-----------------|
+ * | join  | its rebalance timeout, from when it was told to join  | it is removed   |
+ * | sync  | its rebalance timeout, from the answer to its join    | it is removed   |
+ */
+export class ClassicMembers {
+  private readonly context: CoordinatorShardContext<GroupRecord>;
+  private readonly manager: ConsumerGroupManager;
+  private readonly surroundings: ConsumerGroupSurroundings;
+
+  constructor(
+    context: CoordinatorShardContext<GroupRecord>,
+    manager: ConsumerGroupManager,
+    surroundings: ConsumerGroupSurroundings,
+  ) {
+    this.context = context;
+    this.manager = manager;
+    this.surroundings = surroundings;
+  }
+
+  /** Throws `KafkaError`: `INCONSISTENT_GROUP_PROTOCOL`, `GROUP_MAX_SIZE_REACHED`, `FENCED_INSTANCE_ID`, `UNKNOWN_MEMBER_ID`. */
+  join(
+    group: ConsumerGroup,
+    context: GroupRequestContext,
+    request: JoinGroupRequest,
+    respond: Respond<JoinGroupAnswer>,
+  ): Result {
+    const { groupId } = group;
+    const { groupInstanceId, protocols, sessionTimeoutMs, rebalanceTimeoutMs } = request;
+    if (this.surroundings.config().migrationPolicy === 'disabled') {
+      throw new KafkaError(Errors.INCONSISTENT_GROUP_PROTOCOL, 'the migration of groups is disabled');
+    }
+    const isUnknown = request.memberId === '';
+    const memberId = isUnknown ? randomUuidString(this.context.runtime) : request.memberId;
+    this.manager.refuseIfFull(group, memberId, groupInstanceId);
+    if (!supportsProtocols(group, request)) throw new KafkaError(Errors.INCONSISTENT_GROUP_PROTOCOL);
+    if (isUnknown && groupInstanceId === null && context.apiVersion >= KNOWN_MEMBER_ID_MIN_VERSION) {
+      respond({ memberId, errorCode: Errors.MEMBER_ID_REQUIRED });
+      return emptyResult();
+    }
+    const edit = new GroupEdit(group);
+    const former = memberThatJoins(edit, memberId, groupInstanceId, isUnknown);
+    const subscription = subscriptionOf(protocols);
+    const member: ConsumerMember = {
+      ...former,
+      instanceId: groupInstanceId ?? former.instanceId,
+      rackId: subscription.rackId ?? former.rackId,
+      rebalanceTimeoutMs,
+      subscribedTopics: [...new Set(subscription.topics)].sort(),
+      subscribedPattern: '',
+      clientId: context.clientId,
+      clientHost: context.clientHost,
+      classic: {
+        sessionTimeoutMs,
+        // The request is a view of the received frame.
+        supportedProtocols: protocols.map(({ name, metadata }) => ({
+          name,
+          metadata: Buffer.from(metadata),
+        })),
+      },
+    };
+    const owned = assignmentByIds(subscription.ownedPartitions, this.surroundings.metadata().topics);
+    const next = this.manager.update(edit, context, { former, member, owned: topicPartitionsOf(owned) });
+    const downgrade = this.manager.downgrade(edit.group, new Set());
+    return {
+      records: [...edit.records, ...(downgrade ?? [])],
+      response: undefined,
+      onCompleted: code => {
+        // Otherwise the error of the write is the answer.
+        if (code !== undefined) return;
+        this.context.timer.cancel(joinKey(groupId, memberId));
+        if (downgrade === undefined) {
+          this.manager.scheduleSession(groupId, next);
+          this.expireLater(syncKey(groupId, memberId), groupId, next, 'it has not synced in time');
+        }
+        respond({
+          errorCode: Errors.NONE,
+          memberId,
+          generationId: next.memberEpoch,
+          protocolType: group.protocolType,
+          protocolName: protocols[0]!.name,
+        });
+      },
+    };
+  }
+
+  /** Throws `KafkaError` for what the member must do. */
+  sync(group: ConsumerGroup, request: SyncGroupRequest, respond: Respond<SyncGroupAnswer>): Result {
+    const { groupId } = group;
+    const { protocolType, protocolName } = request;
+    const member = classicMember(group, request);
+    const protocol = member.classic!.supportedProtocols[0]!;
+    const differs =
+      (protocolType !== null && protocolType !== group.protocolType) ||
+      (protocolName !== null && protocolName !== protocol.name);
+    if (differs) throw new KafkaError(Errors.INCONSISTENT_GROUP_PROTOCOL);
+    // One that has partitions to give up has joined already, and joins again when it has done so.
+    if (group.assignmentEpoch > member.memberEpoch && member.state !== MemberState.UNREVOKED) {
+      this.awaitJoin(groupId, member);
+      throw new KafkaError(Errors.REBALANCE_IN_PROGRESS);
+    }
+    const { topics } = this.surroundings.metadata();
+    const assignment = classicAssignment(partitionsOf(member.assigned), protocol.metadata, topics);
+    return {
+      records: [],
+      response: undefined,
+      onCompleted: code => {
+        if (code !== undefined) return;
+        this.context.timer.cancel(syncKey(groupId, member.memberId));
+        this.manager.scheduleSession(groupId, member);
+        respond({ errorCode: Errors.NONE, protocolType, protocolName, assignment });
+      },
+    };
+  }
+
+  /** Throws `KafkaError` for what the member must do. */
+  heartbeat(group: ConsumerGroup, request: HeartbeatRequest): Result<HeartbeatAnswer> {
+    const member = classicMember(group, request);
+    this.manager.scheduleSession(group.groupId, member);
+    const hasNextStep =
+      member.memberEpoch < group.assignmentEpoch ||
+      member.state === MemberState.UNREVOKED ||
+      (member.state === MemberState.UNRELEASED && !group.waitsForOthers(member));
+    if (hasNextStep) this.awaitJoin(group.groupId, member);
+    return {
+      records: [],
+      response: { errorCode: hasNextStep ? Errors.REBALANCE_IN_PROGRESS : Errors.NONE },
+    };
+  }
+
+  /** Members of either protocol may be removed so. */
+  leave(group: ConsumerGroup, request: LeaveGroupRequest): Result<LeaveGroupAnswer> {
+    const leaving = new Map<string, ConsumerMember>();
+    const members = request.members.map(({ memberId, groupInstanceId }) => {
+      let errorCode: number = Errors.NONE;
+      try {
+        const member =
+          groupInstanceId === null
+            ? knownMember(group, memberId)
+            : // An administrator removes a static member by the name he knows it by.
+              knownStaticMember(group, memberId === '' ? undefined : memberId, groupInstanceId);
+        leaving.set(member.memberId, member);
+      } catch (error) {
+        errorCode = errorCodeOf(error);
+      }
+      return { memberId, groupInstanceId, errorCode };
+    });
+    const removal =
+      leaving.size === 0 ? emptyResult<GroupRecord>() : this.manager.remove(group, [...leaving.values()]);
+    return { ...removal, response: { members } };
+  }
+
+  /** A member that has been told to join again must do so in its rebalance timeout. */
+  private awaitJoin(groupId: string, member: ConsumerMember): void {
+    const key = joinKey(groupId, member.memberId);
+    if (!this.context.timer.isScheduled(key))
+      this.expireLater(key, groupId, member, 'it has not joined again in time');
+  }
+
+  private expireLater(key: string, groupId: string, member: ConsumerMember, reason: string): void {
+    this.context.timer.schedule(key, member.rebalanceTimeoutMs, () =>
+      this.manager.expire(groupId, member.memberId, reason),
+    );
+  }
+}
+
+function memberThatJoins(
+  edit: GroupEdit,
+  memberId: string,
+  instanceId: string | null,
+  isUnknown: boolean,
+): ConsumerMember {
+  const { group } = edit;
+  if (instanceId === null) return group.member(memberId) ?? newMember(memberId);
+  if (!isUnknown) return knownStaticMember(group, memberId, instanceId);
+  const former = group.staticMember(instanceId);
+  return former === undefined ? newMember(memberId) : replaceMember(edit, former, memberId);
+}
+
+/** Throws `UNKNOWN_MEMBER_ID`, `FENCED_INSTANCE_ID`, `ILLEGAL_GENERATION`. */
+function classicMember(
+  group: ConsumerGroup,
+  {
+    memberId,
+    groupInstanceId,
+    generationId,
+  }: { readonly memberId: string; readonly groupInstanceId: string | null; readonly generationId: number },
+): ConsumerMember {
+  const member =
+    groupInstanceId === null
+      ? knownMember(group, memberId)
+      : knownStaticMember(group, memberId, groupInstanceId);
+  if (member.classic === null) throw new KafkaError(Errors.UNKNOWN_MEMBER_ID);
+  if (member.memberEpoch !== generationId) throw new KafkaError(Errors.ILLEGAL_GENERATION);
+  return member;
+}
+
+/** Whether all members of the classic protocol have one of the member's protocols. */
+function supportsProtocols(group: ConsumerGroup, { protocolType, protocols }: JoinGroupRequest): boolean {
+  if (protocolType !== group.protocolType) return false;
+  const others = Array.from(group.members).flatMap(({ classic }) => (classic === null ? [] : [classic]));
+  return protocols.some(({ name }) =>
+    others.every(({ supportedProtocols }) => supportedProtocols.some(protocol => protocol.name === name)),
+  );
+}
+
+/** That of the first protocol: consumers send the same with all. */
+function subscriptionOf(protocols: JoinGroupRequest['protocols']) {
+  try {
+    return decodeSubscription(protocols[0]!.metadata);
+  } catch {
+    throw new KafkaError(Errors.INCONSISTENT_GROUP_PROTOCOL, 'the subscription of the member cannot be read');
+  }
+}
+
+const joinKey = (groupId: string, memberId: string): string => `consumer-join\0${groupId}\0${memberId}`;
+const syncKey = (groupId: string, memberId: string): string => `consumer-sync\0${groupId}\0${memberId}`;

@@ -1,0 +1,527 @@
+import type { Offset } from '../../../base/int64.ts';
+import type { MetadataImage } from '../../../metadata/metadata-image.ts';
+import { ConfigResourceType } from '../../../metadata/config-resource.ts';
+import { Errors, KafkaError } from '../../../protocol/errors.ts';
+import type {
+  ConsumerGroupHeartbeatRequest,
+  ConsumerGroupHeartbeatResponse,
+} from '../../../protocol/messages/68-consumer-group-heartbeat.ts';
+import type { Input } from '../../../protocol/schema.ts';
+import {
+  type CoordinatorResult,
+  type CoordinatorShardContext,
+  emptyResult,
+} from '../../runtime/coordinator-shard.ts';
+import type { ClassicGroup } from '../classic-group.ts';
+import type { GroupRequestContext } from '../classic-group-manager.ts';
+import { logGroupCause, memberFields } from '../group-causes.ts';
+import type { GroupManager } from '../group-manager.ts';
+import type { GroupRecord } from '../group-records.ts';
+import { groupNotFound, groupOfOtherType } from '../group-type.ts';
+import { randomUuidString } from '../member-id.ts';
+import {
+  NO_ASSIGNMENT,
+  partitionsOf,
+  sameWithEpochs,
+  type TopicPartitions,
+  topicPartitionsOf,
+} from './assignment.ts';
+import {
+  assignmentTombstone,
+  ConsumerGroup,
+  memberTombstone,
+  patternTombstone,
+  targetTombstone,
+} from './consumer-group.ts';
+import { type ConsumerGroupConfig, type GroupTiming, timingOf } from './consumer-group-config.ts';
+import {
+  type ConsumerMember,
+  LEFT,
+  LEFT_FOR_A_WHILE,
+  memberRecord,
+  MemberState,
+  progressRecord,
+  sameMetadata,
+  sameProgress,
+  sameStrings,
+} from './consumer-member.ts';
+import { GroupEdit } from './group-edit.ts';
+import { downgradeRecords, isDowngradeDue, upgradedGroup } from './group-migration.ts';
+import { dynamicMember, knownMember, knownStaticMember, staticMember } from './member-identity.ts';
+import { reconcile } from './member-reconciler.ts';
+import {
+  CONSUMER_ASSIGNORS,
+  preferredAssignor,
+  targetRecord,
+  targetRecords,
+  topicIdsOf,
+} from './target-assignment.ts';
+import { resolvePatterns, topicPattern } from './topic-patterns.ts';
+import { TopicsHash } from './topics-hash.ts';
+
+type Result<T = void> = CoordinatorResult<T, GroupRecord>;
+export type ConsumerGroupHeartbeatAnswer = Input<typeof ConsumerGroupHeartbeatResponse>;
+
+/** What the coordinator knows of the sender of a heartbeat. */
+export interface ConsumerRequestContext extends GroupRequestContext {
+  /** Whether the client may know of a topic that its pattern matches. Absent if everybody may. */
+  readonly mayDescribe?: ((topic: string) => boolean) | undefined;
+}
+
+/** What becomes of a consumer group that is turned into a classic one. */
+export interface ClassicSuccessor {
+  /** The most members that it may have. */
+  readonly maxSize: number;
+  /** The group `groupId` is classic from now on. With `rebalances` its members do not have what they should have. */
+  takeOver(groupId: string, rebalances: boolean): Result;
+}
+
+/** What the groups of all shards look at besides their own state. */
+export interface ConsumerGroupSurroundings {
+  metadata(): MetadataImage;
+  config(): ConsumerGroupConfig;
+  /** The version of the metadata in which the newest topic came; patterns resolved before it are looked up again. */
+  newestTopicVersion(): Offset;
+}
+
+/** The least time between two look-ups of the patterns of a group, ms. */
+const PATTERN_PAUSE_MS = 10_000;
+/** Members and partitions that add a millisecond to the least time between two assignments of their group. */
+const ASSIGNED_PER_MS = 20;
+
+/** What a member has just sent, of which something may have changed. */
+interface Subscriber {
+  readonly former: ConsumerMember;
+  readonly member: ConsumerMember;
+  readonly owned: TopicPartitions | null;
+}
+
+/**
+ * The consumer group protocol (KIP-848): the heartbeats of members, and all that time does to them.
+ *
+ * Each heartbeat goes through the same steps: the member is found or made; a changed subscription, or changed topics,
+ * raise the group epoch; a target assignment is computed for it, at most once in the assignment interval; the member
+ * takes its next step towards the target. The timers of a member:
+ *
+ * | timer     | runs                                                      | then it is removed        |
+ * |-----------|-----------------------------------------------------------|---------------------------|
+ * | session   | the session timeout of the group, from its last heartbeat | always                    |
+ * | rebalance | its rebalance timeout, while it has partitions to give up | if it is in the same epoch|
+ */
+export class ConsumerGroupManager {
+  private readonly context: CoordinatorShardContext<GroupRecord>;
+  private readonly groups: GroupManager;
+  private readonly surroundings: ConsumerGroupSurroundings;
+  private readonly successor: ClassicSuccessor;
+  private readonly hash = new TopicsHash();
+  /** The topics that the hash of a group was last compared with. A changed group is another object. */
+  private readonly checked = new WeakMap<ConsumerGroup, MetadataImage['topics']>();
+  /** Groups whose patterns are being looked up. */
+  private readonly resolving = new Set<string>();
+  private isActive = true;
+
+  constructor(
+    context: CoordinatorShardContext<GroupRecord>,
+    groups: GroupManager,
+    surroundings: ConsumerGroupSurroundings,
+    successor: ClassicSuccessor,
+  ) {
+    this.context = context;
+    this.groups = groups;
+    this.surroundings = surroundings;
+    this.successor = successor;
+  }
+
+  /** The members of all groups get a full session timeout: the former coordinator's timers are lost. */
+  onLoaded(): void {
+    for (const group of this.groups.all()) {
+      if (group.type !== 'consumer') continue;
+      for (const member of group.members) {
+        this.scheduleSession(group.groupId, member);
+        this.watchRevocation(group.groupId, member);
+      }
+    }
+  }
+
+  onUnloaded(): void {
+    this.isActive = false;
+  }
+
+  // ConsumerGroupHeartbeat
+
+  /**
+   * Throws `KafkaError`: `GROUP_ID_NOT_FOUND`, `UNKNOWN_MEMBER_ID`, `FENCED_MEMBER_EPOCH`, `FENCED_INSTANCE_ID`,
+   * `UNRELEASED_INSTANCE_ID`, `GROUP_MAX_SIZE_REACHED`, `INVALID_REGULAR_EXPRESSION`.
+   */
+  heartbeat(
+    context: ConsumerRequestContext,
+    request: ConsumerGroupHeartbeatRequest,
+  ): Result<ConsumerGroupHeartbeatAnswer> {
+    const { groupId, memberEpoch, instanceId, topicPartitions: owned } = request;
+    if (memberEpoch === LEFT || memberEpoch === LEFT_FOR_A_WHILE) return this.leave(request);
+    const upgraded = this.groups.findClassic(groupId);
+    const edit = this.open(groupId, memberEpoch === 0);
+    const memberId = request.memberId === '' ? randomUuidString(this.context.runtime) : request.memberId;
+    this.refuseIfFull(edit.group, memberId, instanceId);
+    const former =
+      instanceId === null
+        ? dynamicMember(edit.group, memberId, memberEpoch, owned)
+        : staticMember(edit, memberId, instanceId, memberEpoch, owned);
+    const topics = request.subscribedTopicNames;
+    const member: ConsumerMember = {
+      ...former,
+      instanceId: instanceId ?? former.instanceId,
+      rackId: request.rackId ?? former.rackId,
+      rebalanceTimeoutMs:
+        request.rebalanceTimeoutMs === -1 ? former.rebalanceTimeoutMs : request.rebalanceTimeoutMs,
+      serverAssignor: request.serverAssignor ?? former.serverAssignor,
+      subscribedTopics: topics === null ? former.subscribedTopics : [...new Set(topics)].sort(),
+      subscribedPattern: request.subscribedTopicRegex ?? former.subscribedPattern,
+      clientId: context.clientId,
+      clientHost: context.clientHost,
+      classic: null,
+    };
+    const next = this.update(edit, context, { former, member, owned });
+    this.scheduleSession(groupId, next);
+    const isFullRequest =
+      request.rebalanceTimeoutMs !== -1 &&
+      (topics !== null || request.subscribedTopicRegex !== null) &&
+      owned !== null;
+    const tellsAssignment =
+      memberEpoch === 0 || isFullRequest || !sameWithEpochs(former.assigned, next.assigned);
+    return {
+      records: edit.records,
+      onCompleted: code => {
+        if (code === undefined && upgraded !== undefined) this.takeOver(upgraded);
+      },
+      response: {
+        memberId,
+        memberEpoch: next.memberEpoch,
+        heartbeatIntervalMs: this.timing(groupId, 'heartbeatIntervalMs', 'consumer.heartbeat.interval.ms'),
+        assignment: tellsAssignment
+          ? { topicPartitions: topicPartitionsOf(partitionsOf(next.assigned)) }
+          : null,
+      },
+    };
+  }
+
+  /** The members of a classic group go on in a consumer group: those who wait are sent there. */
+  private takeOver(classic: ClassicGroup): void {
+    classic.completeAllJoins(Errors.REBALANCE_IN_PROGRESS);
+    classic.completeAllSyncs(Errors.REBALANCE_IN_PROGRESS);
+    const group = this.groups.find(classic.groupId);
+    if (group?.type !== 'consumer') return;
+    for (const member of group.members)
+      if (member.classic !== null) this.scheduleSession(group.groupId, member);
+  }
+
+  /**
+   * The records that make a classic group of a consumer group when `leaving` have left it, if that is due: only members of
+   * the classic protocol are left.
+   */
+  downgrade(group: ConsumerGroup, leaving: ReadonlySet<string>): readonly GroupRecord[] | undefined {
+    const { metadata, config } = this.surroundings;
+    if (!isDowngradeDue(group, leaving, config(), this.successor.maxSize)) return undefined;
+    const { groupId } = group;
+    const rebalances = leaving.size > 0 || group.assignmentEpoch < group.epoch;
+    // When the records have been replayed, and the classic group is there.
+    this.context.timer.schedule(`consumer-downgrade\0${groupId}`, 0, () =>
+      this.successor.takeOver(groupId, rebalances),
+    );
+    return downgradeRecords(group, leaving, metadata().topics, () => this.context.runtime.clock.wallMs());
+  }
+
+  /** The group that a request is for. One that joins makes it if it is not there. */
+  private open(groupId: string, isJoining: boolean): GroupEdit {
+    const group = this.groups.find(groupId);
+    if (group?.type === 'consumer') return new GroupEdit(group);
+    if (!isJoining) {
+      throw group === undefined ? groupNotFound(groupId) : groupOfOtherType(group, 'consumer');
+    }
+    // A share group has no committed offsets that consumers could go on from.
+    if (group?.type === 'share') throw groupOfOtherType(group, 'consumer');
+    if (group === undefined) return new GroupEdit(ConsumerGroup.create(groupId));
+    if (group.type !== 'classic') throw groupOfOtherType(group, 'consumer');
+    if (group.isEmpty) return new GroupEdit(ConsumerGroup.create(groupId), group.tombstones());
+    return upgradedGroup(group, this.surroundings.config(), this.surroundings.metadata().topics);
+  }
+
+  /** Throws `GROUP_MAX_SIZE_REACHED`. */
+  refuseIfFull(group: ConsumerGroup, memberId: string, instanceId: string | null): void {
+    const { maxSize } = this.surroundings.config();
+    if (group.size < maxSize || group.member(memberId) !== undefined) return;
+    // It takes the place of its former self.
+    if (instanceId !== null && group.staticMember(instanceId) !== undefined) return;
+    throw new KafkaError(
+      Errors.GROUP_MAX_SIZE_REACHED,
+      `The consumer group has reached its maximum capacity of ${maxSize} members.`,
+    );
+  }
+
+  /** Takes all steps of a heartbeat but those that are particular to its protocol. Returns the member after them. */
+  update(edit: GroupEdit, context: ConsumerRequestContext, subscriber: Subscriber): ConsumerMember {
+    const { former, member, owned } = subscriber;
+    const { groupId, before } = edit;
+    const { assignors } = this.surroundings.config();
+    const namesDiffer = !sameStrings(former.subscribedTopics, member.subscribedTopics);
+    const patternDiffers = former.subscribedPattern !== member.subscribedPattern;
+    if (
+      patternDiffers &&
+      member.subscribedPattern !== '' &&
+      !before.subscriptions.patterns.has(member.subscribedPattern)
+    )
+      topicPattern(member.subscribedPattern);
+    const known = edit.group.member(member.memberId);
+    if (known === undefined) {
+      logGroupCause(this.context.logger, groupId, 'a member joins its group', memberFields(member), 'debug');
+    }
+    if (known === undefined || !sameMetadata(known, member)) edit.write(memberRecord(groupId, member));
+    if (patternDiffers) removeUnusedPatterns(edit, [former.subscribedPattern]);
+    this.resolvePatterns(edit.group, context);
+    // A pattern that has not been resolved yet changes nothing for now: the epoch rises when it is.
+    const patternCounts =
+      patternDiffers &&
+      (member.subscribedPattern === '' || edit.group.resolvedPattern(member.subscribedPattern) !== undefined);
+    const assignorDiffers =
+      preferredAssignor(before, assignors[0]!) !== preferredAssignor(edit.group, assignors[0]!);
+    this.raiseEpoch(edit, namesDiffer || patternCounts || assignorDiffers);
+    this.assign(edit);
+    return this.reconcile(edit, edit.group.member(member.memberId)!, namesDiffer || patternDiffers, owned);
+  }
+
+  /** Begins a new epoch of the group if its members want something else, or the topics that they want have changed. */
+  private raiseEpoch(edit: GroupEdit, isChanged: boolean): void {
+    const { group, groupId } = edit;
+    const image = this.surroundings.metadata();
+    if (!isChanged && this.checked.get(group) === image.topics) return;
+    const metadataHash = this.hash.of(group.subscriptions.topics, image);
+    if (isChanged || metadataHash !== group.metadataHash) {
+      edit.write({
+        type: 'consumer-group',
+        key: { groupId },
+        value: { epoch: group.epoch + 1, metadataHash },
+      });
+    }
+    if (group.hasPartitionMetadata)
+      edit.write({ type: 'consumer-partitions', key: { groupId }, value: null });
+    if (edit.records.length === 0) this.checked.set(group, image.topics);
+  }
+
+  /** Computes a target assignment for the epoch of the group, if there is none and the last one is old enough. */
+  private assign(edit: GroupEdit): void {
+    const { group, groupId } = edit;
+    if (group.assignmentEpoch >= group.epoch) return;
+    const nowMs = this.context.runtime.clock.wallMs();
+    const intervalMs = this.timing(groupId, 'assignmentIntervalMs', 'consumer.assignment.interval.ms');
+    const lastMs = Number(group.assignmentTimestampMs);
+    const { topics } = this.surroundings.metadata();
+    if (lastMs !== 0 && nowMs < lastMs + Math.max(intervalMs, leastIntervalMs(group, topics))) return;
+    const { assignors } = this.surroundings.config();
+    const name = preferredAssignor(group, assignors[0]!);
+    const assignor = CONSUMER_ASSIGNORS.get(name) ?? CONSUMER_ASSIGNORS.get(assignors[0]!)!;
+    const records = targetRecords(group, assignor, topics, nowMs);
+    edit.write(...records);
+    logGroupCause(this.context.logger, groupId, 'a group has a new assignment', {
+      epoch: group.epoch,
+      assignor: name,
+      members: group.size,
+      changedFor: records.flatMap(({ type, key }) =>
+        type === 'consumer-member-target' ? [key.memberId] : [],
+      ),
+    });
+  }
+
+  private reconcile(
+    edit: GroupEdit,
+    member: ConsumerMember,
+    hasSubscriptionChanged: boolean,
+    owned: TopicPartitions | null,
+  ): ConsumerMember {
+    const { group, groupId } = edit;
+    const isReconciled = member.state === MemberState.STABLE && member.memberEpoch === group.assignmentEpoch;
+    if (isReconciled && !hasSubscriptionChanged) return member;
+    const next = reconcile(group, member, {
+      targetEpoch: group.assignmentEpoch,
+      target: group.target(member.memberId) ?? NO_ASSIGNMENT,
+      hasSubscriptionChanged,
+      subscribedTopicIds: topicIdsOf(group.topicsOf(member), this.surroundings.metadata().topics),
+      owned,
+    });
+    if (sameProgress(member, next)) return member;
+    edit.write(progressRecord(groupId, next));
+    this.watchRevocation(groupId, next);
+    return next;
+  }
+
+  // Patterns
+
+  /** Looks up the patterns of a group if one of them is new, there are new topics, or it was long ago. */
+  private resolvePatterns(group: ConsumerGroup, context: ConsumerRequestContext): void {
+    const { groupId, subscriptions, resolvedPatterns } = group;
+    if (subscriptions.patterns.size === 0 || this.resolving.has(groupId)) return;
+    const { runtime, logger, timer } = this.context;
+    const [last] = resolvedPatterns.values();
+    const ageMs = last === undefined ? Infinity : runtime.clock.wallMs() - Number(last.timestampMs);
+    if (ageMs <= PATTERN_PAUSE_MS) return;
+    const isDue =
+      subscriptions.patterns.size !== resolvedPatterns.size ||
+      last!.version < this.surroundings.newestTopicVersion() ||
+      ageMs > this.surroundings.config().patternRefreshIntervalMs;
+    if (!isDue) return;
+    this.resolving.add(groupId);
+    const patterns = [...subscriptions.patterns.keys()];
+    void resolvePatterns(runtime, logger, patterns, this.surroundings.metadata(), context.mayDescribe).then(
+      resolved => {
+        this.resolving.delete(groupId);
+        if (!this.isActive) return;
+        timer.run(`consumer-patterns\0${groupId}`, () => {
+          const present = this.groups.find(groupId);
+          if (present?.type !== 'consumer') return emptyResult();
+          const edit = new GroupEdit(present);
+          let isChanged = false;
+          for (const [regularExpression, { topics, version, timestampMs }] of resolved) {
+            if (!present.subscriptions.patterns.has(regularExpression)) continue;
+            isChanged ||= !sameStrings(present.resolvedPattern(regularExpression)?.topics ?? [], topics);
+            edit.write({
+              type: 'consumer-pattern',
+              key: { groupId, regularExpression },
+              value: { topics: [...topics], version, timestamp: timestampMs },
+            });
+          }
+          this.raiseEpoch(edit, isChanged);
+          return { records: edit.records, response: undefined };
+        });
+      },
+    );
+  }
+
+  // Leaving
+
+  private leave(request: ConsumerGroupHeartbeatRequest): Result<ConsumerGroupHeartbeatAnswer> {
+    const { groupId, memberId, memberEpoch, instanceId } = request;
+    const { group } = this.open(groupId, false);
+    const member =
+      instanceId === null ? knownMember(group, memberId) : knownStaticMember(group, memberId, instanceId);
+    const response = { memberId, memberEpoch };
+    if (instanceId !== null && memberEpoch === LEFT_FOR_A_WHILE) {
+      // It keeps its partitions until it is back, or its session ends.
+      this.logLeaving(groupId, member, 'it may come back and keeps its partitions until its session ends');
+      const away = { ...member, memberEpoch, pendingRevocation: new Map(), assigned: withoutEpochs(member) };
+      return { records: [progressRecord(groupId, away)], response };
+    }
+    this.logLeaving(groupId, member);
+    return { ...this.remove(group, [member]), response };
+  }
+
+  private logLeaving(groupId: string, member: ConsumerMember, note?: string): void {
+    const fields = { ...memberFields(member), note };
+    logGroupCause(this.context.logger, groupId, 'a member leaves its group', fields, 'debug');
+  }
+
+  /** Removes members from a group, and with them what only they needed. */
+  remove(group: ConsumerGroup, members: readonly ConsumerMember[]): Result {
+    const { groupId } = group;
+    const edit = new GroupEdit(group);
+    for (const { memberId } of members) {
+      this.context.timer.cancel(sessionKey(groupId, memberId));
+      this.context.timer.cancel(rebalanceKey(groupId, memberId));
+    }
+    const downgrade = this.downgrade(group, new Set(members.map(({ memberId }) => memberId)));
+    if (downgrade !== undefined) return { records: downgrade, response: undefined };
+    for (const { memberId } of members) {
+      edit.write(
+        assignmentTombstone(groupId, memberId),
+        targetTombstone(groupId, memberId),
+        memberTombstone(groupId, memberId),
+      );
+    }
+    removeUnusedPatterns(
+      edit,
+      members.map(({ subscribedPattern }) => subscribedPattern),
+    );
+    this.raiseEpoch(edit, true);
+    if (edit.group.isEmpty) edit.write(targetRecord(groupId, edit.group.epoch, 0));
+    return { records: edit.records, response: undefined };
+  }
+
+  // Time
+
+  scheduleSession(groupId: string, { memberId, classic }: ConsumerMember): void {
+    const timeoutMs =
+      classic?.sessionTimeoutMs ?? this.timing(groupId, 'sessionTimeoutMs', 'consumer.session.timeout.ms');
+    this.context.timer.schedule(sessionKey(groupId, memberId), timeoutMs, () =>
+      this.expire(groupId, memberId, 'its session has expired'),
+    );
+  }
+
+  /** A member that has been told to give partitions up must do so in its rebalance timeout. */
+  private watchRevocation(groupId: string, member: ConsumerMember): void {
+    const { memberId, memberEpoch, rebalanceTimeoutMs } = member;
+    const key = rebalanceKey(groupId, memberId);
+    // One of the classic protocol has until it joins again.
+    if (member.state !== MemberState.UNREVOKED || member.classic !== null) {
+      this.context.timer.cancel(key);
+      return;
+    }
+    this.context.timer.schedule(key, Math.max(0, rebalanceTimeoutMs), () => {
+      const group = this.groups.find(groupId);
+      const present = group?.type === 'consumer' ? group.member(memberId) : undefined;
+      if (present?.memberEpoch !== memberEpoch) return emptyResult();
+      return this.expire(groupId, memberId, 'it has not given up its partitions in time');
+    });
+  }
+
+  expire(groupId: string, memberId: string, reason: string): Result {
+    const group = this.groups.find(groupId);
+    const member = group?.type === 'consumer' ? group.member(memberId) : undefined;
+    if (group?.type !== 'consumer' || member === undefined) return emptyResult();
+    logGroupCause(this.context.logger, groupId, 'a member is removed from its consumer group', {
+      ...memberFields(member),
+      reason,
+      sessionTimeoutMs: this.timing(groupId, 'sessionTimeoutMs', 'consumer.session.timeout.ms'),
+    });
+    return this.remove(group, [member]);
+  }
+
+  private timing(
+    groupId: string,
+    name: 'sessionTimeoutMs' | 'heartbeatIntervalMs' | 'assignmentIntervalMs',
+    groupKey: string,
+  ): number {
+    const timing: GroupTiming = this.surroundings.config()[name];
+    const own = this.surroundings.metadata().configs.values(ConfigResourceType.GROUP, groupId).get(groupKey);
+    return timingOf(timing, own);
+  }
+}
+
+/**
+ * Between two assignments of a group, whatever is configured, ms. If many members join a large group at once, an
+ * assignment for each of them would hold up the event loop, and all but the last one would be in vain.
+ */
+function leastIntervalMs({ size, subscriptions }: ConsumerGroup, topics: MetadataImage['topics']): number {
+  let total = size;
+  for (const name of subscriptions.topics) total += topics.topic(name)?.partitions.length ?? 0;
+  return Math.floor(total / ASSIGNED_PER_MS);
+}
+
+/** Removes those of `patterns` that no member subscribes to any more. */
+function removeUnusedPatterns(edit: GroupEdit, patterns: readonly string[]): void {
+  for (const pattern of new Set(patterns)) {
+    if (pattern !== '' && !edit.group.subscriptions.patterns.has(pattern))
+      edit.write(patternTombstone(edit.groupId, pattern));
+  }
+}
+
+/** The partitions of a member that is away, whose epochs are over. */
+function withoutEpochs({ assigned }: ConsumerMember): ConsumerMember['assigned'] {
+  return new Map(
+    Array.from(assigned, ([topicId, partitions]) => [
+      topicId,
+      new Map(Array.from(partitions.keys(), partition => [partition, 0])),
+    ]),
+  );
+}
+
+const sessionKey = (groupId: string, memberId: string): string => `consumer-session\0${groupId}\0${memberId}`;
+const rebalanceKey = (groupId: string, memberId: string): string =>
+  `consumer-rebalance\0${groupId}\0${memberId}`;

@@ -1,0 +1,207 @@
+import type {
+  ConsumerGroupCurrentMemberAssignmentValue,
+  ConsumerGroupMemberMetadataValue,
+} from '../../../protocol/records/group-records.ts';
+import type { ConsumerGroupRecord } from '../group-records.ts';
+import { type AssignmentWithEpochs, NO_PARTITIONS, sameWithEpochs } from './assignment.ts';
+
+/**
+ * How far a member has followed the target assignment.
+ *
+ * | state      | the member                                             | leaves it when                          |
+ * |------------|--------------------------------------------------------|-----------------------------------------|
+ * | STABLE     | has what the target of its epoch gives it              | there is a later target                 |
+ * | UNREVOKED  | has been told to give partitions up; its epoch stays   | it no longer reports them, or is fenced |
+ * | UNRELEASED | is in the target's epoch, waits for partitions         | they are free, or there is a new target |
+ * | UNKNOWN    | has been written by a later version of Kafka           | it rejoins without partitions           |
+ */
+export const MemberState = { STABLE: 0, UNREVOKED: 1, UNRELEASED: 2, UNKNOWN: 127 } as const;
+export type MemberState = (typeof MemberState)[keyof typeof MemberState];
+
+/** What a member of the classic protocol in a consumer group has beside the others. */
+export type ClassicMemberMetadata = NonNullable<ConsumerGroupMemberMetadataValue['classicMemberMetadata']>;
+
+/** A member of a {@link ConsumerGroup}: a value that is replaced, never changed. */
+export interface ConsumerMember {
+  readonly memberId: string;
+  /** Set for a static member. */
+  readonly instanceId: string | null;
+  readonly rackId: string | null;
+  readonly clientId: string;
+  /** `/` and the IP address. */
+  readonly clientHost: string;
+  /** Ascending, each once. */
+  readonly subscribedTopics: readonly string[];
+  /** A pattern of topics to which it has subscribed; empty without one. */
+  readonly subscribedPattern: string;
+  /** How long it may take to give partitions up, ms. */
+  readonly rebalanceTimeoutMs: number;
+  readonly serverAssignor: string | null;
+  /** Set for a member that uses the classic protocol. */
+  readonly classic: ClassicMemberMetadata | null;
+  /** {@link LEFT_FOR_A_WHILE} for a static member that is away. */
+  readonly memberEpoch: number;
+  readonly previousMemberEpoch: number;
+  readonly state: MemberState;
+  readonly assigned: AssignmentWithEpochs;
+  /** Partitions that it has been told to give up, and has not given up yet. */
+  readonly pendingRevocation: AssignmentWithEpochs;
+}
+
+/** The member epoch of a request that leaves the group, and of a member that is being removed. */
+export const LEFT = -1;
+/** The member epoch of a static member that leaves and will be back within its session timeout. */
+export const LEFT_FOR_A_WHILE = -2;
+
+export function newMember(memberId: string): ConsumerMember {
+  return {
+    memberId,
+    instanceId: null,
+    rackId: null,
+    clientId: '',
+    clientHost: '',
+    subscribedTopics: [],
+    subscribedPattern: '',
+    rebalanceTimeoutMs: -1,
+    serverAssignor: null,
+    classic: null,
+    memberEpoch: 0,
+    previousMemberEpoch: -1,
+    state: MemberState.STABLE,
+    assigned: NO_PARTITIONS,
+    pendingRevocation: NO_PARTITIONS,
+  };
+}
+
+export function sameStrings(a: readonly string[], b: readonly string[]): boolean {
+  return a === b || (a.length === b.length && a.every((text, i) => text === b[i]));
+}
+
+/** Whether the records of both would say the same about who the member is and what it wants. */
+export function sameMetadata(a: ConsumerMember, b: ConsumerMember): boolean {
+  return (
+    a.instanceId === b.instanceId &&
+    a.rackId === b.rackId &&
+    a.clientId === b.clientId &&
+    a.clientHost === b.clientHost &&
+    a.subscribedPattern === b.subscribedPattern &&
+    a.rebalanceTimeoutMs === b.rebalanceTimeoutMs &&
+    a.serverAssignor === b.serverAssignor &&
+    sameStrings(a.subscribedTopics, b.subscribedTopics) &&
+    sameClassic(a.classic, b.classic)
+  );
+}
+
+function sameClassic(a: ClassicMemberMetadata | null, b: ClassicMemberMetadata | null): boolean {
+  if (a === null || b === null) return a === b;
+  return (
+    a.sessionTimeoutMs === b.sessionTimeoutMs &&
+    a.supportedProtocols.length === b.supportedProtocols.length &&
+    a.supportedProtocols.every(({ name, metadata }, i) => {
+      const other = b.supportedProtocols[i]!;
+      return name === other.name && metadata.equals(other.metadata);
+    })
+  );
+}
+
+/** Whether the records of both would say the same about the epoch of the member and its partitions. */
+export function sameProgress(a: ConsumerMember, b: ConsumerMember): boolean {
+  return (
+    a.memberEpoch === b.memberEpoch &&
+    a.previousMemberEpoch === b.previousMemberEpoch &&
+    a.state === b.state &&
+    sameWithEpochs(a.assigned, b.assigned) &&
+    sameWithEpochs(a.pendingRevocation, b.pendingRevocation)
+  );
+}
+
+// Records
+
+export function memberRecord(groupId: string, member: ConsumerMember): ConsumerGroupRecord {
+  return {
+    type: 'consumer-member',
+    key: { groupId, memberId: member.memberId },
+    value: {
+      instanceId: member.instanceId,
+      rackId: member.rackId,
+      clientId: member.clientId,
+      clientHost: member.clientHost,
+      subscribedTopicNames: [...member.subscribedTopics],
+      subscribedTopicRegex: member.subscribedPattern,
+      rebalanceTimeoutMs: member.rebalanceTimeoutMs,
+      serverAssignor: member.serverAssignor,
+      classicMemberMetadata: member.classic,
+    },
+  };
+}
+
+/** `member` with what a record says, as the opposite of {@link memberRecord}. */
+export function withMetadata(
+  member: ConsumerMember,
+  value: ConsumerGroupMemberMetadataValue,
+): ConsumerMember {
+  const topics = [...new Set(value.subscribedTopicNames)].sort();
+  return {
+    ...member,
+    instanceId: value.instanceId,
+    rackId: value.rackId,
+    clientId: value.clientId,
+    clientHost: value.clientHost,
+    subscribedTopics: sameStrings(topics, member.subscribedTopics) ? member.subscribedTopics : topics,
+    subscribedPattern: value.subscribedTopicRegex ?? '',
+    rebalanceTimeoutMs: value.rebalanceTimeoutMs,
+    serverAssignor: value.serverAssignor,
+    classic: value.classicMemberMetadata,
+  };
+}
+
+export function progressRecord(groupId: string, member: ConsumerMember): ConsumerGroupRecord {
+  return {
+    type: 'consumer-member-assignment',
+    key: { groupId, memberId: member.memberId },
+    value: {
+      memberEpoch: member.memberEpoch,
+      previousMemberEpoch: member.previousMemberEpoch,
+      state: member.state,
+      assignedPartitions: withEpochsToRecord(member.assigned),
+      partitionsPendingRevocation: withEpochsToRecord(member.pendingRevocation),
+    },
+  };
+}
+
+/** The opposite of {@link progressRecord}. */
+export function withProgress(
+  member: ConsumerMember,
+  value: ConsumerGroupCurrentMemberAssignmentValue,
+): ConsumerMember {
+  const { memberEpoch, previousMemberEpoch, state } = value;
+  return {
+    ...member,
+    memberEpoch,
+    previousMemberEpoch,
+    state: state >= 0 && state <= 2 ? (state as MemberState) : MemberState.UNKNOWN,
+    assigned: withEpochsFromRecord(value.assignedPartitions, memberEpoch),
+    pendingRevocation: withEpochsFromRecord(value.partitionsPendingRevocation, memberEpoch),
+  };
+}
+
+type RecordedPartitions = ConsumerGroupCurrentMemberAssignmentValue['assignedPartitions'];
+
+function withEpochsToRecord(assigned: AssignmentWithEpochs): RecordedPartitions {
+  return Array.from(assigned, ([topicId, partitions]) => ({
+    topicId,
+    partitions: [...partitions.keys()],
+    assignmentEpochs: [...partitions.values()],
+  }));
+}
+
+/** Before Kafka 4.3 there was no epoch for each partition: that of the member counts. */
+function withEpochsFromRecord(topics: RecordedPartitions, memberEpoch: number): AssignmentWithEpochs {
+  if (topics.length === 0) return NO_PARTITIONS;
+  return new Map(
+    topics.map(({ topicId, partitions, assignmentEpochs }) => {
+      const epochs = assignmentEpochs?.length === partitions.length ? assignmentEpochs : undefined;
+      return [topicId, new Map(partitions.map((id, i) => [id, epochs?.[i] ?? Math.max(memberEpoch, 0)]))];
+    }),
+  );
+}

@@ -1,0 +1,37 @@
+import type { GroupRecord } from '../group-records.ts';
+import type { ConsumerGroup } from './consumer-group.ts';
+
+/** A group that is a value: it changes by records of its type only. */
+interface ValueGroup {
+  readonly groupId: string;
+  with(record: never): unknown;
+}
+
+type RecordOf<G extends ValueGroup> = Parameters<G['with']>[0];
+
+/** The records of one operation on a group, and the group as it will be when they are written. */
+export class GroupEdit<G extends ValueGroup = ConsumerGroup> {
+  readonly groupId: string;
+  readonly before: G;
+  readonly records: GroupRecord[];
+  private present: G;
+
+  /** `records`: what must be written before, as the removal of a group of another type. */
+  constructor(group: G, records: readonly GroupRecord[] = []) {
+    this.groupId = group.groupId;
+    this.before = group;
+    this.present = group;
+    this.records = [...records];
+  }
+
+  get group(): G {
+    return this.present;
+  }
+
+  write(...records: readonly (RecordOf<G> & GroupRecord)[]): void {
+    for (const record of records) {
+      this.records.push(record);
+      this.present = this.present.with(record as never) as G;
+    }
+  }
+}

@@ -1,0 +1,175 @@
+import type { Uuid } from '../../../base/uuid.ts';
+import { MalformedError } from '../../../base/byte-reader.ts';
+import type { TopicsImage } from '../../../metadata/topics-image.ts';
+import { Errors, KafkaError } from '../../../protocol/errors.ts';
+import { ClassicGroup } from '../classic-group.ts';
+import { ClassicGroupMember } from '../classic-group-member.ts';
+import { decodeAssignment, decodeSubscription, encodeAssignment } from '../consumer-protocol.ts';
+import type { GroupRecord } from '../group-records.ts';
+import { type Assignment, NO_ASSIGNMENT, topicPartitionsOf, withEpoch } from './assignment.ts';
+import { ConsumerGroup } from './consumer-group.ts';
+import type { ConsumerGroupConfig } from './consumer-group-config.ts';
+import { type ConsumerMember, memberRecord, newMember, progressRecord } from './consumer-member.ts';
+import { GroupEdit } from './group-edit.ts';
+import { targetRecord } from './target-assignment.ts';
+
+/** Partitions by the names of their topics, as consumers of the classic protocol have them. */
+type NamedPartitions = readonly { readonly topic: string; readonly partitions: readonly number[] }[];
+
+/** The same by topic id; topics that are gone are left out. */
+export function assignmentByIds(named: NamedPartitions, topics: TopicsImage): Assignment {
+  const assignment = new Map<Uuid, readonly number[]>();
+  for (const { topic, partitions } of named) {
+    const id = topics.topic(topic)?.id;
+    if (id !== undefined && partitions.length > 0)
+      assignment.set(
+        id,
+        [...partitions].sort((a, b) => a - b),
+      );
+  }
+  return assignment;
+}
+
+/** The assignment as a member of the classic protocol reads it. `subscription`: what that member has sent. */
+export function classicAssignment(assignment: Assignment, subscription: Buffer, topics: TopicsImage): Buffer {
+  const named = Array.from(assignment).flatMap(([topicId, partitions]) => {
+    const topic = topics.topicById(topicId)?.name;
+    return topic === undefined ? [] : [{ topic, partitions: [...partitions] }];
+  });
+  return encodeAssignment(named, subscription);
+}
+
+/**
+ * Makes a consumer group of a classic one that has members: they go on with the classic protocol, and keep their
+ * partitions. Throws `GROUP_ID_NOT_FOUND` if that may or can not be.
+ */
+export function upgradedGroup(
+  group: ClassicGroup,
+  { migrationPolicy, maxSize }: ConsumerGroupConfig,
+  topics: TopicsImage,
+): GroupEdit {
+  const { groupId, generationId } = group;
+  const refuse = (why: string): KafkaError =>
+    new KafkaError(
+      Errors.GROUP_ID_NOT_FOUND,
+      `Cannot upgrade classic group ${groupId} to consumer group because ${why}.`,
+    );
+  if (migrationPolicy !== 'upgrade' && migrationPolicy !== 'bidirectional')
+    throw refuse('online upgrade is disabled');
+  if (!group.usesConsumerProtocol) throw refuse('the group does not use the consumer embedded protocol');
+  if (group.size > maxSize) throw refuse('the group size exceeds the consumer group maximum size');
+  const edit = new GroupEdit(ConsumerGroup.create(groupId), group.tombstones());
+  const epoch = Math.max(generationId, edit.group.epoch);
+  edit.write(
+    { type: 'consumer-group', key: { groupId }, value: { epoch, metadataHash: 0 } },
+    targetRecord(groupId, epoch, 0),
+  );
+  for (const classic of group.members) {
+    let assigned: Assignment;
+    let member: ConsumerMember;
+    try {
+      const { assignedPartitions, userData } = decodeAssignment(classic.assignment);
+      if (userData !== null && userData.length > 0) {
+        throw refuse(
+          'an unsupported custom assignor is in use. Switch to a default assignor before the upgrade',
+        );
+      }
+      assigned = assignmentByIds(assignedPartitions, topics);
+      member = memberOfClassic(classic, group.protocolName);
+    } catch (error) {
+      if (!(error instanceof MalformedError)) throw error;
+      throw refuse('the embedded consumer protocol is malformed');
+    }
+    const { memberId } = member;
+    edit.write(
+      memberRecord(groupId, member),
+      {
+        type: 'consumer-member-target',
+        key: { groupId, memberId },
+        value: { topicPartitions: topicPartitionsOf(assigned) },
+      },
+      progressRecord(groupId, {
+        ...member,
+        memberEpoch: epoch,
+        previousMemberEpoch: epoch,
+        assigned: withEpoch(assigned, epoch),
+      }),
+    );
+  }
+  return edit;
+}
+
+function memberOfClassic(classic: ClassicGroupMember, protocolName: string | undefined): ConsumerMember {
+  const metadata =
+    protocolName === undefined ? classic.protocols[0]!.metadata : classic.metadata(protocolName);
+  const { topics, rackId } = decodeSubscription(metadata);
+  return {
+    ...newMember(classic.memberId),
+    instanceId: classic.groupInstanceId,
+    rackId,
+    clientId: classic.clientId,
+    clientHost: classic.clientHost,
+    rebalanceTimeoutMs: classic.rebalanceTimeoutMs,
+    subscribedTopics: [...new Set(topics)].sort(),
+    classic: { sessionTimeoutMs: classic.sessionTimeoutMs, supportedProtocols: [...classic.protocols] },
+  };
+}
+
+/**
+ * Whether a consumer group becomes a classic one when `leaving` have left it: all the others use the classic protocol.
+ */
+export function isDowngradeDue(
+  group: ConsumerGroup,
+  leaving: ReadonlySet<string>,
+  { migrationPolicy }: ConsumerGroupConfig,
+  classicMaxSize: number,
+): boolean {
+  const size = group.size - leaving.size;
+  if (size <= 0 || size > classicMaxSize) return false;
+  if (migrationPolicy !== 'downgrade' && migrationPolicy !== 'bidirectional') return false;
+  for (const { memberId, classic } of group.members) {
+    if (classic === null && !leaving.has(memberId)) return false;
+  }
+  return true;
+}
+
+/** What replaces a consumer group by a classic one of its members without `leaving`, who keep their partitions. */
+export function downgradeRecords(
+  group: ConsumerGroup,
+  leaving: ReadonlySet<string>,
+  topics: TopicsImage,
+  nowMs: () => number,
+): GroupRecord[] {
+  const staying = [...group.members].filter(({ memberId }) => !leaving.has(memberId));
+  const fields = {
+    generationId: group.epoch,
+    protocolType: group.protocolType,
+    protocolName: undefined,
+    leaderId: undefined,
+    currentStateTimestamp: nowMs(),
+    members: staying.map(
+      member =>
+        new ClassicGroupMember({
+          ...member,
+          groupInstanceId: member.instanceId,
+          protocolType: group.protocolType,
+          sessionTimeoutMs: member.classic!.sessionTimeoutMs,
+          protocols: member.classic!.supportedProtocols,
+        }),
+    ),
+  };
+  const protocolName = new ClassicGroup(group.groupId, nowMs, fields).selectProtocol();
+  const leaderId = staying[0]!.memberId;
+  const classic = new ClassicGroup(group.groupId, nowMs, { ...fields, protocolName, leaderId });
+  const assignments = new Map(
+    Array.from(classic.members, member => [
+      member.memberId,
+      classicAssignment(
+        group.target(member.memberId) ?? NO_ASSIGNMENT,
+        member.metadata(protocolName),
+        topics,
+      ),
+    ]),
+  );
+  return [...group.tombstones(), classic.toRecord(assignments)];
+}

@@ -1,0 +1,50 @@
+import { Errors, KafkaError } from '../../../protocol/errors.ts';
+import type { ConsumerGroupHeartbeatRequest } from '../../../protocol/messages/68-consumer-group-heartbeat.ts';
+import { LEFT, LEFT_FOR_A_WHILE } from './consumer-member.ts';
+
+/** Since ConsumerGroupHeartbeat v1 a member makes its id itself. */
+const OWN_MEMBER_ID_MIN_VERSION = 1;
+
+/** Throws `INVALID_REQUEST` for a heartbeat that no member may send, and `UNSUPPORTED_ASSIGNOR`. */
+export function validateHeartbeat(
+  request: ConsumerGroupHeartbeatRequest,
+  apiVersion: number,
+  assignors: readonly string[],
+): void {
+  const { memberEpoch, serverAssignor, topicPartitions } = request;
+  if (apiVersion >= OWN_MEMBER_ID_MIN_VERSION || memberEpoch > 0 || memberEpoch === LEFT)
+    refuseEmpty(request.memberId, 'MemberId');
+  refuseEmpty(request.groupId, 'GroupId');
+  refuseEmpty(request.instanceId, 'InstanceId');
+  refuseEmpty(request.rackId, 'RackId');
+  if (memberEpoch === 0) {
+    if (request.rebalanceTimeoutMs === -1)
+      throw invalidRequest('RebalanceTimeoutMs must be provided in first request.');
+    if (topicPartitions === null || topicPartitions.length > 0)
+      throw invalidRequest('TopicPartitions must be empty when (re-)joining.');
+    if (request.subscribedTopicNames === null && request.subscribedTopicRegex === null) {
+      throw invalidRequest(
+        'Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.',
+      );
+    }
+  } else if (memberEpoch === LEFT_FOR_A_WHILE) {
+    if (request.instanceId === null) throw invalidRequest("InstanceId can't be null.");
+  } else if (memberEpoch < LEFT_FOR_A_WHILE) {
+    throw invalidRequest('MemberEpoch is invalid.');
+  }
+  if (serverAssignor !== null && !assignors.includes(serverAssignor)) {
+    throw new KafkaError(
+      Errors.UNSUPPORTED_ASSIGNOR,
+      `ServerAssignor ${serverAssignor} is not supported. Supported assignors: ${assignors.join(', ')}.`,
+    );
+  }
+}
+
+/** Throws `INVALID_REQUEST` for an empty text; null is none. */
+export function refuseEmpty(value: string | null, name: string): void {
+  if (value?.trim() === '') throw invalidRequest(`${name} can't be empty.`);
+}
+
+export function invalidRequest(message: string): KafkaError {
+  return new KafkaError(Errors.INVALID_REQUEST, message);
+}

@@ -1,0 +1,132 @@
+import type { Uuid } from '../../../base/uuid.ts';
+import { Errors, KafkaError } from '../../../protocol/errors.ts';
+import {
+  type Assignment,
+  type AssignmentWithEpochs,
+  NO_PARTITIONS,
+  type TopicPartitions,
+} from './assignment.ts';
+import type { ConsumerGroup } from './consumer-group.ts';
+import { type ConsumerMember, MemberState } from './consumer-member.ts';
+
+/** What a heartbeat brings along for the next step of a member. */
+export interface ReconcileInput {
+  /** The epoch of the target assignment, and the part of the member in it. */
+  readonly targetEpoch: number;
+  readonly target: Assignment;
+  /** Whether the member has just changed its subscription: topics that it no longer wants are taken from it at once. */
+  readonly hasSubscriptionChanged: boolean;
+  /** The ids of the topics to which the member subscribes. */
+  readonly subscribedTopicIds: ReadonlySet<Uuid>;
+  /** What the member says it has; null if it does not say. */
+  readonly owned: TopicPartitions | null;
+}
+
+/**
+ * The member after its next step towards the target assignment; the same value if there is none to take. It gets a
+ * partition only when nobody else has it (G2), and the target's epoch only when it has given up what it must.
+ */
+export function reconcile(
+  group: ConsumerGroup,
+  member: ConsumerMember,
+  input: ReconcileInput,
+): ConsumerMember {
+  const { hasSubscriptionChanged, targetEpoch, owned } = input;
+  switch (member.state) {
+    case MemberState.STABLE:
+      if (member.memberEpoch !== targetEpoch) return nextAssignment(group, member, input);
+      return hasSubscriptionChanged ? withoutUnsubscribed(member, input) : member;
+    case MemberState.UNREVOKED:
+      if (!owns(owned, member.pendingRevocation)) return nextAssignment(group, member, input);
+      return hasSubscriptionChanged ? withoutUnsubscribed(member, input) : member;
+    case MemberState.UNRELEASED:
+      return nextAssignment(group, member, input);
+    case MemberState.UNKNOWN:
+      if (owned === null || owned.length > 0) {
+        throw new KafkaError(
+          Errors.FENCED_MEMBER_EPOCH,
+          'The state of the member is unknown. It must give up all its partitions and rejoin.',
+        );
+      }
+      return nextAssignment(group, member, input);
+  }
+}
+
+/** Whether the member still has one of `partitions`, or does not say. */
+function owns(owned: TopicPartitions | null, partitions: AssignmentWithEpochs): boolean {
+  if (owned === null) return true;
+  return owned.some(topic => {
+    const asked = partitions.get(topic.topicId);
+    return asked !== undefined && topic.partitions.some(partition => asked.has(partition));
+  });
+}
+
+/** Takes topics from the member that it has just unsubscribed from, without waiting for another target. */
+function withoutUnsubscribed(member: ConsumerMember, input: ReconcileInput): ConsumerMember {
+  const { subscribedTopicIds, owned } = input;
+  const assigned = new Map(member.assigned);
+  const pendingRevocation = new Map(member.pendingRevocation);
+  for (const [topicId, partitions] of member.assigned) {
+    if (subscribedTopicIds.has(topicId)) continue;
+    assigned.delete(topicId);
+    pendingRevocation.set(topicId, new Map([...(pendingRevocation.get(topicId) ?? []), ...partitions]));
+  }
+  if (assigned.size === member.assigned.size) return member;
+  const next = { ...member, assigned, previousMemberEpoch: member.memberEpoch };
+  return owns(owned, pendingRevocation) ? { ...next, state: MemberState.UNREVOKED, pendingRevocation } : next;
+}
+
+function nextAssignment(group: ConsumerGroup, member: ConsumerMember, input: ReconcileInput): ConsumerMember {
+  const { targetEpoch, target, subscribedTopicIds, owned } = input;
+  const assigned = new Map<Uuid, Map<number, number>>();
+  const revoked = new Map<Uuid, Map<number, number>>();
+  const added = new Map<Uuid, number[]>();
+  let waits = false;
+  for (const topicId of new Set([...target.keys(), ...member.assigned.keys()])) {
+    const wanted = new Set(subscribedTopicIds.has(topicId) ? target.get(topicId) : []);
+    const present = member.assigned.get(topicId);
+    for (const [partition, epoch] of present ?? []) {
+      put(wanted.has(partition) ? assigned : revoked, topicId, partition, epoch);
+    }
+    const free: number[] = [];
+    for (const partition of wanted) {
+      if (present?.has(partition) === true) continue;
+      const owner = group.ownerOf(topicId, partition);
+      if (owner === undefined || owner === member.memberId) free.push(partition);
+      else waits = true;
+    }
+    if (free.length > 0) added.set(topicId, free);
+  }
+  const previousMemberEpoch = member.memberEpoch;
+  if (revoked.size > 0 && owns(owned, revoked)) {
+    return {
+      ...member,
+      state: MemberState.UNREVOKED,
+      previousMemberEpoch,
+      assigned,
+      pendingRevocation: revoked,
+    };
+  }
+  for (const [topicId, partitions] of added) {
+    for (const partition of partitions) put(assigned, topicId, partition, targetEpoch);
+  }
+  return {
+    ...member,
+    state: waits ? MemberState.UNRELEASED : MemberState.STABLE,
+    memberEpoch: targetEpoch,
+    previousMemberEpoch,
+    assigned,
+    pendingRevocation: NO_PARTITIONS,
+  };
+}
+
+function put(
+  assignment: Map<Uuid, Map<number, number>>,
+  topicId: Uuid,
+  partition: number,
+  epoch: number,
+): void {
+  const partitions = assignment.get(topicId);
+  if (partitions === undefined) assignment.set(topicId, new Map([[partition, epoch]]));
+  else partitions.set(partition, epoch);
+}

@@ -1,0 +1,97 @@
+import type { Uuid } from '../../../base/uuid.ts';
+import type { TopicsImage } from '../../../metadata/topics-image.ts';
+import { javaHashCode } from '../../runtime/coordinator-partition.ts';
+import type { Assignor, AssignorMember } from '../assignor/assignor.ts';
+import { hashOrder } from '../assignor/hash-order.ts';
+import { assignRanges } from '../assignor/range-assignor.ts';
+import { assignUniformly } from '../assignor/uniform-assignor.ts';
+import type { ConsumerGroupRecord } from '../group-records.ts';
+import { NO_ASSIGNMENT, sameAssignment, topicPartitionsOf } from './assignment.ts';
+import type { ConsumerGroup } from './consumer-group.ts';
+
+/** The assignors of `group.consumer.assignors`, by name. */
+export const CONSUMER_ASSIGNORS: ReadonlyMap<string, Assignor> = new Map([
+  ['uniform', assignUniformly],
+  ['range', assignRanges],
+]);
+
+/** The assignor that most members ask for, or `fallback` if no member asks for any. */
+export function preferredAssignor(group: ConsumerGroup, fallback: string): string {
+  const votes = new Map<string, number>();
+  for (const { serverAssignor } of group.members) {
+    if (serverAssignor !== null) votes.set(serverAssignor, (votes.get(serverAssignor) ?? 0) + 1);
+  }
+  let preferred = fallback;
+  let most = 0;
+  for (const name of hashOrder([...votes.keys()], javaHashCode)) {
+    if (votes.get(name)! <= most) continue;
+    preferred = name;
+    most = votes.get(name)!;
+  }
+  return preferred;
+}
+
+/** The ids of those of `names` that exist. */
+export function topicIdsOf(names: Iterable<string>, topics: TopicsImage): Set<Uuid> {
+  const ids = new Set<Uuid>();
+  for (const name of names) {
+    const id = topics.topic(name)?.id;
+    if (id !== undefined) ids.add(id);
+  }
+  return ids;
+}
+
+/** The records of a new target assignment for the epoch of the group: one for each member that it changes. */
+export function targetRecords(
+  group: ConsumerGroup,
+  assignor: Assignor,
+  topics: TopicsImage,
+  nowMs: number,
+): ConsumerGroupRecord[] {
+  const { groupId, epoch, subscriptions } = group;
+  const members = Array.from(
+    group.members,
+    (member): AssignorMember => ({
+      memberId: member.memberId,
+      instanceId: member.instanceId,
+      topicIds: topicIdsOf(group.topicsOf(member), topics),
+      assignment: group.target(member.memberId) ?? NO_ASSIGNMENT,
+    }),
+  ).sort((a, b) => (a.memberId < b.memberId ? -1 : 1));
+  const partitionCounts = new Map<Uuid, number>();
+  for (const name of subscriptions.topics) {
+    const topic = topics.topic(name);
+    if (topic !== undefined) partitionCounts.set(topic.id, topic.partitions.length);
+  }
+  const assignments = assignor({
+    members: hashOrder(members, ({ memberId }) => javaHashCode(memberId)),
+    isHomogeneous: subscriptions.isHomogeneous,
+    partitionCounts,
+  });
+  const records: ConsumerGroupRecord[] = [];
+  for (const { memberId } of members) {
+    const assignment = assignments.get(memberId) ?? NO_ASSIGNMENT;
+    const former = group.target(memberId);
+    if (former !== undefined && sameAssignment(assignment, former)) continue;
+    records.push({
+      type: 'consumer-member-target',
+      key: { groupId, memberId },
+      value: { topicPartitions: topicPartitionsOf(assignment) },
+    });
+  }
+  records.push(targetRecord(groupId, epoch, nowMs));
+  return records;
+}
+
+/** `timestampMs`: 0 if the next assignment need not wait for the interval between two. */
+export function targetRecord(
+  groupId: string,
+  assignmentEpoch: number,
+  timestampMs: number,
+): ConsumerGroupRecord {
+  return {
+    type: 'consumer-target',
+    key: { groupId },
+    value: { assignmentEpoch, assignmentTimestamp: timestampMs },
+  };
+}

@@ -1,0 +1,102 @@
+import type {
+  ShareGroupCurrentMemberAssignmentValue,
+  ShareGroupMemberMetadataValue,
+} from '../../../protocol/records/group-records.ts';
+import {
+  type Assignment,
+  assignmentOf,
+  NO_ASSIGNMENT,
+  sameAssignment,
+  topicPartitionsOf,
+} from '../consumer/assignment.ts';
+import { MemberState, sameStrings } from '../consumer/consumer-member.ts';
+import type { ShareGroupRecord } from './share-group-records.ts';
+
+/** A member of a `ShareGroup`: a value that is replaced, never changed. */
+export interface ShareMember {
+  readonly memberId: string;
+  readonly rackId: string | null;
+  readonly clientId: string;
+  /** `/` and the IP address. */
+  readonly clientHost: string;
+  /** Ascending, each once. */
+  readonly subscribedTopics: readonly string[];
+  readonly memberEpoch: number;
+  readonly previousMemberEpoch: number;
+  readonly assigned: Assignment;
+}
+
+export function newShareMember(memberId: string): ShareMember {
+  return {
+    memberId,
+    rackId: null,
+    clientId: '',
+    clientHost: '',
+    subscribedTopics: [],
+    memberEpoch: 0,
+    previousMemberEpoch: -1,
+    assigned: NO_ASSIGNMENT,
+  };
+}
+
+/** Whether the records of both would say the same about who the member is and what it subscribes to. */
+export function sameShareMetadata(a: ShareMember, b: ShareMember): boolean {
+  return (
+    a.rackId === b.rackId &&
+    a.clientId === b.clientId &&
+    a.clientHost === b.clientHost &&
+    sameStrings(a.subscribedTopics, b.subscribedTopics)
+  );
+}
+
+/** Whether the records of both would say the same about the epoch of the member and its partitions. */
+export function sameShareProgress(a: ShareMember, b: ShareMember): boolean {
+  return (
+    a.memberEpoch === b.memberEpoch &&
+    a.previousMemberEpoch === b.previousMemberEpoch &&
+    sameAssignment(a.assigned, b.assigned)
+  );
+}
+
+// Records
+
+export function shareMemberRecord(groupId: string, member: ShareMember): ShareGroupRecord {
+  const { memberId, rackId, clientId, clientHost, subscribedTopics } = member;
+  return {
+    type: 'share-member',
+    key: { groupId, memberId },
+    value: { rackId, clientId, clientHost, subscribedTopicNames: [...subscribedTopics] },
+  };
+}
+
+/** `member` with the content of a record that {@link shareMemberRecord} made. */
+export function withShareMetadata(member: ShareMember, value: ShareGroupMemberMetadataValue): ShareMember {
+  const { rackId, clientId, clientHost } = value;
+  const topics = [...new Set(value.subscribedTopicNames)].sort();
+  const subscribedTopics = sameStrings(topics, member.subscribedTopics) ? member.subscribedTopics : topics;
+  return { ...member, rackId, clientId, clientHost, subscribedTopics };
+}
+
+export function shareProgressRecord(groupId: string, member: ShareMember): ShareGroupRecord {
+  const { memberId, memberEpoch, previousMemberEpoch, assigned } = member;
+  return {
+    type: 'share-member-assignment',
+    key: { groupId, memberId },
+    value: {
+      memberEpoch,
+      previousMemberEpoch,
+      // Members of share groups have no other state: they give partitions up at once.
+      state: MemberState.STABLE,
+      assignedPartitions: topicPartitionsOf(assigned),
+    },
+  };
+}
+
+/** `member` with the content of a record that {@link shareProgressRecord} made. */
+export function withShareProgress(
+  member: ShareMember,
+  value: ShareGroupCurrentMemberAssignmentValue,
+): ShareMember {
+  const { memberEpoch, previousMemberEpoch, assignedPartitions } = value;
+  return { ...member, memberEpoch, previousMemberEpoch, assigned: assignmentOf(assignedPartitions) };
+}

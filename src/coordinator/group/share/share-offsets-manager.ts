@@ -1,0 +1,204 @@
+import type { Offset } from '../../../base/int64.ts';
+import { type Uuid, ZERO_UUID } from '../../../base/uuid.ts';
+import type { TopicsImage } from '../../../metadata/topics-image.ts';
+import { errorCodeOf, Errors } from '../../../protocol/errors.ts';
+import type { InitializeShareGroupStateRequest } from '../../../protocol/messages/83-initialize-share-group-state.ts';
+import type {
+  DeleteShareGroupStateRequest,
+  DeleteShareGroupStateResponse,
+} from '../../../protocol/messages/86-delete-share-group-state.ts';
+import type {
+  AlterShareGroupOffsetsRequest,
+  AlterShareGroupOffsetsResponse,
+} from '../../../protocol/messages/91-alter-share-group-offsets.ts';
+import type {
+  DeleteShareGroupOffsetsRequest,
+  DeleteShareGroupOffsetsResponse,
+} from '../../../protocol/messages/92-delete-share-group-offsets.ts';
+import type { Input } from '../../../protocol/schema.ts';
+import type { CoordinatorResult } from '../../runtime/coordinator-shard.ts';
+import type { Assignment } from '../consumer/assignment.ts';
+import { GroupEdit } from '../consumer/group-edit.ts';
+import type { GroupManager } from '../group-manager.ts';
+import type { GroupRecord } from '../group-records.ts';
+import type { ShareGroup } from './share-group.ts';
+import type { ShareGroupManager, ShareGroupSurroundings } from './share-group-manager.ts';
+import type { StateTopic } from './share-state-topics.ts';
+
+type Result<T = void> = CoordinatorResult<T, GroupRecord>;
+export type AlteredTopic = NonNullable<Input<typeof AlterShareGroupOffsetsResponse>['responses']>[number];
+export type DeletedOffsetsTopic = NonNullable<
+  Input<typeof DeleteShareGroupOffsetsResponse>['responses']
+>[number];
+
+/** What becomes of an AlterShareGroupOffsets request: the persister is asked, and its errors join the topics. */
+export interface OffsetsAlteration {
+  readonly topics: readonly AlteredTopic[];
+  readonly initialization: InitializeShareGroupStateRequest;
+}
+
+/** What becomes of a DeleteShareGroupOffsets request. */
+export interface OffsetsDeletion {
+  /** The topics of the request; those that `deletion` has get its result. */
+  readonly topics: readonly DeletedOffsetsTopic[];
+  readonly deletion: DeleteShareGroupStateRequest;
+}
+
+/**
+ * The start offsets of share groups, which the share coordinator keeps. They can be changed only while a group is
+ * empty. Every change has two halves here, and the persister is called between them.
+ */
+export class ShareOffsetsManager {
+  private readonly groups: GroupManager;
+  private readonly shareGroups: ShareGroupManager;
+  private readonly surroundings: Pick<ShareGroupSurroundings, 'metadata'>;
+
+  constructor(
+    groups: GroupManager,
+    shareGroups: ShareGroupManager,
+    surroundings: Pick<ShareGroupSurroundings, 'metadata'>,
+  ) {
+    this.groups = groups;
+    this.shareGroups = shareGroups;
+    this.surroundings = surroundings;
+  }
+
+  private get topics(): TopicsImage {
+    return this.surroundings.metadata().topics;
+  }
+
+  /**
+   * Creates the group if no group has the id and one of the partitions exists. Throws `GROUP_ID_NOT_FOUND`,
+   * `NON_EMPTY_GROUP`.
+   */
+  alter({ groupId, topics }: AlterShareGroupOffsetsRequest): Result<OffsetsAlteration> {
+    const edit: GroupEdit<ShareGroup> = new GroupEdit(this.shareGroups.groupOrNew(groupId));
+    edit.group.validateDeleteGroup();
+    // The last member that left has raised the epoch: leaders that still keep a state of its time cannot store it.
+    const stateEpoch = edit.group.epoch;
+    const initializing = new Map<Uuid, StateTopic>();
+    const offsets = new Map<Uuid, Map<number, Offset>>();
+    const answers = topics.map(({ topicName, partitions }): AlteredTopic => {
+      const topic = this.topics.topic(topicName);
+      const own = new Map<number, Offset>();
+      const results = partitions.map(({ partitionIndex, startOffset }) => {
+        if (topic?.partitions[partitionIndex] === undefined)
+          return { partitionIndex, ...refusal(Errors.UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_PARTITION) };
+        own.set(partitionIndex, startOffset);
+        return { partitionIndex, errorCode: Errors.NONE };
+      });
+      if (topic !== undefined && own.size > 0) {
+        initializing.set(topic.id, { name: topicName, partitions: [...own.keys()] });
+        offsets.set(topic.id, own);
+      }
+      return { topicName, topicId: topic?.id ?? ZERO_UUID, partitions: results };
+    });
+    if (initializing.size > 0) edit.write(edit.group.stateTopics.initialize(initializing).record(groupId));
+    const initialization = {
+      groupId,
+      topics: Array.from(offsets, ([topicId, own]) => ({
+        topicId,
+        partitions: Array.from(own, ([partition, startOffset]) => ({ partition, stateEpoch, startOffset })),
+      })),
+    };
+    return { records: edit.records, response: { topics: answers, initialization } };
+  }
+
+  /** Throws `GROUP_ID_NOT_FOUND`, `NON_EMPTY_GROUP`. */
+  delete({ groupId, topics }: DeleteShareGroupOffsetsRequest): Result<OffsetsDeletion> {
+    const group = this.shareGroups.group(groupId);
+    group.validateDeleteGroup();
+    const { stateTopics } = group;
+    const deleted = new Map<Uuid, readonly number[]>();
+    const answers = topics.map(({ topicName }): DeletedOffsetsTopic => {
+      const topic = this.topics.topic(topicName);
+      if (topic === undefined)
+        return { topicName, ...refusal(Errors.UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_PARTITION) };
+      const partitions =
+        stateTopics.initialized.get(topic.id)?.partitions ??
+        // An earlier deletion has not come to its end.
+        (stateTopics.deleting.has(topic.id) ? [...topic.partitions.keys()] : undefined);
+      if (partitions === undefined)
+        return {
+          topicName,
+          ...refusal(Errors.UNKNOWN_TOPIC_OR_PARTITION, 'There is no offset information to delete.'),
+        };
+      deleted.set(topic.id, partitions);
+      return { topicName, topicId: topic.id, errorCode: Errors.NONE };
+    });
+    const isNew = [...deleted.keys()].some(topicId => stateTopics.initialized.has(topicId));
+    return {
+      records: isNew ? [stateTopics.delete(deleted.keys()).record(groupId)] : [],
+      response: { topics: answers, deletion: deletionOf(groupId, deleted) },
+    };
+  }
+
+  /** The second half of {@link delete}: the share coordinator has no state of these topics any more. */
+  completeDeletion(groupId: string, { results }: DeleteShareGroupStateResponse): Result {
+    const group = this.groups.find(groupId);
+    const done = results.filter(({ partitions }) =>
+      partitions.every(({ errorCode }) => errorCode === Errors.NONE),
+    );
+    if (group?.type !== 'share' || done.length === 0) return { records: [], response: undefined };
+    const left = group.stateTopics.forgetDeleted(new Set(done.map(({ topicId }) => topicId)));
+    return { records: [left.record(groupId)], response: undefined };
+  }
+
+  /**
+   * The first half of deleting share groups: their partitions are marked. Returns the request for the persister, or an
+   * error code, for each of `groupIds` that is a share group with partitions.
+   */
+  beginGroupDeletion(
+    groupIds: readonly string[],
+  ): Result<ReadonlyMap<string, DeleteShareGroupStateRequest | number>> {
+    const records: GroupRecord[] = [];
+    const response = new Map<string, DeleteShareGroupStateRequest | number>();
+    for (const groupId of groupIds) {
+      const group = this.groups.find(groupId);
+      if (group?.type !== 'share' || group.stateTopics.isEmpty) continue;
+      try {
+        group.validateDeleteGroup();
+      } catch (error) {
+        response.set(groupId, errorCodeOf(error));
+        continue;
+      }
+      const { stateTopics } = group;
+      const topics = new Map(stateTopics.all);
+      for (const [topicId, name] of stateTopics.deleting) {
+        const topic = this.topics.topicById(topicId);
+        if (topic !== undefined) topics.set(topicId, { name, partitions: [...topic.partitions.keys()] });
+      }
+      records.push(stateTopics.deleteAll(topics).record(groupId));
+      const partitions = new Map(Array.from(topics, ([topicId, topic]) => [topicId, topic.partitions]));
+      response.set(groupId, deletionOf(groupId, partitions));
+    }
+    return { records, response, atomic: false };
+  }
+
+  /** Topics are gone, and with them the state of their partitions: the share coordinator deletes it by itself. */
+  onTopicsDeleted(topicIds: ReadonlySet<Uuid>): GroupRecord[] {
+    const records: GroupRecord[] = [];
+    for (const group of this.groups.all()) {
+      if (group.type !== 'share') continue;
+      const left = group.stateTopics.forget(topicIds);
+      if (left !== group.stateTopics) records.push(left.record(group.groupId));
+    }
+    return records;
+  }
+}
+
+const UNKNOWN_PARTITION = 'This server does not host this topic-partition.';
+
+function refusal(errorCode: number, errorMessage: string) {
+  return { errorCode, errorMessage };
+}
+
+function deletionOf(groupId: string, topics: Assignment): DeleteShareGroupStateRequest {
+  return {
+    groupId,
+    topics: Array.from(topics, ([topicId, partitions]) => ({
+      topicId,
+      partitions: partitions.map(partition => ({ partition })),
+    })),
+  };
+}

@@ -1,0 +1,122 @@
+import type { TopicsImage } from '../../../metadata/topics-image.ts';
+import { Errors, KafkaError } from '../../../protocol/errors.ts';
+import type { StreamsGroupDescribeResponse } from '../../../protocol/messages/89-streams-group-describe.ts';
+import type { StreamsGroupTopologyValue } from '../../../protocol/records/group-records.ts';
+import type { Input } from '../../../protocol/schema.ts';
+import type { Group } from '../group-manager.ts';
+import { groupOfOtherType } from '../group-type.ts';
+import { configureTopology, type InternalTopic, type InternalTopicInfo } from './configured-topology.ts';
+import type { GroupNotes } from './streams-notes.ts';
+import type { StreamsMember } from './streams-member.ts';
+import { type MemberTasks, NO_TASKS, taskIdsOf, type Tasks } from './tasks.ts';
+
+export type DescribedStreamsGroup = NonNullable<Input<typeof StreamsGroupDescribeResponse>['groups']>[number];
+type DescribedTopology = NonNullable<DescribedStreamsGroup['topology']>;
+type DescribedMember = NonNullable<DescribedStreamsGroup['members']>[number];
+
+/** The only assignor of tasks. */
+const ASSIGNOR = 'sticky';
+
+/**
+ * A streams group and its members, for StreamsGroupDescribe. `notes`: what members have reported, if anything. Throws
+ * `GROUP_ID_NOT_FOUND`, also for a group of another type.
+ */
+export function describeStreamsGroup(
+  group: Group | undefined,
+  groupId: string,
+  notes: GroupNotes | undefined,
+  topics: TopicsImage,
+): DescribedStreamsGroup {
+  if (group === undefined) throw new KafkaError(Errors.GROUP_ID_NOT_FOUND, `Group ${groupId} not found.`);
+  if (group.type !== 'streams') throw groupOfOtherType(group, 'streams');
+  return {
+    groupId,
+    groupState: group.state,
+    groupEpoch: group.epoch,
+    assignmentEpoch: group.assignmentEpoch,
+    assignorName: ASSIGNOR,
+    topology: group.topology === undefined ? null : describeTopology(group.topology, topics),
+    members: Array.from(group.members, member =>
+      describeMember(member, group.target(member.memberId) ?? NO_TASKS, notes),
+    ),
+  };
+}
+
+function describeMember(
+  member: StreamsMember,
+  target: MemberTasks,
+  notes: GroupNotes | undefined,
+): DescribedMember {
+  const { memberId } = member;
+  return {
+    memberId,
+    memberEpoch: member.memberEpoch,
+    instanceId: member.instanceId,
+    rackId: member.rackId,
+    clientId: member.clientId,
+    clientHost: member.clientHost,
+    topologyEpoch: member.topologyEpoch,
+    processId: member.processId,
+    userEndpoint: member.userEndpoint && { ...member.userEndpoint },
+    clientTags: Array.from(member.clientTags, ([key, value]) => ({ key, value })),
+    taskOffsets: offsetsOf(notes?.taskOffsets.get(memberId)),
+    taskEndOffsets: offsetsOf(notes?.taskEndOffsets.get(memberId)),
+    assignment: describeTasks(member.assigned),
+    targetAssignment: describeTasks(target),
+  };
+}
+
+function offsetsOf(offsets: ReturnType<GroupNotes['taskOffsets']['get']>): DescribedMember['taskOffsets'] {
+  return Array.from(offsets ?? [], ([task, offset]) => {
+    const end = task.lastIndexOf('\0');
+    return { subtopologyId: task.slice(0, end), partition: Number(task.slice(end + 1)), offset };
+  });
+}
+
+function describeTasks({ active, standby, warmup }: MemberTasks): NonNullable<DescribedMember['assignment']> {
+  const sorted = (tasks: Tasks) =>
+    taskIdsOf(tasks).sort((a, b) => (a.subtopologyId < b.subtopologyId ? -1 : 1));
+  return { activeTasks: sorted(active), standbyTasks: sorted(standby), warmupTasks: sorted(warmup) };
+}
+
+/** With the numbers of partitions that the internal topics have, once all topics are right. */
+function describeTopology(topology: StreamsGroupTopologyValue, topics: TopicsImage): DescribedTopology {
+  const { problem, subtopologies } = configureTopology(topology, 0, topics);
+  const described = [...topology.subtopologies]
+    .sort((a, b) => (a.subtopologyId < b.subtopologyId ? -1 : 1))
+    .map(subtopology => {
+      const configured = problem === undefined ? subtopologies?.get(subtopology.subtopologyId) : undefined;
+      return {
+        subtopologyId: subtopology.subtopologyId,
+        sourceTopics: [...subtopology.sourceTopics].sort(),
+        repartitionSinkTopics: [...subtopology.repartitionSinkTopics].sort(),
+        stateChangelogTopics: describeTopics(
+          configured?.stateChangelogTopics ?? subtopology.stateChangelogTopics.map(asWritten),
+        ),
+        repartitionSourceTopics: describeTopics(
+          configured?.repartitionSourceTopics ?? subtopology.repartitionSourceTopics.map(asWritten),
+        ),
+      };
+    });
+  return { epoch: topology.epoch, subtopologies: described };
+}
+
+function asWritten({ name, partitions, replicationFactor, topicConfigs }: InternalTopicInfo): InternalTopic {
+  return {
+    name,
+    partitions,
+    replicationFactor,
+    configs: new Map(topicConfigs.map(({ key, value }) => [key, value])),
+  };
+}
+
+function describeTopics(topics: readonly InternalTopic[]) {
+  return topics
+    .map(({ name, partitions, replicationFactor, configs }) => ({
+      name,
+      partitions,
+      replicationFactor,
+      topicConfigs: Array.from(configs, ([key, value]) => ({ key, value })),
+    }))
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+}

@@ -1,0 +1,122 @@
+import {
+  type ConfigReader,
+  type GroupTiming,
+  perConfiguration,
+  readTiming,
+  timingOf,
+} from '../consumer/consumer-group-config.ts';
+
+/** What groups of the streams protocol take from the broker's configuration: the keys `group.streams.*`. */
+export interface StreamsGroupConfig {
+  /** Members. */
+  readonly maxSize: number;
+  readonly sessionTimeoutMs: GroupTiming;
+  readonly heartbeatIntervalMs: GroupTiming;
+  /** The least time between two target assignments. */
+  readonly assignmentIntervalMs: GroupTiming;
+  /** How long a new group waits for more members before it gives tasks out. */
+  readonly initialRebalanceDelayMs: GroupTiming;
+  /** Standby tasks for each active task that has state. */
+  readonly standbyReplicas: GroupTiming;
+  /** Keys of client tags that members should have. */
+  readonly rackAwareTags: readonly string[];
+  /** Whether descriptions of topologies are asked for and kept, in memory. */
+  readonly keepsDescriptions: boolean;
+}
+
+const INT_MAX = 0x7fff_ffff;
+
+/** Kafka's defaults. */
+export const DEFAULT_STREAMS_GROUP_CONFIG: StreamsGroupConfig = {
+  maxSize: INT_MAX,
+  sessionTimeoutMs: { value: 45_000, min: 45_000, max: 60_000 },
+  heartbeatIntervalMs: { value: 5_000, min: 5_000, max: 15_000 },
+  assignmentIntervalMs: { value: 1_000, min: 0, max: 15_000 },
+  initialRebalanceDelayMs: { value: 3_000, min: 0, max: INT_MAX },
+  standbyReplicas: { value: 0, min: 0, max: 2 },
+  rackAwareTags: [],
+  keepsDescriptions: false,
+};
+
+/** The keys as they are in `current`, which changes while the broker runs. */
+export function currentStreamsGroupConfig(current: () => ConfigReader): () => StreamsGroupConfig {
+  return perConfiguration(current, config => {
+    return {
+      maxSize: config.int('group.streams.max.size'),
+      sessionTimeoutMs: readTiming(
+        config,
+        'group.streams.session.timeout.ms',
+        'group.streams.min.session.timeout.ms',
+        'group.streams.max.session.timeout.ms',
+      ),
+      heartbeatIntervalMs: readTiming(
+        config,
+        'group.streams.heartbeat.interval.ms',
+        'group.streams.min.heartbeat.interval.ms',
+        'group.streams.max.heartbeat.interval.ms',
+      ),
+      assignmentIntervalMs: readTiming(
+        config,
+        'group.streams.assignment.interval.ms',
+        'group.streams.min.assignment.interval.ms',
+        'group.streams.max.assignment.interval.ms',
+      ),
+      initialRebalanceDelayMs: {
+        value: config.int('group.streams.initial.rebalance.delay.ms'),
+        min: 0,
+        max: INT_MAX,
+      },
+      standbyReplicas: {
+        value: config.int('group.streams.num.standby.replicas'),
+        min: 0,
+        max: config.int('group.streams.max.standby.replicas'),
+      },
+      rackAwareTags: config.list('group.streams.rack.aware.assignment.tags'),
+      keepsDescriptions: config.optionalString('group.streams.topology.description.plugin.class') !== null,
+    };
+  });
+}
+
+/** The keys by which a group sets these values for itself. */
+const GROUP_KEYS = {
+  sessionTimeoutMs: 'streams.session.timeout.ms',
+  heartbeatIntervalMs: 'streams.heartbeat.interval.ms',
+  assignmentIntervalMs: 'streams.assignment.interval.ms',
+  initialRebalanceDelayMs: 'streams.initial.rebalance.delay.ms',
+  standbyReplicas: 'streams.num.standby.replicas',
+} as const;
+
+/** One of the values for a group whose own configuration is `own`. */
+export function streamsGroupValue(
+  config: StreamsGroupConfig,
+  name: keyof typeof GROUP_KEYS,
+  own: ReadonlyMap<string, string>,
+): number {
+  return timingOf(config[name], own.get(GROUP_KEYS[name]));
+}
+
+/** What an assignment depends on besides members and topics. A change of it leads to another one. */
+export interface AssignmentConfigs {
+  readonly standbyReplicas: number;
+  readonly tags: readonly string[];
+  /** As the record of the group keeps it, by key. */
+  readonly entries: readonly { readonly key: string; readonly value: string }[];
+}
+
+export function assignmentConfigsOf(
+  config: StreamsGroupConfig,
+  own: ReadonlyMap<string, string>,
+): AssignmentConfigs {
+  const standbyReplicas = streamsGroupValue(config, 'standbyReplicas', own);
+  const ownTags = own.get('streams.rack.aware.assignment.tags');
+  const tags =
+    ownTags === undefined
+      ? config.rackAwareTags
+      : ownTags
+          .split(',')
+          .map(tag => tag.trim())
+          .filter(tag => tag !== '');
+  const entries = [{ key: 'num.standby.replicas', value: String(standbyReplicas) }];
+  if (tags.length > 0) entries.push({ key: 'rack.aware.assignment.tags', value: tags.join(',') });
+  return { standbyReplicas, tags, entries };
+}

@@ -1,0 +1,538 @@
+import type { Offset } from '../../../base/int64.ts';
+import type { MetadataImage } from '../../../metadata/metadata-image.ts';
+import { ConfigResourceType } from '../../../metadata/config-resource.ts';
+import { Errors, KafkaError } from '../../../protocol/errors.ts';
+import type {
+  StreamsGroupHeartbeatRequest,
+  StreamsGroupHeartbeatResponse,
+} from '../../../protocol/messages/88-streams-group-heartbeat.ts';
+import type { StreamsGroupTopologyDescriptionUpdateRequest } from '../../../protocol/messages/93-streams-group-topology-description-update.ts';
+import type { Input } from '../../../protocol/schema.ts';
+import {
+  type CoordinatorResult,
+  type CoordinatorShardContext,
+  emptyResult,
+} from '../../runtime/coordinator-shard.ts';
+import type { GroupRequestContext } from '../classic-group-manager.ts';
+import { sameWithEpochs } from '../consumer/assignment.ts';
+import { LEFT, LEFT_FOR_A_WHILE, MemberState } from '../consumer/consumer-member.ts';
+import { GroupEdit } from '../consumer/group-edit.ts';
+import { knownMember, knownStaticMember } from '../consumer/member-identity.ts';
+import type { GroupManager } from '../group-manager.ts';
+import { groupOfOtherType } from '../group-type.ts';
+import type { GroupRecord } from '../group-records.ts';
+import {
+  type ConfiguredTopology,
+  HeartbeatStatus,
+  type InternalTopic,
+  type StatusEntry,
+} from './configured-topology.ts';
+import { type DescribedStreamsGroup, describeStreamsGroup } from './describe-streams-group.ts';
+import { partitionsByEndpoint } from './endpoint-partitions.ts';
+import {
+  type AssignmentConfigs,
+  assignmentConfigsOf,
+  type StreamsGroupConfig,
+  streamsGroupValue,
+} from './streams-group-config.ts';
+import { StreamsGroup } from './streams-group.ts';
+import { awayMember, removalOf, streamsMemberOf } from './streams-member-identity.ts';
+import {
+  sameStreamsMetadata,
+  sameStreamsProgress,
+  type StreamsMember,
+  streamsMemberRecord,
+  streamsProgressRecord,
+} from './streams-member.ts';
+import { streamsTargetRecord, streamsTargetRecords } from './streams-target-assignment.ts';
+import { GroupNotes, StreamsNotes } from './streams-notes.ts';
+import { reconcileTasks } from './task-reconciler.ts';
+import { type MemberTasks, NO_TASKS, sameTasks, taskIdsOf, tasksOf } from './tasks.ts';
+import { DescriptionStatus } from './topology-description.ts';
+import { TopologyChecker } from './topology-checker.ts';
+import { sameTopology, topologyOf } from './topology-record.ts';
+
+type Result<T = void> = CoordinatorResult<T, GroupRecord>;
+export type StreamsGroupHeartbeatAnswer = Input<typeof StreamsGroupHeartbeatResponse>;
+
+/** The answer to a heartbeat, and what the broker has to do for the group. */
+export interface StreamsHeartbeatResult {
+  readonly answer: StreamsGroupHeartbeatAnswer;
+  /** Internal topics of the application that are missing: to be created with the rights of the member's client. */
+  readonly topicsToCreate: readonly InternalTopic[];
+}
+
+/** What the groups of all shards look at besides their own state. */
+export interface StreamsGroupSurroundings {
+  metadata(): MetadataImage;
+  streamsConfig(): StreamsGroupConfig;
+}
+
+/** How often members report the offsets of their state, ms; and the lag with which they count as caught up. */
+const TASK_OFFSET_INTERVAL_MS = 60_000;
+const ACCEPTABLE_RECOVERY_LAG = 10_000;
+/** The first version that tells of missing client tags. */
+const TAGS_MIN_VERSION = 1;
+/** The first version that asks for a description of the topology. */
+const DESCRIPTIONS_MIN_VERSION = 1;
+/** How long the member that was asked for it has to send the description, ms. */
+const DESCRIPTION_PAUSE_MS = 30_000;
+
+/** One heartbeat on its way through the steps. */
+interface Beat {
+  readonly context: GroupRequestContext;
+  readonly request: StreamsGroupHeartbeatRequest;
+  readonly edit: GroupEdit<StreamsGroup>;
+  readonly owned: MemberTasks | null;
+  readonly notes: GroupNotes;
+  readonly statuses: StatusEntry[];
+}
+
+/**
+ * The streams group protocol (KIP-1071): the heartbeats of members, and all that time does to them. Each heartbeat goes
+ * through the same steps: the member is found or made; the topology is checked against the topics; if one of these, or
+ * the configuration, has changed, the group epoch rises; a target assignment is computed for it, at most once in the
+ * assignment interval; the member takes its next step towards the target. The timers:
+ *
+ * | timer     | runs                                                       | then                                   |
+ * |-----------|------------------------------------------------------------|----------------------------------------|
+ * | first     | the initial rebalance delay, from the first member on      | the first target assignment is computed|
+ * | session   | the session timeout of the group, from the last heartbeat  | the member is removed                  |
+ * | rebalance | its rebalance timeout, while a member has tasks to give up | it is removed if in the same epoch     |
+ */
+export class StreamsGroupManager {
+  private readonly context: CoordinatorShardContext<GroupRecord>;
+  private readonly groups: GroupManager;
+  private readonly surroundings: StreamsGroupSurroundings;
+  private readonly topologies = new TopologyChecker();
+  private readonly notes = new StreamsNotes();
+
+  constructor(
+    context: CoordinatorShardContext<GroupRecord>,
+    groups: GroupManager,
+    surroundings: StreamsGroupSurroundings,
+  ) {
+    this.context = context;
+    this.groups = groups;
+    this.surroundings = surroundings;
+  }
+
+  /** The members of all groups get a full session timeout: the former coordinator's timers are lost. */
+  onLoaded(): void {
+    for (const group of this.groups.all()) {
+      if (group.type !== 'streams') continue;
+      for (const member of group.members) {
+        this.scheduleSession(group.groupId, member.memberId);
+        this.watchRevocation(group.groupId, member);
+      }
+    }
+  }
+
+  // StreamsGroupHeartbeat
+
+  /**
+   * Throws `KafkaError`: `GROUP_ID_NOT_FOUND`, `UNKNOWN_MEMBER_ID`, `FENCED_MEMBER_EPOCH`, `FENCED_INSTANCE_ID`,
+   * `UNRELEASED_INSTANCE_ID`, `GROUP_MAX_SIZE_REACHED`, `STREAMS_INVALID_TOPOLOGY`, `INVALID_REQUEST`.
+   */
+  heartbeat(
+    context: GroupRequestContext,
+    request: StreamsGroupHeartbeatRequest,
+  ): Result<StreamsHeartbeatResult> {
+    const { groupId, memberId, memberEpoch, instanceId } = request;
+    if (memberEpoch === LEFT || memberEpoch === LEFT_FOR_A_WHILE) return this.leave(request);
+    const isJoining = memberEpoch === 0;
+    const edit = this.open(groupId, isJoining);
+    if (isJoining) this.refuseIfFull(edit.group, memberId, instanceId);
+    const owned = ownedTasksOf(request);
+    // What a member says before the group is written is not kept, so that only groups that exist have notes.
+    const notes = this.groups.find(groupId)?.type === 'streams' ? this.notes.of(groupId) : new GroupNotes();
+    const beat = { context, request, edit, owned, notes, statuses: [] };
+    const former = streamsMemberOf(edit, memberId, instanceId, memberEpoch, owned);
+    const isMemberChanged = this.updateMember(beat, former);
+    const configured = this.updateTopology(beat);
+    const configs = this.assignmentConfigs(groupId);
+    this.raiseEpoch(beat, configured, configs, isMemberChanged);
+    this.assign(beat, configured);
+    const next = this.reconcile(beat, edit.group.member(memberId)!);
+    this.scheduleSession(groupId, memberId);
+    if (request.shutdownApplication) beat.notes.shutdownRequestedBy ??= memberId;
+    const answer = this.answer(beat, former, next, configured, configs);
+    return { records: edit.records, response: { answer, topicsToCreate: configured.topicsToCreate } };
+  }
+
+  /** The group that a request is for. A member that joins makes it if it is not there. */
+  private open(groupId: string, isJoining: boolean): GroupEdit<StreamsGroup> {
+    const group = this.groups.find(groupId);
+    if (group?.type === 'streams') return new GroupEdit(group);
+    if (isJoining && group === undefined) return new GroupEdit(StreamsGroup.create(groupId));
+    if (isJoining && group?.type === 'classic' && group.isEmpty)
+      return new GroupEdit(StreamsGroup.create(groupId), group.tombstones());
+    if (group !== undefined) throw groupOfOtherType(group, 'streams');
+    throw new KafkaError(Errors.GROUP_ID_NOT_FOUND, `Streams group ${groupId} not found.`);
+  }
+
+  private refuseIfFull(group: StreamsGroup, memberId: string, instanceId: string | null): void {
+    const { maxSize } = this.surroundings.streamsConfig();
+    if (group.size < maxSize || group.member(memberId) !== undefined) return;
+    // It takes the place of its former self.
+    if (instanceId !== null && group.staticMember(instanceId) !== undefined) return;
+    throw new KafkaError(
+      Errors.GROUP_MAX_SIZE_REACHED,
+      `The streams group has reached its maximum capacity of ${maxSize} members.`,
+    );
+  }
+
+  /** Writes what the member says of itself. Returns whether that calls for another assignment. */
+  private updateMember({ edit, request, context, statuses }: Beat, former: StreamsMember): boolean {
+    const { rebalanceTimeoutMs, clientTags, userEndpoint, topology } = request;
+    const member: StreamsMember = {
+      ...former,
+      instanceId: request.instanceId ?? former.instanceId,
+      rackId: request.rackId ?? former.rackId,
+      rebalanceTimeoutMs: rebalanceTimeoutMs === -1 ? former.rebalanceTimeoutMs : rebalanceTimeoutMs,
+      topologyEpoch: topology?.epoch ?? former.topologyEpoch,
+      clientId: context.clientId,
+      clientHost: context.clientHost,
+      processId: request.processId ?? former.processId,
+      clientTags:
+        clientTags === null ? former.clientTags : new Map(clientTags.map(({ key, value }) => [key, value])),
+      userEndpoint: request.memberEpoch === 0 ? userEndpoint : (userEndpoint ?? former.userEndpoint),
+    };
+    const known = edit.group.topology;
+    if (known !== undefined && member.topologyEpoch < known.epoch) {
+      statuses.push({
+        statusCode: HeartbeatStatus.STALE_TOPOLOGY,
+        statusDetail: `The member's topology epoch ${member.topologyEpoch} is behind the group's topology epoch ${known.epoch}.`,
+      });
+    }
+    if (edit.group.member(member.memberId) !== undefined && sameStreamsMetadata(former, member)) return false;
+    edit.write(streamsMemberRecord(edit.groupId, member));
+    // A static member that comes back from another address goes on with its tasks.
+    return request.instanceId === null || !hasSameTasksToDo(former, member);
+  }
+
+  /** The topology of the group, of which the first member has told, as the topics allow it to run. */
+  private updateTopology({ edit, request, owned, notes }: Beat): ConfiguredTopology {
+    const { groupId, group } = edit;
+    const sent = request.topology && topologyOf(request.topology);
+    if (group.topology === undefined) {
+      if (sent === null) throw new KafkaError(Errors.UNKNOWN_SERVER_ERROR, 'the group has no topology');
+      edit.write({ type: 'streams-topology', key: { groupId }, value: sent });
+    } else if (sent !== null && sent.epoch >= group.topology.epoch && !sameTopology(sent, group.topology)) {
+      throw new KafkaError(Errors.INVALID_REQUEST, 'Topology updates are not supported yet.');
+    }
+    const configured = this.topologies.check(edit.group.topology!, this.surroundings.metadata());
+    if (configured.problem === undefined && owned !== null) refuseUnknownTasks(owned, configured);
+    notes.takeOffsets(request.memberId, request.taskOffsets, request.taskEndOffsets, configured);
+    return configured;
+  }
+
+  /** Begins a new epoch of the group if its members, topology, topics or configuration have changed. */
+  private raiseEpoch(
+    { edit }: Beat,
+    { epoch: topologyEpoch, metadataHash, problem }: ConfiguredTopology,
+    { entries }: AssignmentConfigs,
+    isMemberChanged: boolean,
+  ): void {
+    const { groupId, group } = edit;
+    const { metadata } = group;
+    const validatedTopologyEpoch = problem === undefined ? topologyEpoch : -1;
+    const isChanged =
+      isMemberChanged ||
+      metadataHash !== metadata.metadataHash ||
+      validatedTopologyEpoch !== metadata.validatedTopologyEpoch ||
+      JSON.stringify(entries) !== JSON.stringify(metadata.lastAssignmentConfigs ?? []);
+    if (!isChanged) return;
+    edit.write({
+      type: 'streams-group',
+      key: { groupId },
+      value: {
+        ...metadata,
+        epoch: group.epoch + 1,
+        metadataHash,
+        validatedTopologyEpoch,
+        lastAssignmentConfigs: [...entries],
+      },
+    });
+  }
+
+  /** Computes a target assignment for the epoch of the group, if there is none and the last one is old enough. */
+  private assign({ edit, notes, statuses }: Beat, configured: ConfiguredTopology): void {
+    const { group, groupId, before } = edit;
+    const { timer, runtime } = this.context;
+    const delayed = (why: string): StatusEntry => ({
+      statusCode: HeartbeatStatus.ASSIGNMENT_DELAYED,
+      statusDetail: `Assignment delayed due to the configured ${why}.`,
+    });
+    const key = firstKey(groupId);
+    if (before.isEmpty && !timer.isScheduled(key)) {
+      const delayMs = this.valueOf(groupId, 'initialRebalanceDelayMs');
+      if (delayMs > 0) timer.schedule(key, delayMs, () => this.assignFirst(groupId));
+    }
+    if (timer.isScheduled(key)) {
+      statuses.push(delayed('initial rebalance delay'));
+      return;
+    }
+    if (group.assignmentEpoch >= group.epoch) return;
+    const nowMs = runtime.clock.wallMs();
+    const lastMs = Number(group.assignmentTimestampMs);
+    const intervalMs = this.valueOf(groupId, 'assignmentIntervalMs');
+    if (lastMs !== 0 && intervalMs !== 0 && nowMs < lastMs + intervalMs) {
+      statuses.push(delayed('assignment interval'));
+      return;
+    }
+    const { standbyReplicas } = this.assignmentConfigs(groupId);
+    edit.write(...streamsTargetRecords(group, configured, standbyReplicas, notes.taskOffsets, nowMs));
+  }
+
+  /** The initial rebalance delay is over. */
+  private assignFirst(groupId: string): Result {
+    const group = this.groups.find(groupId);
+    if (group?.type !== 'streams' || group.isEmpty || group.epoch <= group.assignmentEpoch)
+      return emptyResult();
+    if (group.topology === undefined) return emptyResult();
+    const records = streamsTargetRecords(
+      group,
+      this.topologies.check(group.topology, this.surroundings.metadata()),
+      this.assignmentConfigs(groupId).standbyReplicas,
+      this.notes.of(groupId).taskOffsets,
+      this.context.runtime.clock.wallMs(),
+    );
+    return { records, response: undefined };
+  }
+
+  private reconcile({ edit, owned }: Beat, member: StreamsMember): StreamsMember {
+    const { group, groupId } = edit;
+    // During the first delay there is no target yet, and nobody has anything.
+    const target = this.context.timer.isScheduled(firstKey(groupId))
+      ? NO_TASKS
+      : (group.target(member.memberId) ?? NO_TASKS);
+    const next = reconcileTasks(group, member, { targetEpoch: group.assignmentEpoch, target, owned });
+    if (sameStreamsProgress(member, next)) return member;
+    edit.write(streamsProgressRecord(groupId, next));
+    this.watchRevocation(groupId, next);
+    return next;
+  }
+
+  private answer(
+    beat: Beat,
+    former: StreamsMember,
+    next: StreamsMember,
+    configured: ConfiguredTopology,
+    { tags }: AssignmentConfigs,
+  ): StreamsGroupHeartbeatAnswer {
+    const { edit, request, context, notes, statuses } = beat;
+    const { groupId, group } = edit;
+    const hasOtherTasks =
+      !sameTasks(former.assigned, next.assigned) || !sameWithEpochs(former.activeEpochs, next.activeEpochs);
+    const hasOtherEndpoint =
+      former.userEndpoint?.host !== next.userEndpoint?.host ||
+      former.userEndpoint?.port !== next.userEndpoint?.port;
+    if (hasOtherEndpoint || (hasOtherTasks && next.userEndpoint !== null)) notes.endpointEpoch++;
+    const knowsEndpoints = notes.endpointEpoch === request.endpointInformationEpoch;
+    if (configured.problem !== undefined) statuses.push(configured.problem);
+    if (notes.shutdownRequestedBy !== undefined) {
+      statuses.push({
+        statusCode: HeartbeatStatus.SHUTDOWN_APPLICATION,
+        statusDetail: `Streams group member ${notes.shutdownRequestedBy} encountered a fatal error and requested a shutdown for the entire application.`,
+      });
+    }
+    const missingTags = tags.filter(tag => !next.clientTags.has(tag));
+    if (context.apiVersion >= TAGS_MIN_VERSION && missingTags.length > 0) {
+      statuses.push({
+        statusCode: HeartbeatStatus.MISSING_CLIENT_TAGS,
+        statusDetail: `Missing required client tags for rack-aware standby assignment: [${missingTags.join(', ')}]. Configure them via 'client.tag.<tagKey>' in your Streams config.`,
+      });
+    }
+    const tellsTasks = request.memberEpoch === 0 || hasOtherTasks;
+    return {
+      ...(this.wantsDescription(beat) ? { topologyDescriptionRequired: true } : {}),
+      memberId: next.memberId,
+      memberEpoch: next.memberEpoch,
+      heartbeatIntervalMs: this.valueOf(groupId, 'heartbeatIntervalMs'),
+      taskOffsetIntervalMs: TASK_OFFSET_INTERVAL_MS,
+      acceptableRecoveryLag: ACCEPTABLE_RECOVERY_LAG,
+      activeTasks: tellsTasks ? taskIdsOf(next.assigned.active) : null,
+      standbyTasks: tellsTasks ? taskIdsOf(next.assigned.standby) : null,
+      warmupTasks: tellsTasks ? taskIdsOf(next.assigned.warmup) : null,
+      endpointInformationEpoch: this.groups.find(groupId)?.type === 'streams' ? notes.endpointEpoch : 0,
+      partitionsByUserEndpoint: knowsEndpoints
+        ? null
+        : partitionsByEndpoint(group.members, configured, this.surroundings.metadata().topics),
+      status: statuses,
+    };
+  }
+
+  // Descriptions
+
+  /** A group and its members. Throws `GROUP_ID_NOT_FOUND`. */
+  describe(groupId: string, withDescription: boolean, committedOffset: Offset): DescribedStreamsGroup {
+    const group = this.groups.find(groupId, committedOffset);
+    const notes = this.notes.find(groupId);
+    const described = describeStreamsGroup(group, groupId, notes, this.surroundings.metadata().topics);
+    if (!withDescription) return described;
+    const { description } = notes ?? {};
+    return description === undefined || description.epoch !== described.topology?.epoch
+      ? { ...described, topologyDescriptionStatus: DescriptionStatus.NOT_STORED }
+      : {
+          ...described,
+          topologyDescriptionStatus: DescriptionStatus.AVAILABLE,
+          topologyDescription: description.topology,
+        };
+  }
+
+  /** Throws `GROUP_ID_NOT_FOUND`, `UNKNOWN_MEMBER_ID`, `INVALID_REQUEST`. */
+  updateDescription(request: StreamsGroupTopologyDescriptionUpdateRequest): void {
+    const { groupId, memberId, topologyEpoch } = request;
+    const { group } = this.open(groupId, false);
+    knownMember(group, memberId);
+    const epoch = group.topology?.epoch ?? -1;
+    if (topologyEpoch !== epoch) {
+      throw new KafkaError(
+        Errors.INVALID_REQUEST,
+        `Topology epoch ${topologyEpoch} does not match the group's current topology epoch ${epoch}.`,
+      );
+    }
+    this.notes.of(groupId).description = { epoch, topology: request.topologyDescription };
+  }
+
+  /** Whether the member is to send the description of its topology. One member is asked at a time. */
+  private wantsDescription({ context, edit, notes, statuses }: Beat): boolean {
+    if (context.apiVersion < DESCRIPTIONS_MIN_VERSION || !this.surroundings.streamsConfig().keepsDescriptions)
+      return false;
+    const nowMs = this.context.runtime.clock.wallMs();
+    const isStale = statuses.some(({ statusCode }) => statusCode === HeartbeatStatus.STALE_TOPOLOGY);
+    if (isStale || notes.description?.epoch === edit.group.topology?.epoch || nowMs < notes.askAgainMs)
+      return false;
+    notes.askAgainMs = nowMs + DESCRIPTION_PAUSE_MS;
+    return true;
+  }
+
+  /** Forgets what was noted of groups that are gone. */
+  cleanup(): void {
+    this.notes.prune(groupId => this.groups.find(groupId)?.type === 'streams');
+  }
+
+  // Leaving
+
+  private leave(request: StreamsGroupHeartbeatRequest): Result<StreamsHeartbeatResult> {
+    const { groupId, memberId, memberEpoch, instanceId } = request;
+    const { group } = this.open(groupId, false);
+    const member =
+      instanceId === null ? knownMember(group, memberId) : knownStaticMember(group, memberId, instanceId);
+    if (request.shutdownApplication) this.notes.of(groupId).shutdownRequestedBy ??= memberId;
+    const response = { answer: { memberId, memberEpoch, status: [] }, topicsToCreate: [] };
+    if (instanceId !== null && memberEpoch === LEFT_FOR_A_WHILE) {
+      return { records: [streamsProgressRecord(groupId, awayMember(member))], response };
+    }
+    return { ...this.remove(group, member), response };
+  }
+
+  private remove(group: StreamsGroup, { memberId }: StreamsMember): Result {
+    const { groupId, metadata } = group;
+    const epoch = group.epoch + 1;
+    this.context.timer.cancel(sessionKey(groupId, memberId));
+    this.context.timer.cancel(rebalanceKey(groupId, memberId));
+    const records: GroupRecord[] = [
+      ...removalOf(groupId, memberId),
+      { type: 'streams-group', key: { groupId }, value: { ...metadata, epoch } },
+    ];
+    if (group.size === 1) {
+      records.push(streamsTargetRecord(groupId, epoch, 0));
+      this.notes.onEmpty(groupId);
+    } else {
+      this.notes.of(groupId).forgetMember(memberId);
+    }
+    return { records, response: undefined };
+  }
+
+  // Time
+
+  private scheduleSession(groupId: string, memberId: string): void {
+    const timeoutMs = this.valueOf(groupId, 'sessionTimeoutMs');
+    this.context.timer.schedule(sessionKey(groupId, memberId), timeoutMs, () =>
+      this.expire(groupId, memberId, 'its session has expired'),
+    );
+  }
+
+  /** A member that has been told to give tasks up must do so in its rebalance timeout. */
+  private watchRevocation(groupId: string, member: StreamsMember): void {
+    const { memberId, memberEpoch, rebalanceTimeoutMs } = member;
+    const key = rebalanceKey(groupId, memberId);
+    if (member.state !== MemberState.UNREVOKED) {
+      this.context.timer.cancel(key);
+      return;
+    }
+    this.context.timer.schedule(key, Math.max(0, rebalanceTimeoutMs), () => {
+      const group = this.groups.find(groupId);
+      const present = group?.type === 'streams' ? group.member(memberId) : undefined;
+      if (present?.memberEpoch !== memberEpoch) return emptyResult();
+      return this.expire(groupId, memberId, 'it has not given up its tasks in time');
+    });
+  }
+
+  private expire(groupId: string, memberId: string, reason: string): Result {
+    const group = this.groups.find(groupId);
+    const member = group?.type === 'streams' ? group.member(memberId) : undefined;
+    if (group?.type !== 'streams' || member === undefined) return emptyResult();
+    this.context.logger.info('a member is removed from its streams group', { groupId, memberId, reason });
+    return this.remove(group, member);
+  }
+
+  // Configuration
+
+  private ownConfig(groupId: string): ReadonlyMap<string, string> {
+    return this.surroundings.metadata().configs.values(ConfigResourceType.GROUP, groupId);
+  }
+
+  private valueOf(groupId: string, name: Parameters<typeof streamsGroupValue>[1]): number {
+    return streamsGroupValue(this.surroundings.streamsConfig(), name, this.ownConfig(groupId));
+  }
+
+  private assignmentConfigs(groupId: string): AssignmentConfigs {
+    return assignmentConfigsOf(this.surroundings.streamsConfig(), this.ownConfig(groupId));
+  }
+}
+
+/** Null if the member does not say; it says all or nothing. */
+function ownedTasksOf({
+  activeTasks,
+  standbyTasks,
+  warmupTasks,
+}: StreamsGroupHeartbeatRequest): MemberTasks | null {
+  if (activeTasks === null || standbyTasks === null || warmupTasks === null) return null;
+  return { active: tasksOf(activeTasks), standby: tasksOf(standbyTasks), warmup: tasksOf(warmupTasks) };
+}
+
+/** Whether nothing has changed by which tasks are assigned. */
+function hasSameTasksToDo(former: StreamsMember, member: StreamsMember): boolean {
+  const { clientId, clientHost, instanceId, rebalanceTimeoutMs, userEndpoint } = member;
+  const same = { ...former, clientId, clientHost, instanceId, rebalanceTimeoutMs, userEndpoint };
+  return sameStreamsMetadata(same, member);
+}
+
+function refuseUnknownTasks(owned: MemberTasks, { subtopologies }: ConfiguredTopology): void {
+  for (const tasks of Object.values(owned)) {
+    for (const [subtopologyId, partitions] of tasks) {
+      const count = subtopologies?.get(subtopologyId)?.tasks;
+      if (count === undefined) {
+        throw new KafkaError(
+          Errors.INVALID_REQUEST,
+          `Subtopology ${subtopologyId} does not exist in the topology.`,
+        );
+      }
+      const unknown = partitions.find(partition => partition < 0 || partition >= count);
+      if (unknown !== undefined) {
+        throw new KafkaError(
+          Errors.INVALID_REQUEST,
+          `Task ${unknown} for subtopology ${subtopologyId} is invalid. Number of tasks for this subtopology: ${count}`,
+        );
+      }
+    }
+  }
+}
+
+const firstKey = (groupId: string): string => `streams-first\0${groupId}`;
+const sessionKey = (groupId: string, memberId: string): string => `streams-session\0${groupId}\0${memberId}`;
+const rebalanceKey = (groupId: string, memberId: string): string =>
+  `streams-rebalance\0${groupId}\0${memberId}`;

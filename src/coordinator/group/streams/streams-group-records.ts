@@ -1,0 +1,64 @@
+import type { Message } from '../../../protocol/schema.ts';
+import {
+  StreamsGroupCurrentMemberAssignmentKey,
+  StreamsGroupCurrentMemberAssignmentValue,
+  StreamsGroupMemberMetadataKey,
+  StreamsGroupMemberMetadataValue,
+  StreamsGroupMetadataKey,
+  StreamsGroupMetadataValue,
+  StreamsGroupTargetAssignmentMemberKey,
+  StreamsGroupTargetAssignmentMemberValue,
+  StreamsGroupTargetAssignmentMetadataKey,
+  StreamsGroupTargetAssignmentMetadataValue,
+  StreamsGroupTopologyKey,
+  StreamsGroupTopologyValue,
+} from '../../../protocol/records/group-records.ts';
+
+/** A record of one kind; a null value removes what it says. */
+interface RecordOf<Type extends string, Key, Value> {
+  readonly type: Type;
+  readonly key: Key;
+  readonly value: Value | null;
+}
+
+/** The records of groups of the streams protocol (KIP-1071). */
+export type StreamsGroupRecord =
+  | RecordOf<'streams-group', StreamsGroupMetadataKey, StreamsGroupMetadataValue>
+  | RecordOf<'streams-topology', StreamsGroupTopologyKey, StreamsGroupTopologyValue>
+  | RecordOf<'streams-member', StreamsGroupMemberMetadataKey, StreamsGroupMemberMetadataValue>
+  | RecordOf<
+      'streams-target',
+      StreamsGroupTargetAssignmentMetadataKey,
+      StreamsGroupTargetAssignmentMetadataValue
+    >
+  | RecordOf<
+      'streams-member-target',
+      StreamsGroupTargetAssignmentMemberKey,
+      StreamsGroupTargetAssignmentMemberValue
+    >
+  | RecordOf<
+      'streams-member-assignment',
+      StreamsGroupCurrentMemberAssignmentKey,
+      StreamsGroupCurrentMemberAssignmentValue
+    >;
+
+/** All are written in version 0. */
+export const STREAMS_GROUP_MESSAGES: Readonly<
+  Record<StreamsGroupRecord['type'], { readonly key: Message; readonly value: Message }>
+> = {
+  'streams-group': { key: StreamsGroupMetadataKey, value: StreamsGroupMetadataValue },
+  'streams-topology': { key: StreamsGroupTopologyKey, value: StreamsGroupTopologyValue },
+  'streams-member': { key: StreamsGroupMemberMetadataKey, value: StreamsGroupMemberMetadataValue },
+  'streams-target': {
+    key: StreamsGroupTargetAssignmentMetadataKey,
+    value: StreamsGroupTargetAssignmentMetadataValue,
+  },
+  'streams-member-target': {
+    key: StreamsGroupTargetAssignmentMemberKey,
+    value: StreamsGroupTargetAssignmentMemberValue,
+  },
+  'streams-member-assignment': {
+    key: StreamsGroupCurrentMemberAssignmentKey,
+    value: StreamsGroupCurrentMemberAssignmentValue,
+  },
+};

@@ -1,0 +1,93 @@
+import { NO_PARTITIONS } from '../consumer/assignment.ts';
+import { LEFT_FOR_A_WHILE } from '../consumer/consumer-member.ts';
+import type { GroupEdit } from '../consumer/group-edit.ts';
+import {
+  fenceMember,
+  knownMember,
+  knownStaticMember,
+  unreleasedInstanceId,
+} from '../consumer/member-identity.ts';
+import { type StreamsGroup, streamsTombstone } from './streams-group.ts';
+import {
+  newStreamsMember,
+  type StreamsMember,
+  streamsMemberRecord,
+  streamsProgressRecord,
+} from './streams-member.ts';
+import { streamsMemberTargetRecord } from './streams-target-assignment.ts';
+import { type MemberTasks, NO_TASKS, TASK_ROLES, taskKeysOf } from './tasks.ts';
+
+/**
+ * The member that sends a heartbeat, or a new one; a static member that is away is replaced. Throws `UNKNOWN_MEMBER_ID`,
+ * `FENCED_MEMBER_EPOCH`, `FENCED_INSTANCE_ID`, `UNRELEASED_INSTANCE_ID`.
+ */
+export function streamsMemberOf(
+  edit: GroupEdit<StreamsGroup>,
+  memberId: string,
+  instanceId: string | null,
+  memberEpoch: number,
+  owned: MemberTasks | null,
+): StreamsMember {
+  const { group } = edit;
+  if (memberEpoch === 0) {
+    const former = instanceId === null ? undefined : group.staticMember(instanceId);
+    if (former === undefined) return group.member(memberId) ?? newStreamsMember(memberId);
+    if (former.memberEpoch !== LEFT_FOR_A_WHILE)
+      throw unreleasedInstanceId(memberId, instanceId!, former.memberId);
+    return replaceStreamsMember(edit, former, memberId);
+  }
+  const member =
+    instanceId === null ? knownMember(group, memberId) : knownStaticMember(group, memberId, instanceId);
+  fenceMember('streams', member, memberEpoch, () => owned !== null && hasAll(member.assigned, owned));
+  return member;
+}
+
+function hasAll(assigned: MemberTasks, owned: MemberTasks): boolean {
+  return TASK_ROLES.every(role => {
+    const own = taskKeysOf(assigned[role]);
+    return [...taskKeysOf(owned[role])].every(task => own.has(task));
+  });
+}
+
+/** Gives a member that comes back under another id what its former self had. */
+function replaceStreamsMember(
+  edit: GroupEdit<StreamsGroup>,
+  former: StreamsMember,
+  memberId: string,
+): StreamsMember {
+  const { groupId } = edit;
+  const member = { ...former, memberId, memberEpoch: 0, previousMemberEpoch: 0 };
+  const target = edit.group.target(former.memberId) ?? NO_TASKS;
+  edit.write(
+    ...removalOf(groupId, former.memberId),
+    streamsMemberRecord(groupId, member),
+    streamsMemberTargetRecord(groupId, memberId, target),
+    streamsProgressRecord(groupId, member),
+  );
+  return member;
+}
+
+/** What removes a member from its group, in the order in which Kafka expects it. */
+export function removalOf(groupId: string, memberId: string) {
+  return [
+    streamsTombstone('streams-member-assignment', groupId, memberId),
+    streamsTombstone('streams-member-target', groupId, memberId),
+    streamsTombstone('streams-member', groupId, memberId),
+  ];
+}
+
+/** A static member that leaves and will be back within its session timeout: it keeps its tasks, not their epochs. */
+export function awayMember(member: StreamsMember): StreamsMember {
+  return {
+    ...member,
+    memberEpoch: LEFT_FOR_A_WHILE,
+    activeEpochs: new Map(
+      Array.from(member.activeEpochs, ([subtopologyId, partitions]) => [
+        subtopologyId,
+        new Map(Array.from(partitions.keys(), partition => [partition, 0])),
+      ]),
+    ),
+    pendingRevocation: NO_TASKS,
+    revokedEpochs: NO_PARTITIONS,
+  };
+}

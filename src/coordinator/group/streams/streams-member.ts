@@ -1,0 +1,207 @@
+import type {
+  StreamsGroupCurrentMemberAssignmentValue,
+  StreamsGroupMemberMetadataValue,
+} from '../../../protocol/records/group-records.ts';
+import { NO_PARTITIONS, partitionsOf, sameWithEpochs } from '../consumer/assignment.ts';
+import { MemberState } from '../consumer/consumer-member.ts';
+import type { StreamsGroupRecord } from './streams-group-records.ts';
+import {
+  type MemberTasks,
+  NO_TASKS,
+  sameTasks,
+  type TaskIds,
+  taskIdsOf,
+  tasksOf,
+  type TasksWithEpochs,
+} from './tasks.ts';
+
+/** Where a Kafka Streams application answers interactive queries. */
+export interface UserEndpoint {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** A member of a streams group, which is one thread of an application: a value that is replaced, never changed. */
+export interface StreamsMember {
+  readonly memberId: string;
+  readonly instanceId: string | null;
+  readonly rackId: string | null;
+  readonly clientId: string;
+  /** `/` and the IP address. */
+  readonly clientHost: string;
+  /** How long it may take to give tasks up, ms. */
+  readonly rebalanceTimeoutMs: number;
+  readonly topologyEpoch: number;
+  /** The process that the thread belongs to: all its threads share one state directory. */
+  readonly processId: string;
+  readonly userEndpoint: UserEndpoint | null;
+  readonly clientTags: ReadonlyMap<string, string>;
+  readonly memberEpoch: number;
+  readonly previousMemberEpoch: number;
+  /** As that of consumers, with tasks in the place of partitions. */
+  readonly state: MemberState;
+  readonly assigned: MemberTasks;
+  /** The active ones of {@link assigned}, each with the member epoch since which the member has it. */
+  readonly activeEpochs: TasksWithEpochs;
+  /** Tasks that it has been told to give up, and has not given up yet. */
+  readonly pendingRevocation: MemberTasks;
+  /** The active ones of {@link pendingRevocation}. */
+  readonly revokedEpochs: TasksWithEpochs;
+}
+
+export function newStreamsMember(memberId: string): StreamsMember {
+  return {
+    memberId,
+    instanceId: null,
+    rackId: null,
+    clientId: '',
+    clientHost: '',
+    rebalanceTimeoutMs: -1,
+    topologyEpoch: -1,
+    processId: '',
+    userEndpoint: null,
+    clientTags: new Map(),
+    memberEpoch: 0,
+    previousMemberEpoch: 0,
+    state: MemberState.STABLE,
+    assigned: NO_TASKS,
+    activeEpochs: NO_PARTITIONS,
+    pendingRevocation: NO_TASKS,
+    revokedEpochs: NO_PARTITIONS,
+  };
+}
+
+/** Whether the records of both would say the same about who the member is. */
+export function sameStreamsMetadata(a: StreamsMember, b: StreamsMember): boolean {
+  return (
+    a.instanceId === b.instanceId &&
+    a.rackId === b.rackId &&
+    a.clientId === b.clientId &&
+    a.clientHost === b.clientHost &&
+    a.rebalanceTimeoutMs === b.rebalanceTimeoutMs &&
+    a.topologyEpoch === b.topologyEpoch &&
+    a.processId === b.processId &&
+    a.userEndpoint?.host === b.userEndpoint?.host &&
+    a.userEndpoint?.port === b.userEndpoint?.port &&
+    a.clientTags.size === b.clientTags.size &&
+    [...a.clientTags].every(([key, value]) => b.clientTags.get(key) === value)
+  );
+}
+
+/** Whether the records of both would say the same about the epoch of the member and its tasks. */
+export function sameStreamsProgress(a: StreamsMember, b: StreamsMember): boolean {
+  return (
+    a.memberEpoch === b.memberEpoch &&
+    a.previousMemberEpoch === b.previousMemberEpoch &&
+    a.state === b.state &&
+    sameTasks(a.assigned, b.assigned) &&
+    sameTasks(a.pendingRevocation, b.pendingRevocation) &&
+    sameWithEpochs(a.activeEpochs, b.activeEpochs) &&
+    sameWithEpochs(a.revokedEpochs, b.revokedEpochs)
+  );
+}
+
+// Records
+
+export function streamsMemberRecord(groupId: string, member: StreamsMember): StreamsGroupRecord {
+  return {
+    type: 'streams-member',
+    key: { groupId, memberId: member.memberId },
+    value: {
+      instanceId: member.instanceId,
+      rackId: member.rackId,
+      clientId: member.clientId,
+      clientHost: member.clientHost,
+      rebalanceTimeoutMs: member.rebalanceTimeoutMs,
+      topologyEpoch: member.topologyEpoch,
+      processId: member.processId,
+      userEndpoint: member.userEndpoint,
+      clientTags: Array.from(member.clientTags, ([key, value]) => ({ key, value })),
+    },
+  };
+}
+
+/** `member` with what a record says, as the opposite of {@link streamsMemberRecord}. */
+export function withStreamsMetadata(
+  member: StreamsMember,
+  value: StreamsGroupMemberMetadataValue,
+): StreamsMember {
+  const { clientTags, ...rest } = value;
+  return { ...member, ...rest, clientTags: new Map(clientTags.map(({ key, value }) => [key, value])) };
+}
+
+export function streamsProgressRecord(groupId: string, member: StreamsMember): StreamsGroupRecord {
+  const { assigned, pendingRevocation } = member;
+  return {
+    type: 'streams-member-assignment',
+    key: { groupId, memberId: member.memberId },
+    value: {
+      memberEpoch: member.memberEpoch,
+      previousMemberEpoch: member.previousMemberEpoch,
+      state: member.state,
+      activeTasks: withEpochsToRecord(member.activeEpochs),
+      standbyTasks: toRecord(taskIdsOf(assigned.standby)),
+      warmupTasks: toRecord(taskIdsOf(assigned.warmup)),
+      activeTasksPendingRevocation: withEpochsToRecord(member.revokedEpochs),
+      standbyTasksPendingRevocation: toRecord(taskIdsOf(pendingRevocation.standby)),
+      warmupTasksPendingRevocation: toRecord(taskIdsOf(pendingRevocation.warmup)),
+    },
+  };
+}
+
+/** The opposite of {@link streamsProgressRecord}. */
+export function withStreamsProgress(
+  member: StreamsMember,
+  value: StreamsGroupCurrentMemberAssignmentValue,
+): StreamsMember {
+  const { memberEpoch, previousMemberEpoch, state } = value;
+  const activeEpochs = withEpochsFromRecord(value.activeTasks, memberEpoch);
+  const revokedEpochs = withEpochsFromRecord(value.activeTasksPendingRevocation, memberEpoch);
+  return {
+    ...member,
+    memberEpoch,
+    previousMemberEpoch,
+    state: state >= 0 && state <= 2 ? (state as MemberState) : MemberState.UNKNOWN,
+    assigned: {
+      active: partitionsOf(activeEpochs),
+      standby: tasksOf(value.standbyTasks),
+      warmup: tasksOf(value.warmupTasks),
+    },
+    activeEpochs,
+    pendingRevocation: {
+      active: partitionsOf(revokedEpochs),
+      standby: tasksOf(value.standbyTasksPendingRevocation),
+      warmup: tasksOf(value.warmupTasksPendingRevocation),
+    },
+    revokedEpochs,
+  };
+}
+
+type RecordedTasks = StreamsGroupCurrentMemberAssignmentValue['activeTasks'];
+
+function toRecord(taskIds: TaskIds): RecordedTasks {
+  return taskIds.map(({ subtopologyId, partitions }) => ({
+    subtopologyId,
+    partitions: [...partitions],
+    assignmentEpochs: null,
+  }));
+}
+
+function withEpochsToRecord(tasks: TasksWithEpochs): RecordedTasks {
+  return Array.from(tasks, ([subtopologyId, partitions]) => ({
+    subtopologyId,
+    partitions: [...partitions.keys()],
+    assignmentEpochs: [...partitions.values()],
+  }));
+}
+
+/** Older versions of Kafka write no epoch for each task: that of the member counts. */
+function withEpochsFromRecord(taskIds: RecordedTasks, memberEpoch: number): TasksWithEpochs {
+  if (taskIds.length === 0) return NO_PARTITIONS;
+  return new Map(
+    taskIds.map(({ subtopologyId, partitions, assignmentEpochs }) => {
+      const epochs = assignmentEpochs?.length === partitions.length ? assignmentEpochs : undefined;
+      return [subtopologyId, new Map(partitions.map((id, i) => [id, epochs?.[i] ?? memberEpoch]))];
+    }),
+  );
+}

@@ -1,0 +1,78 @@
+import type { Int64 } from '../../../base/int64.ts';
+import type { ConfiguredTopology } from './configured-topology.ts';
+import type { StreamsGroup } from './streams-group.ts';
+import type { StreamsGroupRecord } from './streams-group-records.ts';
+import { assignSticky } from './sticky-task-assignor.ts';
+import { type MemberTasks, NO_TASKS, sameTasks, taskIdsOf } from './tasks.ts';
+
+/** What members have reported of the state of their tasks, by member id and task key. */
+export type TaskOffsets = ReadonlyMap<string, ReadonlyMap<string, Int64>>;
+
+/**
+ * The records of a new target assignment for the epoch of the group: one for each member that it changes. While topics
+ * are missing nobody has a task.
+ */
+export function streamsTargetRecords(
+  group: StreamsGroup,
+  { subtopologies, problem }: ConfiguredTopology,
+  standbyReplicas: number,
+  taskOffsets: TaskOffsets,
+  nowMs: number,
+): StreamsGroupRecord[] {
+  const { groupId, epoch } = group;
+  const assignments =
+    problem !== undefined || subtopologies === undefined
+      ? new Map<string, MemberTasks>()
+      : assignSticky({
+          members: Array.from(group.members, ({ memberId, processId, assigned }) => ({
+            memberId,
+            processId,
+            assigned,
+            taskOffsets: taskOffsets.get(memberId) ?? new Map<string, Int64>(),
+          })),
+          subtopologies: Array.from(subtopologies, ([id, { tasks, isStateful }]) => ({
+            id,
+            tasks,
+            isStateful,
+          })),
+          standbyReplicas,
+        });
+  const records: StreamsGroupRecord[] = [];
+  for (const { memberId } of group.members) {
+    const tasks = assignments.get(memberId) ?? NO_TASKS;
+    const former = group.target(memberId);
+    if (former === undefined || !sameTasks(tasks, former))
+      records.push(streamsMemberTargetRecord(groupId, memberId, tasks));
+  }
+  records.push(streamsTargetRecord(groupId, epoch, nowMs));
+  return records;
+}
+
+export function streamsMemberTargetRecord(
+  groupId: string,
+  memberId: string,
+  { active, standby, warmup }: MemberTasks,
+): StreamsGroupRecord {
+  return {
+    type: 'streams-member-target',
+    key: { groupId, memberId },
+    value: {
+      activeTasks: taskIdsOf(active),
+      standbyTasks: taskIdsOf(standby),
+      warmupTasks: taskIdsOf(warmup),
+    },
+  };
+}
+
+/** `timestampMs`: 0 if the next assignment need not wait for the interval between two. */
+export function streamsTargetRecord(
+  groupId: string,
+  assignmentEpoch: number,
+  timestampMs: number,
+): StreamsGroupRecord {
+  return {
+    type: 'streams-target',
+    key: { groupId },
+    value: { assignmentEpoch, assignmentTimestamp: timestampMs },
+  };
+}

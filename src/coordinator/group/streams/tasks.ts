@@ -1,0 +1,76 @@
+import {
+  type Assignment,
+  type AssignmentWithEpochs,
+  NO_ASSIGNMENT,
+  sameAssignment,
+} from '../consumer/assignment.ts';
+
+/** Tasks: their partitions by subtopology, ascending. No subtopology is without a partition. */
+export type Tasks = Assignment;
+/** Active tasks, each with the member epoch in which the member got it. */
+export type TasksWithEpochs = AssignmentWithEpochs;
+
+export const TASK_ROLES = ['active', 'standby', 'warmup'] as const;
+export type TaskRole = (typeof TASK_ROLES)[number];
+
+/** The tasks of a member: those it processes, and those whose state it keeps for others or for later. */
+export type MemberTasks = Readonly<Record<TaskRole, Tasks>>;
+
+export const NO_TASKS: MemberTasks = { active: NO_ASSIGNMENT, standby: NO_ASSIGNMENT, warmup: NO_ASSIGNMENT };
+
+/** Tasks as they stand in requests, responses and records. */
+export type TaskIds = readonly { readonly subtopologyId: string; readonly partitions: readonly number[] }[];
+
+export function tasksOf(taskIds: TaskIds): Tasks {
+  if (taskIds.length === 0) return NO_ASSIGNMENT;
+  const tasks = new Map<string, readonly number[]>();
+  for (const { subtopologyId, partitions } of taskIds) {
+    if (partitions.length === 0) continue;
+    const all = new Set([...(tasks.get(subtopologyId) ?? []), ...partitions]);
+    tasks.set(
+      subtopologyId,
+      [...all].sort((a, b) => a - b),
+    );
+  }
+  return tasks;
+}
+
+export function taskIdsOf(tasks: Tasks): { subtopologyId: string; partitions: number[] }[] {
+  return Array.from(tasks, ([subtopologyId, partitions]) => ({ subtopologyId, partitions: [...partitions] }));
+}
+
+export function sameTasks(a: MemberTasks, b: MemberTasks): boolean {
+  return a === b || TASK_ROLES.every(role => sameAssignment(a[role], b[role]));
+}
+
+/** A task as a key of sets and maps. */
+export function taskKey(subtopologyId: string, partition: number): string {
+  return `${subtopologyId}\0${partition}`;
+}
+
+export function taskKeysOf(tasks: Tasks): Set<string> {
+  const keys = new Set<string>();
+  for (const [subtopologyId, partitions] of tasks)
+    for (const partition of partitions) keys.add(taskKey(subtopologyId, partition));
+  return keys;
+}
+
+/** The opposite of {@link taskKeysOf}. */
+export function tasksOfKeys(keys: Iterable<string>): Tasks {
+  return tasksOf(
+    Array.from(keys, key => {
+      const end = key.lastIndexOf('\0');
+      return { subtopologyId: key.slice(0, end), partitions: [Number(key.slice(end + 1))] };
+    }),
+  );
+}
+
+export function hasTasks(tasks: MemberTasks): boolean {
+  return TASK_ROLES.some(role => tasks[role].size > 0);
+}
+
+/** All of `a` and `b`. */
+export function joinTasks(a: Tasks, b: Tasks): Tasks {
+  if (b.size === 0) return a;
+  return a.size === 0 ? b : tasksOf([...taskIdsOf(a), ...taskIdsOf(b)]);
+}

@@ -1,0 +1,28 @@
+import type { MetadataImage } from '../../../metadata/metadata-image.ts';
+import type { StreamsGroupTopologyValue } from '../../../protocol/records/group-records.ts';
+import { TopicsHash } from '../consumer/topics-hash.ts';
+import { configureTopology, type ConfiguredTopology, requiredTopics } from './configured-topology.ts';
+
+interface Check {
+  readonly image: MetadataImage;
+  readonly configured: ConfiguredTopology;
+}
+
+/** Checks topologies against the topics of the cluster, again only when those have changed. */
+export class TopologyChecker {
+  private readonly hash = new TopicsHash();
+  private readonly last = new WeakMap<StreamsGroupTopologyValue, Check>();
+
+  /** Throws `STREAMS_INVALID_TOPOLOGY`. */
+  check(topology: StreamsGroupTopologyValue, image: MetadataImage): ConfiguredTopology {
+    const last = this.last.get(topology);
+    if (last?.image.topics === image.topics && last.image.cluster === image.cluster) return last.configured;
+    const metadataHash = this.hash.of(requiredTopics(topology), image);
+    const configured =
+      last?.configured.metadataHash === metadataHash
+        ? last.configured
+        : configureTopology(topology, metadataHash, image.topics);
+    this.last.set(topology, { image, configured });
+    return configured;
+  }
+}

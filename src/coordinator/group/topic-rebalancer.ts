@@ -1,0 +1,121 @@
+import type { CoordinatorShardContext } from '../runtime/coordinator-shard.ts';
+import type { ClassicGroup } from './classic-group.ts';
+import type { ClassicRebalancer } from './classic-rebalancer.ts';
+import { assignedPartitionsOf } from './consumer-protocol.ts';
+import { logGroupCause } from './group-causes.ts';
+import type { GroupManager } from './group-manager.ts';
+import type { GroupRecord } from './group-records.ts';
+import type { PartitionCounts } from './topic-arrivals.ts';
+
+/** Between two rebalances of a group that the coordinator starts because of topics, ms; doubled each time. */
+const PAUSE_MIN_MS = 10_000;
+const PAUSE_MAX_MS = 300_000;
+/** A static member that has been silent for this long, ms, is probably being restarted. */
+const SILENCE_MS = 10_000;
+
+/** What a group has had of such rebalances. */
+interface Pacing {
+  readonly group: ClassicGroup;
+  pauseMs: number;
+  /** Monotonic, ms. */
+  allowedAtMs: number;
+  /** Topics that wait for the next rebalance. */
+  readonly waiting: Map<string, number>;
+}
+
+/**
+ * Rebalances groups of consumers that have subscribed to a topic before it was there, and whose clients do not notice
+ * that it has appeared. The coordinator starts one rebalance for each time that a topic appears or grows: if the leader
+ * leaves it out again, it does so on purpose.
+ *
+ * A group in which nobody names any topic is one of consumers that subscribe by a pattern which matches nothing yet.
+ * Any new topic may match.
+ */
+export class TopicRebalancer {
+  private readonly context: CoordinatorShardContext<GroupRecord>;
+  private readonly groups: GroupManager;
+  private readonly rebalancer: ClassicRebalancer;
+  private readonly pacings = new Map<string, Pacing>();
+
+  constructor(
+    context: CoordinatorShardContext<GroupRecord>,
+    groups: GroupManager,
+    rebalancer: ClassicRebalancer,
+  ) {
+    this.context = context;
+    this.groups = groups;
+    this.rebalancer = rebalancer;
+  }
+
+  /** Looks at all groups: clients have had the time to find `topics` by themselves. */
+  onTopicsDue(topics: PartitionCounts): void {
+    this.forgetQuietGroups();
+    for (const group of this.groups.allClassic()) {
+      const missed = missedTopics(group, topics);
+      if (missed.length > 0) this.rebalance(group, missed);
+    }
+  }
+
+  private rebalance(group: ClassicGroup, missed: readonly (readonly [string, number])[]): void {
+    const { groupId } = group;
+    const now = this.context.runtime.clock.monotonicMs();
+    let pacing = this.pacings.get(groupId);
+    if (pacing === undefined || pacing.group !== group) {
+      pacing = { group, pauseMs: PAUSE_MIN_MS, allowedAtMs: now, waiting: new Map() };
+      this.pacings.set(groupId, pacing);
+    }
+    // All others would stand still until a static member is back.
+    const waitMs = hasSilentStaticMember(group, now) ? SILENCE_MS : pacing.allowedAtMs - now;
+    if (waitMs > 0) {
+      for (const [topic, partitions] of missed) pacing.waiting.set(topic, partitions);
+      this.scheduleWaiting(pacing, waitMs);
+      return;
+    }
+    pacing.waiting.clear();
+    pacing.allowedAtMs = now + pacing.pauseMs;
+    pacing.pauseMs = Math.min(2 * pacing.pauseMs, PAUSE_MAX_MS);
+    const message = 'a group is rebalanced because topics have appeared that its members miss';
+    const topics = missed.slice(0, 10).map(([topic]) => topic);
+    logGroupCause(this.context.logger, groupId, message, { topics });
+    this.rebalancer.prepareRebalance(group);
+  }
+
+  private scheduleWaiting(pacing: Pacing, delayMs: number): void {
+    const { group, waiting } = pacing;
+    this.context.timer.schedule(`topics-${group.groupId}`, delayMs, () => {
+      if (this.groups.findClassic(group.groupId) === group) {
+        const missed = missedTopics(group, waiting);
+        waiting.clear();
+        if (missed.length > 0) this.rebalance(group, missed);
+      }
+      return { records: [], response: undefined };
+    });
+  }
+
+  /** A group that has had no such rebalance for long begins anew with the shortest pause. */
+  private forgetQuietGroups(): void {
+    const now = this.context.runtime.clock.monotonicMs();
+    for (const [groupId, { group, allowedAtMs, waiting }] of this.pacings) {
+      const isQuiet = waiting.size === 0 && now > allowedAtMs + PAUSE_MAX_MS;
+      if (isQuiet || this.groups.findClassic(groupId) !== group) this.pacings.delete(groupId);
+    }
+  }
+}
+
+/** Those of `topics` that the members of a stable group want, or may want, and do not have whole. */
+function missedTopics(group: ClassicGroup, topics: PartitionCounts): (readonly [string, number])[] {
+  const { subscribedTopics } = group;
+  if (!group.isInState('Stable') || !group.usesConsumerProtocol || subscribedTopics === undefined) return [];
+  const wanted = [...topics].filter(([topic]) => subscribedTopics.size === 0 || subscribedTopics.has(topic));
+  if (wanted.length === 0) return [];
+  const assigned = assignedPartitionsOf(Array.from(group.members, member => member.assignment));
+  if (assigned === undefined) return [];
+  return wanted.filter(([topic, partitions]) => (assigned.get(topic)?.size ?? 0) < partitions);
+}
+
+function hasSilentStaticMember(group: ClassicGroup, nowMs: number): boolean {
+  for (const member of group.members) {
+    if (member.isStatic && nowMs - member.heardAtMs > SILENCE_MS) return true;
+  }
+  return false;
+}

@@ -1,0 +1,48 @@
+import type { CompressionType } from '../../compression/compression-type.ts';
+
+/** What the share coordinator takes from the broker's configuration, by the keys given. Times in ms. */
+export interface ShareCoordinatorConfig {
+  /** `share.coordinator.state.topic.num.partitions`: of `__share_group_state` when it is created. */
+  readonly topicPartitions: number;
+  /** `share.coordinator.state.topic.compression.codec`: of the batches in `__share_group_state`. */
+  readonly topicCompression: CompressionType;
+  /** `share.coordinator.snapshot.update.records.per.snapshot`. */
+  readonly updatesPerSnapshot: number;
+  /** `share.coordinator.state.topic.prune.interval.ms`. */
+  readonly pruneIntervalMs: number;
+  /** `share.coordinator.cold.partition.snapshot.interval.ms`. */
+  readonly coldSnapshotIntervalMs: number;
+  /** `share.coordinator.write.timeout.ms`: of every write of the coordinator. */
+  readonly writeTimeoutMs: number;
+  /** `share.coordinator.append.linger.ms`. */
+  readonly appendLingerMs: number;
+}
+
+/** Kafka's defaults. */
+export const DEFAULT_SHARE_COORDINATOR_CONFIG: ShareCoordinatorConfig = {
+  topicPartitions: 50,
+  topicCompression: 0,
+  updatesPerSnapshot: 500,
+  pruneIntervalMs: 5 * 60 * 1000,
+  coldSnapshotIntervalMs: 5 * 60 * 1000,
+  writeTimeoutMs: 5000,
+  appendLingerMs: -1,
+};
+
+/** The part of `KafkaConfig` that is read here. */
+export interface ConfigValues {
+  int(key: string): number;
+}
+
+/** The coordinator's part of a broker configuration. */
+export function shareCoordinatorConfigOf(config: ConfigValues): ShareCoordinatorConfig {
+  return {
+    topicPartitions: config.int('share.coordinator.state.topic.num.partitions'),
+    topicCompression: config.int('share.coordinator.state.topic.compression.codec') as CompressionType,
+    updatesPerSnapshot: config.int('share.coordinator.snapshot.update.records.per.snapshot'),
+    pruneIntervalMs: config.int('share.coordinator.state.topic.prune.interval.ms'),
+    coldSnapshotIntervalMs: config.int('share.coordinator.cold.partition.snapshot.interval.ms'),
+    writeTimeoutMs: config.int('share.coordinator.write.timeout.ms'),
+    appendLingerMs: config.int('share.coordinator.append.linger.ms'),
+  };
+}

@@ -1,0 +1,50 @@
+import type { Timers } from '../../runtime/runtime.ts';
+
+/** The queue of staged appends of one log. */
+export interface StagedAppends {
+  write(): void;
+}
+
+/**
+ * Where writes run. `synchronous`: on the event loop, which is the cheapest; appends are then always in their file when
+ * `writeStaged` returns. `pooled`: off the event loop. `adaptive`: on the event loop while the log directory is fast,
+ * else off it, so that a slow disk delays only its own logs.
+ */
+export type WriteMode = 'synchronous' | 'pooled' | 'adaptive';
+
+/**
+ * Writes the staged appends of all logs of a broker at the end of each turn of the event loop, with one gathered write
+ * per log.
+ */
+export class LogWriter {
+  readonly mode: WriteMode;
+  private readonly timers: Timers;
+  private queues: StagedAppends[] = [];
+  private scheduled = false;
+
+  constructor(timers: Timers, mode: WriteMode = 'synchronous') {
+    this.timers = timers;
+    this.mode = mode;
+  }
+
+  /** Calls `queue.write` at the end of this turn of the event loop. */
+  schedule(queue: StagedAppends): void {
+    this.queues.push(queue);
+    if (this.scheduled) return;
+    this.scheduled = true;
+    this.timers.soon(() => this.run());
+  }
+
+  private run(): void {
+    const { queues } = this;
+    this.queues = [];
+    this.scheduled = false;
+    let done = 0;
+    try {
+      while (done < queues.length) queues[done++]!.write();
+    } finally {
+      // If a callback throws, write the remaining logs in the next turn.
+      for (; done < queues.length; done++) this.schedule(queues[done]!);
+    }
+  }
+}

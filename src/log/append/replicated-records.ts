@@ -1,0 +1,118 @@
+import { MalformedError } from '../../base/byte-reader.ts';
+import {
+  diff64,
+  type Int64,
+  type LeaderEpoch,
+  max64,
+  type Offset,
+  type Timestamp,
+} from '../../base/int64.ts';
+import { Errors, KafkaError } from '../../protocol/errors.ts';
+import { NO_TIMESTAMP } from '../../record/record.ts';
+import { batchesOf, RecordBatch } from '../../record/record-batch.ts';
+import type { AppendedRecords } from './pending-append.ts';
+
+export interface ReplicatedRecords {
+  /** The bytes of the complete, valid batches at the start of the received records. */
+  readonly records: Buffer;
+  readonly batches: readonly RecordBatch[];
+}
+
+/** Complete batches that are appended to the same segment. */
+export interface ReplicatedRun extends AppendedRecords {
+  readonly batches: readonly RecordBatch[];
+  /** The leader epoch of the last batch. */
+  readonly leaderEpoch: LeaderEpoch;
+}
+
+/** The largest relative offset in a segment's index. */
+const RELATIVE_OFFSET_MAX = 0x7fff_ffff;
+
+/**
+ * Checks the records that a follower has fetched: framing, checksums (S2), and offsets that increase from `firstOffset`
+ * on. The result ends before the first damaged batch. Throws CORRUPT_MESSAGE if that is the very first one, and
+ * INVALID_RECORD if offsets are out of order.
+ */
+export function validateReplicated(records: Buffer, firstOffset: Offset): ReplicatedRecords {
+  const batches: RecordBatch[] = [];
+  let nextOffset: Int64 = firstOffset;
+  let end = 0;
+  try {
+    for (const batch of batchesOf(records)) {
+      if (!batch.isValid()) {
+        if (end > 0) break;
+        throw new KafkaError(
+          Errors.CORRUPT_MESSAGE,
+          `the batch at offset ${batch.baseOffset} has a wrong checksum`,
+        );
+      }
+      if (batch.baseOffset < nextOffset || batch.lastOffsetDelta < 0) {
+        throw new KafkaError(
+          Errors.INVALID_RECORD,
+          `the batch at offset ${batch.baseOffset} starts below ${nextOffset}, where it should go on`,
+        );
+      }
+      nextOffset = batch.nextOffset;
+      end = batch.end;
+      batches.push(batch);
+    }
+  } catch (error) {
+    if (!(error instanceof MalformedError)) throw error;
+    if (end === 0) throw new KafkaError(Errors.CORRUPT_MESSAGE, error.message);
+  }
+  return { records: end === records.length ? records : records.subarray(0, end), batches };
+}
+
+/**
+ * Splits the batches into runs of at most `segmentBytes`, since a fetch can return more than fits into one segment. A
+ * single larger batch is accepted as a run of its own, because the leader has accepted it.
+ */
+export function runsOf({ records, batches }: ReplicatedRecords, segmentBytes: number): ReplicatedRun[] {
+  const runs: ReplicatedRun[] = [];
+  let from = 0;
+  while (from < batches.length) {
+    const first = batches[from]!;
+    let last = first;
+    let recordCount = 0;
+    let maxTimestamp: Timestamp = NO_TIMESTAMP;
+    let to = from;
+    for (; to < batches.length; to++) {
+      const batch = batches[to]!;
+      const isTooLarge = batch.end - first.position > segmentBytes;
+      const isTooFar = diff64(batch.lastOffset, first.baseOffset) > RELATIVE_OFFSET_MAX;
+      if (to > from && (isTooLarge || isTooFar)) break;
+      last = batch;
+      recordCount += batch.count;
+      maxTimestamp = max64(maxTimestamp, batch.maxTimestamp);
+    }
+    const isAll = from === 0 && to === batches.length;
+    runs.push({
+      records: isAll ? records : records.subarray(first.position, last.end),
+      batches: isAll ? batches : batches.slice(from, to),
+      firstOffset: first.baseOffset,
+      lastOffset: last.lastOffset,
+      leaderEpoch: last.partitionLeaderEpoch,
+      maxTimestamp,
+      // The leader has already written its timestamp into the records.
+      logAppendTime: NO_TIMESTAMP,
+      recordCount,
+    });
+    from = to;
+  }
+  return runs;
+}
+
+/**
+ * Returns the first batch of `records` if it starts below `startOffset` and contains it. Leaders return such a batch
+ * after DeleteRecords has moved the log start offset into it.
+ */
+export function batchAround(records: Buffer, startOffset: Offset): RecordBatch | undefined {
+  try {
+    const first = RecordBatch.at(records, 0);
+    const isAround = first !== undefined && first.baseOffset < startOffset && first.lastOffset >= startOffset;
+    return isAround ? first : undefined;
+  } catch (error) {
+    if (error instanceof MalformedError) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,110 @@
+import { min64 } from '../../base/int64.ts';
+import type { LogConfig } from '../../config/log-config.ts';
+import { OldMessageFormatError } from '../segment/batch-scanner.ts';
+import type { LogDirectory } from './log-directory.ts';
+import type { LogEnvironment } from '../log-environment.ts';
+import { parseLogDirectoryName } from '../log-file-names.ts';
+import { type LoadedLog, type LoadOptions, loadLogInTurns } from '../log-loader.ts';
+import { type TopicPartition, topicPartitionKey } from '../topic-partition.ts';
+import { UnifiedLog } from '../unified-log.ts';
+
+const CLUSTER_METADATA_TOPIC = '__cluster_metadata';
+/** The number of logs to load before yielding to the event loop. */
+const LOGS_PER_TURN = 64;
+const FLUSHES_AT_ONCE = 8;
+
+/** Receives what {@link loadLogDirectory} finds in a log directory. */
+export interface LoadedLogs {
+  onLog(log: UnifiedLog): void;
+  /** Called for a partition that cannot be served, because its records have an unsupported format. */
+  onRefused(topicPartition: TopicPartition, error: Error): void;
+  /** Called for the directory of a deleted partition, which still has to be removed. */
+  onDeleted(path: string): void;
+}
+
+/** Opens the logs of a log directory, and recovers those that need it. */
+export async function loadLogDirectory(
+  environment: LogEnvironment,
+  directory: LogDirectory,
+  configOf: (topic: string) => LogConfig,
+  found: LoadedLogs,
+): Promise<void> {
+  const { disk, logger, runtime } = environment;
+  const startedMs = runtime.clock.monotonicMs();
+  await directory.removeCleanShutdownMarker();
+  const recoveryPoints = directory.readRecoveryPoints();
+  const logStartOffsets = directory.readLogStartOffsets();
+  const highWatermarks = directory.readHighWatermarks();
+  const cleanerOffsets = directory.readCleanerOffsets();
+  const unsynced: UnifiedLog[] = [];
+  let loaded = 0;
+  for (const entry of disk.readDirectorySync(directory.path)) {
+    if (!entry.isDirectory) continue;
+    const parsed = parseLogDirectoryName(entry.name);
+    const path = `${directory.path}/${entry.name}`;
+    if (parsed === undefined) {
+      logger.warn('ignoring a directory that is not a partition', { path });
+      continue;
+    }
+    const { topicPartition, kind } = parsed;
+    if (topicPartition.topic === CLUSTER_METADATA_TOPIC) continue;
+    if (kind === 'delete') {
+      found.onDeleted(path);
+      continue;
+    }
+    if (kind === 'stray') {
+      logger.warn('ignoring a stray partition', { path });
+      continue;
+    }
+    const key = topicPartitionKey(topicPartition);
+    const options = {
+      directory: path,
+      topicPartition,
+      isFuture: kind === 'future',
+      config: configOf(topicPartition.topic),
+      hadCleanShutdown: directory.hadCleanShutdown,
+      recoveryPoint: recoveryPoints.get(key) ?? 0,
+      logStartOffset: logStartOffsets.get(key) ?? 0,
+      isCompacted: cleanerOffsets.has(key),
+    };
+    const content = await loadUnlessOld(environment, options, found);
+    if (content === undefined) continue;
+    const log = new UnifiedLog(environment, directory.state, content);
+    log.checkpointedRecoveryPoint = options.recoveryPoint;
+    log.updateHighWatermark(highWatermarks.get(key) ?? 0);
+    const cleanedUpTo = cleanerOffsets.get(key);
+    // Records at the end of the log are not compacted, even if the checkpoint is higher than the log's end.
+    if (kind === 'current' && cleanedUpTo !== undefined)
+      log.cleanerCheckpoint = min64(cleanedUpTo, log.logEndOffset);
+    if (log.owesSync) unsynced.push(log);
+    found.onLog(log);
+    if (++loaded % LOGS_PER_TURN === 0) await new Promise<void>(resolve => runtime.timers.soon(resolve));
+  }
+  // fsync before anybody relies on the log end offsets: replicas and clients take them for a guarantee.
+  while (unsynced.length > 0) await Promise.all(unsynced.splice(0, FLUSHES_AT_ONCE).map(log => log.flush()));
+  logger.info('logs loaded', {
+    logDir: directory.path,
+    logs: loaded,
+    cleanShutdown: directory.hadCleanShutdown,
+    ms: Math.round(runtime.clock.monotonicMs() - startedMs),
+  });
+}
+
+/**
+ * Loads a log. Returns `undefined` if it has messages of format v0 or v1, so that the other logs can still be served.
+ */
+async function loadUnlessOld(
+  environment: LogEnvironment,
+  options: LoadOptions,
+  found: LoadedLogs,
+): Promise<LoadedLog | undefined> {
+  try {
+    return await loadLogInTurns(environment, options);
+  } catch (error) {
+    if (!(error instanceof OldMessageFormatError)) throw error;
+    const { directory, topicPartition } = options;
+    environment.logger.error('a partition is not served', { directory, reason: error.message });
+    found.onRefused(topicPartition, error);
+    return undefined;
+  }
+}

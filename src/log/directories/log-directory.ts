@@ -1,0 +1,198 @@
+import { max64, parseInt64, type BrokerEpoch, type Offset } from '../../base/int64.ts';
+import type { Logger } from '../../base/logger.ts';
+import type { Disk, DiskLock } from '../../runtime/runtime.ts';
+import { CorruptCheckpointError, OffsetCheckpointFile, type PartitionOffset } from './checkpoint-file.ts';
+import type { DirectoryLane } from './directory-lanes.ts';
+import { LogDirSpace } from './log-dir-space.ts';
+import { LogDirectoryState } from '../log-environment.ts';
+import {
+  CLEAN_SHUTDOWN_FILE,
+  CLEANER_OFFSET_CHECKPOINT,
+  HIGH_WATERMARK_CHECKPOINT,
+  LOCK_FILE,
+  LOG_START_OFFSET_CHECKPOINT,
+  RECOVERY_POINT_CHECKPOINT,
+} from '../log-file-names.ts';
+import { ReplacedFile } from './replaced-file.ts';
+import type { TopicPartition } from '../topic-partition.ts';
+import type { UnifiedLog } from '../unified-log.ts';
+
+/** One of `log.dirs`: its lock, its checkpoints and its clean-shutdown marker. */
+export class LogDirectory {
+  readonly path: string;
+  readonly state: LogDirectoryState;
+  readonly space: LogDirSpace;
+  /** Whether the clean-shutdown marker was found at start. */
+  hadCleanShutdown = false;
+  /** The broker epoch in the clean-shutdown marker; -1 if there was no marker. */
+  cleanShutdownBrokerEpoch: BrokerEpoch = -1;
+  /** The number of partitions in the directory. New ones go where it is lowest. */
+  partitions = 0;
+  checkpointsAreStale = false;
+
+  private readonly disk: Disk;
+  private readonly logger: Logger;
+  private readonly recoveryPoints: OffsetCheckpointFile;
+  private readonly logStartOffsets: OffsetCheckpointFile;
+  private readonly highWatermarks: OffsetCheckpointFile;
+  private readonly cleanerOffsets: OffsetCheckpointFile;
+  private lock: DiskLock | undefined;
+
+  constructor(
+    disk: Disk,
+    logger: Logger,
+    path: string,
+    minFreeBytes: () => number,
+    onFailure: (error: Error) => void,
+    lane?: DirectoryLane,
+  ) {
+    this.disk = disk;
+    this.logger = logger;
+    this.path = path;
+    this.space = new LogDirSpace(disk, logger, path, minFreeBytes);
+    this.state = new LogDirectoryState(path, onFailure, this.space, lane);
+    this.recoveryPoints = new OffsetCheckpointFile(disk, `${path}/${RECOVERY_POINT_CHECKPOINT}`);
+    this.logStartOffsets = new OffsetCheckpointFile(disk, `${path}/${LOG_START_OFFSET_CHECKPOINT}`);
+    this.highWatermarks = new OffsetCheckpointFile(disk, `${path}/${HIGH_WATERMARK_CHECKPOINT}`);
+    this.cleanerOffsets = new OffsetCheckpointFile(disk, `${path}/${CLEANER_OFFSET_CHECKPOINT}`);
+  }
+
+  get isLocked(): boolean {
+    return this.lock !== undefined;
+  }
+
+  /** Creates the directory if it is missing, and locks it (S12). Throws `LockedError`, `DiskError`. */
+  open(): void {
+    if (this.lock !== undefined) return;
+    this.disk.makeDirectorySync(this.path);
+    this.lock = this.disk.lockSync(`${this.path}/${LOCK_FILE}`);
+    this.readCleanShutdownMarker();
+  }
+
+  private readCleanShutdownMarker(): void {
+    const path = `${this.path}/${CLEAN_SHUTDOWN_FILE}`;
+    if (this.disk.statSync(path) === undefined) return;
+    this.hadCleanShutdown = true;
+    const text = this.disk.readFileSync(path).toString('utf8');
+    // Kafka before 3.8 wrote an empty file.
+    const epoch = /"brokerEpoch"\s*:\s*(-?\d+)/.exec(text)?.[1];
+    this.cleanShutdownBrokerEpoch = (epoch === undefined ? undefined : parseInt64(epoch)) ?? -1;
+  }
+
+  /**
+   * Removes the clean-shutdown marker, so that the next start recovers the logs unless there is another clean shutdown.
+   * Call it only after the logs are loaded: a process that stops before that has changed nothing.
+   */
+  async removeCleanShutdownMarker(): Promise<void> {
+    if (!this.hadCleanShutdown) return;
+    this.disk.removeFileSync(`${this.path}/${CLEAN_SHUTDOWN_FILE}`);
+    await this.disk.syncDirectory(this.path);
+  }
+
+  /** Reads a checkpoint. A corrupt one counts as empty: the start then reads more of the logs, and no data is lost. */
+  private readCheckpoint(file: OffsetCheckpointFile): Map<string, Offset> {
+    try {
+      return file.read();
+    } catch (error) {
+      if (!(error instanceof CorruptCheckpointError)) throw error;
+      this.logger.warn('a checkpoint is corrupt and is treated as empty', { reason: error.message });
+      return new Map();
+    }
+  }
+
+  readRecoveryPoints(): Map<string, Offset> {
+    return this.readCheckpoint(this.recoveryPoints);
+  }
+
+  readLogStartOffsets(): Map<string, Offset> {
+    return this.readCheckpoint(this.logStartOffsets);
+  }
+
+  readHighWatermarks(): Map<string, Offset> {
+    return this.readCheckpoint(this.highWatermarks);
+  }
+
+  /** The offset up to which each log was compacted. */
+  readCleanerOffsets(): Map<string, Offset> {
+    return this.readCheckpoint(this.cleanerOffsets);
+  }
+
+  // The methods below take `logsNow`, which returns the logs when the checkpoint is written, possibly later than the
+  // call. The promises resolve when the checkpoint is on disk, and reject with a `DiskError`.
+
+  writeRecoveryPoints(logsNow: () => readonly UnifiedLog[]): Promise<void> {
+    const written: (readonly [log: UnifiedLog, offset: Offset])[] = [];
+    const offsetsNow = (): PartitionOffset[] =>
+      logsNow().map(log => {
+        const { topicPartition, recoveryPoint } = log;
+        written.push([log, recoveryPoint]);
+        // Until the write is confirmed, a crash can leave either recovery point on disk. Remember the higher one.
+        log.checkpointedRecoveryPoint = max64(log.checkpointedRecoveryPoint, recoveryPoint);
+        return { topicPartition, offset: recoveryPoint };
+      });
+    return this.recoveryPoints.write(offsetsNow, () => {
+      for (const [log, offset] of written) log.checkpointedRecoveryPoint = offset;
+    });
+  }
+
+  /** Writes the log start offsets of the logs that do not start at the base offset of their first segment. */
+  writeLogStartOffsets(logsNow: () => readonly UnifiedLog[]): Promise<void> {
+    return this.logStartOffsets.write(() =>
+      logsNow()
+        .filter(log => log.logStartOffset > log.segments.first!.baseOffset)
+        .map(log => ({ topicPartition: log.topicPartition, offset: log.logStartOffset })),
+    );
+  }
+
+  writeHighWatermarks(logsNow: () => readonly UnifiedLog[]): Promise<void> {
+    return this.highWatermarks.write(() =>
+      logsNow().map(log => ({ topicPartition: log.topicPartition, offset: log.highWatermark })),
+    );
+  }
+
+  async writeCleanerOffsets(logsNow: () => readonly UnifiedLog[]): Promise<void> {
+    const offsetsNow = (): PartitionOffset[] => cleanerOffsetsOf(logsNow());
+    if (this.cleanerOffsets.isWritten || offsetsNow().length > 0) await this.cleanerOffsets.write(offsetsNow);
+  }
+
+  async writeCheckpoints(logsNow: () => readonly UnifiedLog[]): Promise<void> {
+    this.checkpointsAreStale = false;
+    try {
+      await Promise.all([
+        this.writeRecoveryPoints(logsNow),
+        this.writeLogStartOffsets(logsNow),
+        this.writeHighWatermarks(logsNow),
+        this.writeCleanerOffsets(logsNow),
+      ]);
+    } catch (error) {
+      // The disk may have been full. The checkpoints still have to be written.
+      this.checkpointsAreStale = true;
+      throw error;
+    }
+  }
+
+  /** Whether any checkpoint file has an entry for the partition. */
+  checkpointsName(topicPartition: TopicPartition): boolean {
+    return [this.recoveryPoints, this.logStartOffsets, this.highWatermarks, this.cleanerOffsets].some(file =>
+      file.names(topicPartition),
+    );
+  }
+
+  writeCleanShutdownMarker(brokerEpoch: BrokerEpoch): Promise<void> {
+    const content = Buffer.from(`{"version":0,"brokerEpoch":${brokerEpoch}}`);
+    const marker = new ReplacedFile(this.disk, `${this.path}/${CLEAN_SHUTDOWN_FILE}`);
+    return marker.replace(() => ({ content, onReplaced() {} }));
+  }
+
+  release(): void {
+    this.lock?.release();
+    this.lock = undefined;
+  }
+}
+
+function cleanerOffsetsOf(logs: readonly UnifiedLog[]): PartitionOffset[] {
+  const entries: PartitionOffset[] = [];
+  for (const { topicPartition, cleanerCheckpoint } of logs)
+    if (cleanerCheckpoint !== undefined) entries.push({ topicPartition, offset: cleanerCheckpoint });
+  return entries;
+}

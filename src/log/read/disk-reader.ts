@@ -1,0 +1,303 @@
+import { MalformedError } from '../../base/byte-reader.ts';
+import { memoryPool } from '../../base/counted-memory.ts';
+import type { Offset } from '../../base/int64.ts';
+import { Errors, KafkaError } from '../../protocol/errors.ts';
+import {
+  BATCH_LENGTH_POSITION,
+  batchesOf,
+  HEADER_SIZE_UP_TO_MAGIC,
+  LOG_OVERHEAD,
+  RECORD_BATCH_OVERHEAD,
+  type RecordBatch,
+} from '../../record/record-batch.ts';
+import type { LogDirectoryState, LogEnvironment } from '../log-environment.ts';
+import { DiskBytes } from '../segment/disk-bytes.ts';
+import type { LogSegment } from '../segment/log-segment.ts';
+import type { LogSegments } from '../segment/log-segments.ts';
+
+const EMPTY = Buffer.alloc(0);
+/** The number of positions that are remembered for readers that continue where a read ended. */
+const HINTS_MAX = 8;
+/** Read in addition when the position comes from an index entry, because the wanted batch starts somewhat later. */
+const INDEX_SLACK_BYTES = 8 * 1024;
+
+/** The position of a batch that starts exactly where an earlier read ended. */
+export interface ReadHint {
+  readonly segment: LogSegment;
+  readonly position: number;
+}
+
+/**
+ * Loads the batches of one log from its segment files. Checks their framing and the order of their offsets, and reads
+ * on in the next segment where the end of a closed one is damaged.
+ */
+export class DiskReader {
+  private readonly environment: LogEnvironment;
+  private readonly directory: LogDirectoryState;
+  private readonly segments: LogSegments;
+  private readonly hints = new Map<Offset, ReadHint>();
+
+  constructor(environment: LogEnvironment, directory: LogDirectoryState, segments: LogSegments) {
+    this.environment = environment;
+    this.directory = directory;
+    this.segments = segments;
+  }
+
+  /** The position where an earlier read ended at `offset`; `undefined` if it is not known or no batch follows there. */
+  hintFor(offset: Offset): ReadHint | undefined {
+    const hint = this.hints.get(offset);
+    return hint !== undefined && canHoldBatch(hint) ? hint : undefined;
+  }
+
+  /** Forgets all hints. To be called when the log was changed other than by an append. */
+  forgetHints(): void {
+    this.hints.clear();
+  }
+
+  /**
+   * The whole batches from the one that holds `startOffset`, or follows it, up to `maxBytes` and to those that end at
+   * `maxOffset` or above (not included). `firstPosition` is at or before that batch. With `staysInSegment` the
+   * following segments are not read. Empty if the log has changed since the read was planned: the reader then plans a
+   * new one. CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR; OFFSET_OUT_OF_RANGE if the segment was deleted meanwhile.
+   */
+  async load(
+    firstSegment: LogSegment,
+    firstPosition: number,
+    startOffset: Offset,
+    maxBytes: number,
+    maxOffset: Offset,
+    minOneMessage: boolean,
+    staysInSegment: boolean,
+  ): Promise<Buffer> {
+    let segment = firstSegment;
+    let position = firstPosition;
+    for (;;) {
+      const records = await this.loadFrom(segment, position, startOffset, maxBytes, maxOffset, minOneMessage);
+      if (records !== undefined) return records;
+      // After a compaction the next segment is not the one that followed when the read was planned.
+      if (segment.replaced) return EMPTY;
+      if (staysInSegment) {
+        // Without the hint the next plan uses the index, and finds that this segment does not hold the offset.
+        this.hints.delete(startOffset);
+        return EMPTY;
+      }
+      const next = this.segments.higher(segment.baseOffset);
+      if (next === undefined) return EMPTY;
+      segment = next;
+      position = 0;
+    }
+  }
+
+  /**
+   * As {@link load}, from one segment. `undefined` if the segment has no batch at or behind `startOffset`; an empty
+   * buffer if the segment was truncated or replaced since the read was planned.
+   */
+  private async loadFrom(
+    segment: LogSegment,
+    firstPosition: number,
+    startOffset: Offset,
+    maxBytes: number,
+    maxOffset: Offset,
+    minOneMessage: boolean,
+  ): Promise<Buffer | undefined> {
+    let position = firstPosition;
+    const hint = this.hints.get(startOffset);
+    const isHinted = hint?.segment === segment && hint.position === firstPosition;
+    // Without a hint the position comes from an index entry, and the batch starts up to one index interval later.
+    let wanted = Math.max(maxBytes, minOneMessage ? 1 : 0) + (isHinted ? 0 : INDEX_SLACK_BYTES);
+    // The lowest base offset that the next batch may have.
+    let expected = isHinted ? startOffset : segment.baseOffset;
+    let skipped: RecordBatch | undefined;
+    for (;;) {
+      const end = segment.writtenBytes;
+      const size = Math.min(wanted, end - position);
+      if (size <= 0) return undefined;
+      if (segment.replaced) return EMPTY;
+      const { truncations } = segment;
+      const bytes = await this.readBytes(segment, position, size);
+      if (segment.truncations !== truncations) return EMPTY;
+      let from: number | undefined;
+      let to = 0;
+      let at = 0;
+      try {
+        for (const batch of batchesOf(bytes)) {
+          at = batch.end;
+          if (from === undefined && batch.lastOffset < startOffset) {
+            this.check(batch, segment, expected);
+            expected = batch.nextOffset;
+            skipped = batch;
+            continue;
+          }
+          const isFirst = from === undefined;
+          if (isFirst && batch.baseOffset > startOffset) this.checkSkipped(skipped, segment);
+          from ??= batch.position;
+          if (batch.lastOffset >= maxOffset) return this.finish(segment, position, bytes, from, to, expected);
+          if (batch.end - from > maxBytes && !(isFirst && minOneMessage)) {
+            return this.finish(segment, position, bytes, from, to, expected);
+          }
+          this.check(batch, segment, expected);
+          to = batch.end;
+          expected = batch.nextOffset;
+        }
+      } catch (error) {
+        // Return the good batches before the damage. The next read starts at the damage and reports it.
+        if (from !== undefined && to > 0) return this.finish(segment, position, bytes, from, to, expected);
+        if (!(error instanceof MalformedError)) throw error;
+        if (!this.isAtNextSegment(segment, expected)) {
+          throw this.corrupt(segment, position + at, error.message);
+        }
+        this.logDamagedEnd(segment, position + at, expected);
+        this.checkSkipped(skipped, segment);
+        return undefined;
+      }
+      if (from !== undefined) return this.finish(segment, position, bytes, from, to, expected);
+      if (bytes.length < size) throw this.corrupt(segment, position, 'the file is shorter than it was');
+      const more = this.sizeOfBatchAt(segment, bytes, at, position, expected);
+      if (more === undefined) {
+        this.checkSkipped(skipped, segment);
+        return undefined;
+      }
+      // The buffer ends inside a batch that the read needs: read again from the start of that batch.
+      position += at;
+      wanted = Math.max(wanted, more);
+    }
+  }
+
+  /**
+   * The number of bytes to read for the batch that starts at `at` and continues past the end of `bytes`; `undefined` at
+   * the end of the segment. A closed segment may end in a partial batch or in stray bytes: as in Apache Kafka, the read
+   * then continues with the next segment. With `verifyChecksumsOnRead` it continues only if no record is missing in
+   * between.
+   */
+  private sizeOfBatchAt(
+    segment: LogSegment,
+    bytes: Buffer,
+    at: number,
+    position: number,
+    expected: Offset,
+  ): number | undefined {
+    const left = segment.writtenBytes - position - at;
+    if (left <= 0) return undefined;
+    if (left >= HEADER_SIZE_UP_TO_MAGIC) {
+      if (bytes.length - at < HEADER_SIZE_UP_TO_MAGIC) return INDEX_SLACK_BYTES;
+      const size = bytes.readInt32BE(at + BATCH_LENGTH_POSITION) + LOG_OVERHEAD;
+      if (size <= left) return size;
+    }
+    const mayGoOn = !this.environment.verifyChecksumsOnRead || this.isAtNextSegment(segment, expected);
+    if (!mayGoOn || segment === this.segments.active || this.hasBatchesBehind(segment, position + at)) {
+      throw this.corrupt(segment, position + at, 'a batch goes on past the end');
+    }
+    this.logDamagedEnd(segment, position + at, expected);
+    return undefined;
+  }
+
+  /** Whether the offset index has batches that start behind `position`: the damage is then not at the segment's end. */
+  private hasBatchesBehind(segment: LogSegment, position: number): boolean {
+    // Look up any offset, to have the index in memory.
+    this.directory.onDisk(() => segment.floorPosition(segment.baseOffset));
+    return segment.indexes.offsets.firstAtOrAfter(position + 1) !== undefined;
+  }
+
+  /** Whether the segment behind `segment` starts at or below `offset`, so that no record is missing in between. */
+  private isAtNextSegment(segment: LogSegment, offset: Offset): boolean {
+    const next = this.segments.higher(segment.baseOffset);
+    return next !== undefined && offset >= next.baseOffset;
+  }
+
+  private logDamagedEnd(segment: LogSegment, position: number, nextOffset: Offset): void {
+    this.environment.logger.error(
+      'a segment ends with an incomplete batch: the read continues in the next segment',
+      {
+        path: segment.log.path,
+        position,
+        bytes: segment.writtenBytes - position,
+        nextOffset,
+        nextSegment: this.segments.higher(segment.baseOffset)?.baseOffset,
+      },
+    );
+  }
+
+  /** The bytes of the batches in [`from`, `to`), after setting a hint for the read that continues at `nextOffset`. */
+  private finish(
+    segment: LogSegment,
+    position: number,
+    bytes: Buffer,
+    from: number,
+    to: number,
+    nextOffset: Offset,
+  ): Buffer {
+    if (to <= from) return EMPTY;
+    if (!segment.deleted && position + to < segment.writtenBytes) {
+      this.hints.delete(nextOffset);
+      this.hints.set(nextOffset, { segment, position: position + to });
+      if (this.hints.size > HINTS_MAX) {
+        for (const oldest of this.hints.keys()) {
+          this.hints.delete(oldest);
+          break;
+        }
+      }
+    }
+    return bytes.subarray(from, to);
+  }
+
+  private check(batch: RecordBatch, segment: LogSegment, expected: Offset): void {
+    if (batch.lastOffsetDelta < 0 || batch.baseOffset < expected) {
+      throw this.corrupt(segment, batch.position, `offset ${batch.baseOffset} is out of order`);
+    }
+    if (this.environment.verifyChecksumsOnRead && !batch.isValid()) {
+      throw this.corrupt(
+        segment,
+        batch.position,
+        `the batch at offset ${batch.baseOffset} has a wrong checksum`,
+      );
+    }
+  }
+
+  /**
+   * Throws CORRUPT_MESSAGE if `batch`, the last one below the start offset, has a wrong checksum. Called when no batch
+   * holds the start offset: either compaction removed it, or the header of `batch` is damaged and names too low a last
+   * offset. In the second case a consumer would skip records without noticing.
+   */
+  private checkSkipped(batch: RecordBatch | undefined, segment: LogSegment): void {
+    if (batch === undefined || batch.isValid()) return;
+    throw this.corrupt(
+      segment,
+      batch.position,
+      `the batch at offset ${batch.baseOffset} has a wrong checksum`,
+    );
+  }
+
+  private async readBytes(segment: LogSegment, position: number, size: number): Promise<Buffer> {
+    if (this.directory.isOffline)
+      throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `${this.directory.path} is offline`);
+    const target = memoryPool.take(size);
+    try {
+      const handle = segment.log.pin();
+      try {
+        const count = await DiskBytes.readUpToAsync(handle, target, size, position);
+        return count === size ? target : target.subarray(0, count);
+      } finally {
+        segment.log.unpin();
+      }
+    } catch (error) {
+      if (segment.deleted)
+        throw new KafkaError(Errors.OFFSET_OUT_OF_RANGE, 'the segment was deleted while it was read');
+      throw this.directory.storageError(error);
+    }
+  }
+
+  /** Logs the damage and returns the error for the reader. */
+  private corrupt(segment: LogSegment, position: number, reason: string): KafkaError {
+    this.environment.logger.error('a segment contains damaged data', {
+      path: segment.log.path,
+      position,
+      reason,
+    });
+    return new KafkaError(Errors.CORRUPT_MESSAGE, `a batch on disk is damaged: ${reason}`);
+  }
+}
+
+/** Whether the segment still exists and has room for a batch between the position and its end. */
+function canHoldBatch({ segment, position }: ReadHint): boolean {
+  return !segment.deleted && segment.writtenBytes - position >= RECORD_BATCH_OVERHEAD;
+}

@@ -1,0 +1,81 @@
+import { releaseMemory } from '../../base/counted-memory.ts';
+import type { Offset, ProducerId } from '../../base/int64.ts';
+
+/**
+ * Limits how far a read may go. `logEnd`: to the log end offset, for replicas; `highWatermark`: for consumers;
+ * `txnCommitted`: to the last stable offset, for consumers with read_committed.
+ */
+export type FetchIsolation = 'logEnd' | 'highWatermark' | 'txnCommitted';
+
+/** Consecutive whole batches of one log, in memory or still on disk. */
+export interface FetchSlice {
+  /**
+   * The size in bytes if the batches are in memory; else an upper bound, unless the first batch is larger than
+   * requested.
+   */
+  readonly sizeInBytes: number;
+  /** Whether the batches are in memory, so that {@link load} returns a `Buffer`. */
+  readonly isLoaded: boolean;
+  /**
+   * Returns the batches, which must not be changed: a `Buffer` without a copy if they are in memory, else the promise
+   * of one read. It rejects with a `KafkaError` (CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR).
+   */
+  load(): Buffer | Promise<Buffer>;
+  /**
+   * Says that nobody reads the batches any more, so that their memory can be used again. Who does not know leaves the
+   * memory to the garbage collector.
+   */
+  release(): void;
+}
+
+/** Batches in memory. The slice has a use of that memory (`counted-memory.ts`). */
+export class LoadedSlice implements FetchSlice {
+  private readonly records: Buffer;
+  private isReleased = false;
+
+  constructor(records: Buffer) {
+    this.records = records;
+  }
+
+  get sizeInBytes(): number {
+    return this.records.length;
+  }
+
+  get isLoaded(): boolean {
+    return true;
+  }
+
+  load(): Buffer {
+    return this.records;
+  }
+
+  release(): void {
+    if (this.isReleased) return;
+    this.isReleased = true;
+    releaseMemory(this.records);
+  }
+}
+
+/** An aborted transaction, as returned to consumers with read_committed. */
+export interface AbortedTransaction {
+  readonly producerId: ProducerId;
+  readonly firstOffset: Offset;
+}
+
+/** The position of an offset in the log. Two of them give the number of bytes that a fetch could return. */
+export interface LogOffsetMetadata {
+  readonly offset: Offset;
+  readonly segmentBaseOffset: Offset;
+  /** The position in bytes of the offset's batch, or somewhat before it. */
+  readonly relativePositionInSegment: number;
+}
+
+/** The result of {@link UnifiedLog.read}. */
+export interface FetchDataInfo {
+  readonly fetchOffset: LogOffsetMetadata;
+  readonly slices: readonly FetchSlice[];
+  /** The sum of the sizes of all slices. */
+  readonly sizeInBytes: number;
+  /** Only with `txnCommitted`. May include transactions without any of the returned records. */
+  readonly abortedTransactions: readonly AbortedTransaction[] | undefined;
+}

@@ -1,0 +1,270 @@
+import { retainMemory } from '../../base/counted-memory.ts';
+import { min64, type Offset } from '../../base/int64.ts';
+import { Errors, KafkaError } from '../../protocol/errors.ts';
+import { RecordBatch } from '../../record/record-batch.ts';
+import type { LogDirectoryState, LogEnvironment } from '../log-environment.ts';
+import type { LogSegment } from '../segment/log-segment.ts';
+import type { LogSegments } from '../segment/log-segments.ts';
+import { DiskReader } from './disk-reader.ts';
+import { type FetchSlice, LoadedSlice, type LogOffsetMetadata } from './fetch-data-info.ts';
+import type { TailCacheOfLog } from './tail-cache.ts';
+
+export interface ReadPlan {
+  readonly fetchOffset: LogOffsetMetadata;
+  readonly slices: readonly FetchSlice[];
+  readonly sizeInBytes: number;
+  /** An offset above all records of the slices. Without `isBounded` it may simply be the `maxOffset` of the plan. */
+  readonly upperBound: Offset;
+}
+
+/** Plans the reads of one log: from the tail cache if it holds the start offset, else one read from disk. */
+export class LogReader {
+  private readonly directory: LogDirectoryState;
+  private readonly segments: LogSegments;
+  private readonly tail: TailCacheOfLog;
+  private readonly disk: DiskReader;
+
+  constructor(
+    environment: LogEnvironment,
+    directory: LogDirectoryState,
+    segments: LogSegments,
+    tail: TailCacheOfLog,
+  ) {
+    this.directory = directory;
+    this.segments = segments;
+    this.tail = tail;
+    this.disk = new DiskReader(environment, directory, segments);
+  }
+
+  /** Forgets where earlier reads ended. To be called when the log was changed other than by an append. */
+  forgetPlaces(): void {
+    this.disk.forgetHints();
+  }
+
+  /**
+   * Plans to read the batches from the one that holds `startOffset` up to the first that ends at `maxOffset` or above
+   * (not included). With `isBounded`, for readers of committed transactions, no slice reads past `upperBound`.
+   */
+  plan(
+    startOffset: Offset,
+    maxBytes: number,
+    maxOffset: Offset,
+    minOneMessage: boolean,
+    isBounded: boolean,
+  ): ReadPlan {
+    return (
+      this.planCached(startOffset, maxBytes, maxOffset, minOneMessage) ??
+      this.planCold(startOffset, maxBytes, maxOffset, minOneMessage, isBounded)
+    );
+  }
+
+  /** The position of `offset` in its segment: exact if the tail cache holds the batch, else that of an index entry. */
+  offsetMetadata(offset: Offset, logEndOffset: Offset): LogOffsetMetadata {
+    const { active } = this.segments;
+    if (offset >= logEndOffset) {
+      return { offset, segmentBaseOffset: active.baseOffset, relativePositionInSegment: active.writtenBytes };
+    }
+    const entry = this.tail.at(this.tail.find(offset));
+    if (entry !== undefined) {
+      return {
+        offset,
+        segmentBaseOffset: entry.segment.baseOffset,
+        relativePositionInSegment: entry.position,
+      };
+    }
+    const segment = this.segments.floor(offset) ?? active;
+    const position = segment.writtenBytes === 0 ? 0 : this.floorPosition(segment, offset);
+    return { offset, segmentBaseOffset: segment.baseOffset, relativePositionInSegment: position };
+  }
+
+  private planCached(
+    startOffset: Offset,
+    maxBytes: number,
+    maxOffset: Offset,
+    minOneMessage: boolean,
+  ): ReadPlan | undefined {
+    const { tail } = this;
+    let slot = tail.find(startOffset);
+    if (slot < 0) return undefined;
+    let entry = tail.at(slot)!;
+    const skipped = skipBelow(entry.records, startOffset);
+    const fetchOffset = {
+      offset: startOffset,
+      segmentBaseOffset: entry.segment.baseOffset,
+      relativePositionInSegment: entry.position + skipped,
+    };
+    const slices: FetchSlice[] = [];
+    let from = skipped;
+    let taken = 0;
+    let upperBound = startOffset;
+    for (;;) {
+      const { records } = entry;
+      let end = records.length;
+      if (entry.nextOffset > maxOffset || taken + end - from > maxBytes) {
+        end = cutAt(records, from, maxBytes - taken, maxOffset, minOneMessage && taken === 0);
+      }
+      if (end > from) {
+        retainMemory(records);
+        slices.push(
+          new LoadedSlice(from === 0 && end === records.length ? records : records.subarray(from, end)),
+        );
+        taken += end - from;
+        upperBound = end === records.length ? entry.nextOffset : min64(entry.nextOffset, maxOffset);
+      }
+      if (end < records.length) break;
+      const next = tail.at(++slot);
+      if (next === undefined) break;
+      entry = next;
+      from = 0;
+    }
+    return { fetchOffset, slices, sizeInBytes: taken, upperBound };
+  }
+
+  private planCold(
+    startOffset: Offset,
+    maxBytes: number,
+    maxOffset: Offset,
+    minOneMessage: boolean,
+    isBounded: boolean,
+  ): ReadPlan {
+    const hinted = this.disk.hintFor(startOffset);
+    let segment = hinted?.segment ?? this.segments.floor(startOffset);
+    if (segment === undefined)
+      throw new KafkaError(Errors.OFFSET_OUT_OF_RANGE, `no segment holds offset ${startOffset}`);
+    let position =
+      hinted?.position ?? (segment.writtenBytes === 0 ? 0 : this.floorPosition(segment, startOffset));
+    // If no batch at the end of the segment holds the offset (after compaction, for example), start in the next one.
+    while (
+      position >= segment.writtenBytes ||
+      (hinted === undefined && this.endsBelow(segment, startOffset))
+    ) {
+      const next = this.segments.higher(segment.baseOffset);
+      if (next === undefined) break;
+      segment = next;
+      position = 0;
+    }
+    const fetchOffset = {
+      offset: startOffset,
+      segmentBaseOffset: segment.baseOffset,
+      relativePositionInSegment: position,
+    };
+    const sizeInBytes = Math.min(maxBytes, segment.writtenBytes - position);
+    if (sizeInBytes <= 0 && !minOneMessage)
+      return { fetchOffset, slices: [], sizeInBytes: 0, upperBound: startOffset };
+    // With a hint, `position` is exact. Without one it comes from an index entry, somewhat before the batch.
+    let upperBound = maxOffset;
+    if (isBounded) {
+      upperBound =
+        hinted !== undefined
+          ? this.upperBound(segment, position + sizeInBytes, maxOffset)
+          : this.upperBoundFrom(segment, startOffset, maxBytes, maxOffset);
+    }
+    const staysInSegment = isBounded && hinted !== undefined;
+    const slice = new ColdSlice(sizeInBytes, () =>
+      this.disk.load(segment, position, startOffset, maxBytes, maxOffset, minOneMessage, staysInSegment),
+    );
+    return { fetchOffset, slices: [slice], sizeInBytes, upperBound };
+  }
+
+  private floorPosition(segment: LogSegment, offset: Offset): number {
+    try {
+      return segment.floorPosition(offset);
+    } catch (error) {
+      throw this.directory.storageError(error);
+    }
+  }
+
+  /** An offset above all records of the batches that start before `position`; at most `maxOffset`. */
+  private upperBound(segment: LogSegment, position: number, maxOffset: Offset): Offset {
+    const next = this.segments.higher(segment.baseOffset)?.baseOffset ?? maxOffset;
+    const { offsets } = segment.indexes;
+    const entry = offsets.index.isLoaded ? offsets.firstAtOrAfter(position) : undefined;
+    return min64(maxOffset, entry?.offset ?? next);
+  }
+
+  /** Whether `segment` is closed and all its records are below `offset`. */
+  private endsBelow(segment: LogSegment, offset: Offset): boolean {
+    if (segment === this.segments.active || segment.baseOffset > offset) return false;
+    if (segment.indexes.offsets.firstAbove(offset) !== undefined) return false;
+    // The end offset is unknown if the end is damaged. The read itself then finds out whether the offset is there.
+    const end = this.endOffset(segment);
+    return end !== undefined && end <= offset;
+  }
+
+  private endOffset(segment: LogSegment): Offset | undefined {
+    try {
+      return segment.endOffset();
+    } catch (error) {
+      throw this.directory.storageError(error);
+    }
+  }
+
+  /** An offset above all records that a read of `maxBytes` (at least one batch) from `startOffset` on can return. */
+  private upperBoundFrom(
+    segment: LogSegment,
+    startOffset: Offset,
+    maxBytes: number,
+    maxOffset: Offset,
+  ): Offset {
+    const { offsets } = segment.indexes;
+    const start = offsets.index.isLoaded ? offsets.firstAbove(startOffset) : undefined;
+    if (start !== undefined)
+      return this.upperBound(segment, start.position + Math.max(maxBytes, 1), maxOffset);
+    // If the end of a closed segment is damaged, the read may continue in the next segments.
+    const mayGoOn = segment !== this.segments.active && this.endOffset(segment) === undefined;
+    return mayGoOn ? maxOffset : this.upperBound(segment, segment.writtenBytes, maxOffset);
+  }
+}
+
+/** Batches that are still on disk. */
+class ColdSlice implements FetchSlice {
+  readonly sizeInBytes: number;
+  private readonly read: () => Promise<Buffer>;
+
+  constructor(sizeInBytes: number, read: () => Promise<Buffer>) {
+    this.sizeInBytes = sizeInBytes;
+    this.read = read;
+  }
+
+  get isLoaded(): boolean {
+    return false;
+  }
+
+  load(): Promise<Buffer> {
+    return this.read();
+  }
+
+  release(): void {}
+}
+
+/** The position in `records` of the first batch whose last offset is >= `offset`. */
+function skipBelow(records: Buffer, offset: Offset): number {
+  let at = 0;
+  while (at < records.length) {
+    const batch = new RecordBatch(records, at);
+    if (batch.lastOffset >= offset) return at;
+    at = batch.end;
+  }
+  return at;
+}
+
+/**
+ * The end position of the batches of `records` from `from` on that fit into `maxBytes` and whose last offset is below
+ * `maxOffset`. With `firstWhole` the first batch may be larger than `maxBytes`.
+ */
+function cutAt(
+  records: Buffer,
+  from: number,
+  maxBytes: number,
+  maxOffset: Offset,
+  firstWhole: boolean,
+): number {
+  let end = from;
+  while (end < records.length) {
+    const batch = new RecordBatch(records, end);
+    if (batch.lastOffset >= maxOffset) return end;
+    if (batch.end - from > maxBytes && !(firstWhole && end === from)) return end;
+    end = batch.end;
+  }
+  return end;
+}

@@ -1,0 +1,146 @@
+import { invariant } from '../../base/assert.ts';
+import type { Disk, DiskFile } from '../../runtime/runtime.ts';
+
+/**
+ * Keeps at most `maxOpenFiles` files of all logs open, so that a broker with 10,000 partitions runs with `ulimit -n
+ * 1024`. Files are opened when they are used. The ones that were not used lately are closed first (second-chance
+ * algorithm).
+ */
+export class FileHandleCache {
+  readonly disk: Disk;
+  private readonly maxOpenFiles: number;
+  private readonly open: LogFile[] = [];
+  private hand = 0;
+
+  constructor(disk: Disk, maxOpenFiles: number) {
+    this.disk = disk;
+    this.maxOpenFiles = Math.max(1, maxOpenFiles);
+  }
+
+  get openFiles(): number {
+    return this.open.length;
+  }
+
+  /** For {@link LogFile}: counts a file that was opened, and closes another one if there are too many. */
+  add(file: LogFile): void {
+    // Files with running I/O cannot be closed. Two rounds over all files find a closable one if there is any.
+    for (let steps = this.open.length * 2; this.open.length >= this.maxOpenFiles && steps > 0; steps--) {
+      if (this.hand >= this.open.length) this.hand = 0;
+      const candidate = this.open[this.hand]!;
+      if (candidate.usedLately) {
+        candidate.usedLately = false;
+        this.hand++;
+      } else if (candidate.pinned) {
+        this.hand++;
+      } else {
+        candidate.close();
+      }
+    }
+    this.open.push(file);
+  }
+
+  /** For {@link LogFile}: stops counting a file that was closed. */
+  remove(file: LogFile): void {
+    const index = this.open.indexOf(file);
+    if (index < 0) return;
+    const last = this.open.pop()!;
+    if (index < this.open.length) this.open[index] = last;
+  }
+}
+
+/** A file of a log. {@link FileHandleCache} decides whether it is open. */
+export class LogFile {
+  usedLately = false;
+  private readonly handles: FileHandleCache;
+  private pathNow: string;
+  private existsNow: boolean;
+  private handle: DiskFile | undefined;
+  private pins = 0;
+  private closeWhenUnpinned = false;
+
+  /** `exists`: whether the file is on disk. If not, it is created when it is first opened. */
+  constructor(handles: FileHandleCache, path: string, exists: boolean) {
+    this.handles = handles;
+    this.pathNow = path;
+    this.existsNow = exists;
+  }
+
+  get path(): string {
+    return this.pathNow;
+  }
+
+  get exists(): boolean {
+    return this.existsNow;
+  }
+
+  get pinned(): boolean {
+    return this.pins > 0;
+  }
+
+  /**
+   * Returns the handle for use in this turn of the event loop only. Throws `DiskError`, with ENOENT if the file was
+   * removed.
+   */
+  open(): DiskFile {
+    this.usedLately = true;
+    if (this.handle !== undefined) return this.handle;
+    this.handles.add(this);
+    try {
+      this.handle = this.handles.disk.openSync(this.pathNow, this.existsNow ? 'existing' : 'write');
+    } catch (error) {
+      this.handles.remove(this);
+      throw error;
+    }
+    this.existsNow = true;
+    return this.handle;
+  }
+
+  /** Returns the handle for asynchronous I/O. It stays open until {@link unpin}. */
+  pin(): DiskFile {
+    const handle = this.open();
+    this.pins++;
+    return handle;
+  }
+
+  unpin(): void {
+    invariant(this.pins > 0, 'handle pins', `${this.pathNow} is not pinned`);
+    this.pins--;
+    if (this.pins === 0 && this.closeWhenUnpinned) this.close();
+  }
+
+  close(): void {
+    if (this.pins > 0) {
+      this.closeWhenUnpinned = true;
+      return;
+    }
+    this.closeWhenUnpinned = false;
+    if (this.handle === undefined) return;
+    const { handle } = this;
+    this.handle = undefined;
+    this.handles.remove(this);
+    handle.closeSync();
+  }
+
+  /** Renames the file. An open handle stays valid. */
+  rename(path: string): void {
+    if (this.existsNow) this.handles.disk.renameSync(this.pathNow, path);
+    this.pathNow = path;
+  }
+
+  /** Updates the path after the directory was renamed. */
+  relocate(path: string): void {
+    this.pathNow = path;
+  }
+
+  remove(): void {
+    this.close();
+    this.handles.disk.removeFileSync(this.pathNow);
+    this.existsNow = false;
+  }
+
+  removeAside(): Promise<void> {
+    this.close();
+    this.existsNow = false;
+    return this.handles.disk.removeTree(this.pathNow);
+  }
+}

@@ -1,0 +1,442 @@
+import { invariant } from '../../base/assert.ts';
+import { add64, diff64, type Offset, type Timestamp } from '../../base/int64.ts';
+import type { LogConfig } from '../../config/log-config.ts';
+import { BATCH_LENGTH_POSITION, LOG_OVERHEAD, RecordBatch } from '../../record/record-batch.ts';
+import type { Disk } from '../../runtime/runtime.ts';
+import { isConsistent, type ScanResult, scanSteps } from './batch-scanner.ts';
+import { DELETED_SUFFIX, LOG_SUFFIX, offsetPrefix } from '../log-file-names.ts';
+import { LogFile } from './file-handle-cache.ts';
+import { type ReadSteps, runNow } from './read-steps.ts';
+import { type IndexEnvironment, type IndexFilesOnDisk, SegmentIndexes } from './segment-indexes.ts';
+
+/** The largest offset, relative to the base offset, that fits into the 32 bits of an index entry. */
+export const MAX_RELATIVE_OFFSET = 0x7fff_ffff;
+
+/** Shared by the segments of all logs of a broker. */
+export interface SegmentEnvironment extends IndexEnvironment {
+  readonly disk: Disk;
+}
+
+/** The files of a segment that a listing of its directory shows. */
+export interface SegmentFiles extends IndexFilesOnDisk {
+  /** The size of the .log; 0 if it does not exist yet. */
+  readonly logBytes: number;
+  readonly hasLog: boolean;
+}
+
+export const NEW_SEGMENT_FILES: SegmentFiles = {
+  logBytes: 0,
+  hasLog: false,
+  hasOffsetIndex: false,
+  hasTimeIndex: false,
+  hasTransactionIndex: false,
+};
+
+/** The end of a segment, as read from its .log. */
+export interface SegmentEnd {
+  readonly nextOffset: Offset;
+  /** How the scan ended; `position` is the end of the last whole batch. */
+  readonly end: ScanResult;
+  /** The leader epoch of the last batch. */
+  readonly lastEpoch: number | undefined;
+}
+
+/**
+ * One segment of a log: a .log file with the batches from `baseOffset` on, and its indexes. A file is created when the
+ * first bytes are written to it.
+ *
+ * Appended batches are staged first: `stagedBytes` is the size of the .log once all pending writes are done,
+ * `writtenBytes` its size now. Only written batches can be read.
+ */
+export class LogSegment {
+  readonly baseOffset: Offset;
+  readonly log: LogFile;
+  readonly indexes: SegmentIndexes;
+  /** When this process created the segment; for an older one, when its .log was last modified. Wall clock, ms. */
+  readonly createdMs: number;
+  /** For a compacted segment: when its original was last written, since its own file is newer. Wall clock, ms. */
+  recordsWrittenMs: number | undefined;
+  readonly rollJitterMs: number;
+  stagedBytes: number;
+  writtenBytes: number;
+  /** The .log is known to be fsynced up to this position. */
+  syncedBytes: number;
+  /** The files have been renamed to `.deleted`, or removed. */
+  deleted = false;
+  /**
+   * A compacted segment has replaced this one. New reads must not use it, since files with its names may belong to the
+   * replacement. Reads that have begun continue with the open file.
+   */
+  replaced = false;
+  /**
+   * The number of truncations so far. If it changes during a read, the bytes read may include batches that were written
+   * after the truncation.
+   */
+  truncations = 0;
+
+  private readonly environment: SegmentEnvironment;
+  private firstBatchTimestampMs: Timestamp | undefined;
+  private knownEndOffset: Offset | undefined;
+
+  constructor(
+    environment: SegmentEnvironment,
+    directory: string,
+    baseOffset: Offset,
+    files: SegmentFiles,
+    createdMs: number,
+    rollJitterMs: number,
+  ) {
+    const prefix = `${directory}/${offsetPrefix(baseOffset)}`;
+    this.environment = environment;
+    this.baseOffset = baseOffset;
+    this.createdMs = createdMs;
+    this.rollJitterMs = rollJitterMs;
+    this.log = new LogFile(environment.handles, prefix + LOG_SUFFIX, files.hasLog);
+    this.stagedBytes = files.logBytes;
+    this.writtenBytes = files.logBytes;
+    this.syncedBytes = files.logBytes;
+    this.indexes = new SegmentIndexes(environment, prefix, files, this);
+  }
+
+  // Appending.
+
+  /** Whether `offset` fits into an index entry: see {@link MAX_RELATIVE_OFFSET}. */
+  canHold(offset: Offset): boolean {
+    const relative = diff64(offset, this.baseOffset);
+    return relative >= 0 && relative <= MAX_RELATIVE_OFFSET;
+  }
+
+  /**
+   * Whether a new segment must begin before an append of `bytes` that ends at `lastOffset` and has timestamps up to
+   * `maxTimestamp`.
+   */
+  shouldRoll(
+    config: LogConfig,
+    bytes: number,
+    lastOffset: Offset,
+    maxTimestamp: Timestamp,
+    nowMs: number,
+  ): boolean {
+    if (this.stagedBytes > config.segmentBytes - bytes) return true;
+    if (
+      this.stagedBytes > 0 &&
+      this.timeWaitedForRoll(nowMs, maxTimestamp) > maxSegmentMs(config) - this.rollJitterMs
+    )
+      return true;
+    if (!this.canHold(lastOffset)) return true;
+    if (this.stagedBytes === 0) return false;
+    this.indexes.prepareNow();
+    return this.indexes.isFull(config.maxIndexSize);
+  }
+
+  /**
+   * The age of the segment for `segment.ms`: by record timestamps if the first batch has one, else by the wall clock.
+   */
+  timeWaitedForRoll(nowMs: number, messageTimestamp: Timestamp): number {
+    const first = this.firstBatchTimestamp();
+    return first !== undefined && first >= 0 ? diff64(messageTimestamp, first) : nowMs - this.createdMs;
+  }
+
+  /** The highest timestamp of the first batch; `undefined` if the segment is empty. */
+  firstBatchTimestamp(): Timestamp | undefined {
+    if (this.firstBatchTimestampMs === undefined && this.writtenBytes > 0) {
+      this.scan(0, this.writtenBytes, batch => {
+        this.firstBatchTimestampMs = batch.maxTimestamp;
+        return false;
+      });
+    }
+    return this.firstBatchTimestampMs;
+  }
+
+  /** Reserves the next bytes of the .log for whole batches, and indexes them. Returns the position to write them to. */
+  stage(records: Buffer, indexIntervalBytes: number): number {
+    this.indexes.prepareNow();
+    this.knownEndOffset = undefined;
+    const start = this.stagedBytes;
+    for (let at = 0; at < records.length; ) {
+      const batch = new RecordBatch(records, at);
+      const size = records.readInt32BE(at + BATCH_LENGTH_POSITION) + LOG_OVERHEAD;
+      this.index(batch, start + at, size, indexIntervalBytes);
+      at += size;
+    }
+    this.stagedBytes = start + records.length;
+    return start;
+  }
+
+  /** Adds a batch to the indexes. */
+  private index(batch: RecordBatch, position: number, size: number, indexIntervalBytes: number): void {
+    if (position === 0) this.firstBatchTimestampMs = batch.maxTimestamp;
+    this.indexes.add(batch, position, size, indexIntervalBytes);
+  }
+
+  /** When records were last written to the segment. Wall clock, ms. */
+  get lastWrittenMs(): number {
+    if (this.recordsWrittenMs !== undefined) return this.recordsWrittenMs;
+    return this.environment.disk.statSync(this.log.path)?.modifiedMs ?? this.createdMs;
+  }
+
+  // Reading.
+
+  /** Passes the batches between two positions to `visit` until it returns `false`. */
+  scan(from: number, to: number, visit: (batch: RecordBatch, position: number) => boolean): ScanResult {
+    return runNow(this.scanSteps(from, to, visit));
+  }
+
+  /** As {@link scan}, with a pause at each read. The file stays open until the end, even if the segment is removed. */
+  *scanSteps(
+    from: number,
+    to: number,
+    visit: (batch: RecordBatch, position: number) => boolean,
+  ): ReadSteps<ScanResult> {
+    if (from >= to) return { outcome: 'end', position: from };
+    const handle = this.log.pin();
+    try {
+      return yield* scanSteps(handle, from, to, visit);
+    } finally {
+      this.log.unpin();
+    }
+  }
+
+  /**
+   * A position at or before the batch that holds `offset`, from the offset index. The start of the segment while the
+   * indexes are being rebuilt.
+   */
+  floorPosition(offset: Offset): number {
+    return this.indexes.prepare() ? (this.indexes.offsets.lookup(offset)?.position ?? 0) : 0;
+  }
+
+  /** The position of the first batch whose last offset is >= `offset`; the end of the .log if there is none. */
+  positionOf(offset: Offset): number {
+    return this.scan(this.floorPosition(offset), this.writtenBytes, batch => batch.lastOffset < offset)
+      .position;
+  }
+
+  /** Reads the end of the segment, up to the first batch that `isSound` rejects. */
+  readNextOffset(isSound: (batch: RecordBatch) => boolean = isConsistent): SegmentEnd {
+    return runNow(this.nextOffsetSteps(isSound));
+  }
+
+  /** As {@link readNextOffset}, with a pause at each read. */
+  *nextOffsetSteps(isSound: (batch: RecordBatch) => boolean = isConsistent): ReadSteps<SegmentEnd> {
+    let nextOffset: Offset = this.baseOffset;
+    let lastEpoch: number | undefined;
+    const visit = (batch: RecordBatch): boolean => {
+      if (!isSound(batch)) return false;
+      nextOffset = batch.nextOffset;
+      lastEpoch = batch.partitionLeaderEpoch;
+      return true;
+    };
+    // Reading a short segment from its start is cheaper than reading its index files.
+    let from = 0;
+    if (this.writtenBytes > SHORT_SEGMENT_BYTES) {
+      yield* this.indexes.prepareSteps();
+      from = this.floorPosition(MAX_OFFSET);
+    }
+    const end = yield* this.scanSteps(from, this.writtenBytes, visit);
+    return { end, nextOffset, lastEpoch };
+  }
+
+  /**
+   * The offset after the last record, read from the .log once and then remembered. `undefined` if the end of the
+   * segment is damaged, and while the indexes are being rebuilt.
+   */
+  endOffset(): Offset | undefined {
+    if (this.knownEndOffset !== undefined) return this.knownEndOffset;
+    if (!this.indexes.prepare()) return undefined;
+    let expected = this.baseOffset;
+    const { nextOffset, end } = this.readNextOffset(batch => {
+      if (batch.baseOffset < expected || !batch.isValid()) return false;
+      expected = batch.nextOffset;
+      return true;
+    });
+    if (end.outcome === 'end') this.knownEndOffset = nextOffset;
+    return this.knownEndOffset;
+  }
+
+  // Changing.
+
+  /**
+   * Reads and checks all batches, rebuilds the indexes, and cuts the .log after the last valid batch. Each valid batch
+   * is passed to `take`. Returns the number of bytes cut. Only for a log that is still being opened.
+   */
+  *recover(indexIntervalBytes: number, take: (batch: RecordBatch) => void): ReadSteps<number> {
+    this.indexes.reset();
+    this.firstBatchTimestampMs = undefined;
+    let previous: Offset = add64(this.baseOffset, -1);
+    const { position: validBytes } = yield* this.scanSteps(0, this.writtenBytes, (batch, position) => {
+      const { baseOffset, lastOffset } = batch;
+      if (!isConsistent(batch) || baseOffset <= previous || !this.canHold(lastOffset) || !batch.isValid())
+        return false;
+      previous = lastOffset;
+      this.index(batch, position, batch.sizeInBytes, indexIntervalBytes);
+      take(batch);
+      return true;
+    });
+    const truncated = this.writtenBytes - validBytes;
+    if (truncated > 0) {
+      this.log.open().truncateSync(validBytes);
+      this.stagedBytes = validBytes;
+      this.writtenBytes = validBytes;
+    }
+    this.syncedBytes = 0;
+    if (validBytes > 0 || this.indexes.offsets.index.file.exists) {
+      this.indexes.addMaxTimestamp();
+      this.indexes.persist();
+    }
+    return truncated;
+  }
+
+  /**
+   * Removes the batches that hold or follow `offset`. Returns the number of bytes removed. With `cutsFile` false the
+   * .log keeps its length until {@link cutFile}.
+   */
+  truncateTo(offset: Offset, cutsFile = true): number {
+    invariant(this.stagedBytes === this.writtenBytes, 'truncate', () => `${this.log.path} has staged bytes`);
+    this.indexes.prepareNow();
+    const position = this.positionOf(offset);
+    const truncated = this.writtenBytes - position;
+    if (truncated === 0) return 0;
+    this.truncations++;
+    this.indexes.truncateTo(offset);
+    if (cutsFile) {
+      const file = this.log.open();
+      file.truncateSync(position);
+      // fsync now: a power failure could restore the old length, with batches that the leader does not have. If the
+      // recovery point were past them by then, recovery would not check them.
+      file.syncSync();
+    }
+    this.syncedBytes = Math.min(this.syncedBytes, position);
+    this.endAt(position);
+    return truncated;
+  }
+
+  /**
+   * Drops the batches from `offset` on, which were staged but not written completely. Cuts the .log after the last
+   * batch that was.
+   */
+  dropStaged(offset: Offset): void {
+    this.truncations++;
+    this.indexes.prepareNow();
+    this.indexes.truncateTo(offset);
+    if (this.log.exists) this.log.open().truncateSync(this.writtenBytes);
+    this.endAt(this.writtenBytes);
+  }
+
+  /** Sets the end of the .log to `position`, after the index entries behind it were removed. */
+  private endAt(position: number): void {
+    this.knownEndOffset = undefined;
+    this.stagedBytes = position;
+    this.writtenBytes = position;
+    if (position === 0) this.firstBatchTimestampMs = undefined;
+    this.indexes.endAt(position);
+  }
+
+  // Files.
+
+  private get files(): LogFile[] {
+    return [this.log, ...this.indexes.files];
+  }
+
+  /** The paths of all files that the segment can have. */
+  get paths(): string[] {
+    return this.files.map(file => file.path);
+  }
+
+  /** The paths of the files that exist. */
+  get existingPaths(): string[] {
+    return this.files.filter(file => file.exists).map(file => file.path);
+  }
+
+  get needsSync(): boolean {
+    return this.log.exists && this.syncedBytes < this.writtenBytes;
+  }
+
+  /**
+   * Writes the indexes and fsyncs the .log, at least up to the bytes written before the call. {@link
+   * SegmentIndexes.sync} says which indexes are fsynced.
+   */
+  async flush(): Promise<void> {
+    const target = this.writtenBytes;
+    this.indexes.persist();
+    // Start all fsyncs at once, so that every file is open before the segment can be removed.
+    await Promise.all([this.needsSync ? this.syncLog(target) : undefined, this.indexes.sync()]);
+  }
+
+  /** Cuts the .log to `writtenBytes`, and fsyncs it off the event loop. No append may be pending. */
+  async cutFile(): Promise<void> {
+    if (!this.log.exists) return;
+    const handle = this.log.pin();
+    try {
+      handle.truncateSync(this.writtenBytes);
+      await handle.sync();
+    } finally {
+      this.log.unpin();
+    }
+  }
+
+  /** As {@link flush}, on the event loop. */
+  flushSync(): void {
+    this.indexes.persist();
+    if (this.needsSync) {
+      this.log.open().syncSync();
+      this.syncedBytes = this.writtenBytes;
+    }
+    this.indexes.syncSync();
+  }
+
+  /** Updates the paths of the files after their directory was renamed. */
+  relocate(directory: string): void {
+    for (const file of this.files) file.relocate(directory + file.path.slice(file.path.lastIndexOf('/')));
+  }
+
+  /** fsyncs the .log, whose first `bytes` were written before the call. */
+  async syncLog(bytes: number): Promise<void> {
+    const handle = this.log.pin();
+    try {
+      await handle.sync();
+    } finally {
+      this.log.unpin();
+    }
+    this.syncedBytes = Math.max(this.syncedBytes, Math.min(bytes, this.writtenBytes));
+  }
+
+  closeFiles(): void {
+    for (const file of this.files) file.close();
+    this.indexes.forget();
+  }
+
+  /** Renames the files to `.deleted`. If the process ends before they are removed, the next start removes them. */
+  markDeleted(): void {
+    this.deleted = true;
+    this.indexes.forget();
+    // Also change the path of a file that does not exist: the replacing segment may create one with the old name.
+    for (const file of this.files) file.rename(file.path + DELETED_SUFFIX);
+  }
+
+  removeFiles(): void {
+    this.deleted = true;
+    this.indexes.forget();
+    for (const file of this.files) file.remove();
+  }
+
+  /** As {@link removeFiles}, off the event loop: removing a file of 1 GiB takes 0.1 s or more. */
+  async removeFilesAside(): Promise<void> {
+    this.deleted = true;
+    this.indexes.forget();
+    for (const file of this.files) await file.removeAside();
+  }
+}
+
+/**
+ * The time after which a segment is closed: `segment.ms`, or less in a compacted topic. The active segment is never
+ * compacted, so it must be closed within `max.compaction.lag.ms`.
+ */
+export function maxSegmentMs(config: LogConfig): number {
+  return config.cleanupPolicy.has('compact')
+    ? Math.min(config.segmentMs, config.maxCompactionLagMs)
+    : config.segmentMs;
+}
+
+const MAX_OFFSET: Offset = (1n << 63n) - 1n;
+/** To find the end of a segment up to this size, it is read from its start, without its indexes. */
+export const SHORT_SEGMENT_BYTES = 64 * 1024;

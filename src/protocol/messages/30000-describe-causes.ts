@@ -1,0 +1,47 @@
+import { array, f, message, struct, type Infer } from '../schema.ts';
+
+/**
+ * An API of our own, by which `odradek why` reads the journal of causes of a broker. Its key is far above those of Apache
+ * Kafka. ApiVersions names it only to clients that call themselves `odradek`: some others fail on a key that they do not
+ * know.
+ */
+export const DescribeCausesRequest = message(
+  'DescribeCausesRequest',
+  { kind: 'request', apiKey: 30_000, versions: '0', flexible: '0+', listeners: ['broker'] },
+  {
+    /** `topic`, `group`, `quota` or `broker`. */
+    subjectType: f('string', '0+'),
+    /** Null for all of the type. */
+    subjectName: f('string', '0+', { nullable: '0+', default: null }),
+  },
+);
+export type DescribeCausesRequest = Infer<typeof DescribeCausesRequest>;
+
+export const DescribeCausesResponse = message(
+  'DescribeCausesResponse',
+  { kind: 'response', apiKey: 30_000, versions: '0', flexible: '0+' },
+  {
+    throttleTimeMs: f('int32', '0+'),
+    errorCode: f('int16', '0+'),
+    errorMessage: f('string', '0+', { nullable: '0+', default: null }),
+    /** What the clock of the broker says, ms since the epoch. */
+    brokerTimestamp: f('int64', '0+'),
+    /** When the journal begins: the start of the broker, ms since the epoch. */
+    sinceTimestamp: f('int64', '0+'),
+    causes: f(
+      array(
+        struct('Cause', {
+          subjectName: f('string', '0+'),
+          timestamp: f('int64', '0+'),
+          message: f('string', '0+'),
+          details: f(
+            array(struct('CauseDetail', { name: f('string', '0+'), value: f('string', '0+') })),
+            '0+',
+          ),
+        }),
+      ),
+      '0+',
+    ),
+  },
+);
+export type DescribeCausesResponse = Infer<typeof DescribeCausesResponse>;

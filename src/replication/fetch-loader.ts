@@ -1,0 +1,152 @@
+import { type FetchDataInfo, LoadedSlice } from '../log/read/fetch-data-info.ts';
+import { Errors, errorCodeOf } from '../protocol/errors.ts';
+import type { Timers } from '../runtime/runtime.ts';
+import type { FetchRead } from './delayed-fetch.ts';
+import type { FetchPartitionResult } from './fetch-params.ts';
+import type { FetchTarget, TargetRead } from './fetch-target.ts';
+
+/** How long an answer waits for the disk when it can leave partitions out, ms. */
+const PATIENCE_MS = 100;
+/** How long records are kept that came too late for an answer, ms. */
+const KEEP_LATE_MS = 10_000;
+
+export interface FetchLoaderOptions {
+  readonly timers: Timers;
+  /** Partitions may be left out of the answer, and their targets are those of the next fetch. */
+  readonly isSession: boolean;
+  /** Of the whole answer. */
+  readonly maxBytes: number;
+  /** What the fetch asks for and what may have records. */
+  readonly due: () => readonly FetchTarget[];
+  /** Reads these targets, where an answer has `sizeInBytes` already. */
+  readonly readMore: (targets: readonly FetchTarget[], sizeInBytes: number) => FetchRead;
+  /** Nobody waits for the answer any more. */
+  readonly isOver: () => boolean;
+}
+
+/**
+ * Reads from disk what a fetch has found there. How much a partition gives is only known then: it may have no batch
+ * that fits, or a damaged one. Where less than half of the answer is filled by that, other partitions get the room;
+ * where there is nothing at all, each in its turn may exceed its limit by its first batch.
+ *
+ * A session does not wait for a slow disk: what is late is left out, wakes the fetch that waits then, and goes into its
+ * answer.
+ */
+export async function loadFetch(first: FetchRead, options: FetchLoaderOptions): Promise<FetchRead> {
+  const { timers, isSession, maxBytes, due, readMore, isOver } = options;
+  const answer = new Map<FetchTarget, TargetRead>();
+  /** Those that have given what they can. */
+  const settled = new Set<FetchTarget>();
+  /** Those that were read, and had no batch that fits. */
+  const tried = new Set<FetchTarget>();
+  let sizeInBytes = 0;
+  let mustAnswer = false;
+  for (let pass = first; ; ) {
+    const loads = pass.reads.map(read => loadTarget(read, isSession));
+    const mayBeLate = isSession && pass.isCold;
+    const loaded = mayBeLate ? await inTime(loads, timers) : await Promise.all(loads);
+    const isFirst = sizeInBytes === 0;
+    mustAnswer ||= pass.mustAnswer;
+    for (const [index, read] of loaded.entries()) {
+      if (read === undefined) {
+        const { target } = pass.reads[index]!;
+        settled.add(target);
+        keepLate(target, timers);
+        continue;
+      }
+      const { target, result } = read;
+      target.pendingLoad = undefined;
+      answer.set(target, read);
+      sizeInBytes += result.data?.sizeInBytes ?? 0;
+      mustAnswer ||= result.errorCode !== Errors.NONE;
+      if (!mayHaveMore(result)) settled.add(target);
+    }
+    const planned = pass.reads.filter(({ result }) => (result.data?.sizeInBytes ?? 0) > 0);
+    if (isFirst && sizeInBytes === 0 && planned.length > 0) {
+      // The first one could have exceeded the limit. It is asked twice, since its log may just have changed.
+      const { target } = planned[0]!;
+      if (tried.has(target)) settled.add(target);
+    }
+    for (const { target } of planned) tried.add(target);
+    if (planned.length === 0 || sizeInBytes * 2 > maxBytes || isOver()) break;
+    const isEmpty = sizeInBytes === 0;
+    const rest = due().filter(target => !settled.has(target) && (isEmpty || !tried.has(target)));
+    if (rest.length === 0) break;
+    pass = readMore(rest, sizeInBytes);
+  }
+  return { reads: [...answer.values()], sizeInBytes, mustAnswer, isCold: false };
+}
+
+function mayHaveMore({ data, isAtEnd }: FetchPartitionResult): boolean {
+  return data !== undefined && data.sizeInBytes === 0 && !isAtEnd;
+}
+
+/** The results of `loads`, undefined for those that are not there within {@link PATIENCE_MS}. */
+function inTime(
+  loads: readonly (TargetRead | Promise<TargetRead>)[],
+  timers: Timers,
+): Promise<(TargetRead | undefined)[]> {
+  return new Promise(resolve => {
+    const results: (TargetRead | undefined)[] = loads.map(() => undefined);
+    let waiting = loads.length;
+    const timer = timers.after(PATIENCE_MS, () => resolve(results.slice()));
+    for (const [index, load] of loads.entries()) {
+      void Promise.resolve(load).then(read => {
+        results[index] = read;
+        if (--waiting > 0) return;
+        timer.cancel();
+        resolve(results);
+      });
+    }
+  });
+}
+
+/** Has what is late wake the fetch that waits when it is there. It is kept for a while. */
+function keepLate(target: FetchTarget, timers: Timers): void {
+  const late = target.pendingLoad;
+  if (late === undefined || late.isLate) return;
+  late.isLate = true;
+  void late.read.then(() => {
+    if (target.pendingLoad !== late) return;
+    timers.after(KEEP_LATE_MS, () => {
+      if (target.pendingLoad === late) target.pendingLoad = undefined;
+    });
+    // Else the session does not fetch the partition any more.
+    if (target.partition !== undefined) target.onPartitionProgress('logEnd');
+  });
+}
+
+function loadTarget(read: TargetRead, isSession: boolean): TargetRead | Promise<TargetRead> {
+  const { target, result } = read;
+  const { data } = result;
+  const { partition, pendingLoad } = target;
+  if (data === undefined || isInMemory(data)) return read;
+  if (!isSession || partition === undefined) return loadFrom(read, data);
+  const fetchOffset = data.fetchOffset.offset;
+  const { leaderEpoch } = partition;
+  if (pendingLoad?.fetchOffset !== fetchOffset || pendingLoad.leaderEpoch !== leaderEpoch) {
+    const load = loadFrom(read, data);
+    target.pendingLoad = { fetchOffset, leaderEpoch, read: load, isLate: false };
+    return load;
+  }
+  const { highWatermark, lastStableOffset, logStartOffset } = result;
+  return pendingLoad.read.then(loaded => {
+    return { target, result: { ...loaded.result, highWatermark, lastStableOffset, logStartOffset } };
+  });
+}
+
+async function loadFrom({ target, result }: TargetRead, data: FetchDataInfo): Promise<TargetRead> {
+  try {
+    const records = await Promise.all(data.slices.map(slice => slice.load()));
+    const slices = records.filter(each => each.length > 0).map(each => new LoadedSlice(each));
+    const sizeInBytes = slices.reduce((size, slice) => size + slice.sizeInBytes, 0);
+    return { target, result: { ...result, data: { ...data, slices, sizeInBytes } } };
+  } catch (error) {
+    return { target, result: { ...result, errorCode: errorCodeOf(error), data: undefined } };
+  }
+}
+
+/** A read is served from memory as a whole, or from disk. */
+export function isInMemory({ slices }: FetchDataInfo): boolean {
+  return slices.length === 0 || slices[0]!.isLoaded;
+}

@@ -1,0 +1,20 @@
+/** What clients and followers have written and read, of one topic or of all topics of this broker, since the start. */
+export class TopicTraffic {
+  /** Records that producers have appended. */
+  messagesIn = 0;
+  bytesIn = 0;
+  /** Bytes that consumers have fetched. */
+  bytesOut = 0;
+  /** Bytes of batches that were refused because they are too large. */
+  bytesRejected = 0;
+  /** Appends to one partition each, and those of them that failed. */
+  produceRequests = 0;
+  failedProduceRequests = 0;
+  /** Answers to a fetch for one partition each, and those of them that failed. */
+  fetchRequests = 0;
+  failedFetchRequests = 0;
+  /** Bytes that this broker has fetched as a follower. */
+  replicationBytesIn = 0;
+  /** Bytes that followers have fetched. */
+  replicationBytesOut = 0;
+}

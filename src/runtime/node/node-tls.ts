@@ -1,0 +1,249 @@
+import { constants } from 'node:crypto';
+import { isIP, type Socket as TcpSocket } from 'node:net';
+import * as tls from 'node:tls';
+import { ClosedByPeerError } from '../closed-by-peer.ts';
+import type { ConnectOptions, SocketHandlers, TlsPeer, TlsSettings } from '../runtime.ts';
+import { NodeSocket } from './node-socket.ts';
+
+/** OpenSSL needs a name for the sessions that clients can resume. */
+const SESSION_CONTEXT = 'odradek';
+
+interface Handshake {
+  readonly resolve: (socket: tls.TLSSocket) => void;
+  readonly reject: (error: Error) => void;
+}
+
+/** Carries out the server's side of handshakes with one {@link TlsSettings}. It does not listen itself. */
+class TlsServer {
+  private readonly server: tls.Server;
+  private readonly handshakes = new Map<string, Handshake>();
+  private readonly settings: TlsSettings;
+
+  constructor(settings: TlsSettings) {
+    this.settings = settings;
+    this.server = tls.createServer({
+      ...contextOptions(settings),
+      requestCert: settings.clientAuthentication !== 'none',
+      // OpenSSL then sends an alert to a client without a certificate.
+      rejectUnauthorized: settings.clientAuthentication === 'required',
+      // The caller of `handshake` has its own deadline.
+      handshakeTimeout: 0,
+    });
+    this.server.on('secureConnection', socket => this.secured(socket));
+    this.server.on('tlsClientError', (error, socket) => this.failed(error, socket));
+  }
+
+  /** Carries out the handshake on an accepted connection. */
+  secure(socket: TcpSocket): Promise<tls.TLSSocket> {
+    const key = keyOf(socket);
+    return new Promise((resolve, reject) => {
+      const end = (): void => {
+        this.handshakes.delete(key);
+      };
+      this.handshakes.set(key, {
+        resolve: secured => {
+          end();
+          resolve(secured);
+        },
+        reject: error => {
+          end();
+          reject(error);
+        },
+      });
+      // If TLS closed the connection, `tlsClientError` with the reason comes first.
+      const closed = (): void => reject(new ClosedByPeerError());
+      socket.once('close', () => setImmediate(closed));
+      this.server.emit('connection', socket);
+    });
+  }
+
+  private secured(socket: tls.TLSSocket): void {
+    const handshake = this.handshakes.get(keyOf(socket));
+    const isRefused = this.settings.clientAuthentication === 'requested' && !socket.authorized;
+    if (handshake !== undefined && isRefused && socket.getPeerX509Certificate() !== undefined) {
+      handshake.reject(untrusted(socket));
+      socket.destroy();
+    } else if (handshake === undefined) {
+      socket.destroy();
+    } else {
+      handshake.resolve(socket);
+    }
+  }
+
+  private failed(error: Error, socket: tls.TLSSocket): void {
+    // The closed TLS socket has lost its address. The TCP socket below it still has it.
+    const { _parent: below } = socket as unknown as { _parent?: TcpSocket };
+    const reason = socket.authorizationError ? untrusted(socket) : error;
+    // The client has closed the connection, which the `close` event reports.
+    if (reason === error && (error as { code?: string }).code === 'ECONNRESET') return;
+    this.handshakes.get(keyOf(below ?? socket))?.reject(reason === error ? readable(error) : reason);
+  }
+}
+
+/** The codes of OpenSSL for a first message that is not one of TLS. */
+const WITHOUT_TLS: ReadonlySet<string | undefined> = new Set([
+  'ERR_SSL_WRONG_VERSION_NUMBER',
+  'ERR_SSL_HTTP_REQUEST',
+]);
+
+/** The reason alone, without the places in the source of OpenSSL that its messages name. */
+function readable(error: Error): Error {
+  const { code, reason } = error as { code?: string; reason?: string };
+  if (WITHOUT_TLS.has(code)) {
+    return new Error(`the client does not use TLS: is its security.protocol right? (${reason})`);
+  }
+  return reason === undefined ? error : new Error(reason);
+}
+
+/** What to do about a certificate that OpenSSL finds wrong, by its code. All other codes are about the authority. */
+const REMEDIES: ReadonlyMap<string, string> = new Map([
+  ['CERT_HAS_EXPIRED', 'renew it'],
+  ['CERT_NOT_YET_VALID', 'check the clocks of both machines'],
+  ['INVALID_PURPOSE', 'it is for servers only: issue one for clients (extendedKeyUsage=clientAuth)'],
+]);
+
+/**
+ * Node has no way to refuse a certificate with an alert of TLS: it lets each handshake succeed and then closes the
+ * connection. The client hears no reason, so the log of this node must say all.
+ */
+function untrusted({ authorizationError }: tls.TLSSocket): Error {
+  const code = String(authorizationError);
+  const remedy =
+    REMEDIES.get(code) ??
+    'add the certificate of its authority to ssl.truststore.location, or give the client one of an authority in there';
+  return new Error(
+    `the certificate of the client is not trusted (${code}): ${remedy}. The client is not told this reason`,
+  );
+}
+
+function keyOf({ remoteAddress, remotePort }: TcpSocket): string {
+  return `${remoteAddress} ${remotePort}`;
+}
+
+/** TLS over `node:tls`. Contexts are cached for as long as their settings are in use. */
+export class NodeTls {
+  private readonly servers = new WeakMap<TlsSettings, TlsServer>();
+  private readonly contexts = new WeakMap<TlsSettings, tls.SecureContext>();
+  /** Handshakes that clients have begun, in the order of their first messages. */
+  private readonly begun: (() => void)[] = [];
+
+  /** Throws an error that says why the settings cannot be used. */
+  check(settings: TlsSettings): void {
+    this.contextOf(settings);
+  }
+
+  accept(socket: TcpSocket, settings: () => TlsSettings): NodeSocket {
+    return new AcceptedTlsSocket(socket, async () => {
+      await this.turn(socket);
+      const current = settings();
+      let server = this.servers.get(current);
+      if (server === undefined) {
+        server = new TlsServer(current);
+        this.servers.set(current, server);
+      }
+      return server.secure(socket);
+    });
+  }
+
+  connect({ host, port, tls: settings, serverName }: ConnectOptions): tls.TLSSocket {
+    const name = serverName ?? host;
+    const socket = tls.connect({
+      host,
+      port,
+      secureContext: this.contextOf(settings!),
+      // SNI allows host names only. The certificate is checked for IP addresses too.
+      ...(isIP(name) === 0 ? { servername: name } : {}),
+      checkServerIdentity: (_host, certificate) =>
+        settings!.checksServerName ? tls.checkServerIdentity(name, certificate) : undefined,
+    });
+    return socket.setNoDelay(true);
+  }
+
+  private contextOf(settings: TlsSettings): tls.SecureContext {
+    let context = this.contexts.get(settings);
+    if (context === undefined) {
+      context = tls.createSecureContext(contextOptions(settings));
+      this.contexts.set(settings, context);
+    }
+    return context;
+  }
+
+  /**
+   * Resolves when the client has sent its first message and it is the turn of this connection. Answering that message
+   * takes a millisecond or more. So one is answered at a time, and then none for as long as that turn of the event loop
+   * took: however many handshakes begin at once, half of the time is left to the connections that there are.
+   */
+  private turn(socket: TcpSocket): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const onClose = (): void => reject(new ClosedByPeerError());
+      socket.once('close', onClose);
+      socket.once('readable', () => {
+        this.begun.push(() => {
+          socket.off('close', onClose);
+          if (socket.destroyed) onClose();
+          else resolve();
+        });
+        if (this.begun.length === 1) setImmediate(() => this.next());
+      });
+    });
+  }
+
+  private next(): void {
+    const startedAt = performance.now();
+    this.begun.shift()?.();
+    if (this.begun.length === 0) return;
+    setImmediate(() => setTimeout(() => this.next(), performance.now() - startedAt));
+  }
+}
+
+/** The options of Node for a context with these settings. */
+export function contextOptions(settings: TlsSettings): tls.SecureContextOptions {
+  const { privateKey, certificateChain, trustedCertificates, cipherSuites } = settings;
+  return {
+    ...(privateKey === undefined ? {} : { key: privateKey }),
+    ...(certificateChain === undefined ? {} : { cert: certificateChain }),
+    ...(trustedCertificates === undefined ? {} : { ca: trustedCertificates }),
+    ...(cipherSuites === undefined ? {} : { ciphers: cipherSuites }),
+    minVersion: settings.minVersion,
+    maxVersion: settings.maxVersion,
+    // As in Java, a certificate in the trust store need not be self-signed.
+    allowPartialTrustChain: true,
+    secureOptions: constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_CIPHER_SERVER_PREFERENCE,
+    sessionIdContext: SESSION_CONTEXT,
+  };
+}
+
+/** A connection to a listener with TLS. It uses the TCP socket until the handshake is complete, then the TLS socket. */
+class AcceptedTlsSocket extends NodeSocket {
+  readonly handshake: () => Promise<TlsPeer>;
+  private isSecured = false;
+  private isReading = false;
+
+  constructor(accepted: TcpSocket, secure: () => Promise<tls.TLSSocket>) {
+    super(accepted);
+    this.handshake = async () => {
+      const secured = await secure();
+      secured.on('error', error => {
+        this.error = error;
+      });
+      this.socket = secured;
+      this.isSecured = true;
+      return { certificate: secured.getPeerX509Certificate()?.raw };
+    };
+  }
+
+  override setHandlers(handlers: SocketHandlers): void {
+    super.setHandlers(handlers);
+    if (!this.isSecured || this.isReading) return;
+    this.isReading = true;
+    this.socket.on('data', chunk => this.receive(chunk));
+  }
+
+  override pause(): void {
+    if (this.isSecured) super.pause();
+  }
+
+  override resume(): void {
+    if (this.isSecured) super.resume();
+  }
+}

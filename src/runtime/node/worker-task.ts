@@ -1,0 +1,33 @@
+import type { ExecutorTask } from '../runtime.ts';
+import { NodeDisk } from './node-disk.ts';
+
+/* Tasks of worker threads, and the messages to and from a worker. */
+
+/** Where the code of a task is: an export of a module, an `ExecutorTask`, which may give a Promise of its output. */
+export interface TaskLocation {
+  /** The URL of the module. */
+  readonly module: string;
+  readonly export: string;
+}
+
+/** What goes to a worker. */
+export interface TaskRequest extends TaskLocation {
+  readonly id: number;
+  readonly input: unknown;
+}
+
+/** What comes back. */
+export interface TaskReply {
+  readonly id: number;
+  readonly output?: unknown;
+  readonly error?: unknown;
+}
+
+/** The task at `location`, with `input`. */
+export async function runHere(location: TaskLocation, input: unknown): Promise<unknown> {
+  const module = (await import(location.module)) as Record<string, unknown>;
+  const task = module[location.export];
+  if (typeof task !== 'function')
+    throw new Error(`${location.module} exports no function '${location.export}'`);
+  return await (task as ExecutorTask)(input as never, { disk: new NodeDisk() });
+}

@@ -1,0 +1,143 @@
+import { createLocalJWKSet, type CompactVerifyGetKey, type JSONWebKeySet } from 'jose';
+import type { Logger } from '../../base/logger.ts';
+import type { Runtime, Timer } from '../../runtime/runtime.ts';
+import { askServer, type Endpoint, pathOf, readSmallFile } from './endpoint.ts';
+
+export interface KeySetOptions extends Endpoint {
+  /** From one look for new keys to the next one. */
+  readonly refreshMs: number;
+  /** Before a failed look is repeated; it doubles up to the second one. */
+  readonly retryBackoffMs: number;
+  readonly retryBackoffMaxMs: number;
+}
+
+/** `refreshMs` may be 0. */
+const REFRESH_MIN_MS = 1_000;
+/** Tokens with keys that are not in the set lead to one look for new keys in this time. */
+const UNKNOWN_KEY_PERIOD_MS = 10_000;
+
+/**
+ * The public keys of those who sign tokens (JWKS, RFC 7517), as a server or a file has them.
+ *
+ * ```text
+ *  start ──► looking ──read──► known ──refreshMs, or a token with another key──► looking, with the known keys in use
+ *               ▲ └──failed──► waiting (backoff) ──┐
+ *               └──────────────────────────────────┘
+ * ```
+ *
+ * A look that fails changes nothing about the keys that are known. A file is read again as soon as it has changed.
+ */
+export class KeySet {
+  private readonly runtime: Runtime;
+  private readonly logger: Logger;
+  private readonly options: KeySetOptions;
+  private readonly path: string | undefined;
+  private known: CompactVerifyGetKey | undefined;
+  private fileModifiedMs: number | undefined;
+  private looking: Promise<void> | undefined;
+  private timer: Timer | undefined;
+  private failures = 0;
+  private lastProblem: string | undefined;
+  /** When a token with an unknown key may next lead to a look, monotonic, ms. */
+  private unknownKeyFromMs = Number.NEGATIVE_INFINITY;
+  private isClosed = false;
+
+  /** Looks for the keys at once. */
+  constructor(runtime: Runtime, logger: Logger, options: KeySetOptions) {
+    this.runtime = runtime;
+    this.logger = logger;
+    this.options = options;
+    this.path = pathOf(options.url);
+    this.look();
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.timer?.cancel();
+  }
+
+  /** Gives the keys, or throws an error that says why there are none. Waits for the first look. */
+  async current(): Promise<CompactVerifyGetKey> {
+    if (this.path !== undefined && this.modifiedMs(this.path) !== this.fileModifiedMs) await this.look();
+    if (this.known === undefined) await this.looking;
+    if (this.known === undefined) {
+      throw new Error(`the keys at ${this.options.url} cannot be read: ${this.lastProblem}`);
+    }
+    return this.known;
+  }
+
+  /**
+   * To be called for a token whose key is not in the set. True if there may be new keys now, after a look for them;
+   * false if it was too early for one.
+   */
+  async renewed(): Promise<boolean> {
+    const nowMs = this.runtime.clock.monotonicMs();
+    // Tokens that come during the look share it.
+    if (this.looking === undefined) {
+      if (nowMs < this.unknownKeyFromMs) return false;
+      this.unknownKeyFromMs = nowMs + UNKNOWN_KEY_PERIOD_MS;
+    }
+    await this.look();
+    return true;
+  }
+
+  private look(): Promise<void> {
+    this.looking ??= this.read().finally(() => {
+      this.looking = undefined;
+    });
+    return this.looking;
+  }
+
+  /** Never rejects. */
+  private async read(): Promise<void> {
+    this.timer?.cancel();
+    const { url, refreshMs, retryBackoffMs, retryBackoffMaxMs } = this.options;
+    let nextMs = Math.max(refreshMs, REFRESH_MIN_MS);
+    try {
+      const keys = createLocalJWKSet(parseKeySet(await this.load()));
+      if (this.known === undefined || this.failures > 0)
+        this.logger.info('the keys of tokens are read', { url });
+      this.known = keys;
+      this.failures = 0;
+    } catch (error) {
+      this.lastProblem = error instanceof Error ? error.message : String(error);
+      nextMs = Math.min(retryBackoffMs * 2 ** Math.min(this.failures, 30), retryBackoffMaxMs);
+      // The first one says it; the log need not hold every attempt of a long night.
+      if (this.failures++ === 0 && !this.isClosed) {
+        const consequence =
+          this.known === undefined
+            ? 'nobody can log in by OAUTHBEARER until then'
+            : 'the known keys stay in use';
+        this.logger.warn('the keys of tokens cannot be read; this is tried again', {
+          url,
+          reason: this.lastProblem,
+          consequence,
+        });
+      }
+    }
+    if (!this.isClosed) this.timer = this.runtime.timers.after(Math.max(1, nextMs), () => void this.look());
+  }
+
+  private async load(): Promise<string> {
+    const { path, runtime } = this;
+    if (path !== undefined) {
+      this.fileModifiedMs = this.modifiedMs(path);
+      return readSmallFile(runtime, path);
+    }
+    const { status, text } = await askServer(runtime, this.options, { method: 'GET', headers: {} });
+    if (status !== 200) throw new Error(`the server answers with status ${status}, not with keys`);
+    return text;
+  }
+
+  private modifiedMs(path: string): number | undefined {
+    return this.runtime.disk.statSync(path)?.modifiedMs;
+  }
+}
+
+function parseKeySet(text: string): JSONWebKeySet {
+  try {
+    return JSON.parse(text) as JSONWebKeySet;
+  } catch {
+    throw new Error('it is not JSON; a JSON Web Key Set is expected: {"keys": [...]}');
+  }
+}

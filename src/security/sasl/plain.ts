@@ -1,0 +1,71 @@
+import { createHmac, timingSafeEqual } from 'node:crypto';
+import { type SaslClient, SaslError, type SaslServer, toldSaslError } from './sasl-mechanism.ts';
+
+/** A user that no table of passwords can hold: names are not empty. */
+const NOBODY = '';
+
+/**
+ * The server's half of PLAIN (RFC 4616): one message, `authorization id NUL user NUL password`. Kafka takes an
+ * authorization id only if it is the user's name.
+ */
+export class PlainServer implements SaslServer {
+  private readonly passwords: ReadonlyMap<string, string>;
+  private authenticated: string | undefined;
+
+  /** `passwords` by user name. */
+  constructor(passwords: ReadonlyMap<string, string>) {
+    this.passwords = passwords;
+  }
+
+  get userName(): string | undefined {
+    return this.authenticated;
+  }
+
+  evaluateResponse(response: Buffer): Buffer {
+    const parts = response.toString('utf8').split('\0');
+    const [authorizationId, user, password] = parts;
+    if (parts.length !== 3) {
+      throw new SaslError(`a PLAIN message has ${parts.length} parts, not 3`);
+    }
+    if (user === '') throw toldSaslError('Authentication failed: username not specified');
+    if (password === '') throw toldSaslError('Authentication failed: password not specified');
+    const expected = this.passwords.get(user!);
+    // An unknown user is compared too, so that the time does not tell who exists.
+    const isEqual = equalTexts(expected ?? NOBODY, password!);
+    if (expected === undefined || !isEqual) {
+      throw toldSaslError('Authentication failed: Invalid username or password');
+    }
+    if (authorizationId !== '' && authorizationId !== user) {
+      throw toldSaslError(
+        'Authentication failed: Client requested an authorization id that is different from username',
+      );
+    }
+    this.authenticated = user;
+    return Buffer.alloc(0);
+  }
+}
+
+/** The client's half of PLAIN. */
+export class PlainClient implements SaslClient {
+  private readonly user: string;
+  private readonly password: string;
+
+  constructor(user: string, password: string) {
+    this.user = user;
+    this.password = password;
+  }
+
+  initialResponse(): Buffer {
+    return Buffer.from(`\0${this.user}\0${this.password}`, 'utf8');
+  }
+
+  evaluateChallenge(): undefined {
+    return undefined;
+  }
+}
+
+/** Compares digests, which have one length: neither the common beginning nor the length shows in the time. */
+function equalTexts(expected: string, given: string): boolean {
+  const digest = (text: string): Buffer => createHmac('sha256', 'PLAIN').update(text, 'utf8').digest();
+  return timingSafeEqual(digest(expected), digest(given));
+}

@@ -1,0 +1,37 @@
+/** The server's half of one authentication by a SASL mechanism. */
+export interface SaslServer {
+  /** Takes the client's next message and returns the answer. Throws {@link SaslError}; the exchange is over then. */
+  evaluateResponse(response: Buffer): Buffer | Promise<Buffer>;
+  /** The authenticated user; `undefined` until the exchange is complete. */
+  readonly userName: string | undefined;
+  /** When the client's credential ends, wall clock, ms; the session ends with it. Left out if it does not end. */
+  readonly credentialExpiresAtMs?: number | undefined;
+  /** Whether the credential is a delegation token, with which no tokens can be had. Left out: it is not. */
+  readonly isTokenAuthenticated?: boolean;
+  /** Why the client is refused, if the last answer has told it so and the mechanism wants another message of it. */
+  readonly refusal?: SaslError | undefined;
+}
+
+/** The client's half of one authentication. The client speaks first. */
+export interface SaslClient {
+  initialResponse(): Buffer;
+  /** Takes the server's next message. Returns the answer, or `undefined` if the exchange is complete. */
+  evaluateChallenge(challenge: Buffer): Buffer | undefined;
+}
+
+/** An authentication has failed. The message is for the log of this node; no secret is in it. */
+export class SaslError extends Error {
+  /** What the client is told; `undefined`: only that its credentials are invalid. */
+  readonly clientMessage: string | undefined;
+
+  constructor(message: string, clientMessage?: string) {
+    super(message);
+    this.name = 'SaslError';
+    this.clientMessage = clientMessage;
+  }
+}
+
+/** {@link SaslError} with one text for the log and the client. */
+export function toldSaslError(message: string): SaslError {
+  return new SaslError(message, message);
+}

@@ -1,0 +1,45 @@
+import { DerTag, DerValue } from './der.ts';
+
+/** The field `version` of a certificate, which certificates of version 1 leave out. */
+const EXPLICIT_VERSION = 0xa0;
+/** The only type of a time with two digits for the year. */
+const UTC_TIME = 0x17;
+const DAY_MS = 86_400_000;
+
+/** When a certificate is valid, ms since the epoch, both inclusive. */
+export interface Validity {
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
+
+/** The fields behind version and serial number: signature, issuer, validity, subject. Throws `DerError`. */
+export function certificateFields(certificate: Buffer): readonly DerValue[] {
+  const fields = DerValue.parse(certificate).child(0, DerTag.SEQUENCE).children();
+  return fields.slice(fields[0]?.tag === EXPLICIT_VERSION ? 2 : 1);
+}
+
+/** `certificate` is X.509 in DER. Throws `DerError`. */
+export function validityOf(certificate: Buffer): Validity {
+  const [from, until] = certificateFields(certificate)[2]!.expect(DerTag.SEQUENCE).children();
+  return { fromMs: timeMs(from!), untilMs: timeMs(until!) };
+}
+
+/** `YYMMDDHHMMSSZ` or `YYYYMMDDHHMMSSZ`. */
+function timeMs({ tag, content }: DerValue): number {
+  const text = content.toString('latin1');
+  const isShort = tag === UTC_TIME;
+  // RFC 5280: two digits from 50 on are of the last century.
+  const full = isShort ? (text < '5' ? '20' : '19') + text : text;
+  const [year, month, day, hour, minute, second] = [0, 4, 6, 8, 10, 12].map((at, index) =>
+    Number(full.slice(at, at + (index === 0 ? 4 : 2))),
+  ) as [number, number, number, number, number, number];
+  return daysSinceEpoch(year, month, day) * DAY_MS + ((hour * 60 + minute) * 60 + second) * 1_000;
+}
+
+/** In the Gregorian calendar, with years that begin in March: a leap day is then the last of its year. */
+function daysSinceEpoch(year: number, month: number, day: number): number {
+  const marchYear = month > 2 ? year : year - 1;
+  const dayOfYear = Math.floor((153 * ((month + 9) % 12) + 2) / 5) + day - 1;
+  const leapDays = Math.floor(marchYear / 4) - Math.floor(marchYear / 100) + Math.floor(marchYear / 400);
+  return marchYear * 365 + leapDays + dayOfYear - 719_468;
+}

@@ -1,0 +1,324 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { LISTENER_TLS_KEYS } from '../../config/broker-keys.ts';
+import type { KafkaConfig } from '../../config/kafka-config.ts';
+import type { TlsSettings, TlsVersion } from '../../runtime/runtime.ts';
+import { validityOf } from './certificate.ts';
+import { openSslSuite } from './cipher-suites.ts';
+import { subjectName } from './distinguished-name.ts';
+import { pemOf, readPem } from './pem.ts';
+import { MappingRulesError, PrincipalMapping } from './principal-mapping.ts';
+import { readStore } from './read-store.ts';
+import { type StoreContents, type StoredKey, StoreError } from './store-contents.ts';
+
+/** The TLS settings of one listener and its certificate. It can be cloned, because a worker creates it. */
+export interface ListenerTls {
+  readonly settings: TlsSettings;
+  /** The certificate of this node; `undefined` if the listener has no key store. */
+  readonly certificate: OwnCertificate | undefined;
+}
+
+export interface OwnCertificate {
+  /** The distinguished name. */
+  readonly subject: string;
+  /** As Node writes them: `DNS:broker-1`, `IP Address:10.0.0.1`. */
+  readonly alternativeNames: readonly string[];
+  /** The file or the configuration key that it was read from, for messages. */
+  readonly origin: string;
+  /** The end of its validity, in ms since the epoch. */
+  readonly expiresMs: number;
+  /** Whether it is valid for {@link ListenerTlsInput.host}. */
+  readonly isForHost: boolean;
+}
+
+/** The configuration of TLS for one listener. It can be cloned, as {@link ListenerTls}. */
+export interface ListenerTlsInput {
+  /** The subject of error messages: `the listener SSL`, or the file of a client. */
+  readonly owner: string;
+  /** Whether this node has the listener. Otherwise it only connects to it. */
+  readonly isServer: boolean;
+  /** The advertised host of the listener; `undefined` if it is not fixed. */
+  readonly host: string | undefined;
+  /** The values of the keys `ssl.*` that have one. Paths are absolute. */
+  readonly values: ReadonlyMap<string, string>;
+  /** The present time, in ms since the epoch. */
+  readonly nowMs: number;
+}
+
+const IP_ADDRESS = /^[\d.]+$|:/;
+const VERSIONS: readonly TlsVersion[] = ['TLSv1.2', 'TLSv1.3'];
+
+/** The names of the configuration keys of a store. */
+interface StoreKeys {
+  readonly type: string;
+  readonly location: string;
+  readonly password: string;
+  /** The key whose value is PEM text, an alternative to `location`. */
+  readonly inline: string;
+}
+
+const KEY_STORE: StoreKeys = {
+  type: 'ssl.keystore.type',
+  location: 'ssl.keystore.location',
+  password: 'ssl.keystore.password',
+  inline: 'ssl.keystore.key',
+};
+const TRUST_STORE: StoreKeys = {
+  type: 'ssl.truststore.type',
+  location: 'ssl.truststore.location',
+  password: 'ssl.truststore.password',
+  inline: 'ssl.truststore.certificates',
+};
+/** The keys whose values are paths. */
+export const TLS_FILE_KEYS: readonly string[] = [KEY_STORE.location, TRUST_STORE.location];
+const STORE_TYPES: ReadonlySet<string> = new Set(['JKS', 'PKCS12', 'PEM']);
+
+/** Returns the values of the keys `ssl.*` for a listener: its own ones, and otherwise those for all listeners. */
+export function tlsValuesOf(config: KafkaConfig, listenerName: string): Map<string, string> {
+  const values = new Map<string, string>();
+  const isLogin = config.protocolOf(listenerName) === 'SASL_SSL';
+  for (const key of LISTENER_TLS_KEYS) {
+    const own = config.text(`listener.name.${listenerName.toLowerCase()}.${key}`);
+    // As in Apache Kafka, clients that log in by SASL need a certificate only if the listener itself asks for one.
+    const value = isLogin && key === 'ssl.client.auth' ? own : (own ?? config.text(key));
+    // An empty value of the listener removes the value for all listeners.
+    if (value === null || value === '') continue;
+    values.set(key, TLS_FILE_KEYS.includes(key) ? config.absolutePath(value) : value);
+  }
+  return values;
+}
+
+/** Returns the paths of the stores in `values`. */
+export function tlsFilesOf(values: ReadonlyMap<string, string>): string[] {
+  return TLS_FILE_KEYS.flatMap(key => values.get(key) ?? []);
+}
+
+/**
+ * Reads the stores of a listener and checks its configuration. `readFile` may throw disk errors. Throws
+ * {@link TlsProblem}.
+ */
+export function readListenerTls(input: ListenerTlsInput, readFile: (path: string) => Buffer): ListenerTls {
+  const stores = new ListenerStores(input, readFile);
+  const key = stores.keyStore();
+  if (key === undefined && input.isServer) {
+    throw stores.problem(
+      'has no certificate: give one with ssl.keystore.location, or with ssl.keystore.key and ' +
+        'ssl.keystore.certificate.chain',
+    );
+  }
+  const versions = stores.versions();
+  stores.checkPrincipals();
+  return {
+    settings: {
+      privateKey: key === undefined ? undefined : pemOf('PRIVATE KEY', key.privateKey),
+      certificateChain: key?.certificates.map(certificate => pemOf('CERTIFICATE', certificate)).join(''),
+      trustedCertificates: stores
+        .trustStore()
+        ?.map(certificate => pemOf('CERTIFICATE', certificate))
+        .join(''),
+      minVersion: versions[0]!,
+      maxVersion: versions.at(-1)!,
+      cipherSuites: stores.cipherSuites(),
+      clientAuthentication: stores.clientAuthentication(),
+      checksServerName: stores.checksServerName(),
+    },
+    certificate: key?.certificate,
+  };
+}
+
+/** The TLS configuration cannot be used. The message names the listener, the file and the reason. */
+export class TlsProblem extends Error {
+  constructor(owner: string, problem: string) {
+    super(`${owner} ${problem}`);
+    this.name = 'TlsProblem';
+  }
+}
+
+/** The contents of a store, with its name for messages. */
+interface FoundStore {
+  readonly contents: StoreContents;
+  readonly origin: string;
+}
+
+class ListenerStores {
+  private readonly input: ListenerTlsInput;
+  private readonly readFile: (path: string) => Buffer;
+
+  constructor(input: ListenerTlsInput, readFile: (path: string) => Buffer) {
+    this.input = input;
+    this.readFile = readFile;
+  }
+
+  problem(text: string): TlsProblem {
+    return new TlsProblem(this.input.owner, text);
+  }
+
+  keyStore(): (StoredKey & { readonly certificate: OwnCertificate }) | undefined {
+    const inlineKey = this.text('ssl.keystore.key');
+    const inlineChain = this.text('ssl.keystore.certificate.chain');
+    if ((inlineKey === undefined) !== (inlineChain === undefined)) {
+      throw this.problem(
+        'needs ssl.keystore.key and ssl.keystore.certificate.chain, and has only one of them',
+      );
+    }
+    const inline = inlineKey === undefined ? undefined : `${inlineKey}\n${inlineChain}`;
+    const store = this.store(KEY_STORE, inline, this.text('ssl.key.password'));
+    if (store === undefined) return undefined;
+    const { contents, origin } = store;
+    const key = contents.keys[0];
+    if (key === undefined) throw this.problem(`needs a private key, but ${origin} contains none`);
+    if (contents.keys.length > 1) {
+      const aliases = contents.keys.map(({ alias }) => alias).join(', ');
+      throw this.problem(
+        `needs one private key, but ${origin} contains several: ${aliases}. Remove the others`,
+      );
+    }
+    return { ...key, certificate: this.checkKey(key, origin) };
+  }
+
+  /** Returns the trusted certificates, or `undefined` if the listener has no trust store. */
+  trustStore(): readonly Buffer[] | undefined {
+    const inline = this.text('ssl.truststore.certificates');
+    const store = this.store(TRUST_STORE, inline, undefined);
+    if (store === undefined) return undefined;
+    const { contents, origin } = store;
+    const trusted = [
+      ...contents.trusted,
+      ...contents.keys.flatMap(({ certificates }) => certificates.slice(0, 1)),
+    ];
+    if (trusted.length === 0) throw this.problem(`needs a trusted certificate, but ${origin} contains none`);
+    for (const certificate of trusted) this.parsed(certificate, origin);
+    return trusted;
+  }
+
+  versions(): TlsVersion[] {
+    const enabled = this.list('ssl.enabled.protocols');
+    const versions = VERSIONS.filter(version => enabled.length === 0 || enabled.includes(version));
+    if (versions.length > 0) return versions;
+    throw this.problem(
+      `has no version of TLS to speak: ssl.enabled.protocols is ${enabled.join(',')}, and ${VERSIONS.join(' and ')} are served`,
+    );
+  }
+
+  cipherSuites(): string | undefined {
+    const suites = this.list('ssl.cipher.suites').map(name => {
+      const suite = openSslSuite(name);
+      if (suite !== undefined) return suite;
+      throw this.problem(`cannot use ${name} of ssl.cipher.suites: it is unknown, or no longer safe`);
+    });
+    return suites.length === 0 ? undefined : suites.join(':');
+  }
+
+  clientAuthentication(): TlsSettings['clientAuthentication'] {
+    const text = this.text('ssl.client.auth') ?? 'none';
+    if (text === 'none' || text === 'requested' || text === 'required') return text;
+    throw this.problem(`has ssl.client.auth=${text}: it is one of none, requested, required`);
+  }
+
+  checksServerName(): boolean {
+    const text = this.text('ssl.endpoint.identification.algorithm');
+    if (text === undefined) return false;
+    if (text.toLowerCase() === 'https') return true;
+    throw this.problem(
+      `has ssl.endpoint.identification.algorithm=${text}: it is https, or empty for no check`,
+    );
+  }
+
+  checkPrincipals(): void {
+    try {
+      new PrincipalMapping(this.text('ssl.principal.mapping.rules') ?? 'DEFAULT');
+    } catch (error) {
+      if (!(error instanceof MappingRulesError)) throw error;
+      throw this.problem(`has wrong ssl.principal.mapping.rules: ${error.message}`);
+    }
+  }
+
+  private text(key: string): string | undefined {
+    return this.input.values.get(key);
+  }
+
+  private list(key: string): string[] {
+    return (this.text(key) ?? '')
+      .split(',')
+      .map(each => each.trim())
+      .filter(each => each !== '');
+  }
+
+  private store(
+    keys: StoreKeys,
+    inline: string | undefined,
+    keyPassword: string | undefined,
+  ): FoundStore | undefined {
+    const path = this.text(keys.location);
+    if (path !== undefined && inline !== undefined) {
+      throw this.problem(`has both ${keys.location} and ${keys.inline}: leave one of them out`);
+    }
+    const type = this.text(keys.type);
+    if (type !== undefined && !STORE_TYPES.has(type.toUpperCase())) {
+      throw this.problem(`has ${keys.type}=${type}: it is one of ${[...STORE_TYPES].join(', ')}`);
+    }
+    if (inline !== undefined) {
+      const origin = `the value of ${keys.inline}`;
+      return { contents: this.reading(origin, () => readPem(inline, keyPassword)), origin };
+    }
+    if (path === undefined) return undefined;
+    const origin = `${path} (${keys.location})`;
+    const passwords = { store: this.text(keys.password), key: keyPassword };
+    return { contents: this.reading(origin, () => readStore(this.file(path), passwords)), origin };
+  }
+
+  private reading<T>(origin: string, read: () => T): T {
+    try {
+      return read();
+    } catch (error) {
+      if (!(error instanceof StoreError)) throw error;
+      throw this.problem(`cannot use ${origin}: it ${error.message}`);
+    }
+  }
+
+  private file(path: string): Buffer {
+    try {
+      return this.readFile(path);
+    } catch (error) {
+      const { code } = error as { code?: string };
+      if (code === 'ENOENT') throw new StoreError('is not there');
+      if (code === 'EACCES') throw new StoreError('may not be read by the user that runs this process');
+      throw new StoreError(`cannot be read: ${error instanceof Error ? error.message : String(error)}`);
+    }
+  }
+
+  private parsed(certificate: Buffer, origin: string): X509Certificate {
+    try {
+      return new X509Certificate(certificate);
+    } catch {
+      throw this.problem(`cannot use ${origin}: a certificate in it is damaged`);
+    }
+  }
+
+  /** Checks that the first certificate belongs to the private key and is valid now. */
+  private checkKey({ privateKey, certificates }: StoredKey, origin: string): OwnCertificate {
+    const [certificate] = certificates;
+    if (certificate === undefined) throw this.problem(`cannot use ${origin}: its key has no certificate`);
+    const parsed = this.parsed(certificate, origin);
+    if (!parsed.checkPrivateKey(createPrivateKey({ key: privateKey, format: 'der', type: 'pkcs8' }))) {
+      throw this.problem(`cannot use ${origin}: its first certificate does not belong to its private key`);
+    }
+    const subject = subjectName(certificate);
+    const { fromMs, untilMs } = validityOf(certificate);
+    const { nowMs, host } = this.input;
+    if (nowMs > untilMs) {
+      throw this.problem(
+        `cannot use ${origin}: the certificate of ${subject} has expired on ${parsed.validTo}`,
+      );
+    }
+    if (nowMs < fromMs) {
+      throw this.problem(
+        `cannot use ${origin}: the certificate of ${subject} is not valid before ${parsed.validFrom}`,
+      );
+    }
+    const isForHost =
+      host === undefined ||
+      (IP_ADDRESS.test(host) ? parsed.checkIP(host) : parsed.checkHost(host)) !== undefined;
+    const alternativeNames = parsed.subjectAltName?.split(', ') ?? [];
+    return { subject, alternativeNames, origin, expiresMs: untilMs, isForHost };
+  }
+}

@@ -1,0 +1,154 @@
+import { addressBytes } from '../base/ip-address.ts';
+import type { Logger } from '../base/logger.ts';
+import type { KafkaConfig } from '../config/kafka-config.ts';
+import { principalsIn } from '../config/validators.ts';
+import type { MetadataDelta } from '../metadata/metadata-delta.ts';
+import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
+import { ApiKeys } from '../protocol/api-keys.ts';
+import { Errors, KafkaError } from '../protocol/errors.ts';
+import { type Acl, AclResourceType, CLUSTER_NAME, describeAcl } from '../security/acl/acl.ts';
+import type { AclClient } from '../security/acl/acl-index.ts';
+import {
+  type AuthorizationRule,
+  isAllowing,
+  StandardAuthorizer,
+} from '../security/acl/standard-authorizer.ts';
+import { OPERATION_CODES } from './handlers/authorized-operations.ts';
+import type { Access, AclOperation, ResourceType } from './handlers/access.ts';
+import type { RequestContext } from './network/request-context.ts';
+
+/**
+ * What the audit log gets of a decision: `denials` logs denials and allowed changes, `changes` only allowed changes,
+ * `nothing` neither.
+ */
+export type Audit = 'denials' | 'changes' | 'nothing';
+
+const RESOURCE_TYPES: Readonly<Record<ResourceType, number>> = {
+  Topic: AclResourceType.TOPIC,
+  Group: AclResourceType.GROUP,
+  Cluster: AclResourceType.CLUSTER,
+  TransactionalId: AclResourceType.TRANSACTIONAL_ID,
+  DelegationToken: AclResourceType.DELEGATION_TOKEN,
+  User: AclResourceType.USER,
+};
+
+/** The operations that are administrative changes: the audit log has them when they are allowed, too. */
+const CHANGES: ReadonlySet<AclOperation> = new Set<AclOperation>([
+  'Create',
+  'Delete',
+  'Alter',
+  'AlterConfigs',
+  'CreateTokens',
+]);
+
+/** An {@link Access} in the numbers of the protocol. */
+interface Right {
+  readonly operation: number;
+  readonly resourceType: number;
+  readonly isChange: boolean;
+}
+
+const RIGHTS: ReadonlyMap<Access, Right> = new Map(
+  (Object.keys(OPERATION_CODES) as AclOperation[]).flatMap(operation =>
+    (Object.keys(RESOURCE_TYPES) as ResourceType[]).map((type): [Access, Right] => [
+      `${operation} ${type}`,
+      {
+        operation: OPERATION_CODES[operation],
+        resourceType: RESOURCE_TYPES[type],
+        isChange: CHANGES.has(operation),
+      },
+    ]),
+  ),
+);
+
+const API_NAMES: ReadonlyMap<number, string> = new Map(
+  Object.entries(ApiKeys).map(([name, apiKey]) => [apiKey, name]),
+);
+
+/**
+ * The authorizer of a node, shared by its broker and its controller. It decides by the ACLs in the metadata and writes
+ * the audit log, under the logger name `authorizer`. Handlers ask it through their `Rights`.
+ */
+export class Authorizer implements MetadataPublisher {
+  readonly name = 'authorizer';
+  private readonly rules: StandardAuthorizer;
+  private readonly auditLogger: Logger;
+  private isLoaded = false;
+
+  constructor(logger: Logger, config: KafkaConfig) {
+    this.auditLogger = logger.child('authorizer');
+    this.rules = new StandardAuthorizer({
+      superUsers: new Set(principalsIn(config.string('super.users'))),
+      allowEveryoneIfNoAclFound: config.boolean('allow.everyone.if.no.acl.found'),
+    });
+  }
+
+  onMetadataUpdate({ acls }: MetadataDelta): void {
+    for (const [id, acl] of acls?.changes ?? []) {
+      if (acl === undefined) this.rules.acls.delete(id);
+      else this.rules.acls.set(id, acl);
+    }
+    this.isLoaded = true;
+  }
+
+  /**
+   * Whether the client has the right on the named resource; `name` is ignored for the cluster. Until the ACLs have been
+   * read, throws UNKNOWN_SERVER_ERROR for everybody but super users, as Kafka does.
+   */
+  authorize(context: RequestContext, access: Access, name: string, audit: Audit): boolean {
+    const { operation, resourceType, isChange } = RIGHTS.get(access)!;
+    const resourceName = resourceType === AclResourceType.CLUSTER ? CLUSTER_NAME : name;
+    const rule = this.rules.authorize(this.clientOf(context), operation, resourceType, resourceName);
+    const isAllowed = isAllowing(rule);
+    const isLogged = isAllowed ? isChange && audit !== 'nothing' : audit === 'denials';
+    if (isLogged) this.log(context, isAllowed, access, resourceName, rule);
+    return isAllowed;
+  }
+
+  /** Whether the client has the right on at least one resource of the type, existing or not. */
+  authorizeSome(context: RequestContext, access: Access): boolean {
+    const { operation, resourceType } = RIGHTS.get(access)!;
+    return this.rules.authorizeByResourceType(this.clientOf(context), operation, resourceType);
+  }
+
+  /** Writes a created or deleted ACL to the audit log. */
+  logAclChange({ principal, clientAddress }: RequestContext, change: 'created' | 'deleted', acl: Acl): void {
+    this.auditLogger.info(`an ACL was ${change}`, { principal, clientAddress, acl: describeAcl(acl) });
+  }
+
+  private clientOf({ principal, clientAddress }: RequestContext): AclClient {
+    if (!this.isLoaded && !this.rules.isSuperUser(principal)) {
+      throw new KafkaError(
+        Errors.UNKNOWN_SERVER_ERROR,
+        'the ACLs have not been read yet: until then only super users are served',
+      );
+    }
+    return { principal, host: hostOf(clientAddress) };
+  }
+
+  private log(
+    { principal, clientAddress, apiKey }: RequestContext,
+    isAllowed: boolean,
+    access: Access,
+    resource: string,
+    rule: AuthorizationRule,
+  ): void {
+    this.auditLogger.info(isAllowed ? 'an administrative change was allowed' : 'an operation was denied', {
+      principal,
+      clientAddress,
+      access,
+      resource,
+      api: API_NAMES.get(apiKey),
+      rule: typeof rule === 'string' ? rule : describeAcl(rule),
+    });
+  }
+}
+
+/** The address as Java writes it, and as ACLs therefore have it: IPv6 with all of its eight groups. */
+function hostOf(address: string): string {
+  if (!address.includes(':')) return address;
+  const bytes = addressBytes(address);
+  const groups: string[] = [];
+  for (let at = 0; at < bytes.length; at += 2) groups.push(bytes.readUInt16BE(at).toString(16));
+  return groups.join(':');
+}

@@ -1,0 +1,117 @@
+import { addressBytes } from '../../base/ip-address.ts';
+import { Errors, errorName, KafkaError } from '../../protocol/errors.ts';
+import { EnvelopeRequest, EnvelopeResponse } from '../../protocol/messages/58-envelope.ts';
+import type { BrokerToControllerChannel } from './broker-to-controller-channel.ts';
+import type { ControllerServices } from '../controller-services.ts';
+import type { Handler } from '../handlers/served-api.ts';
+import type { RequestContext } from '../network/request-context.ts';
+import { serializePrincipal } from '../kafka-principal.ts';
+import { decodeResponse, encodeRequest } from '../network/request-codec.ts';
+
+const ENVELOPE = { request: EnvelopeRequest, response: EnvelopeResponse };
+
+export interface ForwardingOptions {
+  /** The timeout for requests that have none of their own, in ms. */
+  readonly defaultTimeoutMs: number;
+  /** Returns what this broker has to check before the controller carries out a request, if anything. */
+  readonly checkOf?: (apiKey: number, request: unknown) => (() => Promise<void>) | undefined;
+  /** Called with each answer of the controller that is not an error as a whole. */
+  readonly onAnswer?: (context: RequestContext, apiName: string, request: unknown, answer: unknown) => void;
+}
+
+/**
+ * Forwards requests of clients to the active controller (KIP-590). The bytes of the request travel in an Envelope, with
+ * the client's principal and address. If the active controller is in this process, its handler is called directly, with
+ * the same result.
+ */
+export class ForwardingManager {
+  private readonly channel: BrokerToControllerChannel;
+  private readonly localController: ControllerServices | undefined;
+  private readonly options: ForwardingOptions;
+
+  /** `localController`: the controller of this process, if there is one. */
+  constructor(
+    channel: BrokerToControllerChannel,
+    localController: ControllerServices | undefined,
+    options: ForwardingOptions,
+  ) {
+    this.channel = channel;
+    this.localController = localController;
+    this.options = options;
+  }
+
+  /**
+   * Returns the body of the controller's answer. The request is sent once, unless the controller changes or the
+   * connection is lost. Rejects with `KafkaError`: errors of the local controller's handler, or REQUEST_TIMED_OUT if no
+   * controller has answered within the request's own timeout.
+   */
+  forward(context: RequestContext, request: unknown, handler: Handler<ControllerServices>): Promise<unknown> {
+    return this.pass(context, request, handler, () => context.frame);
+  }
+
+  /** As {@link forward}, for a `request` that is only a part of the client's request. */
+  forwardPart(
+    context: RequestContext,
+    request: unknown,
+    handler: Handler<ControllerServices>,
+  ): Promise<unknown> {
+    return this.pass(context, request, handler, () => encodeRequest(handler, context, request));
+  }
+
+  private async pass(
+    context: RequestContext,
+    request: unknown,
+    handler: Handler<ControllerServices>,
+    frame: () => Buffer,
+  ): Promise<unknown> {
+    const check = this.options.checkOf?.(handler.apiKey, request);
+    if (check !== undefined) {
+      // Let the controller refuse the request first: the check must not tell an unauthorized client about files.
+      const trial = { ...(request as object), validateOnly: true };
+      const answer = await this.send(context, trial, handler, () => encodeRequest(handler, context, trial));
+      const { responses } = answer as { readonly responses: readonly { readonly errorCode: number }[] };
+      if (responses.some(({ errorCode }) => errorCode !== Errors.NONE)) return answer;
+      await check();
+    }
+    const answer = await this.send(context, request, handler, frame);
+    this.options.onAnswer?.(context, handler.name, request, answer);
+    return answer;
+  }
+
+  private async send(
+    context: RequestContext,
+    request: unknown,
+    handler: Handler<ControllerServices>,
+    frame: () => Buffer,
+  ): Promise<unknown> {
+    if (this.localController?.controller.isActive()) {
+      try {
+        return await handler.handle(context, request, this.localController);
+      } catch (error) {
+        // The local controller has just lost the leadership. Send the request to the next one.
+        if (!(error instanceof KafkaError) || error.code !== Errors.NOT_CONTROLLER) throw error;
+      }
+    }
+    const { responseData, errorCode } = await this.channel.send(
+      ENVELOPE,
+      {
+        requestData: frame(),
+        requestPrincipal: serializePrincipal(context),
+        clientHostAddress: addressBytes(context.clientAddress),
+      },
+      { timeoutMs: this.timeoutOf(request), isTimedByController: true },
+    );
+    if (errorCode !== Errors.NONE || responseData === null) {
+      throw new KafkaError(
+        errorCode === Errors.UNSUPPORTED_VERSION ? errorCode : Errors.UNKNOWN_SERVER_ERROR,
+        `the controller did not take the ${handler.name} request: ${errorName(errorCode)}`,
+      );
+    }
+    return decodeResponse(handler, context.apiVersion, context.correlationId, responseData);
+  }
+
+  private timeoutOf(request: unknown): number {
+    const { timeoutMs } = request as { readonly timeoutMs?: unknown };
+    return typeof timeoutMs === 'number' && timeoutMs > 0 ? timeoutMs : this.options.defaultTimeoutMs;
+  }
+}

@@ -1,0 +1,16 @@
+import { Errors, KafkaError } from '../../protocol/errors.ts';
+import { SaslHandshakeRequest, SaslHandshakeResponse } from '../../protocol/messages/17-sasl-handshake.ts';
+import { defineNodeHandler } from './handler.ts';
+
+/**
+ * SaslHandshake, 0 and 1: names the mechanism of a login. In version 0 its messages follow as frames without a header,
+ * in version 1 in SaslAuthenticate. The authenticator of a connection answers it; one that gets here is out of place.
+ */
+export const saslHandshake = defineNodeHandler({
+  request: SaslHandshakeRequest,
+  response: SaslHandshakeResponse,
+  authorize: [],
+  handle() {
+    throw new KafkaError(Errors.ILLEGAL_SASL_STATE, 'no login is due on this connection');
+  },
+});

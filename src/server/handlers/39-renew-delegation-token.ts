@@ -1,0 +1,20 @@
+import { Errors } from '../../protocol/errors.ts';
+import {
+  RenewDelegationTokenRequest,
+  RenewDelegationTokenResponse,
+} from '../../protocol/messages/39-renew-delegation-token.ts';
+import { failureTimestamp, refuseTokenLogin } from './delegation-token-logins.ts';
+import { defineControllerHandler } from './handler.ts';
+
+/** RenewDelegationToken, 0 to 2 (KIP-48). Needs no right: the controller checks that the client may renew the token. */
+export const renewDelegationToken = defineControllerHandler({
+  request: RenewDelegationTokenRequest,
+  response: RenewDelegationTokenResponse,
+  authorize: [],
+  async handle(context, { hmac, renewPeriodMs }, { controller }) {
+    refuseTokenLogin(context);
+    const expiryTimestampMs = await controller.renewDelegationToken(hmac, renewPeriodMs, context.principal);
+    return { errorCode: Errors.NONE, expiryTimestampMs };
+  },
+  failure: (_request, errorCode) => ({ errorCode, expiryTimestampMs: failureTimestamp(errorCode) }),
+});

@@ -1,0 +1,24 @@
+import { Errors } from '../../protocol/errors.ts';
+import {
+  ExpireDelegationTokenRequest,
+  ExpireDelegationTokenResponse,
+} from '../../protocol/messages/40-expire-delegation-token.ts';
+import { failureTimestamp, refuseTokenLogin } from './delegation-token-logins.ts';
+import { defineControllerHandler } from './handler.ts';
+
+/**
+ * ExpireDelegationToken, 0 to 2 (KIP-48): changes the end of a token, or removes it. Needs no right: the controller
+ * checks that the client is the owner or a renewer.
+ */
+export const expireDelegationToken = defineControllerHandler({
+  request: ExpireDelegationTokenRequest,
+  response: ExpireDelegationTokenResponse,
+  authorize: [],
+  async handle(context, { hmac, expiryTimePeriodMs }, { controller }) {
+    refuseTokenLogin(context);
+    const { principal } = context;
+    const expiryTimestampMs = await controller.expireDelegationToken(hmac, expiryTimePeriodMs, principal);
+    return { errorCode: Errors.NONE, expiryTimestampMs };
+  },
+  failure: (_request, errorCode) => ({ errorCode, expiryTimestampMs: failureTimestamp(errorCode) }),
+});

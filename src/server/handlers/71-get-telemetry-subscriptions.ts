@@ -1,0 +1,14 @@
+import {
+  GetTelemetrySubscriptionsRequest,
+  GetTelemetrySubscriptionsResponse,
+} from '../../protocol/messages/71-get-telemetry-subscriptions.ts';
+import { defineHandler } from './handler.ts';
+
+/** GetTelemetrySubscriptions, v0 (KIP-714): which of its metrics a client shall push, and how often. */
+export const getTelemetrySubscriptions = defineHandler({
+  request: GetTelemetrySubscriptionsRequest,
+  response: GetTelemetrySubscriptionsResponse,
+  authorize: [],
+  handle: (context, { clientInstanceId }, broker) =>
+    broker.clientTelemetry.subscriptionsOf(clientInstanceId, context),
+});

@@ -1,0 +1,14 @@
+import { Errors } from '../../protocol/errors.ts';
+import { PushTelemetryRequest, PushTelemetryResponse } from '../../protocol/messages/72-push-telemetry.ts';
+import { defineHandler } from './handler.ts';
+
+/** PushTelemetry, v0 (KIP-714): the metrics that a client was asked for. */
+export const pushTelemetry = defineHandler({
+  request: PushTelemetryRequest,
+  response: PushTelemetryResponse,
+  authorize: [],
+  handle(context, request, broker) {
+    broker.clientTelemetry.push(request, context);
+    return { errorCode: Errors.NONE };
+  },
+});

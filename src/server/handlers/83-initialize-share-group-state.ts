@@ -1,0 +1,19 @@
+import { failedAnswer } from '../../coordinator/share/share-state-apis.ts';
+import {
+  InitializeShareGroupStateRequest,
+  InitializeShareGroupStateResponse,
+} from '../../protocol/messages/83-initialize-share-group-state.ts';
+import { defineHandler } from './handler.ts';
+
+/**
+ * InitializeShareGroupState, v0: a share group begins with partitions, or begins anew with them (KIP-932).
+ *
+ * See {@link ShareCoordinator.initialize}.
+ */
+export const initializeShareGroupState = defineHandler({
+  request: InitializeShareGroupStateRequest,
+  response: InitializeShareGroupStateResponse,
+  authorize: ['ClusterAction Cluster'],
+  handle: (_context, request, broker) => broker.shareCoordinator.initialize(request),
+  failure: (request, errorCode, message) => failedAnswer('initialize', request, errorCode, message),
+});

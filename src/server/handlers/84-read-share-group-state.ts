@@ -1,0 +1,19 @@
+import { failedAnswer } from '../../coordinator/share/share-state-apis.ts';
+import {
+  ReadShareGroupStateRequest,
+  ReadShareGroupStateResponse,
+} from '../../protocol/messages/84-read-share-group-state.ts';
+import { defineHandler } from './handler.ts';
+
+/**
+ * ReadShareGroupState, v0: the leader of a partition takes over what share groups have done with it (KIP-932).
+ *
+ * See {@link ShareCoordinator.read}.
+ */
+export const readShareGroupState = defineHandler({
+  request: ReadShareGroupStateRequest,
+  response: ReadShareGroupStateResponse,
+  authorize: ['ClusterAction Cluster'],
+  handle: (_context, request, broker) => broker.shareCoordinator.read(request),
+  failure: (request, errorCode, message) => failedAnswer('read', request, errorCode, message),
+});

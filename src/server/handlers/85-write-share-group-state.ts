@@ -1,0 +1,20 @@
+import { failedAnswer } from '../../coordinator/share/share-state-apis.ts';
+import {
+  WriteShareGroupStateRequest,
+  WriteShareGroupStateResponse,
+} from '../../protocol/messages/85-write-share-group-state.ts';
+import { defineHandler } from './handler.ts';
+
+/**
+ * WriteShareGroupState, v0 and v1: the leader of a partition keeps what a share group has done with it (KIP-932). v1
+ * has the number of records that need no more delivery (KIP-1226).
+ *
+ * See {@link ShareCoordinator.write}.
+ */
+export const writeShareGroupState = defineHandler({
+  request: WriteShareGroupStateRequest,
+  response: WriteShareGroupStateResponse,
+  authorize: ['ClusterAction Cluster'],
+  handle: (_context, request, broker) => broker.shareCoordinator.write(request),
+  failure: (request, errorCode, message) => failedAnswer('write', request, errorCode, message),
+});

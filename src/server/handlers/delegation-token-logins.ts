@@ -1,0 +1,47 @@
+import { Errors, KafkaError } from '../../protocol/errors.ts';
+import type { NodeServices } from '../node-services.ts';
+import type { RequestContext } from '../network/request-context.ts';
+import type { Handler } from './served-api.ts';
+
+/** Throws DELEGATION_TOKEN_REQUEST_NOT_ALLOWED if the client has logged in with a token: tokens give no tokens. */
+export function refuseTokenLogin({ isTokenAuthenticated }: RequestContext): void {
+  if (isTokenAuthenticated) {
+    throw notAllowed('a client that has logged in with a delegation token cannot manage tokens');
+  }
+}
+
+/**
+ * An API of delegation tokens, as a listener serves it to its clients: DELEGATION_TOKEN_REQUEST_NOT_ALLOWED for those
+ * that have not said who they are. A request that a broker passes on has been through this there.
+ */
+export function forKnownClients<Services extends NodeServices>(
+  handler: Handler<Services>,
+): Handler<Services> {
+  return {
+    ...handler,
+    handle(context, request, services) {
+      refuseTokenLogin(context);
+      const protocol = services.config.protocolOf(context.listenerName);
+      const isAnonymous = protocol === 'SSL' && context.principal === 'User:ANONYMOUS';
+      if (protocol === 'PLAINTEXT' || isAnonymous) {
+        throw notAllowed('delegation tokens are only for clients that have authenticated');
+      }
+      return handler.handle(context, request, services);
+    },
+  };
+}
+
+function notAllowed(message: string): KafkaError {
+  return new KafkaError(Errors.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED, message);
+}
+
+/** The timestamps of a failure. As in Kafka they are -1 if the request was not allowed, and 0 for other errors. */
+export function failureTimestamp(errorCode: number): number {
+  return REFUSALS.has(errorCode) ? -1 : 0;
+}
+
+const REFUSALS: ReadonlySet<number> = new Set([
+  Errors.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED,
+  Errors.DELEGATION_TOKEN_AUTHORIZATION_FAILED,
+  Errors.INVALID_PRINCIPAL_TYPE,
+]);

@@ -1,0 +1,29 @@
+import { FeatureName } from '../../metadata/features.ts';
+import { Errors, KafkaError } from '../../protocol/errors.ts';
+import type { BrokerServices } from '../broker-services.ts';
+
+/** The protocols whose groups a cluster has only from some level of a feature on. */
+const FEATURES = {
+  consumer: FeatureName.GROUP_VERSION,
+  streams: FeatureName.STREAMS_VERSION,
+} as const;
+
+/** Throws `UNSUPPORTED_VERSION` where the cluster or this broker is set to have no groups of the protocol. */
+export function requireGroupProtocol(
+  protocol: keyof typeof FEATURES,
+  { config, metadata }: Pick<BrokerServices, 'config' | 'metadata'>,
+): void {
+  if (!config.list('group.coordinator.rebalance.protocols').includes(protocol)) {
+    throw new KafkaError(
+      Errors.UNSUPPORTED_VERSION,
+      `group.coordinator.rebalance.protocols of the broker does not have ${protocol}`,
+    );
+  }
+  const feature = FEATURES[protocol];
+  if (metadata().features.level(feature) < 1) {
+    throw new KafkaError(
+      Errors.UNSUPPORTED_VERSION,
+      `the feature ${feature} of the cluster is 0: kafka-features upgrade --feature ${feature}=1 raises it`,
+    );
+  }
+}

@@ -1,0 +1,49 @@
+import type { Message } from '../../protocol/schema.ts';
+import type { Authorizer } from '../authorizer.ts';
+import type { RequestContext } from '../network/request-context.ts';
+import type { Access } from './access.ts';
+
+/** The error that every request of an API is answered with. */
+export interface Refusal {
+  readonly errorCode: number;
+  readonly message: string;
+  /** Whether ApiVersions lists the API all the same, because Apache Kafka does. */
+  readonly isAdvertised: boolean;
+}
+
+/** An API as it is served: what ApiVersions and `docs/PROTOCOL.md` say of it. */
+export interface ServedApi {
+  readonly apiKey: number;
+  readonly name: string;
+  readonly minVersion: number;
+  readonly maxVersion: number;
+  readonly authorize: readonly Access[];
+  /** The active controller serves it; this node passes it on. */
+  readonly forwarded: boolean;
+  /** Defined if the API does not work here and only explains itself. */
+  readonly refusal?: Refusal;
+}
+
+/** The services of the node that every handler needs. */
+export interface AuthorizingNode {
+  /** Undefined if no authorizer is configured. */
+  readonly authorizer: Authorizer | undefined;
+}
+
+/**
+ * A registered API. ApiVersions lists it, except for some with a {@link Refusal}. `Services` are the services of the
+ * broker, of the controller, or those that every node has.
+ */
+export interface Handler<Services> extends ServedApi {
+  readonly largeAnswers: boolean;
+  /**
+   * Whether a request is the cluster's own work, from a client that may do it. No quota and no limit of connections
+   * counts it.
+   */
+  isExempt(context: RequestContext, request: unknown, node: AuthorizingNode): boolean;
+  readonly request: Message;
+  readonly response: Message;
+  prepare?(request: unknown, services: Services, context: RequestContext): Promise<void> | undefined;
+  handle(context: RequestContext, request: unknown, services: Services): unknown;
+  failure(request: unknown, errorCode: number, message: string | null, context: RequestContext): unknown;
+}

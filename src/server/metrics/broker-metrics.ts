@@ -1,0 +1,65 @@
+import type { TlsSettings } from '../../runtime/runtime.ts';
+import type { BrokerServices } from '../broker-services.ts';
+import type { SocketServer } from '../network/socket-server.ts';
+import { CatchUpWatch } from './catch-up-watch.ts';
+import { diskMetrics } from './disk-metrics.ts';
+import { GroupLag } from './group-lag.ts';
+import { groupMetrics } from './group-metrics.ts';
+import type { NodeMetrics } from './node-metrics.ts';
+import { quotaMetrics } from './quota-metrics.ts';
+import { replicaMetrics } from './replica-metrics.ts';
+import { shareGroupMetrics } from './share-group-metrics.ts';
+import { transactionMetrics } from './transaction-metrics.ts';
+
+/** The part of a broker in the metrics of its node. */
+export class BrokerMetrics {
+  private readonly broker: BrokerServices;
+  private readonly catchUp: CatchUpWatch;
+  private readonly groupLag: GroupLag;
+
+  /** `tls` gives the TLS settings for connections between brokers, if these use TLS. */
+  constructor(
+    metrics: NodeMetrics,
+    broker: BrokerServices,
+    socketServer: SocketServer,
+    tls: (() => TlsSettings) | undefined,
+  ) {
+    const { runtime, nodeId, replicaManager, logManager, quotas } = broker;
+    const { groupCoordinator, shareCoordinator, transactionCoordinator } = broker;
+    this.broker = broker;
+    this.catchUp = new CatchUpWatch(runtime.timers, nodeId, replicaManager);
+    this.groupLag = new GroupLag(broker, tls);
+    const { registry } = metrics;
+    metrics.addSocketServer(socketServer);
+    registry.add(replicaMetrics(replicaManager));
+    registry.add(groupMetrics(groupCoordinator, this.groupLag));
+    registry.add(shareGroupMetrics(shareCoordinator, this.groupLag, broker.metadata));
+    registry.add(transactionMetrics(runtime.clock, transactionCoordinator));
+    registry.add(quotaMetrics(quotas));
+    registry.add(diskMetrics(runtime, logManager));
+    registry.add(page => broker.clientTelemetry.write(page));
+  }
+
+  /** Call it when the broker serves requests. */
+  start(): void {
+    this.catchUp.start();
+    this.groupLag.start();
+  }
+
+  close(): void {
+    this.catchUp.close();
+    this.groupLag.close();
+  }
+
+  /** What the broker lacks to be ready, once it serves requests; nothing if it is. */
+  readinessProblems(): string[] {
+    const { metadata, nodeId } = this.broker;
+    const problems: string[] = [];
+    if (!metadata().cluster.isActive(nodeId)) {
+      problems.push('the controller has fenced this broker, or it is not registered');
+    }
+    const lacking = this.catchUp.lacking();
+    if (lacking > 0) problems.push(`${lacking} replicas are not in sync yet since the start`);
+    return problems;
+  }
+}

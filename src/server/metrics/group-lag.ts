@@ -1,0 +1,162 @@
+import { diff64, type Offset } from '../../base/int64.ts';
+import { NetworkClient } from '../../client/network-client.ts';
+import { SaslLogin } from '../../client/sasl-login.ts';
+import { type TopicPartition, topicPartitionKey } from '../../log/topic-partition.ts';
+import { NO_LEADER } from '../../metadata/partition-registration.ts';
+import { Errors } from '../../protocol/errors.ts';
+import { ListOffsetsRequest, ListOffsetsResponse } from '../../protocol/messages/02-list-offsets.ts';
+import { brokerEndPoint } from '../../replication/replication-options.ts';
+import type { Timer, TlsSettings } from '../../runtime/runtime.ts';
+import type { BrokerServices } from '../broker-services.ts';
+import { EndOffsetHistory } from './end-offset-history.ts';
+
+const PERIOD_MS = 5_000;
+const ANSWER_TIMEOUT_MS = 4_000;
+const ANSWER_MAX_BYTES = 16 * 1024 * 1024;
+/** Partitions whose end is followed. What groups have committed beyond that has no lag. */
+const PARTITIONS_MAX = 50_000;
+/** The groups that are looked at before others have their turn. */
+const GROUPS_PER_TURN = 50;
+
+const LIST_OFFSETS = { request: ListOffsetsRequest, response: ListOffsetsResponse };
+const LATEST = -1;
+const CONSUMER = -1;
+
+/** How far a group, or a share group, is behind in a partition. */
+export interface Lag {
+  readonly records: number;
+  /** For how long the next record of the group has been there; 0 if there is none. */
+  readonly seconds: number;
+}
+
+/**
+ * Knows how far the groups of this broker are behind. It follows the ends of all partitions for which they have
+ * committed offsets: in its own replicas, and of the others by asking their leaders every few seconds.
+ */
+export class GroupLag {
+  private readonly broker: BrokerServices;
+  private readonly client: NetworkClient;
+  private histories = new Map<string, EndOffsetHistory>();
+  private timer: Timer | undefined;
+  private isClosed = false;
+
+  /** `tls` gives the TLS settings for connections between brokers, if these use TLS. */
+  constructor(broker: BrokerServices, tls: (() => TlsSettings) | undefined) {
+    const { runtime, logger, config, nodeId } = broker;
+    this.broker = broker;
+    this.client = new NetworkClient(runtime, logger, {
+      clientId: `broker-${nodeId}-group-lag`,
+      connectTimeoutMs: config.long('socket.connection.setup.timeout.ms'),
+      maxFrameBytes: ANSWER_MAX_BYTES,
+      tls,
+      sasl: SaslLogin.at(runtime, logger, config, config.interBrokerListenerName),
+    });
+  }
+
+  start(): void {
+    const again = (): void => {
+      if (!this.isClosed) this.timer = this.broker.runtime.timers.after(PERIOD_MS, () => this.start());
+    };
+    this.sample().then(again, (error: unknown) => {
+      this.broker.logger.warn('the lag of groups cannot be determined', { error: String(error) });
+      again();
+    });
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.timer?.cancel();
+    this.client.close();
+  }
+
+  /** Returns the lag of a group that has committed `offset`; `undefined` if the end of the partition is not known. */
+  lagOf(topicPartition: TopicPartition, offset: Offset): Lag | undefined {
+    const history = this.histories.get(topicPartitionKey(topicPartition));
+    const end = this.localEnd(topicPartition) ?? history?.latest;
+    if (end === undefined) return undefined;
+    const records = Math.max(0, diff64(end, offset));
+    if (records === 0) return { records, seconds: 0 };
+    const nowMs = this.broker.runtime.clock.monotonicMs();
+    const appendedMs = history?.appendedMs(offset) ?? nowMs;
+    return { records, seconds: (nowMs - appendedMs) / 1_000 };
+  }
+
+  private localEnd({ topic, partition }: TopicPartition): Offset | undefined {
+    return this.broker.replicaManager.partition(topic, partition)?.log?.highWatermark;
+  }
+
+  /** Takes note of the present ends. */
+  async sample(): Promise<void> {
+    const { runtime, metadata } = this.broker;
+    const { topics } = metadata();
+    const histories = new Map<string, EndOffsetHistory>();
+    const elsewhere = new Map<number, TopicPartition[]>();
+    let looked = 0;
+    for (const partitions of this.partitions()) {
+      for (const { topic, partition } of partitions) {
+        const topicPartition = { topic, partition };
+        const key = topicPartitionKey(topicPartition);
+        const leader = topics.partition(topic, partition)?.leader;
+        if (leader === undefined || histories.has(key) || histories.size >= PARTITIONS_MAX) continue;
+        const history = this.histories.get(key) ?? new EndOffsetHistory();
+        histories.set(key, history);
+        const end = this.localEnd(topicPartition);
+        if (end !== undefined) history.add(end, runtime.clock.monotonicMs());
+        else if (leader !== NO_LEADER) {
+          const ofLeader = elsewhere.get(leader);
+          if (ofLeader === undefined) elsewhere.set(leader, [topicPartition]);
+          else ofLeader.push(topicPartition);
+        }
+      }
+      if (++looked % GROUPS_PER_TURN === 0) {
+        await new Promise<void>(resolve => runtime.timers.soon(resolve));
+      }
+    }
+    this.histories = histories;
+    await Promise.all(Array.from(elsewhere, ([leader, partitions]) => this.ask(leader, partitions)));
+  }
+
+  /** The partitions in which groups have been, by group; then those of share groups, one by one. */
+  private *partitions(): Iterable<readonly TopicPartition[]> {
+    const { groupCoordinator, shareCoordinator, metadata } = this.broker;
+    for (const { offsets } of groupCoordinator.groupOffsets()) yield offsets;
+    for (const { topicId, partition } of shareCoordinator.startOffsets()) {
+      const topic = metadata().topics.byId.get(topicId)?.name;
+      if (topic !== undefined) yield [{ topic, partition }];
+    }
+  }
+
+  /** A leader that does not answer is asked again the next time. */
+  private async ask(leader: number, partitions: readonly TopicPartition[]): Promise<void> {
+    const { metadata, config, runtime, logger } = this.broker;
+    const address = brokerEndPoint(metadata(), leader, config.interBrokerListenerName);
+    if (address === undefined) return;
+    const byTopic = new Map<string, TopicPartition[]>();
+    for (const topicPartition of partitions) {
+      const ofTopic = byTopic.get(topicPartition.topic);
+      if (ofTopic === undefined) byTopic.set(topicPartition.topic, [topicPartition]);
+      else ofTopic.push(topicPartition);
+    }
+    const request = {
+      replicaId: CONSUMER,
+      topics: Array.from(byTopic, ([name, ofTopic]) => ({
+        name,
+        partitions: ofTopic.map(({ partition }) => ({ partitionIndex: partition, timestamp: LATEST })),
+      })),
+    };
+    try {
+      const options = { timeoutMs: ANSWER_TIMEOUT_MS, minVersion: 1 };
+      const answer = await this.client.send(address, LIST_OFFSETS, request, options);
+      const nowMs = runtime.clock.monotonicMs();
+      for (const { name, partitions: answered } of answer.topics) {
+        for (const { partitionIndex, errorCode, offset } of answered) {
+          if (errorCode !== Errors.NONE) continue;
+          const key = topicPartitionKey({ topic: name, partition: partitionIndex });
+          this.histories.get(key)?.add(offset, nowMs);
+        }
+      }
+    } catch (error) {
+      logger.debug('a leader does not say where its partitions end', { leader, error: String(error) });
+    }
+  }
+}

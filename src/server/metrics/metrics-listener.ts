@@ -1,0 +1,103 @@
+import type { LimitedLogger, Logger } from '../../base/logger.ts';
+import { MetricPage } from '../../base/metric-page.ts';
+import type { MetricsRegistry } from '../../base/metrics-registry.ts';
+import type { HostAndPort } from '../../config/listeners.ts';
+import type { HttpResponse, Runtime, ServerSocket } from '../../runtime/runtime.ts';
+
+/** The longest time for which a page is written before other work has its turn. */
+const TURN_MS = 4;
+const PART_CHARACTERS = 64 * 1024;
+/** Pages that are written at the same time. */
+const PAGES_MAX = 4;
+
+const TEXT = 'text/plain; charset=utf-8';
+const METRICS_TEXT = 'text/plain; version=0.0.4; charset=utf-8';
+
+/**
+ * Answers by HTTP:
+ *
+ * | path       | answer                                                                  |
+ * |------------|-------------------------------------------------------------------------|
+ * | `/metrics` | the metrics, as Prometheus reads them                                   |
+ * | `/healthz` | 200 as long as the process answers                                      |
+ * | `/readyz`  | 200 if the node is ready, else 503 and a line for each thing it lacks   |
+ */
+export class MetricsListener {
+  private readonly runtime: Runtime;
+  private readonly logger: Logger;
+  private readonly limitedLogger: LimitedLogger;
+  private readonly registry: MetricsRegistry;
+  private readonly problems: () => readonly string[];
+  private server: ServerSocket | undefined;
+  private pages = 0;
+
+  constructor(
+    runtime: Runtime,
+    logger: Logger,
+    limitedLogger: LimitedLogger,
+    registry: MetricsRegistry,
+    problems: () => readonly string[],
+  ) {
+    this.runtime = runtime;
+    this.logger = logger;
+    this.limitedLogger = limitedLogger;
+    this.registry = registry;
+    this.problems = problems;
+  }
+
+  /** Returns the port in use. Throws the error of the network. */
+  async listen({ host, port }: HostAndPort): Promise<number> {
+    const { httpServer } = this.runtime;
+    if (httpServer === undefined) throw new Error('nobody can be answered by HTTP here');
+    this.server = await httpServer.listen({ host, port }, path => this.answer(path));
+    this.logger.info('metrics are published', { host, port: this.server.port });
+    return this.server.port;
+  }
+
+  async close(): Promise<void> {
+    await this.server?.close();
+  }
+
+  private answer(path: string): HttpResponse {
+    switch (path) {
+      case '/metrics':
+        if (this.pages >= PAGES_MAX) return text(503, 'too many pages are being read: try again');
+        return { status: 200, contentType: METRICS_TEXT, body: this.page() };
+      case '/healthz':
+        return text(200, 'ok');
+      case '/readyz': {
+        const problems = this.problems();
+        return problems.length === 0 ? text(200, 'ready') : text(503, problems.join('\n'));
+      }
+      default:
+        return text(404, 'there are /metrics, /healthz and /readyz');
+    }
+  }
+
+  private async *page(): AsyncIterable<string> {
+    const { clock, timers } = this.runtime;
+    const page = new MetricPage();
+    this.pages++;
+    try {
+      let begunMs = clock.monotonicMs();
+      for (const _ of this.registry.write(page, error => this.onError(error))) {
+        if (page.length >= PART_CHARACTERS) yield page.take();
+        if (clock.monotonicMs() - begunMs < TURN_MS) continue;
+        await new Promise<void>(resolve => timers.soon(resolve));
+        begunMs = clock.monotonicMs();
+      }
+      yield page.take();
+    } finally {
+      this.pages--;
+    }
+  }
+
+  private onError(error: unknown): void {
+    const detail = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    this.limitedLogger.error(detail, 'some metrics could not be written', { error: detail });
+  }
+}
+
+function text(status: number, line: string): HttpResponse {
+  return { status, contentType: TEXT, body: `${line}\n` };
+}

@@ -1,0 +1,63 @@
+import type { MetricSource } from '../../base/metrics-registry.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
+import { descriptorLimit } from '../network/descriptor-limit.ts';
+
+const OPEN_FILES_DIRECTORY = '/proc/self/fd';
+
+/** The process and its event loop, with the names of Prometheus's libraries and of its usual one for Node. */
+export function processMetrics({ process, disk }: Runtime): MetricSource {
+  let before = process?.eventLoop();
+  return function* write(page) {
+    if (process === undefined || before === undefined) return;
+    const { residentBytes, heapUsedBytes, externalBytes } = process.memory();
+    page.single(
+      'process_cpu_seconds_total',
+      'counter',
+      'CPU time of the process, seconds.',
+      process.cpuSeconds(),
+    );
+    page.single(
+      'process_start_time_seconds',
+      'gauge',
+      'When the process has started.',
+      process.startedMs / 1_000,
+    );
+    page.single('process_resident_memory_bytes', 'gauge', 'Resident memory.', residentBytes);
+    page.single('nodejs_heap_size_used_bytes', 'gauge', 'Memory of JavaScript objects.', heapUsedBytes);
+    page.single('nodejs_external_memory_bytes', 'gauge', 'Memory of buffers.', externalBytes);
+    yield;
+    if (disk.statSync(OPEN_FILES_DIRECTORY) !== undefined) {
+      const openFiles = disk.readDirectorySync(OPEN_FILES_DIRECTORY).length;
+      page.single('process_open_fds', 'gauge', 'Open files and sockets.', openFiles);
+    }
+    const limit = descriptorLimit(disk);
+    if (limit !== undefined) page.single('process_max_fds', 'gauge', 'The most files and sockets.', limit);
+    yield;
+    const { meanMs, p99Ms, maxMs } = process.timerDelays();
+    const delay = (suffix: string, help: string, ms: number): void =>
+      page.single(
+        `nodejs_eventloop_lag_${suffix}seconds`,
+        'gauge',
+        `${help} since the last page.`,
+        ms / 1_000,
+      );
+    delay('mean_', 'The mean delay of the event loop', meanMs);
+    delay('p99_', 'The delay of the event loop that 1 percent of its turns exceed', p99Ms);
+    delay('max_', 'The longest delay of the event loop', maxMs);
+    const now = process.eventLoop();
+    const activeMs = now.activeMs - before.activeMs;
+    const idleMs = now.idleMs - before.idleMs;
+    before = now;
+    const idleShare = activeMs + idleMs > 0 ? idleMs / (activeMs + idleMs) : 1;
+    // One event loop does what Apache Kafka has two pools of threads for.
+    const help =
+      'The part of the time for which the event loop had nothing to do, 0 to 1, since the last page.';
+    page.single(
+      'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent',
+      'gauge',
+      help,
+      idleShare,
+    );
+    page.single('kafka_network_socketserver_networkprocessoravgidle_percent', 'gauge', help, idleShare);
+  };
+}

@@ -1,0 +1,22 @@
+import type { Logger } from '../../base/logger.ts';
+import type { Clock } from '../../runtime/runtime.ts';
+import type { RequestSpans } from './request-metrics.ts';
+
+/** Where each 1.x version of `@opentelemetry/api` keeps what a program has registered. */
+const REGISTERED = Symbol.for('opentelemetry.js.api.1');
+
+/**
+ * Returns what traces the requests of a node, if this program has registered a provider of tracers. The library is only
+ * loaded then.
+ */
+export async function requestSpans(
+  clock: Clock,
+  logger: Logger,
+  nodeId: number,
+): Promise<RequestSpans | undefined> {
+  if (!(REGISTERED in globalThis)) return undefined;
+  const { RequestTracer } = await import('./request-tracer.ts');
+  const tracer = RequestTracer.ofProgram(clock, logger.child('traces'), nodeId);
+  if (tracer !== undefined) logger.info('requests are traced');
+  return tracer;
+}

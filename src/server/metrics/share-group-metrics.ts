@@ -1,0 +1,60 @@
+import { metricLabels } from '../../base/metric-page.ts';
+import type { MetricSource } from '../../base/metrics-registry.ts';
+import type { ShareCoordinator } from '../../coordinator/share-coordinator.ts';
+import type { MetadataImage } from '../../metadata/metadata-image.ts';
+import type { GroupLag } from './group-lag.ts';
+
+/** Clients choose the ids of groups: so many groups and topics are named. */
+const SUMS_MAX = 10_000;
+const PARTITIONS_PER_TURN = 200;
+
+interface Backlog {
+  readonly labels: string;
+  records: number;
+  seconds: number;
+}
+
+/** How much the share groups whose state is on this broker have left to do, by group and topic. */
+export function shareGroupMetrics(
+  coordinator: ShareCoordinator,
+  groupLag: GroupLag,
+  metadata: () => MetadataImage,
+): MetricSource {
+  return function* write(page) {
+    /** By topic, then by group. */
+    const backlogs = new Map<string, Map<string, Backlog>>();
+    let partitions = 0;
+    let count = 0;
+    for (const { groupId, topicId, partition, startOffset } of coordinator.startOffsets()) {
+      if (++partitions % PARTITIONS_PER_TURN === 0) yield;
+      const topic = metadata().topics.byId.get(topicId)?.name;
+      const lag = topic === undefined ? undefined : groupLag.lagOf({ topic, partition }, startOffset);
+      if (topic === undefined || lag === undefined) continue;
+      const ofTopic = backlogs.get(topic) ?? new Map<string, Backlog>();
+      let backlog = ofTopic.get(groupId);
+      if (backlog === undefined) {
+        if (count >= SUMS_MAX) continue;
+        count++;
+        backlog = { labels: metricLabels({ sharegroup: groupId, topic }), records: 0, seconds: 0 };
+        backlogs.set(topic, ofTopic.set(groupId, backlog));
+      }
+      backlog.records += lag.records;
+      backlog.seconds = Math.max(backlog.seconds, lag.seconds);
+    }
+    yield;
+    const all = [...backlogs.values()].flatMap(ofTopic => [...ofTopic.values()]);
+    page.open(
+      'odradek_sharegroup_backlog',
+      'gauge',
+      'Records of a topic from the first that a share group has not done with.',
+    );
+    for (const { labels, records } of all) page.add(records, labels);
+    yield;
+    page.open(
+      'odradek_sharegroup_backlog_seconds',
+      'gauge',
+      'For how long the first record that a share group has not done with has been there.',
+    );
+    for (const { labels, seconds } of all) page.add(seconds, labels);
+  };
+}

@@ -1,0 +1,30 @@
+import { diff64 } from '../../base/int64.ts';
+import { metricLabels } from '../../base/metric-page.ts';
+import type { MetricSource } from '../../base/metrics-registry.ts';
+import type { TransactionCoordinator } from '../../coordinator/transaction-coordinator.ts';
+import type { Clock } from '../../runtime/runtime.ts';
+
+/** Clients choose the ids: only the oldest transactions are named. */
+const NAMED_MAX = 100;
+
+/** The open transactions that this broker coordinates. */
+export function transactionMetrics(clock: Clock, coordinator: TransactionCoordinator): MetricSource {
+  return function* write(page) {
+    const nowMs = clock.wallMs();
+    const open = coordinator
+      .openTransactions()
+      .map(({ transactionalId, startTimestamp }) => ({
+        transactionalId,
+        seconds: Math.max(0, diff64(nowMs, startTimestamp) / 1_000),
+      }))
+      .sort((a, b) => b.seconds - a.seconds);
+    yield;
+    page.single('odradek_transactions_open', 'gauge', 'Open transactions coordinated here.', open.length);
+    const longest = open[0]?.seconds ?? 0;
+    page.single('odradek_transaction_open_seconds_max', 'gauge', 'The age of the oldest of them.', longest);
+    page.open('odradek_transaction_open_seconds', 'gauge', `The age of the ${NAMED_MAX} oldest of them.`);
+    for (const { transactionalId, seconds } of open.slice(0, NAMED_MAX)) {
+      page.add(seconds, metricLabels({ transactional_id: transactionalId }));
+    }
+  };
+}

@@ -1,0 +1,76 @@
+import type { Logger } from '../../base/logger.ts';
+import { type EndPoint, formatEndPoint } from '../../config/listeners.ts';
+import type { Runtime, ServerSocket, Timer } from '../../runtime/runtime.ts';
+import type { SocketServer } from './socket-server.ts';
+
+/** The interval at which a port that another process has is tried again. */
+const RETRY_MS = 1_000;
+
+/**
+ * The ports of `bootstrap.listeners`, which all brokers of a machine may have in common. They are open only while the
+ * broker serves, so that each connection meets one that answers. Where a port cannot be shared (before Node 22.12), one
+ * broker has it, and when that one ends, another takes it over.
+ */
+export class BootstrapListeners {
+  private readonly runtime: Runtime;
+  private readonly logger: Logger;
+  private readonly socketServer: Pick<SocketServer, 'listenToo'>;
+  private readonly servers: ServerSocket[] = [];
+  private readonly retries = new Set<Timer>();
+  private isClosed = false;
+
+  constructor(runtime: Runtime, logger: Logger, socketServer: Pick<SocketServer, 'listenToo'>) {
+    this.runtime = runtime;
+    this.logger = logger.child('network');
+    this.socketServer = socketServer;
+  }
+
+  /** Resolves when each port is open, or found to be another process's. Throws the error of the network. */
+  async open(endPoints: readonly EndPoint[]): Promise<void> {
+    for (const endPoint of endPoints) await this.openOne(endPoint, true);
+  }
+
+  /** Resolves when no more connections come. Those that came are served on. */
+  async close(): Promise<void> {
+    this.isClosed = true;
+    for (const timer of this.retries) timer.cancel();
+    await Promise.all(this.servers.splice(0).map(server => server.close()));
+  }
+
+  private async openOne(endPoint: EndPoint, isFirst: boolean): Promise<void> {
+    if (this.isClosed) return;
+    const address = formatEndPoint(endPoint);
+    let server: ServerSocket;
+    try {
+      server = await this.socketServer.listenToo(endPoint.listenerName, endPoint);
+    } catch (error) {
+      if ((error as { code?: string }).code !== 'EADDRINUSE') throw error;
+      if (isFirst) {
+        this.logger.info(
+          'another process has a port for bootstrapping, which this one takes when it is free',
+          {
+            address,
+          },
+        );
+      }
+      this.retryLater(endPoint);
+      return;
+    }
+    if (this.isClosed) {
+      await server.close();
+      return;
+    }
+    this.servers.push(server);
+    this.logger.info('listening for clients that bootstrap', { address });
+  }
+
+  private retryLater(endPoint: EndPoint): void {
+    const timer = this.runtime.timers.after(RETRY_MS, () => {
+      this.retries.delete(timer);
+      this.openOne(endPoint, false).catch(error => {
+        this.logger.warn('a port for bootstrapping cannot be opened', { error: (error as Error).message });
+      });
+    });
+    this.retries.add(timer);
+  }
+}

@@ -1,0 +1,53 @@
+import { INT_MAX } from '../../config/key-definition.ts';
+import type { KafkaConfig } from '../../config/kafka-config.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
+import { descriptorLimit } from './descriptor-limit.ts';
+import type { ConnectionRateLimits } from '../quotas/connection-rates.ts';
+import type { SocketServerOptions } from './socket-server.ts';
+
+/** File descriptors that are not for connections: 512 of the log manager, the metadata log, listeners, a reserve. */
+const RESERVED_DESCRIPTORS = 640;
+const MIN_CONNECTIONS = 64;
+/**
+ * Unless the configuration says otherwise. A client that finds the queue full tries again after a second, and after
+ * three. Kafka's 50 would be full after a tenth of a second of other work, at 500 new connections a second.
+ */
+const BACKLOG = 1_024;
+
+/** The connection limits of a node: from its configuration, and from the open files that the system allows. */
+export function listenerLimits({ disk }: Runtime, config: KafkaConfig): SocketServerOptions {
+  const limit = descriptorLimit(disk) ?? Number.POSITIVE_INFINITY;
+  const room = Math.max(MIN_CONNECTIONS, limit - RESERVED_DESCRIPTORS);
+  return {
+    maxFrameBytes: config.int('socket.request.max.bytes'),
+    maxIdleMs: config.long('connections.max.idle.ms'),
+    maxConnections: Math.min(config.int('max.connections'), room),
+    perListener: ofListeners(config, 'max.connections'),
+    maxConnectionsPerIp: config.int('max.connections.per.ip'),
+    perIpOverrides: config.maxConnectionsPerIpOverrides,
+    nodeListeners: new Set([config.interBrokerListenerName, ...config.controllerListenerNames]),
+    backlog: config.isSet('socket.listen.backlog.size') ? config.int('socket.listen.backlog.size') : BACKLOG,
+  };
+}
+
+/** The limits of the rates at which connections to the listeners of a node are opened. */
+export function connectionRateLimits(config: KafkaConfig): ConnectionRateLimits {
+  const { brokerListeners, interBrokerListenerName } = config;
+  const limits = ofListeners(config, 'max.connection.creation.rate');
+  return {
+    node: orNoLimit(config.int('max.connection.creation.rate')),
+    listeners: new Map([...limits].map(([name, limit]) => [name, orNoLimit(limit)])),
+    protectedListener: brokerListeners.length > 1 ? interBrokerListenerName : undefined,
+  };
+}
+
+function ofListeners(config: KafkaConfig, key: string): Map<string, number> {
+  return new Map(
+    config.listeners.map(({ listenerName }) => [listenerName, config.listenerInt(listenerName, key)]),
+  );
+}
+
+/** In the configuration the largest number stands for no limit. */
+function orNoLimit(limit: number): number {
+  return limit === INT_MAX ? Number.POSITIVE_INFINITY : limit;
+}

@@ -1,0 +1,93 @@
+import type { HostAndPort } from '../../config/listeners.ts';
+
+/** The kind of an endpoint: `broker` for clients and brokers, `controller` for the metadata quorum. */
+export type ListenerKind = 'broker' | 'controller';
+
+/** The library that a client is made with, as it says in ApiVersions. */
+export interface ClientSoftware {
+  readonly name: string;
+  readonly version: string;
+}
+
+/** The properties of a request that a handler gets beside the body. */
+export interface RequestContext {
+  readonly apiKey: number;
+  readonly apiVersion: number;
+  readonly correlationId: number;
+  /** As the client sent it: null, empty or any text. */
+  readonly clientId: string | null;
+  /** `User:name`, or `User:ANONYMOUS` where nobody has authenticated. */
+  readonly principal: string;
+  /** Whether the client has logged in with a delegation token, and not with a secret of its own. */
+  readonly isTokenAuthenticated?: boolean | undefined;
+  readonly listenerName: string;
+  readonly listenerKind: ListenerKind;
+  /** The client's IP address. */
+  readonly clientAddress: string;
+  readonly clientPort?: number | undefined;
+  /** Undefined if the client has not said. */
+  readonly software?: ClientSoftware | undefined;
+  /** The address and port of this node's end of the connection. */
+  readonly localAddress: HostAndPort;
+  /** A name of the connection that is unique in this process. */
+  readonly connectionId: string;
+  /** The time at which the frame was complete, monotonic, ms. */
+  readonly receivedMs: number;
+  /** Header and body as they were received. The memory is the request's: it lives until the request is answered. */
+  readonly frame: Buffer;
+  /**
+   * Calls `callback` if the connection closes before this request is answered (Fetch ends its wait). At most once a
+   * request.
+   */
+  onClose(callback: () => void): void;
+  /** Says that nothing refers to {@link frame} when the request is answered, so that its memory can be used again. */
+  releaseFrame?(): void;
+  /**
+   * Calls `callback` when the system has taken the answer, and the memory that the answer refers to is free. It is never
+   * called if the connection closes before.
+   */
+  onSent?(callback: () => void): void;
+  /** Sets {@link software} for all later requests of the connection. */
+  identify?(software: ClientSoftware): void;
+  /**
+   * The rest of the request is waiting for others. Called by the router when the synchronous half of a handler has run,
+   * and later again by a handler that does more on this broker after that.
+   */
+  onHandled?(): void;
+  /**
+   * Calls `callback` when the connection closes, whether the request is answered or not, until the returned function is
+   * called: a share session ends with its connection.
+   */
+  onDisconnect(callback: () => void): () => void;
+  /**
+   * Mutes the connection for `forMs` from when the request is done: the client has used more than its quota allows. An
+   * answer with a throttle time does so by itself.
+   */
+  throttle(forMs: number): void;
+}
+
+/** The context of a request that this broker sends in the name of the client, after `context`'s own or beside it. */
+export function ownRequestContext(
+  context: RequestContext,
+  apiKey: number,
+  apiVersion: number,
+): RequestContext {
+  return {
+    apiKey,
+    apiVersion,
+    correlationId: context.correlationId,
+    clientId: context.clientId,
+    principal: context.principal,
+    isTokenAuthenticated: context.isTokenAuthenticated,
+    listenerName: context.listenerName,
+    listenerKind: context.listenerKind,
+    clientAddress: context.clientAddress,
+    localAddress: context.localAddress,
+    connectionId: context.connectionId,
+    receivedMs: context.receivedMs,
+    frame: Buffer.alloc(0),
+    onClose() {},
+    onDisconnect: () => () => {},
+    throttle() {},
+  };
+}

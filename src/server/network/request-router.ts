@@ -1,0 +1,394 @@
+import { releaseMemory } from '../../base/counted-memory.ts';
+import type { LimitedLogger } from '../../base/logger.ts';
+import type { HostAndPort } from '../../config/listeners.ts';
+import { ApiKeys } from '../../protocol/api-keys.ts';
+import { Errors, KafkaError } from '../../protocol/errors.ts';
+import type { AuthorizingNode, Handler } from '../handlers/served-api.ts';
+import type { ClientSoftware, ListenerKind, RequestContext } from './request-context.ts';
+import type { HandlerTable } from '../handlers/handler-table.ts';
+import type { RequestMetrics, RequestTimes } from '../metrics/request-metrics.ts';
+import type { RequestTimeQuota } from '../quotas/request-time-quota.ts';
+import {
+  apiKeyOf,
+  apiVersionOf,
+  correlationIdOf,
+  decodeRequest,
+  encodeResponse,
+  isServedVersion,
+  UnanswerableRequestError,
+} from './request-codec.ts';
+
+/** The properties of a connection that handlers and authorization need. */
+export interface Peer {
+  readonly principal: string;
+  readonly isTokenAuthenticated?: boolean | undefined;
+  readonly listenerName: string;
+  readonly listenerKind: ListenerKind;
+  readonly clientAddress: string;
+  readonly localAddress: HostAndPort;
+  readonly connectionId: string;
+  /** See `RequestContext.onDisconnect`. Left out if the peer has no connection of its own. */
+  onDisconnect?(callback: () => void): () => void;
+  readonly clientPort?: number | undefined;
+  software?: ClientSoftware | undefined;
+}
+
+/** A decoded request that has not started. */
+export interface RoutedRequest {
+  readonly handler: Handler<unknown>;
+  readonly context: RoutedContext;
+  readonly body: unknown;
+  /** Defined if the request is answered without its handler. */
+  readonly outcome: Outcome | Promise<Outcome> | undefined;
+}
+
+/** The result of a request: the chunks of a framed response, no response, or the end of the connection. */
+export type Outcome = readonly Buffer[] | 'none' | 'close';
+
+/**
+ * Called before each request is handled. If it returns an error code, the request fails with it and has no effect.
+ * `createCluster` uses it for `failNext`.
+ */
+export type RequestInterceptor = (context: RequestContext, api: string) => number | undefined;
+
+export interface RouterOptions {
+  readonly intercept?: RequestInterceptor | undefined;
+  /** Undefined if no quota counts the time of requests. */
+  readonly requestQuota?: RequestTimeQuota;
+  /** Undefined if nobody measures requests. */
+  readonly metrics?: RequestMetrics | undefined;
+}
+
+/**
+ * Between the frames of one kind of listener and its handlers: decodes headers and bodies, calls the handler, encodes
+ * what it answers.
+ */
+export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
+  private readonly handlers: HandlerTable<Services>;
+  private readonly services: Services;
+  private readonly logger: LimitedLogger;
+  private readonly intercept: RequestInterceptor | undefined;
+  private readonly requestQuota: RequestTimeQuota | undefined;
+  /** Undefined if nobody measures requests. */
+  readonly metrics: RequestMetrics | undefined;
+
+  constructor(
+    handlers: HandlerTable<Services>,
+    services: Services,
+    logger: LimitedLogger,
+    { intercept, requestQuota, metrics }: RouterOptions = {},
+  ) {
+    this.handlers = handlers;
+    this.services = services;
+    this.logger = logger;
+    this.intercept = intercept;
+    this.requestQuota = requestQuota;
+    this.metrics = metrics;
+  }
+
+  /**
+   * Decodes the request in `frame`. Throws {@link UnanswerableRequestError} for an API or version that the listener
+   * does not serve and for bytes that do not match their definition.
+   */
+  decode(frame: Buffer, peer: Peer, receivedMs: number): RoutedRequest {
+    // The clock is read only if a quota needs the time.
+    const quota = this.requestQuota?.isEnabled ? this.requestQuota : undefined;
+    const begunMs = quota?.nowMs() ?? 0;
+    const apiKey = apiKeyOf(frame);
+    const handler = this.handlers.find(apiKey);
+    if (handler === undefined) throw new UnanswerableRequestError(`API key ${apiKey} is not served`);
+    const version = apiVersionOf(frame);
+    if (!isServedVersion(handler, version)) {
+      if (apiKey === ApiKeys.API_VERSIONS) return this.refuseApiVersions(handler, frame, peer, receivedMs);
+      throw new UnanswerableRequestError(`version ${version} of ${handler.name} is not served`);
+    }
+    const { apiVersion, correlationId, clientId, body } = decodeRequest(handler, frame);
+    const context = new RoutedContext(apiKey, apiVersion, correlationId, clientId, peer, receivedMs, frame);
+    context.metrics = this.metrics;
+    if (quota !== undefined && !handler.isExempt(context, body, this.services)) {
+      context.isMeasured = true;
+      context.busyMs = quota.nowMs() - begunMs;
+    }
+    return { handler, context, body, outcome: undefined };
+  }
+
+  /** Starts the work that must end before the request is dispatched, if any: see `HandlerDefinition.prepare`. */
+  prepare({ handler, context, body, outcome }: RoutedRequest): Promise<void> | undefined {
+    if (outcome !== undefined) return undefined;
+    try {
+      return handler.prepare?.(body, this.services, context);
+    } catch (error) {
+      // `handle` throws the same error, which is then answered.
+      if (error instanceof KafkaError) return undefined;
+      throw error;
+    }
+  }
+
+  /** Whether the request shows that the peer is a node of the cluster. */
+  isOfNode({ handler, context, body }: RoutedRequest): boolean {
+    return handler.isExempt(context, body, this.services);
+  }
+
+  /**
+   * Starts a request; its synchronous half has run when this returns. Neither throws nor rejects: whatever goes wrong
+   * becomes an error response, or the end of the connection where the API has none.
+   */
+  dispatch(request: RoutedRequest): Outcome | Promise<Outcome> {
+    if (request.outcome !== undefined) return request.outcome;
+    const { handler, context, body } = request;
+    const intercepted = this.intercept?.(context, handler.name);
+    if (intercepted !== undefined) return this.failed(request, new KafkaError(intercepted));
+    const quota = context.isMeasured ? this.requestQuota : undefined;
+    const begunMs = quota?.nowMs() ?? 0;
+    const { metrics } = this;
+    if (metrics !== undefined) context.startedMs = metrics.nowMs();
+    let answer: unknown;
+    try {
+      answer = handler.handle(context, body, this.services);
+    } catch (error) {
+      if (quota !== undefined) context.busyMs += quota.nowMs() - begunMs;
+      context.onHandled();
+      return this.failed(request, error);
+    }
+    if (quota !== undefined) context.busyMs += quota.nowMs() - begunMs;
+    context.onHandled();
+    if (answer instanceof Promise) {
+      return answer.then(
+        value => {
+          if (metrics !== undefined) context.answeredMs = metrics.nowMs();
+          return this.encoded(request, value);
+        },
+        error => {
+          if (metrics !== undefined) context.answeredMs = metrics.nowMs();
+          return this.failed(request, error);
+        },
+      );
+    }
+    return this.encoded(request, answer);
+  }
+
+  private encoded(request: RoutedRequest, answer: unknown): Outcome {
+    if (answer === undefined) return 'none';
+    const { context } = request;
+    const quota = context.isMeasured ? this.requestQuota : undefined;
+    const told = quota === undefined ? answer : charged(context, answer, quota);
+    const { throttleTimeMs, errorCode } = told as {
+      readonly throttleTimeMs?: number;
+      readonly errorCode?: number;
+    };
+    if (errorCode !== undefined) this.metrics?.countError(context.apiKey, errorCode);
+    if (this.metrics?.spans !== undefined) context.errorCode = firstError(told);
+    if (throttleTimeMs !== undefined && throttleTimeMs > 0) context.throttle(throttleTimeMs);
+    const begunMs = quota?.nowMs() ?? 0;
+    const outcome = this.encode(request, told);
+    quota?.record(context, quota.nowMs() - begunMs);
+    return outcome;
+  }
+
+  private encode({ handler, context }: RoutedRequest, answer: unknown): Outcome {
+    try {
+      return encodeResponse(handler, context.apiVersion, context.correlationId, answer);
+    } catch (error) {
+      this.logUnexpected('a response could not be encoded', handler, context, error);
+      return 'close';
+    }
+  }
+
+  private failed(request: RoutedRequest, error: unknown): Outcome {
+    const { handler, context, body } = request;
+    const known = error instanceof KafkaError;
+    if (!known) this.logUnexpected('a request failed unexpectedly', handler, context, error);
+    const code = known ? error.code : Errors.UNKNOWN_SERVER_ERROR;
+    // The text of an unexpected error may contain internal details.
+    const message = known ? error.message : null;
+    let answer: unknown;
+    try {
+      answer = handler.failure(body, code, message, context);
+    } catch (secondError) {
+      this.logUnexpected('an error response could not be made', handler, context, secondError);
+    }
+    return answer === undefined ? 'close' : this.encoded(request, answer);
+  }
+
+  private logUnexpected(
+    message: string,
+    handler: Handler<unknown>,
+    context: RequestContext,
+    error: unknown,
+  ): void {
+    const { apiVersion, connectionId } = context;
+    const detail = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    this.logger.error(`${message} ${handler.name}`, message, {
+      api: handler.name,
+      apiVersion,
+      connectionId,
+      error: detail,
+    });
+  }
+
+  /**
+   * A client that asks for a version of ApiVersions newer than ours gets version 0 with UNSUPPORTED_VERSION and the
+   * versions of ApiVersions that it may ask for (KIP-511).
+   */
+  private refuseApiVersions(
+    handler: Handler<unknown>,
+    frame: Buffer,
+    peer: Peer,
+    receivedMs: number,
+  ): RoutedRequest {
+    const correlationId = correlationIdOf(frame);
+    const { apiKey, minVersion, maxVersion } = handler;
+    const answer = {
+      errorCode: Errors.UNSUPPORTED_VERSION,
+      apiKeys: [{ apiKey, minVersion, maxVersion }],
+    };
+    const context = new RoutedContext(apiKey, 0, correlationId, null, peer, receivedMs, frame);
+    return {
+      handler,
+      context,
+      body: undefined,
+      outcome: encodeResponse(handler, 0, correlationId, answer),
+    };
+  }
+}
+
+/** Returns the answer with the longer of two throttle times: its own, and that of the request-time quota. */
+function charged(context: RoutedContext, answer: unknown, quota: RequestTimeQuota): unknown {
+  const throttleMs = quota.recordAndGetThrottleMs(context, context.busyMs);
+  const { throttleTimeMs = 0 } = answer as { readonly throttleTimeMs?: number };
+  return throttleMs > throttleTimeMs ? { ...(answer as object), throttleTimeMs: throttleMs } : answer;
+}
+
+/** How many topics, and partitions of each, are searched for an error. */
+const SEARCHED_MAX = 100;
+
+/** The error code of an answer as a whole, or else the first one of its topics and partitions; 0 without any. */
+function firstError(answer: unknown, depth = 0): number {
+  const { errorCode = Errors.NONE } = answer as { readonly errorCode?: number };
+  if (errorCode !== Errors.NONE || depth > 2) return errorCode;
+  for (const parts of Object.values(answer as object)) {
+    if (!Array.isArray(parts)) continue;
+    for (const part of parts.slice(0, SEARCHED_MAX)) {
+      if (typeof part !== 'object' || part === null || ArrayBuffer.isView(part)) break;
+      const code = firstError(part, depth + 1);
+      if (code !== Errors.NONE) return code;
+    }
+  }
+  return Errors.NONE;
+}
+
+/** The context of a request; the connection reports its end to it. */
+export class RoutedContext implements RequestContext, RequestTimes {
+  readonly apiKey: number;
+  readonly apiVersion: number;
+  readonly correlationId: number;
+  readonly clientId: string | null;
+  readonly principal: string;
+  readonly isTokenAuthenticated: boolean | undefined;
+  readonly listenerName: string;
+  readonly listenerKind: ListenerKind;
+  readonly clientAddress: string;
+  readonly localAddress: HostAndPort;
+  readonly connectionId: string;
+  readonly receivedMs: number;
+  readonly frame: Buffer;
+  /** Whether the time that the request takes counts against a quota. */
+  isMeasured = false;
+  /** That time so far, ms. */
+  busyMs = 0;
+  /** Undefined if nobody measures the request. */
+  metrics: RequestMetrics | undefined;
+  arrivedMs = 0;
+  startedMs = 0;
+  handledMs = 0;
+  answeredMs = 0;
+  errorCode = 0;
+  private readonly peer: Peer;
+  private closeCallback: (() => void) | undefined;
+  /** See `RequestContext.onSent`. */
+  sentCallback: (() => void) | undefined;
+  private isFrameFree = false;
+  private throttledForMs = 0;
+
+  constructor(
+    apiKey: number,
+    apiVersion: number,
+    correlationId: number,
+    clientId: string | null,
+    peer: Peer,
+    receivedMs: number,
+    frame: Buffer,
+  ) {
+    this.peer = peer;
+    this.apiKey = apiKey;
+    this.apiVersion = apiVersion;
+    this.correlationId = correlationId;
+    this.clientId = clientId;
+    this.peer = peer;
+    this.principal = peer.principal;
+    this.isTokenAuthenticated = peer.isTokenAuthenticated;
+    this.listenerName = peer.listenerName;
+    this.listenerKind = peer.listenerKind;
+    this.clientAddress = peer.clientAddress;
+    this.localAddress = peer.localAddress;
+    this.connectionId = peer.connectionId;
+    this.receivedMs = receivedMs;
+    this.frame = frame;
+  }
+
+  get clientPort(): number | undefined {
+    return this.peer.clientPort;
+  }
+
+  get software(): ClientSoftware | undefined {
+    return this.peer.software;
+  }
+
+  identify(software: ClientSoftware): void {
+    this.peer.software = software;
+  }
+
+  onClose(callback: () => void): void {
+    this.closeCallback = callback;
+  }
+
+  onSent(callback: () => void): void {
+    this.sentCallback = callback;
+  }
+
+  releaseFrame(): void {
+    this.isFrameFree = true;
+  }
+
+  /** Called when the request is answered. */
+  answered(): void {
+    if (this.isFrameFree) releaseMemory(this.frame);
+    this.isFrameFree = false;
+  }
+
+  onDisconnect(callback: () => void): () => void {
+    return this.peer.onDisconnect?.(callback) ?? (() => {});
+  }
+
+  onHandled(): void {
+    if (this.metrics === undefined) return;
+    this.handledMs = this.metrics.nowMs();
+    this.answeredMs = this.handledMs;
+  }
+
+  /** The time for which the connection is muted after the answer, ms. */
+  get throttleMs(): number {
+    return this.throttledForMs;
+  }
+
+  throttle(forMs: number): void {
+    this.throttledForMs = Math.max(this.throttledForMs, forMs);
+  }
+
+  /** Called if the connection closes before the request is answered. */
+  closed(): void {
+    const callback = this.closeCallback;
+    this.closeCallback = undefined;
+    callback?.();
+  }
+}

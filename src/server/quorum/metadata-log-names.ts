@@ -1,0 +1,10 @@
+import { logDirectoryName } from '../../log/log-file-names.ts';
+import type { TopicPartition } from '../../log/topic-partition.ts';
+import { InternalTopic } from '../../metadata/topic-name.ts';
+
+/** The partition of the metadata log. */
+export const METADATA_PARTITION: TopicPartition = { topic: InternalTopic.CLUSTER_METADATA, partition: 0 };
+/** The name of the metadata log's directory in `metadata.log.dir`. */
+export const METADATA_DIRECTORY = logDirectoryName(METADATA_PARTITION);
+/** The name of the file with the election state, in the metadata log's directory. */
+export const QUORUM_STATE_FILE = 'quorum-state';

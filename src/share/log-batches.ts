@@ -1,0 +1,146 @@
+import { diff64, type Offset, type ProducerId } from '../base/int64.ts';
+import type { HashSecret } from '../log/cleaner/key-hash.ts';
+import type { AbortedTransaction, FetchDataInfo, FetchIsolation } from '../log/read/fetch-data-info.ts';
+import { batchesOf, type RecordBatch } from '../record/record-batch.ts';
+import type { Executor } from '../runtime/runtime.ts';
+import type { AcquiredRange, FetchedBatch } from './in-flight-records.ts';
+import { readKeys } from './record-keys.ts';
+import type { ShareLog } from './share-log.ts';
+
+/** Batches that were read from the log, with what share groups have to know of them. */
+export interface LogBatches {
+  readonly batches: readonly RecordBatch[];
+  readonly fetched: readonly FetchedBatch[];
+}
+
+export interface LogBatchesOptions {
+  /** The offset to which the offsets of {@link FetchedBatch} are relative. */
+  readonly origin: Offset;
+  /** Read the keys of records from this offset on; `undefined`: none. */
+  readonly keysFrom: Offset | undefined;
+  readonly secret: HashSecret;
+  readonly executor: Executor;
+}
+
+/** How much of a log is wanted. */
+export interface LogExtent {
+  readonly maxBytes: number;
+  /** Records that consumers get. Those of the batch with which the number is reached come, too. */
+  readonly records: number;
+  readonly isolation: FetchIsolation;
+}
+
+/**
+ * Loads the batches of `first`, a read from `offset` on, and those that follow, until there are as many records as
+ * wanted. To read as much as a client allows would be to read many times what it takes.
+ */
+export async function readBatches(
+  log: ShareLog,
+  offset: Offset,
+  first: FetchDataInfo,
+  { maxBytes, records, isolation }: LogExtent,
+  options: LogBatchesOptions,
+): Promise<LogBatches> {
+  const all: LogBatches[] = [];
+  let data = first;
+  let partBytes = first.sizeInBytes;
+  let bytesLeft = maxBytes;
+  let recordsLeft = records;
+  for (let next = offset; ; ) {
+    const slices: Buffer[] = [];
+    for (const slice of data.slices)
+      slices.push(slice.isLoaded ? (slice.load() as Buffer) : await slice.load());
+    const looked = logBatches(slices, data.abortedTransactions, options);
+    const part = looked instanceof Promise ? await looked : looked;
+    const last = part.batches.at(-1);
+    // Not even the first batch is whole.
+    if (last === undefined && partBytes >= bytesLeft) break;
+    if (last !== undefined) {
+      all.push(part);
+      next = last.nextOffset;
+      for (const batch of part.batches) bytesLeft -= batch.sizeInBytes;
+      for (const batch of part.fetched) if (!batch.isHidden) recordsLeft -= batch.last - batch.first + 1;
+      if (recordsLeft <= 0 || bytesLeft <= 0) break;
+    }
+    if (next >= log.endOffset(isolation)) break;
+    partBytes = last === undefined ? bytesLeft : Math.min(2 * partBytes, bytesLeft);
+    data = log.read(next, partBytes, isolation, false);
+    if (data.sizeInBytes === 0) break;
+  }
+  if (all.length === 1) return all[0]!;
+  return { batches: all.flatMap(({ batches }) => batches), fetched: all.flatMap(({ fetched }) => fetched) };
+}
+
+/** Looks at the batches in `slices`. Returns a promise if the keys of a large batch are wanted. */
+function logBatches(
+  slices: readonly Buffer[],
+  abortedTransactions: readonly AbortedTransaction[] | undefined,
+  { origin, keysFrom, secret, executor }: LogBatchesOptions,
+): LogBatches | Promise<LogBatches> {
+  const batches = slices.flatMap(slice => [...batchesOf(slice)]);
+  const aborted = new AbortedBatches(abortedTransactions ?? []);
+  let isAsync = false;
+  const fetched = batches.map((batch): FetchedBatch | Promise<FetchedBatch> => {
+    const plain: FetchedBatch = {
+      first: diff64(batch.baseOffset, origin),
+      last: diff64(batch.lastOffset, origin),
+      // Compaction may leave a batch without records.
+      isHidden: aborted.has(batch) || batch.isControlBatch || batch.count === 0,
+    };
+    if (keysFrom === undefined || plain.isHidden || batch.lastOffset < keysFrom) return plain;
+    const keys = readKeys(batch, keysFrom, origin, secret, executor);
+    if (!(keys instanceof Promise)) return { ...plain, keys: keys.records, keysTo: keys.to };
+    isAsync = true;
+    return keys.then(({ records, to }) => ({ ...plain, keys: records, keysTo: to }));
+  });
+  if (!isAsync) return { batches, fetched: fetched as FetchedBatch[] };
+  return Promise.all(fetched).then(all => ({ batches, fetched: all }));
+}
+
+/** Tells which batches belong to aborted transactions, as consumers find out. To be asked about each batch in order. */
+class AbortedBatches {
+  private readonly transactions: AbortedTransaction[];
+  private readonly producers = new Set<ProducerId>();
+
+  constructor(transactions: readonly AbortedTransaction[]) {
+    this.transactions = [...transactions].sort((a, b) => (a.firstOffset < b.firstOffset ? 1 : -1));
+  }
+
+  has(batch: RecordBatch): boolean {
+    while (this.transactions.length > 0 && this.transactions.at(-1)!.firstOffset <= batch.lastOffset) {
+      this.producers.add(this.transactions.pop()!.producerId);
+    }
+    if (!batch.isTransactional) return false;
+    // A marker ends the transaction of its producer.
+    if (batch.isControlBatch) this.producers.delete(batch.producerId);
+    return this.producers.has(batch.producerId);
+  }
+}
+
+/** The bytes of the batches that hold some of the acquired records. Neighbours stay together. */
+export function bytesOfAcquired(
+  { batches, fetched }: LogBatches,
+  acquired: readonly AcquiredRange[],
+): Buffer[] {
+  const chunks: Buffer[] = [];
+  let at = 0;
+  let open: { readonly buffer: Buffer; readonly start: number; end: number } | undefined;
+  const close = (): void => {
+    if (open !== undefined) chunks.push(open.buffer.subarray(open.start, open.end));
+    open = undefined;
+  };
+  for (let index = 0; index < batches.length; index++) {
+    const batch = batches[index]!;
+    const { first, last } = fetched[index]!;
+    while (at < acquired.length && acquired[at]!.last < first) at++;
+    const isWanted = at < acquired.length && acquired[at]!.first <= last;
+    if (!isWanted) close();
+    else if (open?.buffer === batch.buffer && open.end === batch.position) open.end = batch.end;
+    else {
+      close();
+      open = { buffer: batch.buffer, start: batch.position, end: batch.end };
+    }
+  }
+  close();
+  return chunks;
+}

@@ -1,0 +1,184 @@
+import type { Uuid } from '../base/uuid.ts';
+import { Errors, KafkaError } from '../protocol/errors.ts';
+import type { Timer, Timers } from '../runtime/runtime.ts';
+import type { SharePartition, ShareRead, ShareRecords } from './share-partition.ts';
+
+/** What a ShareFetch request asks for as a whole. */
+export interface ShareFetchParams {
+  readonly memberId: string;
+  /** The longest time to wait for `minBytes`, ms. */
+  readonly maxWaitMs: number;
+  readonly minBytes: number;
+  readonly maxBytes: number;
+  readonly maxRecords: number;
+  /** Never exceed `maxRecords`, which is otherwise reached with a whole batch. */
+  readonly isStrict: boolean;
+  readonly batchSize: number;
+}
+
+/** A partition of a ShareFetch request: the share partition, or the reason why there is none. */
+export interface ShareFetchTarget {
+  readonly topicId: Uuid;
+  readonly partition: number;
+  readonly source: SharePartition | KafkaError;
+}
+
+export interface ShareFetchResult extends Partial<ShareRecords> {
+  readonly topicId: Uuid;
+  readonly partition: number;
+  readonly error: KafkaError | undefined;
+}
+
+/**
+ * One fetch by a member of a share group. If there are too few records it waits: a partition wakes it when there are
+ * new ones or when some come back. It looks again once a turn at most.
+ */
+export class ShareFetch {
+  private readonly timers: Timers;
+  private readonly params: ShareFetchParams;
+  private readonly targets: readonly ShareFetchTarget[];
+  private readonly onComplete: (results: readonly ShareFetchResult[]) => void;
+  private readonly stopWaiting: (() => void)[] = [];
+  private timer: Timer | undefined;
+  private isScheduled = false;
+  private isLooking = false;
+  private hasProgress = false;
+  private isExpired = false;
+  private isDone = false;
+  private readonly onRecords = (): void => this.lookSoon();
+
+  constructor(
+    timers: Timers,
+    params: ShareFetchParams,
+    targets: readonly ShareFetchTarget[],
+    onComplete: (results: readonly ShareFetchResult[]) => void,
+  ) {
+    this.timers = timers;
+    this.params = params;
+    this.targets = targets;
+    this.onComplete = onComplete;
+    this.isExpired = params.maxWaitMs <= 0 || params.maxRecords <= 0 || targets.length === 0;
+  }
+
+  start(): void {
+    for (const { source } of this.targets) {
+      if (!(source instanceof KafkaError)) this.stopWaiting.push(source.awaitRecords(this.onRecords));
+    }
+    void this.look();
+  }
+
+  /** Ends the fetch without an answer: the client is gone. */
+  cancel(): void {
+    if (!this.isDone) this.end();
+  }
+
+  private end(): void {
+    this.isDone = true;
+    this.timer?.cancel();
+    for (const stop of this.stopWaiting.splice(0)) stop();
+  }
+
+  private complete(results: readonly ShareFetchResult[]): void {
+    if (this.isDone) return;
+    this.end();
+    this.onComplete(results);
+  }
+
+  /** Reads and acquires what there is, then answers or waits. */
+  private async look(): Promise<void> {
+    this.isLooking = true;
+    this.hasProgress = false;
+    const wasExpired = this.isExpired;
+    const { reads, errors, sizeInBytes } = this.readAll();
+    const isEnough = sizeInBytes > 0 && (sizeInBytes >= this.params.minBytes || wasExpired);
+    const results = isEnough ? await this.acquireAll(reads, errors) : errors;
+    this.isLooking = false;
+    if (this.isDone) return;
+    if (results.length > 0 || wasExpired) {
+      this.complete(results);
+      return;
+    }
+    this.wait();
+    // Records that consumers do not get were passed over, or others came while the disk was read.
+    if (this.hasProgress || this.isExpired) this.lookSoon();
+  }
+
+  private readAll() {
+    const reads: {
+      readonly target: ShareFetchTarget;
+      readonly source: SharePartition;
+      readonly read: ShareRead;
+    }[] = [];
+    const errors: ShareFetchResult[] = [];
+    let sizeInBytes = 0;
+    const { minBytes, maxRecords } = this.params;
+    const maxBytes = Math.max(1, Math.floor(this.params.maxBytes / Math.max(1, this.targets.length)));
+    const limits = { maxBytes, minBytes, maxRecords };
+    for (const target of this.targets) {
+      const { source } = target;
+      try {
+        if (source instanceof KafkaError) throw source;
+        const read = source.read(limits, sizeInBytes === 0);
+        if (read === undefined) continue;
+        reads.push({ target, source, read });
+        sizeInBytes += read.data.sizeInBytes;
+      } catch (error) {
+        errors.push(failed(target, error));
+      }
+    }
+    return { reads, errors, sizeInBytes };
+  }
+
+  private async acquireAll(
+    reads: ReturnType<ShareFetch['readAll']>['reads'],
+    errors: readonly ShareFetchResult[],
+  ): Promise<readonly ShareFetchResult[]> {
+    const { memberId, maxRecords, isStrict, batchSize } = this.params;
+    const results = [...errors];
+    let left = maxRecords;
+    for (const { target, source, read } of reads) {
+      if (left <= 0 || this.isDone) break;
+      const wanted = {
+        memberId,
+        maxRecords: left,
+        isStrict,
+        batchSize,
+        isOver: () => this.isDone,
+        waiter: this.onRecords,
+      };
+      try {
+        const records = await source.acquire(read, wanted);
+        if (records === undefined) this.hasProgress = true;
+        if (records === undefined || records.count === 0) continue;
+        left -= records.count;
+        results.push({ topicId: target.topicId, partition: target.partition, error: undefined, ...records });
+      } catch (error) {
+        results.push(failed(target, error));
+      }
+    }
+    return results;
+  }
+
+  private wait(): void {
+    this.timer ??= this.timers.after(this.params.maxWaitMs, () => {
+      this.isExpired = true;
+      if (!this.isLooking) void this.look();
+    });
+  }
+
+  private lookSoon(): void {
+    if (this.isLooking) this.hasProgress = true;
+    if (this.isScheduled || this.isLooking || this.isDone) return;
+    this.isScheduled = true;
+    this.timers.soon(() => {
+      this.isScheduled = false;
+      if (!this.isDone && !this.isLooking) void this.look();
+    });
+  }
+}
+
+function failed({ topicId, partition }: ShareFetchTarget, error: unknown): ShareFetchResult {
+  const reason =
+    error instanceof KafkaError ? error : new KafkaError(Errors.UNKNOWN_SERVER_ERROR, String(error));
+  return { topicId, partition, error: reason };
+}

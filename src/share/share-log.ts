@@ -1,0 +1,36 @@
+import type { LeaderEpoch, Offset, Timestamp } from '../base/int64.ts';
+import type { Uuid } from '../base/uuid.ts';
+import type { FetchDataInfo, FetchIsolation } from '../log/read/fetch-data-info.ts';
+
+/** A partition of a topic, by the id of the topic. */
+export interface ShareTopicPartition {
+  readonly topic: string;
+  readonly topicId: Uuid;
+  readonly partition: number;
+}
+
+/** What has happened to a log: there are more records to read, or another broker may lead the partition now. */
+export type ShareLogEvent = 'records' | 'role';
+
+/** The log of a partition that this broker leads. */
+export interface ShareLog {
+  /** `undefined` if this broker does not lead the partition any more, or has not led it all the time. */
+  readonly leaderEpoch: LeaderEpoch | undefined;
+  readonly logStartOffset: Offset;
+  readonly logEndOffset: Offset;
+  /** The end of what consumers may read. */
+  endOffset(isolation: FetchIsolation): Offset;
+  /** As `UnifiedLog.read`. Throws KafkaError if the broker does not lead the partition or its disk has failed. */
+  read(offset: Offset, maxBytes: number, isolation: FetchIsolation, minOneMessage: boolean): FetchDataInfo;
+  /** The first offset with this timestamp or a later one; `undefined` if there is none. */
+  offsetForTimestamp(timestamp: Timestamp): Promise<Offset | undefined>;
+  /** Calls `listener` from inside an append or a change of metadata: it may only take note. Ends with `close`. */
+  listen(listener: (event: ShareLogEvent) => void): void;
+  close(): void;
+}
+
+/** Gives the logs of the partitions that this broker leads. */
+export interface ShareLogs {
+  /** Throws NOT_LEADER_OR_FOLLOWER, UNKNOWN_TOPIC_OR_PARTITION or KAFKA_STORAGE_ERROR. */
+  open(partition: ShareTopicPartition): ShareLog;
+}

@@ -1,0 +1,130 @@
+import type { Uuid } from '../base/uuid.ts';
+import { Errors, KafkaError } from '../protocol/errors.ts';
+
+/** The epoch of a request that begins a session. */
+export const INITIAL_EPOCH = 0;
+/** The epoch of a request that ends a session. */
+export const FINAL_EPOCH = -1;
+
+export interface SharePartitionId {
+  readonly topicId: Uuid;
+  readonly partition: number;
+}
+
+/** The partitions that one member of a share group fetches from this broker, so that its requests name only changes. */
+export class ShareSession {
+  readonly groupId: string;
+  readonly memberId: string;
+  /** Ends the watch over the connection of the member. */
+  readonly stopWatching: () => void;
+  /** The epoch of the next request. */
+  epoch = 1;
+  private readonly partitions = new Map<string, SharePartitionId>();
+
+  constructor(groupId: string, memberId: string, stopWatching: () => void) {
+    this.groupId = groupId;
+    this.memberId = memberId;
+    this.stopWatching = stopWatching;
+  }
+
+  /** The partitions, beginning with another one at each epoch, so that none is always the last. */
+  inTurn(): SharePartitionId[] {
+    const all = [...this.partitions.values()];
+    const first = all.length === 0 ? 0 : this.epoch % all.length;
+    return [...all.slice(first), ...all.slice(0, first)];
+  }
+
+  update(added: readonly SharePartitionId[], forgotten: readonly SharePartitionId[]): void {
+    for (const { topicId, partition } of added) {
+      const key = keyOf({ topicId, partition });
+      if (!this.partitions.has(key)) this.partitions.set(key, { topicId, partition });
+    }
+    for (const each of forgotten) this.partitions.delete(keyOf(each));
+  }
+}
+
+function keyOf({ topicId, partition }: SharePartitionId): string {
+  return `${topicId}:${partition}`;
+}
+
+/** The share sessions of a broker, at most `max` of them (`group.share.max.share.sessions`). */
+export class ShareSessions {
+  private readonly max: () => number;
+  /** By group and member. */
+  private readonly groups = new Map<string, Map<string, ShareSession>>();
+  private count = 0;
+
+  constructor(max: () => number) {
+    this.max = max;
+  }
+
+  get size(): number {
+    return this.count;
+  }
+
+  hasGroup(groupId: string): boolean {
+    return this.groups.has(groupId);
+  }
+
+  /** Throws SHARE_SESSION_NOT_FOUND. */
+  get(groupId: string, memberId: string): ShareSession {
+    const session = this.groups.get(groupId)?.get(memberId);
+    if (session === undefined) {
+      throw new KafkaError(Errors.SHARE_SESSION_NOT_FOUND, 'the member has no share session on this broker');
+    }
+    return session;
+  }
+
+  /**
+   * The session for a request with `epoch`, which is used up by that. Throws SHARE_SESSION_NOT_FOUND or
+   * INVALID_SHARE_SESSION_EPOCH.
+   */
+  next(groupId: string, memberId: string, epoch: number): ShareSession {
+    const session = this.get(groupId, memberId);
+    if (epoch === FINAL_EPOCH) return session;
+    if (session.epoch !== epoch) {
+      throw new KafkaError(
+        Errors.INVALID_SHARE_SESSION_EPOCH,
+        `the request has epoch ${epoch}, the share session is at ${session.epoch}`,
+      );
+    }
+    session.epoch = epoch === 0x7fff_ffff ? 1 : epoch + 1;
+    return session;
+  }
+
+  /**
+   * Begins a session, in the place of an earlier one of the same member. `watch` gets a function that ends the session,
+   * and returns one that stops watching. Throws SHARE_SESSION_LIMIT_REACHED.
+   */
+  begin(groupId: string, memberId: string, watch: (session: () => ShareSession) => () => void): ShareSession {
+    this.remove(this.groups.get(groupId)?.get(memberId));
+    if (this.count >= this.max()) {
+      throw new KafkaError(
+        Errors.SHARE_SESSION_LIMIT_REACHED,
+        'this broker has no room for another share session',
+      );
+    }
+    const session: ShareSession = new ShareSession(
+      groupId,
+      memberId,
+      watch(() => session),
+    );
+    let members = this.groups.get(groupId);
+    if (members === undefined) this.groups.set(groupId, (members = new Map()));
+    members.set(memberId, session);
+    this.count++;
+    return session;
+  }
+
+  /** Returns false if the session was removed before. */
+  remove(session: ShareSession | undefined): boolean {
+    if (session === undefined) return false;
+    const members = this.groups.get(session.groupId);
+    if (members?.get(session.memberId) !== session) return false;
+    members.delete(session.memberId);
+    if (members.size === 0) this.groups.delete(session.groupId);
+    this.count--;
+    session.stopWatching();
+    return true;
+  }
+}

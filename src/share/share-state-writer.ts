@@ -1,0 +1,130 @@
+import { add64, type Offset } from '../base/int64.ts';
+import type { ShareStatePersister } from '../coordinator/share/share-state-persister.ts';
+import { Errors, KafkaError } from '../protocol/errors.ts';
+import type { InFlightRecords } from './in-flight-records.ts';
+import type { StateBatch } from './record-state.ts';
+import type { ShareTopicPartition } from './share-log.ts';
+
+/** Called when a change is stored, or with the reason why it is not. */
+export type StoredCallback = (error: KafkaError | undefined) => void;
+
+interface PendingWrite {
+  readonly batches: readonly StateBatch[];
+  /**
+   * The change has taken effect already. Others may have changed the same records since, so that nothing behind it may
+   * be in the same request.
+   */
+  readonly isSettled: boolean;
+  readonly onStored: StoredCallback | undefined;
+}
+
+export interface ShareStateWriterOptions {
+  readonly groupId: string;
+  readonly partition: ShareTopicPartition;
+  readonly persister: ShareStatePersister;
+  /** The offset to which the offsets of {@link StateBatch} are relative. */
+  readonly origin: Offset;
+  readonly stateEpoch: number;
+  readonly leaderEpoch: () => number;
+  readonly records: InFlightRecords;
+}
+
+/**
+ * Stores state changes of one share partition in their order. One request is in flight at a time; what comes meanwhile
+ * goes into the next one, so that many acknowledgements cost few requests.
+ */
+export class ShareStateWriter {
+  private readonly options: ShareStateWriterOptions;
+  private waiting: PendingWrite[] = [];
+  private isWriting = false;
+
+  constructor(options: ShareStateWriterOptions) {
+    this.options = options;
+  }
+
+  get isIdle(): boolean {
+    return !this.isWriting && this.waiting.length === 0;
+  }
+
+  /** Stores a change that takes effect when `onStored` is called without an error. */
+  write(batches: readonly StateBatch[], onStored: StoredCallback): void {
+    this.waiting.push({ batches, isSettled: false, onStored });
+    this.writeNext();
+  }
+
+  /** Stores a change that has taken effect already. */
+  writeSettled(batches: readonly StateBatch[], onStored?: StoredCallback): void {
+    this.waiting.push({ batches, isSettled: true, onStored });
+    this.writeNext();
+  }
+
+  private writeNext(): void {
+    if (this.isWriting || this.waiting.length === 0) return;
+    const settledAt = this.waiting.findIndex(({ isSettled }) => isSettled);
+    const writes = this.waiting.splice(0, settledAt < 0 ? this.waiting.length : settledAt + 1);
+    this.isWriting = true;
+    void this.send(writes.flatMap(({ batches }) => batches)).then(error => {
+      this.isWriting = false;
+      for (const { onStored } of writes) onStored?.(error);
+      this.writeNext();
+    });
+  }
+
+  private async send(changes: readonly StateBatch[]): Promise<KafkaError | undefined> {
+    const { groupId, partition, persister, origin, stateEpoch, leaderEpoch, records } = this.options;
+    const { startOffset, deliveryCompleteCount } = records;
+    const stateBatches = changes
+      .filter(({ last }) => last >= startOffset)
+      .map(({ first, last, state, deliveryCount }) => ({
+        firstOffset: add64(origin, Math.max(first, startOffset)),
+        lastOffset: add64(origin, last),
+        deliveryState: state,
+        deliveryCount,
+      }));
+    const { results } = await persister.write({
+      groupId,
+      topics: [
+        {
+          topicId: partition.topicId,
+          partitions: [
+            {
+              partition: partition.partition,
+              stateEpoch,
+              leaderEpoch: leaderEpoch(),
+              startOffset: add64(origin, startOffset),
+              deliveryCompleteCount,
+              stateBatches,
+            },
+          ],
+        },
+      ],
+    });
+    const result = results[0]?.partitions[0];
+    return result === undefined
+      ? new KafkaError(Errors.UNKNOWN_SERVER_ERROR, 'the share coordinator did not answer for the partition')
+      : persisterError(result);
+  }
+}
+
+const RETRIED_ELSEWHERE: ReadonlySet<number> = new Set([
+  Errors.NOT_COORDINATOR,
+  Errors.COORDINATOR_NOT_AVAILABLE,
+  Errors.COORDINATOR_LOAD_IN_PROGRESS,
+]);
+const FENCED: ReadonlySet<number> = new Set([Errors.FENCED_LEADER_EPOCH, Errors.FENCED_STATE_EPOCH]);
+const TOLD: ReadonlySet<number> = new Set([Errors.GROUP_ID_NOT_FOUND, Errors.UNKNOWN_TOPIC_OR_PARTITION]);
+
+/** The error of a share coordinator as Kafka tells it to consumers; `undefined` for none. */
+export function persisterError({
+  errorCode,
+  errorMessage,
+}: {
+  readonly errorCode: number;
+  readonly errorMessage: string | null;
+}): KafkaError | undefined {
+  if (errorCode === Errors.NONE) return undefined;
+  const message = errorMessage ?? undefined;
+  if (RETRIED_ELSEWHERE.has(errorCode)) return new KafkaError(Errors.COORDINATOR_NOT_AVAILABLE, message);
+  if (FENCED.has(errorCode)) return new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, message);
+  return new KafkaError(TOLD.has(errorCode) ? errorCode : Errors.UNKNOWN_SERVER_ERROR, message);
+}

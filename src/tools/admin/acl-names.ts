@@ -1,0 +1,61 @@
+import { AclOperationCode, AclResourceType, nameIn } from '../../security/acl/acl.ts';
+
+/** `CLUSTER_ACTION` as people write it: `ClusterAction`. */
+function pascalCase(name: string): string {
+  return name
+    .split('_')
+    .map(word => word[0] + word.slice(1).toLowerCase())
+    .join('');
+}
+
+/** The name of a type of resources: `Topic`, `TransactionalId`. */
+export function resourceTypeName(code: number): string {
+  return pascalCase(nameIn(AclResourceType, code));
+}
+
+/** The names of all operations, as commands take them. */
+export function operationNames(): string {
+  const codes = Object.values(AclOperationCode).filter(code => code > AclOperationCode.ALL);
+  return [...codes, AclOperationCode.ALL].map(operationName).join(', ');
+}
+
+/** The name of an operation as commands take it: `Read`, `DescribeConfigs`. */
+export function operationName(code: number): string {
+  return pascalCase(nameIn(AclOperationCode, code));
+}
+
+/** The number of an operation, however its name is written: `Read`, `describe-configs`. */
+export function operationNamed(name: string): number | undefined {
+  const plain = (text: string): string => text.replace(/[-_ ]/g, '').toLowerCase();
+  return Object.entries(AclOperationCode).find(([each]) => plain(each) === plain(name))?.[1];
+}
+
+/** The options for resources that have names, with the type that each stands for. */
+export const RESOURCE_OPTIONS = [
+  ['topic', AclResourceType.TOPIC],
+  ['group', AclResourceType.GROUP],
+  ['transactional-id', AclResourceType.TRANSACTIONAL_ID],
+  ['delegation-token', AclResourceType.DELEGATION_TOKEN],
+  ['user-principal', AclResourceType.USER],
+] as const;
+
+const { READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS } = AclOperationCode;
+
+/** The operations that there are on each type of resource; ALL goes with every type. */
+export const OPERATIONS_OF: ReadonlyMap<number, readonly number[]> = new Map([
+  [
+    AclResourceType.TOPIC,
+    [READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS] as readonly number[],
+  ],
+  [AclResourceType.GROUP, [READ, DELETE, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS]],
+  [
+    AclResourceType.CLUSTER,
+    [
+      ...[CREATE, ALTER, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS],
+      ...[AclOperationCode.CLUSTER_ACTION, AclOperationCode.IDEMPOTENT_WRITE],
+    ],
+  ],
+  [AclResourceType.TRANSACTIONAL_ID, [WRITE, DESCRIBE, AclOperationCode.TWO_PHASE_COMMIT]],
+  [AclResourceType.DELEGATION_TOKEN, [DESCRIBE]],
+  [AclResourceType.USER, [AclOperationCode.CREATE_TOKENS, AclOperationCode.DESCRIBE_TOKENS]],
+]);

@@ -1,0 +1,39 @@
+import { type BrokerDescription, type PartitionDescription, partitionName } from './admin-client.ts';
+
+/** A host whose failure would stop writes with acks=all to partitions that have replicas elsewhere or could have. */
+export interface HostRisk {
+  readonly host: string;
+  readonly partitions: readonly string[];
+}
+
+/**
+ * Finds the hosts that hold so many replicas of a partition that the others are fewer than its `min.insync.replicas`.
+ * Partitions with a single replica are left out: they depend on one broker, wherever it is.
+ */
+export function hostRisks(
+  brokers: readonly BrokerDescription[],
+  partitions: readonly PartitionDescription[],
+  /** By topic. */
+  minInsyncReplicas: ReadonlyMap<string, number>,
+): HostRisk[] {
+  const hostOf = new Map(brokers.map(({ id, host }) => [id, host.toLowerCase()]));
+  const atRisk = new Map<string, string[]>();
+  for (const { topic, partition, replicas } of partitions) {
+    if (replicas.length < 2) continue;
+    const onHost = new Map<string, number>();
+    for (const id of replicas) {
+      const host = hostOf.get(id);
+      if (host !== undefined) onHost.set(host, (onHost.get(host) ?? 0) + 1);
+    }
+    // A partition never asks for more replicas than it has.
+    const needed = Math.min(minInsyncReplicas.get(topic) ?? 1, replicas.length);
+    for (const [host, count] of onHost) {
+      // One replica lost is what any broker can do.
+      if (count < 2 || replicas.length - count >= needed) continue;
+      const names = atRisk.get(host);
+      if (names === undefined) atRisk.set(host, [partitionName(topic, partition)]);
+      else names.push(partitionName(topic, partition));
+    }
+  }
+  return [...atRisk].map(([host, names]) => ({ host, partitions: names }));
+}

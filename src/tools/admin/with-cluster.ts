@@ -1,0 +1,117 @@
+import { silentLogger } from '../../base/logger.ts';
+import { ConnectionRefusedError, type HostAndPort } from '../../client/network-client.ts';
+import { parseHostAndPort } from '../../config/listeners.ts';
+import { Errors, KafkaError } from '../../protocol/errors.ts';
+import { type ToolContext, ToolError } from '../tool-context.ts';
+import { ClusterClient, type ConnectionSecurity } from './cluster-client.ts';
+
+/** The options of commands that ask a cluster. */
+export const ADMIN_OPTIONS = {
+  'bootstrap-server': {
+    alias: 'b',
+    type: 'string',
+    default: 'localhost:9092',
+    describe: 'Brokers to ask, host:port with commas between',
+  },
+  'command-config': {
+    type: 'string',
+    describe: "Properties file of Kafka's clients: security.protocol, ssl.*, sasl.*",
+  },
+} as const;
+
+/** Options of commands that look at a cluster. */
+export const READ_OPTIONS = {
+  ...ADMIN_OPTIONS,
+  json: { type: 'boolean', default: false, describe: 'Print JSON' },
+} as const;
+
+/** The values of {@link ADMIN_OPTIONS}. */
+export interface AdminArguments {
+  readonly bootstrapServer: string;
+  readonly commandConfig: string | undefined;
+  /** `bootstrapServer` has the addresses of controllers. */
+  readonly asksControllers?: boolean;
+  /** Properties of the client that count more than those of the file. */
+  readonly properties?: ReadonlyMap<string, string>;
+}
+
+/** Where to connect, and how. */
+export interface ClusterAddress {
+  readonly bootstrap: readonly HostAndPort[];
+  readonly security: ConnectionSecurity;
+}
+
+/** Throws {@link ToolError} if an address or the file is wrong. */
+export async function clusterAddress(
+  context: ToolContext,
+  { bootstrapServer, commandConfig, properties = new Map() }: AdminArguments,
+): Promise<ClusterAddress> {
+  const bootstrap = bootstrapServer.split(',').map(part => {
+    const parsed = parseHostAndPort(part.trim());
+    if (!parsed.ok) throw new ToolError(`--bootstrap-server: ${parsed.problem}`);
+    return parsed.value;
+  });
+  if (commandConfig === undefined && properties.size === 0) return { bootstrap, security: {} };
+  const { connectionSecurity, readClientProperties } = await import('./command-config.ts');
+  const fromFile = commandConfig === undefined ? [] : readClientProperties(context, commandConfig);
+  const all = new Map([...fromFile, ...properties]);
+  return { bootstrap, security: connectionSecurity(context, commandConfig ?? 'the properties', all) };
+}
+
+/** Runs `run` with a client of a cluster, and closes the client. Rejects with `KafkaError` if the cluster refuses. */
+export async function withClient<T>(
+  context: ToolContext,
+  args: AdminArguments,
+  run: (client: ClusterClient) => Promise<T>,
+): Promise<T> {
+  const { bootstrap, security } = await clusterAddress(context, args);
+  const { asksControllers = false } = args;
+  const client = new ClusterClient(context.runtime, silentLogger, bootstrap, security, { asksControllers });
+  try {
+    // Only one of the controllers does most things: which one is found by asking all of them.
+    if (asksControllers) await (await import('./cluster-nodes.ts')).describeCluster(client);
+    return await run(client);
+  } finally {
+    client.close();
+  }
+}
+
+/** As {@link withClient}; what the cluster refuses is a {@link ToolError}, with what to do about it. */
+export async function withCluster<T>(
+  context: ToolContext,
+  args: AdminArguments,
+  run: (client: ClusterClient) => Promise<T>,
+): Promise<T> {
+  try {
+    return await withClient(context, args, run);
+  } catch (error) {
+    throw error instanceof KafkaError ? toolErrorOf(error) : error;
+  }
+}
+
+/** What to do about an error that has a usual cause. */
+const ADVICE: ReadonlyMap<number, string> = new Map([
+  [Errors.UNKNOWN_TOPIC_OR_PARTITION, "'odradek topic list' shows the topics that there are."],
+  [
+    Errors.TOPIC_AUTHORIZATION_FAILED,
+    "'odradek acl why' says which rule denies it, and what would allow it.",
+  ],
+  [
+    Errors.GROUP_AUTHORIZATION_FAILED,
+    "'odradek acl why' says which rule denies it, and what would allow it.",
+  ],
+  [
+    Errors.CLUSTER_AUTHORIZATION_FAILED,
+    "'odradek acl why' says which rule denies it, and what would allow it.",
+  ],
+  [Errors.TOPIC_ALREADY_EXISTS, 'Choose another name, or leave it as it is with --if-not-exists.'],
+]);
+
+/** A failed request for a person: what happened, and what to do. */
+export function toolErrorOf(error: KafkaError): ToolError {
+  const advice =
+    error instanceof ConnectionRefusedError
+      ? "No broker listens there. Start one ('npm start' or 'odradek server start'), or name another with --bootstrap-server."
+      : ADVICE.get(error.code);
+  return new ToolError(advice === undefined ? error.message : `${error.message}\n${advice}`);
+}

@@ -1,0 +1,117 @@
+import { BROKER_KEYS, isSensitiveBrokerKey, recognizeBrokerKey } from '../../config/broker-keys.ts';
+import { type ConfigReport, inspectKafkaConfig } from '../../config/config-loader.ts';
+import { formatConfigMessage, formatSource } from '../../config/config-message.ts';
+import type { KeyStatus } from '../../config/key-definition.ts';
+import { configInput } from '../configuration-files.ts';
+import type { ToolContext } from '../tool-context.ts';
+
+/** One key of a configuration, as `odradek config check` shows it. */
+interface ConfigRow {
+  readonly key: string;
+  /** `null` for none. Secrets are hidden. */
+  readonly value: string | null;
+  readonly source: string;
+  readonly status: KeyStatus['kind'] | 'unknown';
+  /** Why it has no effect or is refused. */
+  readonly reason: string | undefined;
+  readonly documentation: string | undefined;
+}
+
+export interface CheckOptions {
+  readonly override: readonly string[];
+  /** Keys that keep their defaults too. */
+  readonly all: boolean;
+  readonly json: boolean;
+}
+
+/** `odradek config check FILE`: what the broker makes of a configuration. Gives the exit code. */
+export function checkConfig(context: ToolContext, file: string, options: CheckOptions): number {
+  const report = inspectKafkaConfig(configInput(context, file, options.override));
+  if (options.json) context.print(JSON.stringify(reportAsJson(report), null, 2));
+  else printReport(context, report, options.all);
+  return report.problems.length === 0 ? 0 : 1;
+}
+
+function rowsOf(report: ConfigReport): ConfigRow[] {
+  const rows: ConfigRow[] = [];
+  for (const [key, entry] of report.entries) {
+    const definition = BROKER_KEYS.get(key);
+    if (definition?.internal === true && entry.source.kind === 'default') continue;
+    const recognized = recognizeBrokerKey(key);
+    const status =
+      recognized.kind === 'unknown'
+        ? undefined
+        : recognized.kind === 'other'
+          ? recognized.status
+          : recognized.definition.status;
+    rows.push({
+      key,
+      value: entry.text !== null && isSensitiveBrokerKey(key) ? '(hidden)' : entry.text,
+      source: formatSource(entry.source),
+      status: status?.kind ?? 'unknown',
+      reason: status === undefined || status.kind === 'supported' ? undefined : status.reason,
+      documentation: definition?.documentation,
+    });
+  }
+  return rows;
+}
+
+function reportAsJson(report: ConfigReport): unknown {
+  return {
+    valid: report.problems.length === 0,
+    problems: report.problems.map(({ key, source, message }) => ({
+      key,
+      source: formatSource(source),
+      message,
+    })),
+    warnings: report.warnings.map(({ key, source, message }) => ({
+      key,
+      source: formatSource(source),
+      message,
+    })),
+    values: rowsOf(report),
+  };
+}
+
+const VALUE_WIDTH_MAX = 44;
+
+function printReport(context: ToolContext, report: ConfigReport, all: boolean): void {
+  const every = rowsOf(report);
+  const rows = all ? every : every.filter(({ source }) => source !== 'default');
+  const shown = (value: string | null): string => {
+    const text = value === null ? '(none)' : value === '' ? '(empty)' : value;
+    return text.length > VALUE_WIDTH_MAX ? `${text.slice(0, VALUE_WIDTH_MAX - 3)}...` : text;
+  };
+  const width = (of: (row: ConfigRow) => string): number => Math.max(0, ...rows.map(row => of(row).length));
+  const keyWidth = width(row => row.key);
+  const valueWidth = width(row => shown(row.value));
+  const sourceWidth = width(row => row.source);
+  for (const row of rows) {
+    const what =
+      row.status === 'supported'
+        ? (row.documentation ?? '')
+        : `${statusWord(row)}${row.reason === undefined ? '' : `: ${row.reason}`}`;
+    const cells = [
+      row.key.padEnd(keyWidth),
+      shown(row.value).padEnd(valueWidth),
+      row.source.padEnd(sourceWidth),
+      what,
+    ];
+    context.print(cells.join('  '));
+  }
+  const hidden = every.length - rows.length;
+  if (hidden > 0) context.print(`${hidden} other keys have their defaults; --all shows them`);
+  context.print('');
+  for (const warning of report.warnings) context.print(`warning: ${formatConfigMessage(warning)}`);
+  for (const problem of report.problems) context.print(`error: ${formatConfigMessage(problem)}`);
+  const { problems, warnings } = report;
+  context.print(`${problems.length} errors, ${warnings.length} warnings`);
+}
+
+function statusWord(row: ConfigRow): string {
+  if (row.status === 'no-effect') return 'no effect';
+  // A refused key that keeps its default is in order.
+  if (row.status === 'refused')
+    return row.source === 'default' ? 'only the default' : 'refused unless it is the default';
+  return row.status;
+}

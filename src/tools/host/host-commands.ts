@@ -1,0 +1,118 @@
+import { availableParallelism } from 'node:os';
+import { dirname } from 'node:path';
+import type { KafkaConfig } from '../../config/kafka-config.ts';
+import { formatHostAndPort } from '../../config/listeners.ts';
+import { readMetaProperties } from '../../log/directories/meta-properties.ts';
+import { type Command, command } from '../command/command.ts';
+import { loadConfig } from '../configuration-files.ts';
+import { formatNodes } from '../format-nodes.ts';
+import { type SupervisedNode, superviseNodes } from '../node-supervisor.ts';
+import { type ToolContext, ToolError } from '../tool-context.ts';
+import { HostPlanError, planHost } from './host-plan.ts';
+import { sharesOf } from './host-shares.ts';
+import { restartInTurn } from './rolling-restart.ts';
+
+const CONFIG_OPTION = {
+  config: {
+    alias: 'c',
+    type: 'string',
+    demandOption: true,
+    describe: 'The configuration file of the first broker, from which those of the others follow',
+  },
+} as const;
+
+const start = command({
+  usage: 'start',
+  summary: 'run a broker for each core of this machine, all from one configuration',
+  options: {
+    ...CONFIG_OPTION,
+    brokers: {
+      type: 'string',
+      default: 'auto',
+      describe: 'How many brokers; auto: as many as there are cores',
+    },
+  },
+  async run(context, args) {
+    const count = args.brokers === 'auto' ? availableParallelism() : Number(args.brokers);
+    if (!Number.isSafeInteger(count) || count < 1 || count > 1_000)
+      throw new ToolError('--brokers: it must be auto, or a whole number from 1 to 1000');
+    const nodes = nodesOf(context, args.config, count);
+    if (count > 1) refuseRootsOfDisks(context, nodes[0]!.config);
+    formatNodes(context, nodes);
+    context.print(
+      `Starting ${count} ${count === 1 ? 'broker' : 'brokers'}; clients: ${bootstrapServers(nodes)}`,
+    );
+    for (const { key, total, share } of sharesOf(loadConfig(context, args.config).config, count)) {
+      context.print(`Each broker gets its part of ${key}=${total}: ${share}`);
+    }
+    return superviseNodes(context, nodes, { restartsAll: true, sharers: count });
+  },
+});
+
+const restart = command({
+  usage: 'restart',
+  summary: 'restart the brokers of this machine one after the other, each when the one before is in sync',
+  options: {
+    ...CONFIG_OPTION,
+    'command-config': {
+      type: 'string',
+      describe: "Properties file of Kafka's clients, for brokers with TLS or logins",
+    },
+    timeout: { type: 'number', default: 300, describe: 'Seconds to wait for one broker to be in sync' },
+  },
+  async run(context, args) {
+    if (!(args.timeout > 0)) throw new ToolError('--timeout: it must be a number of seconds');
+    await restartInTurn(context, formattedNodes(context, args.config), args);
+    return 0;
+  },
+});
+
+export const HOST_COMMANDS: readonly Command[] = [start, restart];
+
+/** Where clients find the cluster: the addresses that the brokers share; else those of each. */
+function bootstrapServers(nodes: readonly SupervisedNode[]): string {
+  const [first] = nodes;
+  const { bootstrapListeners, advertisedListeners } = first!.config;
+  const shared = bootstrapListeners.map(({ listenerName, port }) => {
+    const host = advertisedListeners.find(each => each.listenerName === listenerName)!.host;
+    return formatHostAndPort({ host, port });
+  });
+  if (shared.length > 0) return shared.join();
+  return nodes.map(({ config }) => formatHostAndPort(config.advertisedListeners[0]!)).join();
+}
+
+function nodesOf(context: ToolContext, path: string, count: number): SupervisedNode[] {
+  const { config } = loadConfig(context, path);
+  try {
+    return planHost(config, count).map(overrides => ({
+      path,
+      overrides,
+      config: loadConfig(context, path, overrides).config,
+    }));
+  } catch (error) {
+    throw error instanceof HostPlanError ? new ToolError(`${path}: ${error.message}`) : error;
+  }
+}
+
+/** The nodes that have run from a configuration, up to the first that has not. */
+function formattedNodes(context: ToolContext, path: string): SupervisedNode[] {
+  for (let count = 1; ; count++) {
+    const nodes = nodesOf(context, path, count);
+    const { metadataLogDir } = nodes.at(-1)!.config;
+    if (readMetaProperties(context.runtime.disk, metadataLogDir) !== undefined) continue;
+    if (count === 1) throw new ToolError(`${path}: no broker has run from it`);
+    return nodes.slice(0, -1);
+  }
+}
+
+/** The directories of the other brokers are beside those of the first: they must be on the same disk. */
+function refuseRootsOfDisks({ runtime: { disk } }: ToolContext, config: KafkaConfig): void {
+  for (const directory of config.logDirs) {
+    if (disk.statSync(directory) === undefined) continue;
+    if (disk.spaceSync(directory).totalBytes === disk.spaceSync(dirname(directory)).totalBytes) continue;
+    throw new ToolError(
+      `${directory} is a disk of its own, and the data of the other brokers would be beside it, on another one. ` +
+        `Stop the broker, move what is in it to ${directory}/node-${config.nodeId}, and name that in log.dirs`,
+    );
+  }
+}

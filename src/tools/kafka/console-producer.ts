@@ -1,0 +1,129 @@
+import { prepareCodecs } from '../../compression/codecs.ts';
+import { type CompressionType, compressionTypeOf } from '../../compression/compression-type.ts';
+import { parseHostAndPort } from '../../config/listeners.ts';
+import { KafkaError } from '../../protocol/errors.ts';
+import type { RecordInput } from '../../record/record.ts';
+import { withClient } from '../admin/with-cluster.ts';
+import { linesOf, streamsOf } from '../records/process-streams.ts';
+import { RecordProducer } from '../records/record-producer.ts';
+import type { ToolContext } from '../tool-context.ts';
+import { refuseBoth } from './console-options.ts';
+import { exceptionName, kafkaTool, reasonOf } from './kafka-tool.ts';
+import { LineError, LineMessageReader } from './line-message-reader.ts';
+import { type ParsedOptions, UsageError } from './option-parser.ts';
+
+const HAS_NO_EFFECT = 'Taken, without effect: this producer needs no tuning.';
+
+const OPTIONS = {
+  'bootstrap-server': { argument: 'host:port,...', describe: 'REQUIRED: brokers to connect to.' },
+  topic: { argument: 'topic', describe: 'REQUIRED: the topic to write to.' },
+  'reader-property': {
+    argument: 'key=value',
+    describe:
+      'How lines are read: parse.key, parse.headers, ignore.error (true or false), key.separator, headers.delimiter, ' +
+      'headers.separator, headers.key.separator, null.marker. May be repeated.',
+  },
+  property: { argument: 'key=value', describe: 'The old name of --reader-property.' },
+  'reader-config': { argument: 'file', describe: 'A properties file with what --reader-property takes.' },
+  'compression-codec': {
+    argument: 'codec',
+    isOptional: true,
+    describe: 'none, gzip, snappy, lz4 or zstd; gzip if there is no codec after it.',
+  },
+  'request-required-acks': { argument: 'acks', describe: '-1 or all (the default), 1 or 0.' },
+  sync: { describe: 'Write one record after the other.' },
+  'command-config': { argument: 'file', describe: 'A properties file for the client.' },
+  'command-property': { argument: 'key=value', describe: 'A property of the client. May be repeated.' },
+  'producer.config': { argument: 'file', describe: 'The old name of --command-config.' },
+  'producer-property': { argument: 'key=value', describe: 'The old name of --command-property.' },
+  'batch-size': { argument: 'bytes', describe: HAS_NO_EFFECT },
+  'max-block-ms': { argument: 'ms', describe: HAS_NO_EFFECT },
+  'max-memory-bytes': { argument: 'bytes', describe: HAS_NO_EFFECT },
+  'max-partition-memory-bytes': { argument: 'bytes', describe: HAS_NO_EFFECT },
+  'message-send-max-retries': { argument: 'number', describe: HAS_NO_EFFECT },
+  'metadata-expiry-ms': { argument: 'ms', describe: HAS_NO_EFFECT },
+  'request-timeout-ms': { argument: 'ms', describe: HAS_NO_EFFECT },
+  'retry-backoff-ms': { argument: 'ms', describe: HAS_NO_EFFECT },
+  'socket-buffer-size': { argument: 'bytes', describe: HAS_NO_EFFECT },
+  timeout: { argument: 'ms', describe: HAS_NO_EFFECT },
+} as const;
+
+type Options = ParsedOptions<keyof typeof OPTIONS>;
+
+/** `kafka-console-producer.sh` */
+export const consoleProducerTool = kafkaTool({
+  about: 'Writes the lines of the standard input to a topic',
+  options: OPTIONS,
+  helpsAlways: true,
+  async run(context, options) {
+    checkOptions(context, options);
+    const compression = compressionOf(options);
+    const properties = options.properties('producer-property', 'command-property');
+    const acks = options.value('request-required-acks') ?? properties.get('acks') ?? '-1';
+    try {
+      const reader = new LineMessageReader(await readerProperties(context, options));
+      await prepareCodecs();
+      const connection = {
+        bootstrapServer: options.value('bootstrap-server')!,
+        commandConfig: options.value('command-config') ?? options.value('producer.config'),
+        properties,
+      };
+      await withClient(context, connection, async client => {
+        const producer = new RecordProducer(client, options.value('topic')!, {
+          compression,
+          acks: acks === '0' || acks === '1' ? 1 : -1,
+        });
+        const { input } = streamsOf(context);
+        const records: RecordInput[] = [];
+        for await (const lines of linesOf(input)) {
+          try {
+            for (const line of lines) {
+              records.push(reader.read(line, context.runtime.clock.wallMs()));
+              if (options.has('sync')) await producer.send(records.splice(0));
+            }
+          } finally {
+            // The lines before a wrong one are written.
+            if (records.length > 0) await producer.send(records.splice(0));
+          }
+        }
+      });
+      return 0;
+    } catch (error) {
+      if (error instanceof KafkaError) {
+        context.complain(`ERROR ${exceptionName(error.code)}: ${reasonOf(error)}`);
+        return 1;
+      }
+      if (!(error instanceof LineError)) throw error;
+      context.complain(`org.apache.kafka.common.KafkaException: ${error.message}`);
+      return 1;
+    }
+  },
+});
+
+function checkOptions(context: ToolContext, options: Options): void {
+  options.require('topic');
+  const servers = options.value('bootstrap-server') ?? '';
+  if (servers.trim() === '') throw new UsageError('Error while validating the bootstrap address\n');
+  if (servers.split(',').some(server => !parseHostAndPort(server.trim()).ok)) {
+    throw new UsageError('Please provide valid host:port like host1:9091,host2:9092\n');
+  }
+  refuseBoth(context, options, ['command-property', 'producer-property'], 'producer-property');
+  refuseBoth(context, options, ['command-config', 'producer.config'], 'producer.config');
+  refuseBoth(context, options, ['reader-property', 'property'], 'property');
+}
+
+function compressionOf(options: Options): CompressionType {
+  if (!options.has('compression-codec')) return 0;
+  const name = options.value('compression-codec') ?? 'gzip';
+  const compression = compressionTypeOf(name);
+  if (compression === undefined) throw new UsageError(`Unknown compression name: ${name}`);
+  return compression;
+}
+
+async function readerProperties(context: ToolContext, options: Options): Promise<Map<string, string>> {
+  const path = options.value('reader-config');
+  const words = options.properties('property', 'reader-property');
+  if (path === undefined) return words;
+  const { readClientProperties } = await import('../admin/command-config.ts');
+  return new Map([...readClientProperties(context, path), ...words]);
+}

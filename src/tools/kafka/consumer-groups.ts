@@ -1,0 +1,411 @@
+import { Errors, errorName, KafkaError } from '../../protocol/errors.ts';
+import type { ClusterClient } from '../admin/cluster-client.ts';
+import { withClient } from '../admin/with-cluster.ts';
+import { commitOffsets, committedOffsets, findCoordinator } from '../group/coordinator.ts';
+import { partitionsNamed } from '../group/group-commands.ts';
+import {
+  deleteGroup,
+  deleteOffsets,
+  type DescribedGroup,
+  describeGroup,
+  groupPositions,
+  isConsumerGroup,
+  type ListedGroup,
+  listGroups,
+} from '../group/groups.ts';
+import { planReset, withinLogs } from '../group/reset-offsets.ts';
+import type { Position } from '../records/record-reader.ts';
+import { partitionKey } from '../records/topic-leaders.ts';
+import { type ToolContext, ToolError } from '../tool-context.ts';
+import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
+import { positionsInFile, printError, printRows } from './group-output.ts';
+import { exceptionName, kafkaTool, reasonOf } from './kafka-tool.ts';
+import { RESET_OPTIONS, RESET_SCENARIOS, resetTargetOf } from './offset-reset.ts';
+import { type ParsedOptions, UsageError } from './option-parser.ts';
+
+const OPTIONS = {
+  ...CONNECTION_OPTIONS,
+  list: { describe: 'List the consumer groups.' },
+  describe: { describe: 'Show how far groups are in each partition, and how many records are left.' },
+  delete: { describe: 'Delete groups that have no members.' },
+  'reset-offsets': { describe: 'Change where groups without members go on.' },
+  'validate-regex': { argument: 'regex', describe: 'Say whether a regular expression is one of RE2.' },
+  'delete-offsets': { describe: 'Forget what a group has committed for topics.' },
+  group: { argument: 'group', describe: 'The group. May be repeated.' },
+  'all-groups': { describe: 'All consumer groups.' },
+  topic: {
+    argument: 'topic',
+    describe:
+      'The topic whose offsets are reset or deleted, or topic:0,1 for some partitions. May be repeated.',
+  },
+  'all-topics': { describe: 'All topics that the group has committed offsets for.' },
+  members: { describe: 'With --describe: the members.' },
+  offsets: { describe: 'With --describe: the partitions. This is the default.' },
+  state: {
+    argument: 'states',
+    isOptional: true,
+    describe: 'With --describe: the state of the group. With --list: the states, or only groups in these.',
+  },
+  type: {
+    argument: 'types',
+    isOptional: true,
+    describe: 'With --list: the types, or only groups of these.',
+  },
+  ...RESET_OPTIONS,
+  timeout: { argument: 'ms', describe: 'Taken, without effect.' },
+} as const;
+
+type Name = keyof typeof OPTIONS;
+type Options = ParsedOptions<Name>;
+
+const ACTIONS = ['list', 'describe', 'delete', 'reset-offsets', 'delete-offsets'] as const;
+const MISSING = '-';
+
+/** `kafka-consumer-groups.sh` */
+export const consumerGroupsTool = kafkaTool({
+  about: 'Lists, describes and deletes consumer groups, and resets their offsets',
+  options: OPTIONS,
+  helpsAlways: true,
+  async run(context, options) {
+    const regex = options.value('validate-regex');
+    if (regex !== undefined && ACTIONS.every(name => !options.has(name))) {
+      context.print(await regexReport(regex));
+      return 0;
+    }
+    checkOptions(context, options);
+    const action = ACTIONS.find(name => options.has(name))!;
+    try {
+      await withClient(context, connectionOf(options), client => RUN[action](context, client, options));
+    } catch (error) {
+      if (error instanceof ToolError) throw new UsageError(error.message);
+      if (!(error instanceof KafkaError)) throw error;
+      // Apache Kafka's tool prints the exception inside of another one, and ends as if all were well.
+      printError(
+        context,
+        `Executing consumer group command failed due to ${exceptionName(error.code)}: ${reasonOf(error)}`,
+      );
+    }
+    return 0;
+  },
+});
+
+async function regexReport(regex: string): Promise<string> {
+  const { RE2JS, RE2JSSyntaxException } = await import('re2js');
+  try {
+    RE2JS.compile(regex);
+    return `The regular expression \`${regex}\` is valid.`;
+  } catch (error) {
+    if (!(error instanceof RE2JSSyntaxException)) throw error;
+    return `The regular expression \`${regex}\` is invalid: ${error.getDescription()}.`;
+  }
+}
+
+function checkOptions(context: ToolContext, options: Options): void {
+  options.require('bootstrap-server');
+  if (options.has('describe')) {
+    requireScope(options, 'describe');
+    const shown = (['members', 'offsets', 'state'] as const).filter(name => options.has(name));
+    if (shown.length > 1) {
+      throw new UsageError(
+        'Option [describe] takes at most one of these options: [members], [offsets], [state]',
+      );
+    }
+    if (options.value('state') !== undefined) {
+      throw new UsageError('Option [describe] does not take a value for [state]');
+    }
+  }
+  if (options.has('delete')) {
+    requireScope(options, 'delete');
+    if (options.has('topic')) {
+      throw new UsageError(
+        'The consumer does not support topic-specific offset deletion from a consumer group.',
+      );
+    }
+  }
+  if (options.has('delete-offsets') && !(options.has('group') && options.has('topic'))) {
+    throw new UsageError('Option [delete-offsets] takes the following options: [topic], [group]');
+  }
+  if (options.has('reset-offsets')) {
+    if (options.has('dry-run') && options.has('execute')) {
+      throw new UsageError('Option [reset-offsets] only accepts one of [execute] and [dry-run]');
+    }
+    if (!options.has('dry-run') && !options.has('execute')) {
+      context.complain('WARN: nothing is changed without --execute.');
+    }
+    requireScope(options, 'reset-offsets');
+    for (const scenario of RESET_SCENARIOS) {
+      options.refuse(
+        scenario,
+        RESET_SCENARIOS.filter(other => other !== scenario),
+      );
+    }
+  }
+  options.refuse('group', ['all-groups', 'list']);
+  options.refuse('topic', ['list', 'describe']);
+  if (ACTIONS.filter(name => options.has(name)).length !== 1) {
+    throw new UsageError(
+      'Command must include exactly one action: --list, --describe, --delete, --reset-offsets, --delete-offsets, --validate-regex',
+    );
+  }
+}
+
+function requireScope(options: Options, action: string): void {
+  if (options.has('group') || options.has('all-groups')) return;
+  throw new UsageError(`Option [${action}] takes one of these options: [all-groups], [group]`);
+}
+
+async function groupIds(client: ClusterClient, options: Options): Promise<readonly string[]> {
+  if (!options.has('all-groups')) return [...new Set(options.values('group'))].sort();
+  return (await listGroups(client)).filter(isConsumerGroup).map(({ id }) => id);
+}
+
+const RUN: Readonly<
+  Record<
+    (typeof ACTIONS)[number],
+    (context: ToolContext, client: ClusterClient, options: Options) => Promise<void>
+  >
+> = {
+  async list(context, client, options) {
+    const wanted = (name: 'state' | 'type'): readonly string[] =>
+      (options.value(name) ?? '')
+        .toLowerCase()
+        .split(',')
+        .map(text => text.trim())
+        .filter(Boolean);
+    const states = wanted('state');
+    const types = wanted('type');
+    checkFilter('state', options.value('state'), states, STATES);
+    checkFilter('types', options.value('type'), types, ['Consumer', 'Classic']);
+    const groups = (await listGroups(client))
+      .filter(isConsumerGroup)
+      .filter(({ state }) => states.length === 0 || states.includes(state.toLowerCase()))
+      .filter(({ type }) => types.length === 0 || types.includes(type.toLowerCase()));
+    const columns: [string, (group: ListedGroup) => string][] = [['GROUP', ({ id }) => id]];
+    if (options.has('type')) columns.push(['TYPE', ({ type }) => type]);
+    if (options.has('state')) columns.push(['STATE', ({ state }) => state]);
+    if (columns.length === 1) {
+      for (const { id } of groups) context.print(id);
+      return;
+    }
+    const width = Math.max(15, ...groups.map(({ id }) => id.length)) + 10;
+    const line = (cells: readonly string[]): string =>
+      cells.map((cell, index) => cell.padEnd(index === 0 ? width : 20)).join(' ');
+    context.print(line(columns.map(([title]) => title)));
+    for (const group of groups) context.print(line(columns.map(([, cell]) => cell(group))));
+  },
+
+  async describe(context, client, options) {
+    for (const id of await groupIds(client, options)) {
+      const group = await describeGroup(client, id);
+      if (options.has('members')) printMembers(context, group);
+      else if (options.has('state')) await printState(context, client, group);
+      else await printOffsets(context, client, group);
+    }
+  },
+
+  async delete(context, client, options) {
+    const deleted: string[] = [];
+    const failed: string[] = [];
+    for (const id of await groupIds(client, options)) {
+      try {
+        await deleteGroup(client, id);
+        deleted.push(id);
+      } catch (error) {
+        if (!(error instanceof KafkaError)) throw error;
+        failed.push(
+          `* Group '${id}' could not be deleted due to: ${exceptionName(error.code)}: ${reasonOf(error)}`,
+        );
+      }
+    }
+    const names = `'${deleted.join(', ')}'`;
+    if (failed.length === 0) {
+      context.print(`Deletion of requested consumer groups (${names}) was successful.`);
+      return;
+    }
+    printError(context, 'Deletion of some consumer groups failed:');
+    for (const line of failed) context.print(line);
+    if (deleted.length > 0) context.print(`\nThese consumer groups were deleted successfully: ${names}`);
+  },
+
+  async 'reset-offsets'(context, client, options) {
+    const plans: { group: string; positions: readonly Position[] }[] = [];
+    for (const group of await groupIds(client, options)) {
+      const state = await stateOf(client, group);
+      if (state !== 'Empty' && state !== 'Dead') {
+        printError(
+          context,
+          `Assignments can only be reset if the group '${group}' is inactive, but the current state is ${state}.`,
+        );
+        plans.push({ group, positions: [] });
+        continue;
+      }
+      const positions = await resetPlan(context, client, options, group);
+      if (options.has('execute')) await commitOffsets(client, group, positions);
+      plans.push({ group, positions });
+    }
+    if (options.has('export')) {
+      const isOne = options.values('group').length === 1;
+      const lines = plans.flatMap(({ group, positions }) =>
+        positions.map(({ topic, partition, offset }) =>
+          [...(isOne ? [] : [group]), topic, partition, offset].join(','),
+        ),
+      );
+      context.print(lines.map(line => `${line}\n`).join(''));
+      return;
+    }
+    const rows = plans.flatMap(({ group, positions }) =>
+      positions.map(({ topic, partition, offset }) => [group, topic, partition, String(offset)]),
+    );
+    printRows(context, [15, 15, -10], [['GROUP', 'TOPIC', 'PARTITION', 'NEW-OFFSET'], ...rows]);
+  },
+
+  async 'delete-offsets'(context, client, options) {
+    const group = options.value('group')!;
+    const topics = options.values('topic');
+    const partitions = await partitionsNamed(client, topics);
+    let results = new Map<string, number>();
+    try {
+      results = await deleteOffsets(client, group, partitions);
+      const isWhole = [...results.values()].every(code => code === Errors.NONE);
+      if (isWhole) {
+        context.print(`Request succeeded for deleting offsets from group ${group}.`);
+      } else {
+        printError(context, 'Encountered some partition-level error, see the follow-up details.');
+      }
+    } catch (error) {
+      if (!(error instanceof KafkaError)) throw error;
+      results = new Map(partitions.map(each => [partitionKey(each.topic, each.partition), error.code]));
+      printError(
+        context,
+        DELETE_ERRORS.get(error.code)?.(group) ?? `Encountered some unknown error: ${errorName(error.code)}`,
+      );
+    }
+    const rows = partitions.map(({ topic, partition }) => {
+      const code = results.get(partitionKey(topic, partition)) ?? Errors.NONE;
+      return [topic, partition, code === Errors.NONE ? 'Successful' : `Error: :${exceptionName(code)}`];
+    });
+    printRows(context, [15, -10, -15], [['TOPIC', 'PARTITION', 'STATUS'], ...rows]);
+  },
+};
+
+const DELETE_ERRORS: ReadonlyMap<number, (group: string) => string> = new Map<
+  number,
+  (group: string) => string
+>([
+  [Errors.INVALID_GROUP_ID, group => `'${group}' is not valid.`],
+  [Errors.GROUP_ID_NOT_FOUND, group => `'${group}' does not exist.`],
+  [Errors.GROUP_AUTHORIZATION_FAILED, group => `Access to '${group}' is not authorized.`],
+  [
+    Errors.NON_EMPTY_GROUP,
+    group => `Deleting offsets of a consumer group '${group}' is forbidden if the group is not empty.`,
+  ],
+]);
+
+const STATES = [
+  'PreparingRebalance',
+  'CompletingRebalance',
+  'Stable',
+  'Dead',
+  'Empty',
+  'Assigning',
+  'Reconciling',
+];
+
+function checkFilter(
+  what: string,
+  given: string | undefined,
+  wanted: readonly string[],
+  known: readonly string[],
+): void {
+  if (wanted.every(name => known.some(each => each.toLowerCase() === name))) return;
+  throw new UsageError(
+    `Invalid ${what} list '${given}'. Valid ${what}${what.endsWith('s') ? '' : 's'} are: ${known.join(', ')}`,
+  );
+}
+
+/** The state of a group; a group that does not exist can be reset too. */
+async function stateOf(client: ClusterClient, group: string): Promise<string> {
+  try {
+    return (await describeGroup(client, group)).state;
+  } catch (error) {
+    if (error instanceof KafkaError && error.code === Errors.GROUP_ID_NOT_FOUND) return 'Dead';
+    throw error;
+  }
+}
+
+/** Says what there is to say of a state. Returns whether there are rows to print. */
+function hasRows(context: ToolContext, { id, state }: DescribedGroup, rows: number): boolean {
+  if (state === 'Empty') context.complain(`\nConsumer group '${id}' has no active members.`);
+  else if (state === 'Dead') printError(context, `Consumer group '${id}' does not exist.`);
+  else if (state !== 'Stable') context.complain(`\nWarning: Consumer group '${id}' is rebalancing.`);
+  return state !== 'Dead' && rows > 0;
+}
+
+async function printOffsets(
+  context: ToolContext,
+  client: ClusterClient,
+  group: DescribedGroup,
+): Promise<void> {
+  const positions = await groupPositions(client, group);
+  if (!hasRows(context, group, positions.length)) return;
+  const head = [
+    ...['GROUP', 'TOPIC', 'PARTITION', 'CURRENT-OFFSET', 'LOG-END-OFFSET', 'LAG'],
+    ...['CONSUMER-ID', 'HOST', 'CLIENT-ID'],
+  ];
+  const rows = positions.map(({ topic, partition, offset, end, lag, member }) => [
+    ...[
+      group.id,
+      topic,
+      partition,
+      String(offset ?? MISSING),
+      String(end ?? MISSING),
+      String(lag ?? MISSING),
+    ],
+    ...[member?.memberId ?? MISSING, member?.host ?? MISSING, member?.clientId ?? MISSING],
+  ]);
+  printRows(context, [15, 15, -10, -15, -15, -15, 15, 15], [head, ...rows]);
+}
+
+function printMembers(context: ToolContext, group: DescribedGroup): void {
+  const { id, members } = group;
+  // Apache Kafka's tool prints the head of the table for a group without members too.
+  hasRows(context, group, members.length);
+  const hasInstances = members.some(({ instanceId }) => instanceId !== null);
+  const rows = members.map(({ memberId, instanceId, host, clientId, partitions }) => [
+    ...[id, memberId, ...(hasInstances ? [instanceId ?? ''] : []), host, clientId, partitions.length, ''],
+  ]);
+  const head = ['GROUP', 'CONSUMER-ID', ...(hasInstances ? ['GROUP-INSTANCE-ID'] : []), 'HOST', 'CLIENT-ID'];
+  const widths = [15, 15, ...(hasInstances ? [17] : []), 15, 15, -15];
+  printRows(context, widths, [[...head, '#PARTITIONS', ''], ...rows]);
+}
+
+async function printState(context: ToolContext, client: ClusterClient, group: DescribedGroup): Promise<void> {
+  if (!hasRows(context, group, 1)) return;
+  const { id, host, port } = await findCoordinator(client, group.id);
+  const assignor = group.assignor === '' ? MISSING : group.assignor;
+  const row = [group.id, `${host}:${port}  (${id})`, assignor, group.state, group.members.length];
+  const head = ['GROUP', 'COORDINATOR (ID)', 'ASSIGNMENT-STRATEGY', 'STATE', '#MEMBERS'];
+  printRows(context, [15, 25, -20, -20], [head, row]);
+}
+
+async function resetPlan(
+  context: ToolContext,
+  client: ClusterClient,
+  options: Options,
+  group: string,
+): Promise<readonly Position[]> {
+  const file = options.value('from-file');
+  if (file !== undefined) return withinLogs(client, positionsInFile(context, file, group));
+  if (!options.has('all-topics') && !options.has('topic')) {
+    throw new UsageError('One of the reset scopes should be defined: --all-topics, --topic.');
+  }
+  const partitions = options.has('all-topics')
+    ? [...(await committedOffsets(client, group)).values()]
+    : await partitionsNamed(client, options.values('topic'));
+  return planReset(
+    client,
+    () => committedOffsets(client, group),
+    partitions,
+    resetTargetOf(context, options),
+  );
+}

@@ -1,0 +1,19 @@
+/** A floating-point number as Java prints it: `1000.0`, `1.048576E7`. */
+export function doubleText(value: number): string {
+  if (!Number.isFinite(value)) return Number.isNaN(value) ? 'NaN' : value > 0 ? 'Infinity' : '-Infinity';
+  const size = Math.abs(value);
+  if (size === 0 || (size >= 1e-3 && size < 1e7)) return withFraction(String(value));
+  const [digits, exponent] = value.toExponential().split('e');
+  return `${withFraction(digits!)}E${Number(exponent)}`;
+}
+
+function withFraction(digits: string): string {
+  return digits.includes('.') ? digits : `${digits}.0`;
+}
+
+/** Lines of a table as Kafka's tools print most of theirs: each column as wide as its longest cell, and a tab. */
+export function tabbedTable(head: readonly string[], rows: readonly (readonly unknown[])[]): string[] {
+  const texts = [head, ...rows.map(row => row.map(String))];
+  const widths = head.map((_, column) => Math.max(...texts.map(row => row[column]!.length)));
+  return texts.map(row => row.map((cell, column) => `${cell.padEnd(widths[column]!)}\t`).join(''));
+}

@@ -1,0 +1,62 @@
+import type { ResetTarget } from '../group/reset-offsets.ts';
+import { EARLIEST, LATEST } from '../records/list-offsets.ts';
+import { parseDuration, parseTime } from '../time.ts';
+import type { ToolContext } from '../tool-context.ts';
+import { type OptionSpec, type ParsedOptions, UsageError } from './option-parser.ts';
+
+/** The options of `--reset-offsets`, which the tools for groups have in common. */
+export const RESET_OPTIONS = {
+  'to-earliest': { describe: 'Reset to the first record.' },
+  'to-latest': { describe: 'Reset to the end.' },
+  'to-current': { describe: 'Reset to what is committed.' },
+  'to-offset': { argument: 'offset', describe: 'Reset to this offset.' },
+  'to-datetime': {
+    argument: 'time',
+    describe: 'Reset to the first record from a time on: 2026-01-31T08:00:00.000.',
+  },
+  'by-duration': { argument: 'duration', describe: 'Reset to the first record of the last PnDTnHnMnS.' },
+  'shift-by': { argument: 'number', describe: 'Reset by so many records, back if the number is negative.' },
+  'from-file': { argument: 'file', describe: 'Reset to the offsets that --export has written.' },
+  'dry-run': { describe: 'Only show what --reset-offsets would do. This is the default.' },
+  execute: { describe: 'Carry out --reset-offsets.' },
+  export: { describe: 'Print what --reset-offsets does as CSV.' },
+} as const satisfies Readonly<Record<string, OptionSpec>>;
+
+/** Of these one must be given. */
+export const RESET_SCENARIOS: readonly (keyof typeof RESET_OPTIONS)[] = [
+  'to-offset',
+  'shift-by',
+  'to-datetime',
+  'by-duration',
+  'to-earliest',
+  'to-latest',
+  'to-current',
+  'from-file',
+];
+/** Where the offsets go, by the one scenario that is given. Throws {@link UsageError}. */
+export function resetTargetOf(
+  context: ToolContext,
+  options: ParsedOptions<keyof typeof RESET_OPTIONS>,
+): ResetTarget {
+  if (options.has('to-earliest')) return { kind: 'time', timestamp: EARLIEST };
+  if (options.has('to-latest')) return { kind: 'time', timestamp: LATEST };
+  if (options.has('to-current')) return { kind: 'current' };
+  const offset = options.integer('to-offset', Number.MAX_SAFE_INTEGER);
+  if (offset !== undefined) return { kind: 'offset', offset };
+  const by = options.integer('shift-by', Number.MAX_SAFE_INTEGER);
+  if (by !== undefined) return { kind: 'shift', by };
+  const time = options.value('to-datetime');
+  const duration = options.value('by-duration');
+  if (time === undefined && duration === undefined) {
+    const scenarios = RESET_SCENARIOS.map(name => `[${name}]`).join(', ');
+    throw new UsageError(`Option '[reset-offsets]' requires one of the following scenarios: [${scenarios}]`);
+  }
+  const timestamp =
+    time === undefined
+      ? context.runtime.clock.wallMs() - (parseDuration(duration!) ?? Number.NaN)
+      : parseTime(time);
+  if (timestamp === undefined || Number.isNaN(timestamp)) {
+    throw new UsageError(`'${time ?? duration}' is no ${time === undefined ? 'duration' : 'time'}`);
+  }
+  return { kind: 'time', timestamp };
+}

@@ -1,0 +1,40 @@
+import type { StreamsTopologyDescription } from '../group/streams-groups.ts';
+
+type Node = StreamsTopologyDescription['subtopologies'][number]['nodes'][number];
+
+const SOURCE = 1;
+const PROCESSOR = 2;
+
+/** A topology as Kafka Streams prints it. */
+export function topologyText({ subtopologies, globalStores }: StreamsTopologyDescription): string {
+  const parts = subtopologies.map(({ subtopologyId, nodes }) => section(subtopologyId, nodes));
+  for (const { source, processor } of globalStores) {
+    const title = `${parts.length} for global store (will not generate tasks)`;
+    parts.push(section(title, [source, processor]));
+  }
+  return `Topologies:\n${parts.join('')}`;
+}
+
+function section(title: string, nodes: readonly Node[]): string {
+  const before = (name: string): string[] =>
+    nodes.filter(({ successors }) => successors.includes(name)).map(node => node.name);
+  const lines = nodes.map(node => `    ${nodeText(node, before(node.name))}\n`);
+  return `   Sub-topology: ${title}\n${lines.join('')}\n`;
+}
+
+function nodeText(node: Node, before: readonly string[]): string {
+  const { name, nodeType, sourceTopics, stores, successors, sinkTopic } = node;
+  const to = `\n      --> ${namesText(successors)}`;
+  const from = `\n      <-- ${namesText(before)}`;
+  if (nodeType === SOURCE) return `Source: ${name} (topics: [${sorted(sourceTopics)}])${to}`;
+  if (nodeType === PROCESSOR) return `Processor: ${name} (stores: [${sorted(stores)}])${to}${from}`;
+  return `Sink: ${name} (topic: ${sinkTopic})${from}`;
+}
+
+function sorted(names: readonly string[]): string {
+  return [...names].sort().join(', ');
+}
+
+function namesText(names: readonly string[]): string {
+  return names.length === 0 ? 'none' : sorted(names);
+}

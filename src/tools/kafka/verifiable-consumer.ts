@@ -1,0 +1,110 @@
+import { withClient } from '../admin/with-cluster.ts';
+import { consumeInGroup } from '../records/consume.ts';
+import type { ReadRecord } from '../records/fetched-records.ts';
+import { EARLIEST, LATEST } from '../records/list-offsets.ts';
+import { streamsOf } from '../records/process-streams.ts';
+import { partitionKey } from '../records/topic-leaders.ts';
+import { ToolError } from '../tool-context.ts';
+import { kafkaCommand, type PlainTool } from './command-tool.ts';
+import { eventPrinter, VERIFIABLE_OPTIONS, verifiableConnection } from './verifiable-events.ts';
+
+const NO_EFFECT = 'Taken, without effect.';
+
+/** `kafka-verifiable-consumer.sh` */
+export const verifiableConsumerTool: PlainTool = {
+  name: 'verifiable-consumer',
+  ...kafkaCommand({
+    about: 'Reads a topic as a member of a group, and prints as JSON what happens',
+    options: {
+      ...VERIFIABLE_OPTIONS,
+      'consumer.config': { argument: 'file', describe: 'The old name of --command-config.' },
+      'group-id': { argument: 'id', isRequired: true, describe: 'The group.' },
+      'max-messages': { argument: 'number', describe: 'End after so many; -1, the default, for never.' },
+      verbose: { describe: 'Print each record.' },
+      'enable-autocommit': { describe: 'Commit now and then, without saying so.' },
+      'reset-policy': {
+        argument: 'policy',
+        describe: 'earliest (the default) or latest: where a new group begins.',
+      },
+      'session-timeout': { argument: 'ms', describe: NO_EFFECT },
+      'group-instance-id': { argument: 'id', describe: NO_EFFECT },
+      'group-protocol': { argument: 'protocol', describe: NO_EFFECT },
+      'group-remote-assignor': { argument: 'assignor', describe: NO_EFFECT },
+      'assignment-strategy': { argument: 'class', describe: NO_EFFECT },
+    },
+    async run(context, options) {
+      const print = eventPrinter(context);
+      const maximum = options.integer('max-messages') ?? -1;
+      const limit = maximum < 0 ? Number.POSITIVE_INFINITY : maximum;
+      const reset = options.value('reset-policy') ?? 'earliest';
+      if (reset !== 'earliest' && reset !== 'latest') {
+        throw new ToolError(`--reset-policy: '${reset}' must be earliest or latest`);
+      }
+      let taken = 0;
+      let isOver = false;
+      streamsOf(context).onInterrupt(() => {
+        isOver = true;
+      });
+      const oldFile = options.value('consumer.config');
+      const connection = verifiableConnection(context, options, 'consumer.config', oldFile);
+      print('startup_complete');
+      await withClient(context, connection, client =>
+        consumeInGroup(client, options.value('group-id')!, [options.value('topic')!], {
+          reset: reset === 'latest' ? LATEST : EARLIEST,
+          commitPeriodMs: options.has('enable-autocommit') ? 5000 : 0,
+          isOver: () => isOver || taken >= limit,
+          async take(records) {
+            const wanted = records.slice(0, limit - taken);
+            if (wanted.length === 0) return 0;
+            taken += wanted.length;
+            if (options.has('verbose')) {
+              for (const { topic, partition, key, value, offset } of wanted) {
+                const texts = { key: key?.toString() ?? null, value: value?.toString() ?? null };
+                print('record_data', { ...texts, topic, partition, offset: Number(offset) });
+              }
+            }
+            print('records_consumed', { count: wanted.length, partitions: summaryOf(wanted) });
+            return wanted.length;
+          },
+          onAssigned: partitions => print('partitions_assigned', { partitions }),
+          onRevoked: partitions => print('partitions_revoked', { partitions }),
+          onCommitted(positions) {
+            if (options.has('enable-autocommit')) return;
+            const offsets = positions.map(({ topic, partition, offset }) => ({
+              topic,
+              partition,
+              offset: Number(offset),
+            }));
+            print('offsets_committed', { offsets, success: true });
+          },
+        }),
+      );
+      print('shutdown_complete');
+      return 0;
+    },
+  }),
+};
+
+interface PartitionSummary {
+  readonly topic: string;
+  readonly partition: number;
+  count: number;
+  readonly minOffset: number;
+  maxOffset: number;
+}
+
+function summaryOf(records: readonly ReadRecord[]): PartitionSummary[] {
+  const summaries = new Map<string, PartitionSummary>();
+  for (const { topic, partition, offset } of records) {
+    const key = partitionKey(topic, partition);
+    const summary = summaries.get(key);
+    if (summary === undefined) {
+      const only = Number(offset);
+      summaries.set(key, { topic, partition, count: 1, minOffset: only, maxOffset: only });
+    } else {
+      summary.count++;
+      summary.maxOffset = Number(offset);
+    }
+  }
+  return [...summaries.values()];
+}

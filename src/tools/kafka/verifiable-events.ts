@@ -1,0 +1,38 @@
+import type { AdminArguments } from '../admin/with-cluster.ts';
+import { type ToolContext, ToolError } from '../tool-context.ts';
+import type { ParsedOptions } from './option-parser.ts';
+
+export const VERIFIABLE_OPTIONS = {
+  'bootstrap-server': { argument: 'host:port,...', isRequired: true, describe: 'Brokers to connect to.' },
+  topic: { argument: 'name', isRequired: true, describe: 'The topic.' },
+  'command-config': { argument: 'file', describe: 'A properties file for the client.' },
+} as const;
+
+/** Prints events as lines of JSON, as the verifiable tools of Apache Kafka do. */
+export function eventPrinter(
+  context: ToolContext,
+): (name: string, fields?: Readonly<Record<string, unknown>>) => void {
+  return (name, fields = {}) =>
+    context.print(JSON.stringify({ timestamp: context.runtime.clock.wallMs(), name, ...fields }));
+}
+
+/** Where the tool connects to. `old` is the former name of `--command-config`, with its value. */
+export function verifiableConnection(
+  context: ToolContext,
+  options: ParsedOptions<keyof typeof VERIFIABLE_OPTIONS>,
+  old: string,
+  oldFile: string | undefined,
+): AdminArguments {
+  if (oldFile !== undefined) {
+    if (options.has('command-config')) {
+      throw new ToolError(`Options --${old} and --command-config are mutually exclusive.`);
+    }
+    context.complain(
+      `Option --${old} has been deprecated and will be removed in a future version. Use --command-config instead.`,
+    );
+  }
+  return {
+    bootstrapServer: options.value('bootstrap-server')!,
+    commandConfig: options.value('command-config') ?? oldFile,
+  };
+}

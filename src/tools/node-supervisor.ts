@@ -1,0 +1,183 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import type { KafkaConfig } from '../config/kafka-config.ts';
+import { hasColors, type ToolContext } from './tool-context.ts';
+
+/** The operations on files of one node; each log directory has its share of them. */
+const POOL_THREADS = 16;
+/** In MB, as `kafka-server-start.sh` has it: a heap that starts larger is collected less often. */
+const HEAP_START = 128;
+
+/** A node that runs as a process of its own. */
+export interface SupervisedNode {
+  /** Its configuration file. */
+  readonly path: string;
+  /** `key=value` that counts more than the file. */
+  readonly overrides: readonly string[];
+  readonly config: KafkaConfig;
+}
+
+export interface SupervisorOptions {
+  /** Whether a node that ends by itself is started again, too, and not only one that a signal has killed. */
+  readonly restartsAll: boolean;
+  /** How many nodes the machine is divided among. */
+  readonly sharers: number;
+}
+
+interface NodeProcess {
+  readonly isController: boolean;
+  /** Of its newest process, which may have ended. */
+  kill(signal: 'SIGTERM' | 'SIGKILL'): void;
+  /** Resolves when it has ended for good. */
+  readonly ended: Promise<void>;
+}
+
+/** A node is started again after so long, which doubles with each end soon after a start. */
+const RESTART_MS = 2_000;
+const RESTART_MAX_MS = 60_000;
+
+/**
+ * Runs nodes until they have ended. Their output comes with the id of the node in front. The first signal stops them
+ * one after the other, a second one ends them at once. Resolves with the exit code.
+ */
+export async function superviseNodes(
+  context: ToolContext,
+  nodes: readonly SupervisedNode[],
+  options: SupervisorOptions,
+): Promise<number> {
+  let stopping = false;
+  const processes = nodes.map(node => superviseNode(context, node, options, () => stopping));
+  const stop = (): void => {
+    if (stopping) {
+      for (const node of processes) node.kill('SIGKILL');
+      return;
+    }
+    stopping = true;
+    context.print('Stopping the nodes one after the other; once more Ctrl-C ends them at once');
+    stopInOrder(processes);
+  };
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, stop);
+  process.on('exit', () => {
+    for (const node of processes) node.kill('SIGKILL');
+  });
+  await Promise.all(processes.map(({ ended }) => ended));
+  return stopping ? 0 : 1;
+}
+
+function superviseNode(
+  context: ToolContext,
+  node: SupervisedNode,
+  { restartsAll, sharers }: SupervisorOptions,
+  isStopping: () => boolean,
+): NodeProcess {
+  const { clock, timers } = context.runtime;
+  const prefix = `${node.config.nodeId} | `;
+  let startedMs = clock.monotonicMs();
+  let child = startProcess(context, node, sharers, prefix);
+  const run = async (): Promise<void> => {
+    for (let delayMs = RESTART_MS; ; delayMs = Math.min(2 * delayMs, RESTART_MAX_MS)) {
+      const { how, code, signal } = await endOf(child);
+      if (isStopping()) {
+        context.print(`${prefix}${how}`);
+        return;
+      }
+      if (signal === null && !restartsAll) {
+        context.print(`${prefix}${how}; start it again with: odradek server start ${node.path}`);
+        return;
+      }
+      if (clock.monotonicMs() - startedMs > RESTART_MAX_MS) delayMs = RESTART_MS;
+      // Somebody has stopped it, and wants the next one.
+      const waitMs = code === 0 ? 0 : delayMs;
+      context.print(`${prefix}${how}; it is started again${waitMs === 0 ? '' : ` in ${waitMs / 1000} s`}`);
+      await new Promise<void>(resolveRest => timers.after(waitMs, resolveRest));
+      if (isStopping()) return;
+      startedMs = clock.monotonicMs();
+      child = startProcess(context, node, sharers, prefix);
+    }
+  };
+  return {
+    isController: node.config.processRoles.has('controller'),
+    kill: signal => child.kill(signal),
+    ended: run(),
+  };
+}
+
+function startProcess(
+  context: ToolContext,
+  { path, overrides }: SupervisedNode,
+  sharers: number,
+  prefix: string,
+): ChildProcess {
+  const program = fileURLToPath(new URL('odradek.js', import.meta.url));
+  const format = context.terminal ? 'text' : 'json';
+  const args = [
+    `--initial-old-space-size=${Math.ceil(HEAP_START / sharers)}`,
+    ...[program, 'server', 'start', path, '--log-format', format],
+    ...overrides.flatMap(each => ['--override', each]),
+  ];
+  const child = spawn(process.execPath, args, {
+    cwd: context.workingDirectory,
+    env: {
+      UV_THREADPOOL_SIZE: String(Math.max(4, Math.ceil(POOL_THREADS / sharers))),
+      ...context.environment,
+      // The node writes to a pipe, whose end may be a terminal.
+      ...(hasColors(context) ? { FORCE_COLOR: '1' } : {}),
+    },
+    stdio: ['ignore', 'pipe', 'pipe'],
+    // Ctrl-C of the terminal would go to all of them at the same time.
+    detached: true,
+  });
+  printLines(child.stdout!, line => context.print(prefix + line));
+  printLines(child.stderr!, line => context.complain(prefix + line));
+  return child;
+}
+
+interface End {
+  readonly how: string;
+  readonly code: number | null;
+  readonly signal: NodeJS.Signals | null;
+}
+
+function endOf(child: ChildProcess): Promise<End> {
+  return new Promise(resolveEnd => {
+    child.on('close', (code, signal) => {
+      resolveEnd({
+        how: `ended ${signal === null ? `with exit code ${code}` : `by ${signal}`}`,
+        code,
+        signal,
+      });
+    });
+    child.on('error', error =>
+      resolveEnd({ how: `could not be started: ${error.message}`, code: 1, signal: null }),
+    );
+  });
+}
+
+function printLines(stream: NodeJS.ReadableStream, print: (line: string) => void): void {
+  let rest = '';
+  stream.setEncoding('utf8');
+  stream.on('data', (chunk: string) => {
+    const lines = (rest + chunk).split('\n');
+    rest = lines.pop()!;
+    for (const line of lines) print(line);
+  });
+  stream.on('end', () => {
+    if (rest !== '') print(rest);
+  });
+}
+
+/**
+ * The last node first, each handing over its leadership to ones that still run. The ones that the metadata quorum needs
+ * stop together at the end: one of them alone would wait for a controller in vain.
+ */
+async function stopInOrder(processes: readonly NodeProcess[]): Promise<void> {
+  const left = [...processes];
+  const controllers = (): number => left.filter(({ isController }) => isController).length;
+  const majority = Math.floor(controllers() / 2) + 1;
+  while (left.length > 0 && (controllers() > majority || left.at(-1)?.isController === false)) {
+    const node = left.pop()!;
+    node.kill('SIGTERM');
+    await node.ended;
+  }
+  for (const node of left) node.kill('SIGTERM');
+}

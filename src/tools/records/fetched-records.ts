@@ -1,0 +1,71 @@
+import { add64, type Offset } from '../../base/int64.ts';
+import { ControlRecordType, controlRecordTypeId } from '../../record/control-records.ts';
+import { LegacyMessage, legacyRecords } from '../../record/message-set.ts';
+import type { KafkaRecord, TimestampType } from '../../record/record.ts';
+import { MAGIC_POSITION, MAGIC_V2, HEADER_SIZE_UP_TO_MAGIC, RecordBatch } from '../../record/record-batch.ts';
+
+/** A record as a reader gets it. */
+export interface ReadRecord extends KafkaRecord {
+  readonly topic: string;
+  readonly partition: number;
+  readonly timestampType: TimestampType | undefined;
+  /** How often a share group has got the record; `undefined` for other readers. */
+  readonly deliveryCount?: number;
+}
+
+/** The answer to a fetch of one partition. */
+export interface FetchedPartition {
+  readonly topic: string;
+  readonly partition: number;
+  readonly bytes: Buffer;
+  /** Of transactions that are aborted; `null` if uncommitted records are wanted too. */
+  readonly abortedTransactions:
+    | readonly { readonly producerId: number | bigint; readonly firstOffset: Offset }[]
+    | null;
+}
+
+/**
+ * The records from `from` on, in order, without markers of transactions and, where it is known, without those of aborted
+ * transactions. `nextOffset` is where the next fetch begins.
+ */
+export function readFetched(
+  { topic, partition, bytes, abortedTransactions }: FetchedPartition,
+  from: Offset,
+): { readonly records: ReadRecord[]; readonly nextOffset: Offset } {
+  const records: ReadRecord[] = [];
+  let nextOffset = from;
+  const add = (record: KafkaRecord, timestampType: TimestampType | undefined): void => {
+    if (record.offset >= from) records.push({ ...record, topic, partition, timestampType });
+  };
+  const waiting = [...(abortedTransactions ?? [])].sort((a, b) => (a.firstOffset < b.firstOffset ? -1 : 1));
+  const aborted = new Set<number | bigint>();
+  for (let position = 0; bytes.length - position >= HEADER_SIZE_UP_TO_MAGIC; ) {
+    if (bytes.readInt8(position + MAGIC_POSITION) !== MAGIC_V2) {
+      const message = LegacyMessage.at(bytes, position);
+      if (message === undefined) break;
+      position = message.end;
+      for (const record of legacyRecords(message)) {
+        add(record, record.timestamp < 0 ? undefined : message.timestampType);
+      }
+      nextOffset = add64(message.offset, 1);
+      continue;
+    }
+    const batch = RecordBatch.at(bytes, position);
+    if (batch === undefined) break;
+    position = batch.end;
+    nextOffset = batch.nextOffset;
+    while (waiting.length > 0 && waiting[0]!.firstOffset <= batch.lastOffset) {
+      aborted.add(waiting.shift()!.producerId);
+    }
+    if (batch.isControlBatch) {
+      const [marker] = batch.records();
+      if (marker !== undefined && controlRecordTypeId(marker.key) === ControlRecordType.ABORT) {
+        aborted.delete(batch.producerId);
+      }
+      continue;
+    }
+    if (batch.isTransactional && aborted.has(batch.producerId)) continue;
+    for (const record of batch.records()) add(record, batch.timestampType);
+  }
+  return { records, nextOffset };
+}

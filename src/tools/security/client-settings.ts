@@ -1,0 +1,85 @@
+import { LOGIN_MECHANISM, type Login, loginEntry, type LoginMechanism } from './secured-configuration.ts';
+
+/** How clients reach a secured cluster. */
+export interface ClientAccess {
+  /** `host:port` of each broker. */
+  readonly brokers: readonly string[];
+  readonly login: Login;
+  /** {@link LOGIN_MECHANISM} if left out. */
+  readonly mechanism?: LoginMechanism;
+  /** Absolute path of the certificate of the authority, and the certificate itself (PEM). */
+  readonly authorityPath: string;
+  readonly authority: string;
+}
+
+/** The options of `new Kafka({...})`; `ssl.ca` holds the certificate itself. */
+export interface KafkajsSettings {
+  readonly brokers: string[];
+  readonly ssl: { readonly ca: string[] };
+  readonly sasl: KafkajsLogin;
+}
+
+/** A type for each mechanism, as kafkajs has it. */
+type KafkajsLogin = {
+  [Name in LoginMechanism]: {
+    readonly mechanism: Lowercase<Name>;
+    readonly username: string;
+    readonly password: string;
+  };
+}[LoginMechanism];
+
+/** A new object each time: kafkajs keeps its login in the one that it is given. */
+export function kafkajsSettings(access: ClientAccess): KafkajsSettings {
+  const { brokers, login, authority, mechanism = LOGIN_MECHANISM } = access;
+  return {
+    brokers: [...brokers],
+    ssl: { ca: [authority] },
+    sasl: {
+      mechanism: mechanism.toLowerCase() as 'plain',
+      username: login.user,
+      password: login.password,
+    },
+  };
+}
+
+/** The lines of a program that makes a client with kafkajs. */
+export function kafkajsProgram({ brokers, login, authorityPath }: ClientAccess): string[] {
+  return [
+    'import { readFileSync } from "node:fs";',
+    'import { Kafka } from "kafkajs";',
+    'const kafka = new Kafka({',
+    `  brokers: ${JSON.stringify(brokers)},`,
+    `  ssl: { ca: [readFileSync(${JSON.stringify(authorityPath)}, "utf8")] },`,
+    `  sasl: { mechanism: "${LOGIN_MECHANISM.toLowerCase()}", username: "${login.user}", password: "${login.password}" },`,
+    '});',
+  ];
+}
+
+/** For librdkafka and what is built on it: kcat, and the clients of Confluent for Python, Go and .NET. */
+export function librdkafkaSettings(access: ClientAccess): Record<string, string> {
+  return {
+    'bootstrap.servers': access.brokers.join(','),
+    'security.protocol': 'sasl_ssl',
+    'ssl.ca.location': access.authorityPath,
+    'sasl.mechanisms': access.mechanism ?? LOGIN_MECHANISM,
+    'sasl.username': access.login.user,
+    'sasl.password': access.login.password,
+  };
+}
+
+/** For Java, and for `--command-config` of Kafka's tools. */
+export function javaSettings(access: ClientAccess): Record<string, string> {
+  return {
+    'bootstrap.servers': access.brokers.join(','),
+    'security.protocol': 'SASL_SSL',
+    'ssl.truststore.type': 'PEM',
+    'ssl.truststore.location': access.authorityPath,
+    'sasl.mechanism': access.mechanism ?? LOGIN_MECHANISM,
+    'sasl.jaas.config': loginEntry(access.login, access.mechanism),
+  };
+}
+
+/** `key=value` for each setting. */
+export function settingLines(settings: Readonly<Record<string, string>>): string[] {
+  return Object.entries(settings).map(([key, value]) => `${key}=${value}`);
+}

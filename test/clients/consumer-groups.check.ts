@@ -1,0 +1,97 @@
+import { type Admin, Kafka, logLevel, type Producer } from 'kafkajs';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { runKafkaTool } from '../support/apache-kafka.ts';
+import { type StartedTarget, startTarget } from '../support/broker-target.ts';
+import { GroupMembers } from './group-members.ts';
+import { createTopic } from './records.ts';
+
+/** Heartbeats and sessions short enough for a check. */
+const QUICK_GROUPS = {
+  'group.consumer.min.heartbeat.interval.ms': '200',
+  'group.consumer.heartbeat.interval.ms': '300',
+  'group.consumer.min.session.timeout.ms': '4000',
+  'group.consumer.session.timeout.ms': '4000',
+  'group.consumer.assignment.interval.ms': '200',
+};
+
+let target: StartedTarget;
+let members: GroupMembers;
+let admin: Admin;
+let producer: Producer;
+const sent = new Set<string>();
+
+beforeAll(async () => {
+  target = await startTarget('consumer-groups', { properties: QUICK_GROUPS });
+  members = new GroupMembers(target.broker.bootstrap);
+  const kafka = new Kafka({ brokers: [target.broker.bootstrap], logLevel: logLevel.NOTHING });
+  admin = kafka.admin();
+  producer = kafka.producer({ metadataMaxAge: 500 });
+  await Promise.all([admin.connect(), producer.connect()]);
+  await createTopic(target.broker.bootstrap, 'work', 6);
+});
+
+afterAll(async () => {
+  await members?.dispose();
+  await Promise.allSettled([admin?.disconnect(), producer?.disconnect()]);
+  await target?.dispose();
+});
+
+/** Sends a record to each partition of a topic. */
+async function send(topic: string, partitions: number): Promise<void> {
+  const messages = Array.from({ length: partitions }, (_, partition) => ({
+    partition,
+    value: `${topic}-${partition}-${sent.size}`,
+  }));
+  for (const { value } of messages) sent.add(value);
+  await producer.send({ topic, messages });
+}
+
+async function describeGroups(...args: string[]): Promise<string> {
+  const server = ['--bootstrap-server', target.broker.bootstrap];
+  const { stdout } = await runKafkaTool('org.apache.kafka.tools.consumer.group.ConsumerGroupCommand', [
+    ...server,
+    ...args,
+  ]);
+  return stdout;
+}
+
+test('consumers join, leave, die and change their protocol, and no partition has two of them', async () => {
+  const group = await members.java('workers');
+  const victim = await members.java('workers');
+  const finder = await members.java('finders');
+  finder.join('finder', 'consumer', '~fou.*');
+  group.join('one', 'consumer', 'work');
+  await members.settled('work', 6, ['one']);
+  victim.join('victim', 'consumer', 'work');
+  group.join('two', 'consumer', 'work');
+  await send('work', 6);
+  await createTopic(target.broker.bootstrap, 'found', 1);
+  await members.settled('work', 6, ['one', 'two', 'victim']);
+  members.kill(victim.program, ['victim']);
+  await send('work', 6);
+  await members.settled('work', 6, ['one', 'two']);
+  await admin.createPartitions({ topicPartitions: [{ topic: 'work', count: 8 }] });
+  await members.settled('work', 8, ['one', 'two']);
+  await send('work', 8);
+  const python = await members.python('workers', 'python', 'work');
+  await members.settled('work', 8, ['one', 'two', 'python']);
+  await send('work', 8);
+  expect(await describeGroups('--describe', '--group', 'workers', '--state')).toMatch(/uniform +Stable +3/);
+  python.child.stdin?.end();
+  await group.leave('two');
+  group.join('old', 'classic', 'work');
+  await members.settled('work', 8, ['one', 'old']);
+  await send('work', 8);
+  await group.leave('one');
+  await members.settled('work', 8, ['old']);
+  expect(await describeGroups('--list', '--type', 'classic')).toContain('workers');
+  group.join('new', 'consumer', 'work');
+  await members.settled('work', 8, ['old', 'new']);
+  await group.leave('old');
+  await members.settled('work', 8, ['new']);
+  await send('work', 8);
+  await members.settled('found', 1, ['finder']);
+  const isAllRead = () => [...sent].every(value => members.values('work').has(value));
+  await members.until(isAllRead, () => `${sent.size} records were sent`);
+  expect(members.events.filter(([, event]) => event === 'failed')).toEqual([]);
+});

@@ -1,0 +1,101 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Kafka, logLevel } from 'kafkajs';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type Cluster, createCluster } from '../../src/cluster/create-cluster.ts';
+import { fetchApacheKafka, quietLogging } from '../support/apache-kafka.ts';
+import { fetchKcat, JAVA_FLAGS } from '../support/client-tools.ts';
+import { atBroker, documentSnippets, snippetWith } from '../support/document-snippets.ts';
+import { projectRoot } from '../support/project.ts';
+import { type CommandResult, runCommand } from '../support/run-command.ts';
+
+/* The snippets of README.md and docs/ that need programs: they run as they are printed, but for the address. */
+
+let root: string;
+let cluster: Cluster;
+let libraries: string;
+
+beforeAll(async () => {
+  root = mkdtempSync(join(tmpdir(), 'odradek-snippets-'));
+  libraries = await fetchApacheKafka('4.4.0');
+  cluster = await createCluster({ brokers: 3, controllers: 1 });
+  const admin = new Kafka({ brokers: [cluster.brokers[0]!.address], logLevel: logLevel.NOTHING }).admin();
+  await admin.connect();
+  const topics = ['orders', 'events'].map(topic => ({ topic, replicationFactor: 2 }));
+  await admin.createTopics({ topics, waitForLeaders: false });
+  await admin.disconnect();
+
+  // The programs that the snippets name, as somebody has them who has installed both.
+  mkdirSync(join(root, 'bin'));
+  const program = (name: string, command: string): void =>
+    writeFileSync(join(root, 'bin', name), `#!/bin/sh\nexec ${command}\n`, { mode: 0o755 });
+  const java = `java ${[...JAVA_FLAGS, ...quietLogging()].join(' ')} -cp '${libraries}/*'`;
+  program('kafka-configs.sh', `${java} org.apache.kafka.tools.ConfigCommand "$@"`);
+  program('kafka-features.sh', `${java} org.apache.kafka.tools.FeatureCommand "$@"`);
+  // Its default is the port of Apache Kafka, where another broker of this machine may listen.
+  const odradek = join(projectRoot, 'bin/odradek.mjs');
+  program('odradek.mjs', `${odradek} "$@" --bootstrap-server ${cluster.bootstrapServers}`);
+});
+
+afterAll(async () => {
+  await cluster?.close();
+  rmSync(root, { recursive: true, force: true });
+});
+
+function sh(text: string): Promise<CommandResult> {
+  const env = { ...process.env, PATH: `${join(root, 'bin')}:${process.env['PATH']}` };
+  const command = atBroker(text, cluster.brokers[0]!.address);
+  return runCommand('sh', ['-e', '-c', command], { cwd: root, env, timeoutMs: 280_000 });
+}
+
+test('kcat reads what it has written', async () => {
+  await fetchKcat();
+  expect((await sh(snippetWith('kcat -b'))).stdout).toBe('hello\n');
+});
+
+test('a Java program produces a record', async () => {
+  const program = `
+    import java.util.Properties;
+    import org.apache.kafka.clients.producer.*;
+    import org.apache.kafka.common.serialization.StringSerializer;
+    public class Main {
+      public static void main(String[] args) throws Exception {
+        ${atBroker(snippetWith('new ProducerRecord'), cluster.brokers[0]!.address)}
+      }
+    }`;
+  writeFileSync(join(root, 'Main.java'), program);
+  await runCommand('java', [...JAVA_FLAGS, '-cp', `${libraries}/*`, join(root, 'Main.java')]);
+});
+
+// Those of a secured cluster are run by security-init.check.ts.
+const kafkaCommands = documentSnippets().filter(
+  ({ text }) => /^kafka-(configs|features)\.sh/.test(text) && !text.includes('--command-config'),
+);
+
+test.each(kafkaCommands)('the command of Apache Kafka does what $place says', async ({ text }) => {
+  await sh(text);
+});
+
+test('the log says who is throttled, picked out by jq', async context => {
+  const hasJq = await runCommand('jq', ['--version']).then(
+    () => true,
+    () => false,
+  );
+  if (!hasJq) return context.skip();
+  const line = {
+    msg: 'a client is held back by its quota',
+    time: 't',
+    quota: 'q',
+    user: 'u',
+    bound: 1,
+    rate: 2,
+  };
+  writeFileSync(join(root, 'server.log'), `a line of text\n${JSON.stringify({ ...line, throttleMs: 3 })}\n`);
+  expect((await sh(snippetWith('jq -R'))).stdout).toBe('t\tq\tu\t\t1\t2\t3\n');
+});
+
+test('the cluster is shown, evened out and rid of a broker', async () => {
+  const { stdout } = await sh(snippetWith('odradek.mjs cluster status'));
+  expect(stdout).toContain('Broker 3 holds nothing and is unregistered');
+});

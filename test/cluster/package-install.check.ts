@@ -1,0 +1,212 @@
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, dirname, join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { freePorts } from '../support/free-ports.ts';
+import { projectRoot } from '../support/project.ts';
+import { type CommandResult, runCommand, startCommand } from '../support/run-command.ts';
+
+/*
+ * The package as its users get it: from a fresh clone, on a machine without a compiler for native modules. One user has
+ * a tarball of `npm pack` with test runners and TypeScript beside it, another one has installed from a git URL.
+ */
+
+/** What a fresh clone does not have. */
+const NOT_CLONED = ['node_modules', 'dist', 'data', '.git', '.tools', '.bench', '.simulation', '.soak'];
+/** All that the PATH has: neither Python nor make nor a C compiler. */
+const PROGRAMS = [
+  'node',
+  'npm',
+  'npx',
+  'git',
+  'sh',
+  'env',
+  'uname',
+  'dirname',
+  'basename',
+  'readlink',
+  'mkdir',
+  'sed',
+];
+/** TypeScript 5 has `moduleResolution: node10`; the project's own is newer. */
+const TOOLS = ['typescript@5.9', 'jest@30', 'vitest@4', '@types/node@20', 'kafkajs@2'];
+
+let root: string;
+let clone: string;
+let packed: string;
+let fromGit: string;
+let env: NodeJS.ProcessEnv;
+
+const run = (cwd: string, file: string, ...args: string[]): Promise<CommandResult> =>
+  runCommand(file, args, { cwd, env, timeoutMs: 400_000 });
+
+beforeAll(async () => {
+  root = mkdtempSync(join(tmpdir(), 'odradek-install-'));
+  const path = join(root, 'bin');
+  mkdirSync(path);
+  for (const name of PROGRAMS) {
+    const folder = process.env['PATH']!.split(delimiter).find(each => existsSync(join(each, name)));
+    symlinkSync(join(folder!, name), join(path, name));
+  }
+  // Variables of the npm that runs this test are about another project.
+  const inherited = Object.entries(process.env).filter(([name]) => !/^(npm_|NODE_|VITEST)/i.test(name));
+  env = { ...Object.fromEntries(inherited), PATH: path, NO_COLOR: '1', CI: '1' };
+
+  clone = join(root, 'clone');
+  const isCloned = (file: string): boolean =>
+    dirname(file) !== projectRoot || !NOT_CLONED.includes(file.slice(projectRoot.length + 1));
+  cpSync(projectRoot, clone, { recursive: true, filter: isCloned });
+  await run(clone, 'git', 'init', '-q');
+  await run(clone, 'git', 'add', '-A');
+  const author = ['-c', 'user.name=test', '-c', 'user.email=test@localhost'];
+  await run(clone, 'git', ...author, 'commit', '-q', '-m', 'all');
+
+  [packed, fromGit] = ['packed', 'from-git'].map(name => {
+    const folder = join(root, name);
+    mkdirSync(folder);
+    writeFileSync(join(folder, 'package.json'), '{ "name": "user", "version": "9.8.7", "private": true }');
+    return folder;
+  }) as [string, string];
+  const install = (folder: string, ...packages: string[]): Promise<CommandResult> =>
+    run(folder, 'npm', 'install', '--no-audit', '--no-fund', '--prefer-offline', ...packages);
+  const pack = async (): Promise<void> => {
+    await run(clone, 'npm', 'ci', '--ignore-scripts', '--prefer-offline');
+    expect(existsSync(join(clone, 'dist'))).toBe(false);
+    await run(clone, 'npm', 'pack');
+    const tarball = readdirSync(clone).find(name => name.endsWith('.tgz'))!;
+    await install(packed, join(clone, tarball), ...TOOLS);
+  };
+  await Promise.all([pack(), install(fromGit, `git+file://${clone}`)]);
+});
+
+afterAll(() => {
+  rmSync(root, { recursive: true, force: true });
+});
+
+const LIST_TOPICS = `
+  const cluster = await createCluster({ brokers: 1 });
+  const admin = new Kafka({ brokers: cluster.bootstrapServers.split(','), logLevel: 0 }).admin();
+  await admin.connect();
+  await admin.createTopics({ topics: [{ topic: 'orders' }], waitForLeaders: true });
+  const topics = await admin.listTopics();
+  await admin.disconnect();
+  await cluster.close();
+`;
+const IMPORT = `import { createCluster } from 'odradek';\nimport { Kafka } from 'kafkajs';\n`;
+const REQUIRE = `const { createCluster } = require('odradek');\nconst { Kafka } = require('kafkajs');\n`;
+
+describe('the package', { timeout: 300_000 }, () => {
+  test('is the same from a git URL as from npm pack, and has its own version', async () => {
+    const files = (folder: string): string[] =>
+      (readdirSync(join(folder, 'node_modules/odradek'), { recursive: true }) as string[])
+        .filter(name => !name.includes('node_modules'))
+        .sort();
+    expect(files(fromGit)).toEqual(files(packed));
+    expect(files(packed)).toContain('dist/tools/odradek.js');
+    for (const folder of [packed, fromGit]) {
+      const { stdout } = await run(folder, 'npx', '--no-install', 'odradek', '--version');
+      expect(stdout).toBe('0.1.0\n');
+    }
+  });
+
+  test('works for import and require, and both give the same', async () => {
+    const program = `
+      const required = require('odradek');
+      import('odradek').then(async imported => {
+        if (Object.keys(required).join() !== Object.keys(imported).join()) throw new Error('they differ');
+        const cluster = await required.createCluster({ brokers: 1 });
+        await cluster.close();
+      });`;
+    const result = await run(fromGit, 'node', '--eval', program);
+    expect(result).toEqual({ exitCode: 0, stdout: '', stderr: '' });
+  });
+
+  test('works in node:test, vitest and Jest', async () => {
+    const body = (check: string): string => `async () => {${LIST_TOPICS}${check}}`;
+    const expected = body(`expect(topics).toEqual(['orders']);`);
+    const assert = body(`assert.deepEqual(topics, ['orders']);`);
+    const files = {
+      'node.mjs': `${IMPORT}import test from 'node:test';\nimport assert from 'node:assert';\ntest('a', ${assert});`,
+      'vitest.test.mjs': `${IMPORT}import { expect, test } from 'vitest';\ntest('a', ${expected}, 60000);`,
+      'jest.test.js': `${REQUIRE}test('a', ${expected}, 60000);`,
+    };
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(packed, name), text);
+    await run(packed, 'node', '--test', 'node.mjs');
+    await run(packed, 'npx', '--no-install', 'vitest', 'run', 'vitest.test.mjs');
+    await run(packed, 'npx', '--no-install', 'jest', 'jest.test.js');
+  });
+
+  test('has types for every module system and resolution', async () => {
+    const program = `
+      import { createCluster, type Cluster, type ErrorName } from 'odradek';
+      export async function use(): Promise<void> {
+        const cluster: Cluster = await createCluster({ brokers: 1 });
+        const error: ErrorName = 'NOT_LEADER_OR_FOLLOWER';
+        cluster.failNext('Produce', error);
+        // @ts-expect-error: without types this would be right.
+        cluster.clusterId.nothing();
+      }`;
+    const files = ['use.ts', 'use.mts', 'use.cts'];
+    for (const name of files) writeFileSync(join(packed, name), program);
+    const common = ['--noEmit', '--strict', '--target', 'es2022', '--types', 'node'];
+    const older = 'node_modules/typescript/bin/tsc';
+    const own = join(projectRoot, 'node_modules/typescript/bin/tsc');
+    const strictest = ['--skipLibCheck', 'false'];
+    for (const [compiler, ...options] of [
+      [older, '--module', 'commonjs', '--moduleResolution', 'node10'],
+      [older, '--module', 'node16'],
+      [own, ...strictest, '--module', 'commonjs'],
+      [own, ...strictest, '--module', 'nodenext'],
+      [own, ...strictest, '--module', 'esnext', '--moduleResolution', 'bundler'],
+    ] as [string, ...string[]][]) {
+      expect(await run(packed, 'node', compiler, ...common, ...options, ...files)).toMatchObject({
+        stdout: '',
+      });
+    }
+  });
+
+  test('is built once where several nodes start at once from a clone', async () => {
+    rmSync(join(clone, 'dist'), { recursive: true });
+    const started = [1, 2, 3].map(() => run(clone, 'node', 'bin/odradek.mjs', '--version'));
+    const results = await Promise.all(started);
+    expect(results.map(({ stdout }) => stdout)).toEqual(['0.1.0\n', '0.1.0\n', '0.1.0\n']);
+    expect(results.map(({ stderr }) => stderr).join('')).toBe('odradek: building\n');
+  });
+
+  test('starts with npm start from the clone', async () => {
+    const [port, controllerPort] = await freePorts(2);
+    const listeners = `PLAINTEXT://127.0.0.1:${port},CONTROLLER://127.0.0.1:${controllerPort}`;
+    const overrides = [
+      `listeners=${listeners}`,
+      `advertised.listeners=${listeners}`,
+      `controller.quorum.bootstrap.servers=127.0.0.1:${controllerPort}`,
+      `log.dirs=${join(root, 'data')}`,
+    ].flatMap(each => ['--override', each]);
+    let started = false;
+    const server = startCommand(
+      'sh',
+      ['bin/kafka-server-start.sh', 'config/server.properties', '--format-if-new', ...overrides],
+      {
+        cwd: clone,
+        env,
+        timeoutMs: 200_000,
+        onLine: line => {
+          if (!line.includes('"msg":"started"')) return;
+          started = true;
+          server.child.kill('SIGTERM');
+        },
+      },
+    );
+    await server.result;
+    expect(started).toBe(true);
+  });
+});

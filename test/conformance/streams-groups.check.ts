@@ -1,0 +1,75 @@
+import { afterEach, expect, test } from 'vitest';
+import { targetName, temporaryFolder } from '../support/broker-target.ts';
+import { createTopic } from '../support/cluster-process-admin.ts';
+import { startTransactionalCluster } from '../support/transactional-cluster.ts';
+import { INPUTS, RESULTS, ShopLedger, shopRecord } from './shop-ledger.ts';
+import { Instance, killPrograms, program, read, waitForCount } from './shop-programs.ts';
+
+/*
+ * The shop of streams.check.ts with `group.protocol=streams` (KIP-1071): the broker checks the topology, creates the
+ * internal topics and assigns the tasks. One of two instances is killed with -9; the other one restores the state from
+ * the changelogs, and every result must be there just once.
+ */
+
+const PARTITIONS = 2;
+const ORDERS_PER_SECOND = 100;
+/** Results before an instance is killed, and after that. */
+const RESULTS_BETWEEN = 300;
+/** A killed instance is missed after as long. */
+const BROKER_PROPERTIES = {
+  'group.streams.session.timeout.ms': '6000',
+  'group.streams.min.session.timeout.ms': '6000',
+  'group.streams.heartbeat.interval.ms': '500',
+  'group.streams.min.heartbeat.interval.ms': '500',
+  'group.streams.initial.rebalance.delay.ms': '0',
+};
+
+let dispose: () => Promise<void> = async () => {};
+
+afterEach(async () => {
+  killPrograms();
+  await dispose();
+});
+
+test(`an application of the streams protocol on ${targetName()} has every result once when an instance is killed`, async () => {
+  const folder = temporaryFolder('streams-groups');
+  const cluster = await startTransactionalCluster(1, folder.path, () => BROKER_PROPERTIES);
+  dispose = async () => {
+    await cluster.dispose();
+    folder.remove();
+  };
+  const topics = [...INPUTS, ...RESULTS];
+  for (const name of topics)
+    await createTopic(cluster, { name, partitions: PARTITIONS, replicationFactor: 1 });
+  await cluster.waitUntilHealthy(topics);
+  const ledger = new ShopLedger();
+  let customersAreThere = () => {};
+  const customers = new Promise<void>(resolve => {
+    customersAreThere = resolve;
+  });
+  const feed = await program(['feed', cluster.bootstrap, `${ORDERS_PER_SECOND}`], ([kind, ...words]) => {
+    if (kind === 'customers') customersAreThere();
+    if (kind === 'sent') ledger.takeSent(shopRecord(words));
+  });
+  await Promise.race([customers, feed.result]);
+  const a = new Instance('a', cluster, folder.path, 'streams');
+  const b = new Instance('b', cluster, folder.path, 'streams');
+  await Promise.all([a.start(), b.start()]);
+  const seen = new Map<string, number>();
+  const total = () => [...seen.values()].reduce((sum, count) => sum + count, 0);
+  await program(['read', cluster.bootstrap, 'follow', ...RESULTS], ([kind, topic = '']) => {
+    if (kind === 'record') seen.set(topic, (seen.get(topic) ?? 0) + 1);
+  });
+  const details = () => [...a.notes, ...b.notes, cluster.logTails()].join('\n');
+  await waitForCount('results', total, RESULTS_BETWEEN, details);
+  await a.kill();
+  await waitForCount('results', total, total() + RESULTS_BETWEEN, details);
+  feed.child.stdin?.end();
+  await feed.result;
+  for (const [topic, lines] of ledger.expected())
+    await waitForCount(topic, () => seen.get(topic) ?? 0, lines.length, details);
+  await b.stop();
+  const committed = await read(cluster, 'read_committed', RESULTS);
+  expect(ledger.resultProblems(committed.records)).toEqual([]);
+  expect(b.restored).toBeGreaterThan(0);
+}, 600_000);

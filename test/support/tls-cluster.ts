@@ -1,0 +1,95 @@
+import { mkdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Kafka, logLevel } from 'kafkajs';
+import { type BrokerLaunch, BrokerProcess } from './broker-process.ts';
+import { snippetWith } from './document-snippets.ts';
+import { freePort } from './free-ports.ts';
+import { runCommand } from './run-command.ts';
+
+/** The password of the stores that are no PEM. */
+export const STORE_PASSWORD = 'store-secret';
+
+/** Makes an authority and a certificate in `directory`, by the commands of docs/SECURITY.md. */
+export async function makeCertificates(directory: string): Promise<void> {
+  mkdirSync(directory, { recursive: true });
+  const commands = snippetWith('openssl req -x509');
+  await runCommand('sh', ['-e', '-c', commands], { cwd: directory, timeoutMs: 60_000 });
+  const password = `pass:${STORE_PASSWORD}`;
+  const toPkcs12 = ['pkcs12', '-export', '-in', 'broker1.pem', '-name', 'broker', '-out', 'broker1.p12'];
+  await runCommand('openssl', [...toPkcs12, '-passout', password], { cwd: directory });
+  await runCommand(
+    'keytool',
+    [
+      ...['-importkeystore', '-srckeystore', 'broker1.p12', '-srcstorepass', STORE_PASSWORD],
+      ...['-destkeystore', 'broker1.jks', '-deststoretype', 'JKS', '-deststorepass', STORE_PASSWORD],
+    ],
+    { cwd: directory, timeoutMs: 60_000 },
+  );
+}
+
+/**
+ * A cluster whose every listener has TLS and asks for certificates: nodes 1, 2, ... of the given kinds, each broker and
+ * controller. `stores` gives the keys of a key store for each.
+ */
+export async function createTlsCluster(
+  directory: string,
+  launches: readonly BrokerLaunch[],
+  stores: (index: number) => Readonly<Record<string, string>>,
+): Promise<BrokerProcess[]> {
+  const authority = join(directory, 'authority.pem');
+  const ports: { port: number; controllerPort: number }[] = [];
+  for (const _ of launches) ports.push({ port: await freePort(), controllerPort: await freePort() });
+  const voters = ports.map(({ controllerPort }, index) => `${index + 1}@localhost:${controllerPort}`);
+  return Promise.all(
+    launches.map((launch, index) => {
+      const { port, controllerPort } = ports[index]!;
+      const id = index + 1;
+      return BrokerProcess.create(launch, {
+        workDirectory: join(directory, `node-${id}`),
+        port,
+        controllerPort,
+        properties: {
+          'node.id': `${id}`,
+          'controller.quorum.voters': voters.join(','),
+          listeners: `SSL://127.0.0.1:${port},CONTROLLER://127.0.0.1:${controllerPort}`,
+          'advertised.listeners': `SSL://localhost:${port}`,
+          'listener.security.protocol.map': 'SSL:SSL,CONTROLLER:SSL',
+          'inter.broker.listener.name': 'SSL',
+          'ssl.client.auth': 'required',
+          'ssl.truststore.type': 'PEM',
+          'ssl.truststore.location': authority,
+          'offsets.topic.replication.factor': `${launches.length}`,
+          'default.replication.factor': `${launches.length}`,
+          'min.insync.replicas': `${launches.length}`,
+          'num.partitions': '3',
+          ...stores(index),
+        },
+        ready: () => knowsBrokers(directory, port, 1),
+      });
+    }),
+  );
+}
+
+/** kafkajs with the certificate of `makeCertificates`. */
+export function tlsKafka(directory: string, port: number): Kafka {
+  const file = (name: string): string => readFileSync(join(directory, name), 'utf8');
+  return new Kafka({
+    brokers: [`localhost:${port}`],
+    ssl: { ca: file('authority.pem'), key: file('broker1.key'), cert: file('broker1.crt') },
+    logLevel: logLevel.NOTHING,
+    connectionTimeout: 5_000,
+  });
+}
+
+/** Whether the broker on the port knows at least `count` brokers. Never rejects. */
+export async function knowsBrokers(directory: string, port: number, count: number): Promise<boolean> {
+  const admin = tlsKafka(directory, port).admin({ retry: { retries: 0 } });
+  try {
+    await admin.connect();
+    return (await admin.describeCluster()).brokers.length >= count;
+  } catch {
+    return false;
+  } finally {
+    await admin.disconnect();
+  }
+}

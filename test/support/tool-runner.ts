@@ -1,0 +1,47 @@
+import { Readable } from 'node:stream';
+import { NodeRuntime } from '../../src/runtime/node/node-runtime.ts';
+import { runQuickly } from '../../src/tools/command/nouns.ts';
+import { runNamedTool } from '../../src/tools/kafka/tools.ts';
+import { type ToolContext, ToolError } from '../../src/tools/tool-context.ts';
+import type { CommandResult } from './run-command.ts';
+
+/** Runs a command of `odradek`, or one of Kafka's tools by its name, in this process. Arguments must be right. */
+export async function runTool(
+  words: readonly string[],
+  { input = '', ...more }: Partial<ToolContext> & { readonly input?: string } = {},
+): Promise<CommandResult> {
+  let stdout = '';
+  let stderr = '';
+  const context: ToolContext = {
+    runtime: new NodeRuntime(),
+    workingDirectory: process.cwd(),
+    hostName: 'localhost',
+    environment: {},
+    terminal: false,
+    print: line => {
+      stdout += `${line}\n`;
+    },
+    complain: line => {
+      stderr += `${line}\n`;
+    },
+    streams: {
+      input: Readable.from(input === '' ? [] : [Buffer.from(input)]),
+      isTyped: false,
+      write: async bytes => {
+        stdout += bytes.toString('utf8');
+        return true;
+      },
+      onInterrupt: () => {},
+    },
+    ...more,
+  };
+  const run = words[0]!.startsWith('kafka-') ? runNamedTool : runQuickly;
+  try {
+    const exitCode = await run(context, words);
+    if (exitCode === undefined) throw new Error(`yargs would have to look at: ${words.join(' ')}`);
+    return { exitCode, stdout, stderr };
+  } catch (error) {
+    if (!(error instanceof ToolError)) throw error;
+    return { exitCode: 1, stdout, stderr: `${stderr}${error.message}\n` };
+  }
+}

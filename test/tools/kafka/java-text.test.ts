@@ -1,0 +1,20 @@
+import { expect, test } from 'vitest';
+import { doubleText, tabbedTable } from '../../../src/tools/kafka/java-text.ts';
+
+test.each([
+  [0, '0.0'],
+  [5, '5.0'],
+  [0.001, '0.001'],
+  [0.0001, '1.0E-4'],
+  [9_999_999, '9999999.0'],
+  [10_000_000, '1.0E7'],
+  [20_971_520, '2.097152E7'],
+  [-12.5, '-12.5'],
+  [Number.POSITIVE_INFINITY, 'Infinity'],
+])('%s is printed as Java does it', (value, text) => {
+  expect(doubleText(value)).toBe(text);
+});
+
+test('a table has columns as wide as their cells, each with a tab behind it', () => {
+  expect(tabbedTable(['A', 'Long'], [['abc', 1]])).toEqual(['A  \tLong\t', 'abc\t1   \t']);
+});
