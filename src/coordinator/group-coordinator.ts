@@ -100,7 +100,7 @@ export class GroupCoordinator {
   private readonly arrivals: TopicArrivals;
   private readonly consumerConfig: () => ConsumerGroupConfig;
   private readonly streamsConfig: () => StreamsGroupConfig;
-  private newestTopicVersion: Offset = 0;
+  private newestTopicVersion: Offset | undefined;
   private stopped = false;
 
   constructor(runtime: Runtime, logger: Logger, options: GroupCoordinatorOptions) {
@@ -114,7 +114,8 @@ export class GroupCoordinator {
       config: consumerConfig,
       shareConfig,
       streamsConfig,
-      newestTopicVersion: () => this.newestTopicVersion,
+      // A broker does not know when the topics came that it found at its start: any of them may be the newest.
+      newestTopicVersion: () => (this.newestTopicVersion ??= metadata().highestOffset),
     };
     this.partitionCount = partitionCount;
     this.shards = new CoordinatorRuntime(runtime, logger.child('group-coordinator'), {

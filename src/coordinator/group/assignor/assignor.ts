@@ -18,10 +18,19 @@ export interface AssignorInput {
   readonly isHomogeneous: boolean;
   /** The partitions of each topic that a member subscribes to. */
   readonly partitionCounts: ReadonlyMap<Uuid, number>;
+  /** Absent if no member has said its rack. */
+  readonly racks?: Racks | undefined;
+}
+
+/** Where members and replicas are (`client.rack`, `broker.rack`). */
+export interface Racks {
+  /** By member id, for the members that have a rack. */
+  readonly ofMembers: ReadonlyMap<string, string>;
+  ofReplicas(topicId: Uuid, partition: number): readonly string[];
 }
 
 /**
- * Decides which member gets which partition: a pure function, the same as the assignor of that name in Apache Kafka
- * 4.4. A member that is missing in the result gets nothing.
+ * Decides which member gets which partition: a pure function. Without racks it is the same as the assignor of that
+ * name in Apache Kafka 4.4. A member that is missing in the result gets nothing.
  */
 export type Assignor = (input: AssignorInput) => ReadonlyMap<string, Assignment>;

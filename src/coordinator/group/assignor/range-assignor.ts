@@ -1,13 +1,15 @@
 import type { Uuid } from '../../../base/uuid.ts';
 import type { Assignment } from '../consumer/assignment.ts';
 import type { AssignorInput, AssignorMember } from './assignor.ts';
+import { alignRanges } from './rack-alignment.ts';
 
 /**
  * The assignor `range`: of every topic each subscriber gets a row of partitions, the first ones one more where they
  * do not come out even. Topics with as many partitions as each other are so assigned alike, as joins need it. Static
  * members come first, by their instance ids, and so keep their partitions when they restart.
  */
-export function assignRanges({ members, partitionCounts }: AssignorInput): Map<string, Assignment> {
+export function assignRanges(input: AssignorInput): ReadonlyMap<string, Assignment> {
+  const { members, partitionCounts } = input;
   const subscribers = new Map<Uuid, number>();
   for (const { topicIds } of members) {
     for (const topicId of topicIds) subscribers.set(topicId, (subscribers.get(topicId) ?? 0) + 1);
@@ -31,7 +33,7 @@ export function assignRanges({ members, partitionCounts }: AssignorInput): Map<s
     }
     assignments.set(memberId, assignment);
   }
-  return assignments;
+  return alignRanges(assignments, input);
 }
 
 function compareMembers(a: AssignorMember, b: AssignorMember): number {

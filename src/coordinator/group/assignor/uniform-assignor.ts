@@ -3,6 +3,7 @@ import type { Assignment } from '../consumer/assignment.ts';
 import type { AssignorInput } from './assignor.ts';
 import { BalancedAssignment } from './balanced-assignment.ts';
 import { hashOrder, uuidHashCode } from './hash-order.ts';
+import { alignPartitions } from './rack-alignment.ts';
 
 /**
  * The assignor `uniform`: every member gets as many partitions as every other, or one more; within that, members keep
@@ -10,7 +11,8 @@ import { hashOrder, uuidHashCode } from './hash-order.ts';
  */
 export function assignUniformly(input: AssignorInput): ReadonlyMap<string, Assignment> {
   if (input.partitionCounts.size === 0) return new Map();
-  return input.isHomogeneous ? assignEvenly(input) : new BalancedAssignment(input).assign();
+  const balanced = input.isHomogeneous ? assignEvenly(input) : new BalancedAssignment(input).assign();
+  return alignPartitions(balanced, input);
 }
 
 /** For members that all subscribe to the same topics. */

@@ -14,6 +14,7 @@ import {
 } from '../../runtime/coordinator-shard.ts';
 import type { ClassicGroup } from '../classic-group.ts';
 import type { GroupRequestContext } from '../classic-group-manager.ts';
+import { elapsedMs } from '../elapsed-time.ts';
 import { logGroupCause, memberFields } from '../group-causes.ts';
 import type { GroupManager } from '../group-manager.ts';
 import type { GroupRecord } from '../group-records.ts';
@@ -87,7 +88,7 @@ export interface ConsumerGroupSurroundings {
 /** The least time between two look-ups of the patterns of a group, ms. */
 const PATTERN_PAUSE_MS = 10_000;
 /** Members and partitions that add a millisecond to the least time between two assignments of their group. */
-const ASSIGNED_PER_MS = 20;
+const ASSIGNED_PER_MS = 50;
 
 /** What a member has just sent, of which something may have changed. */
 interface Subscriber {
@@ -283,6 +284,7 @@ export class ConsumerGroupManager {
       patternDiffers &&
       (member.subscribedPattern === '' || edit.group.resolvedPattern(member.subscribedPattern) !== undefined);
     const assignorDiffers =
+      former.serverAssignor !== member.serverAssignor &&
       preferredAssignor(before, assignors[0]!) !== preferredAssignor(edit.group, assignors[0]!);
     this.raiseEpoch(edit, namesDiffer || patternCounts || assignorDiffers);
     this.assign(edit);
@@ -313,13 +315,13 @@ export class ConsumerGroupManager {
     if (group.assignmentEpoch >= group.epoch) return;
     const nowMs = this.context.runtime.clock.wallMs();
     const intervalMs = this.timing(groupId, 'assignmentIntervalMs', 'consumer.assignment.interval.ms');
-    const lastMs = Number(group.assignmentTimestampMs);
     const { topics } = this.surroundings.metadata();
-    if (lastMs !== 0 && nowMs < lastMs + Math.max(intervalMs, leastIntervalMs(group, topics))) return;
+    if (elapsedMs(group.assignmentTimestampMs, nowMs) < Math.max(intervalMs, leastIntervalMs(group, topics)))
+      return;
     const { assignors } = this.surroundings.config();
     const name = preferredAssignor(group, assignors[0]!);
     const assignor = CONSUMER_ASSIGNORS.get(name) ?? CONSUMER_ASSIGNORS.get(assignors[0]!)!;
-    const records = targetRecords(group, assignor, topics, nowMs);
+    const records = targetRecords(group, assignor, this.surroundings.metadata(), nowMs);
     edit.write(...records);
     logGroupCause(this.context.logger, groupId, 'a group has a new assignment', {
       epoch: group.epoch,
@@ -361,7 +363,7 @@ export class ConsumerGroupManager {
     if (subscriptions.patterns.size === 0 || this.resolving.has(groupId)) return;
     const { runtime, logger, timer } = this.context;
     const [last] = resolvedPatterns.values();
-    const ageMs = last === undefined ? Infinity : runtime.clock.wallMs() - Number(last.timestampMs);
+    const ageMs = elapsedMs(last?.timestampMs ?? 0, runtime.clock.wallMs());
     if (ageMs <= PATTERN_PAUSE_MS) return;
     const isDue =
       subscriptions.patterns.size !== resolvedPatterns.size ||

@@ -3,13 +3,7 @@ import { PersistentMap } from '../../../base/persistent-map.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import { Errors, KafkaError } from '../../../protocol/errors.ts';
 import type { ConsumerGroupRecord } from '../group-records.ts';
-import {
-  type Assignment,
-  type AssignmentWithEpochs,
-  assignmentOf,
-  NO_ASSIGNMENT,
-  NO_PARTITIONS,
-} from './assignment.ts';
+import { type Assignment, assignmentOf, NO_ASSIGNMENT, NO_PARTITIONS } from './assignment.ts';
 import {
   type ConsumerMember,
   LEFT,
@@ -18,6 +12,7 @@ import {
   withMetadata,
   withProgress,
 } from './consumer-member.ts';
+import { PartitionOwners } from './partition-owners.ts';
 
 /**
  * The states of a consumer group. They follow from its epochs:
@@ -59,8 +54,7 @@ interface Fields {
   /** Group instance id -> member id. */
   readonly staticMembers: PersistentMap<string, string>;
   readonly targets: PersistentMap<string, Assignment>;
-  /** `topicId:partition` -> the member that has it, or has not yet given it up. */
-  readonly owners: PersistentMap<string, string>;
+  readonly owners: PartitionOwners;
   readonly patterns: PersistentMap<string, ResolvedPattern>;
   readonly hasPartitionMetadata: boolean;
   /** Computed when it is first asked for, and shared by all versions of the group that subscribe to the same. */
@@ -76,7 +70,7 @@ const NEW_GROUP: Omit<Fields, 'subscriptions'> = {
   members: PersistentMap.empty(),
   staticMembers: PersistentMap.empty(),
   targets: PersistentMap.empty(),
-  owners: PersistentMap.empty(),
+  owners: PartitionOwners.NONE,
   patterns: PersistentMap.empty(),
   hasPartitionMetadata: false,
 };
@@ -157,7 +151,7 @@ export class ConsumerGroup {
 
   /** The member that has the partition, or has not yet given it up (G2). */
   ownerOf(topicId: Uuid, partition: number): string | undefined {
-    return this.fields.owners.get(`${topicId}:${partition}`);
+    return this.fields.owners.of(topicId, partition);
   }
 
   resolvedPattern(pattern: string): ResolvedPattern | undefined {
@@ -303,7 +297,7 @@ export class ConsumerGroup {
       old?.subscribedTopics === member.subscribedTopics && old.subscribedPattern === member.subscribedPattern;
     return this.change({
       members: this.fields.members.set(memberId, member),
-      owners: this.movedOwners(old, member),
+      owners: this.fields.owners.after(old, member),
       staticMembers:
         instanceId === null ? this.fields.staticMembers : this.fields.staticMembers.set(instanceId, memberId),
       ...(subscribesToSame ? {} : { subscriptions: {} }),
@@ -316,25 +310,9 @@ export class ConsumerGroup {
     const isReplaced = instanceId === null || staticMembers.get(instanceId) !== memberId;
     return this.change({
       members: this.fields.members.delete(memberId),
-      owners: this.movedOwners(old, undefined),
+      owners: this.fields.owners.after(old, undefined),
       staticMembers: isReplaced ? staticMembers : staticMembers.delete(instanceId),
       subscriptions: {},
-    });
-  }
-
-  private movedOwners(
-    old: ConsumerMember | undefined,
-    member: ConsumerMember | undefined,
-  ): PersistentMap<string, string> {
-    const { owners } = this.fields;
-    if (old?.assigned === member?.assigned && old?.pendingRevocation === member?.pendingRevocation)
-      return owners;
-    return owners.mutate(draft => {
-      for (const key of old === undefined ? [] : ownedKeys(old)) {
-        // In a compacted log the next owner may stand before the record that gave the partition up.
-        if (draft.get(key) === old!.memberId) draft.delete(key);
-      }
-      for (const key of member === undefined ? [] : ownedKeys(member)) draft.set(key, member!.memberId);
     });
   }
 
@@ -362,15 +340,6 @@ const GONE = {
   assigned: NO_PARTITIONS,
   pendingRevocation: NO_PARTITIONS,
 } as const;
-
-function* ownedKeys({ assigned, pendingRevocation }: ConsumerMember): IterableIterator<string> {
-  yield* keysOf(assigned);
-  yield* keysOf(pendingRevocation);
-}
-
-function* keysOf(partitions: AssignmentWithEpochs): IterableIterator<string> {
-  for (const [topicId, ids] of partitions) for (const id of ids.keys()) yield `${topicId}:${id}`;
-}
 
 export function assignmentTombstone(groupId: string, memberId: string): ConsumerGroupRecord {
   return { type: 'consumer-member-assignment', key: { groupId, memberId }, value: null };

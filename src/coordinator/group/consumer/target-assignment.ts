@@ -1,7 +1,8 @@
 import type { Uuid } from '../../../base/uuid.ts';
+import type { MetadataImage } from '../../../metadata/metadata-image.ts';
 import type { TopicsImage } from '../../../metadata/topics-image.ts';
 import { javaHashCode } from '../../runtime/coordinator-partition.ts';
-import type { Assignor, AssignorMember } from '../assignor/assignor.ts';
+import type { Assignor, AssignorMember, Racks } from '../assignor/assignor.ts';
 import { hashOrder } from '../assignor/hash-order.ts';
 import { assignRanges } from '../assignor/range-assignor.ts';
 import { assignUniformly } from '../assignor/uniform-assignor.ts';
@@ -45,9 +46,10 @@ export function topicIdsOf(names: Iterable<string>, topics: TopicsImage): Set<Uu
 export function targetRecords(
   group: ConsumerGroup,
   assignor: Assignor,
-  topics: TopicsImage,
+  image: MetadataImage,
   nowMs: number,
 ): ConsumerGroupRecord[] {
+  const { topics } = image;
   const { groupId, epoch, subscriptions } = group;
   const members = Array.from(
     group.members,
@@ -67,6 +69,7 @@ export function targetRecords(
     members: hashOrder(members, ({ memberId }) => javaHashCode(memberId)),
     isHomogeneous: subscriptions.isHomogeneous,
     partitionCounts,
+    racks: racksOf(group, image),
   });
   const records: ConsumerGroupRecord[] = [];
   for (const { memberId } of members) {
@@ -81,6 +84,19 @@ export function targetRecords(
   }
   records.push(targetRecord(groupId, epoch, nowMs));
   return records;
+}
+
+function racksOf({ members }: ConsumerGroup, { topics, cluster }: MetadataImage): Racks | undefined {
+  const ofMembers = new Map<string, string>();
+  for (const { memberId, rackId } of members) if (rackId !== null) ofMembers.set(memberId, rackId);
+  if (ofMembers.size === 0) return undefined;
+  return {
+    ofMembers,
+    ofReplicas: (topicId, partition) =>
+      topics
+        .topicById(topicId)!
+        .partitions[partition]!.replicas.flatMap(id => cluster.brokers.get(id)?.rack ?? []),
+  };
 }
 
 /** `timestampMs`: 0 if the next assignment need not wait for the interval between two. */

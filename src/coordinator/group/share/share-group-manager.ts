@@ -22,6 +22,7 @@ import { LEFT, sameStrings } from '../consumer/consumer-member.ts';
 import { GroupEdit } from '../consumer/group-edit.ts';
 import { topicIdsOf } from '../consumer/target-assignment.ts';
 import { TopicsHash } from '../consumer/topics-hash.ts';
+import { elapsedMs } from '../elapsed-time.ts';
 import type { GroupManager } from '../group-manager.ts';
 import type { GroupRecord } from '../group-records.ts';
 import { groupNotFound, groupOfOtherType } from '../group-type.ts';
@@ -191,8 +192,7 @@ export class ShareGroupManager {
     if (group.assignmentEpoch >= group.epoch) return;
     const nowMs = this.context.runtime.clock.wallMs();
     const intervalMs = this.timing(groupId, 'assignmentIntervalMs');
-    const lastMs = Number(group.assignmentTimestampMs);
-    if (lastMs !== 0 && intervalMs !== 0 && nowMs < lastMs + intervalMs) return;
+    if (elapsedMs(group.assignmentTimestampMs, nowMs) < intervalMs) return;
     edit.write(...shareTargetRecords(group, this.surroundings.metadata().topics, nowMs));
   }
 

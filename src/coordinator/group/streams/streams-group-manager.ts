@@ -18,6 +18,7 @@ import { sameWithEpochs } from '../consumer/assignment.ts';
 import { LEFT, LEFT_FOR_A_WHILE, MemberState } from '../consumer/consumer-member.ts';
 import { GroupEdit } from '../consumer/group-edit.ts';
 import { knownMember, knownStaticMember } from '../consumer/member-identity.ts';
+import { elapsedMs } from '../elapsed-time.ts';
 import type { GroupManager } from '../group-manager.ts';
 import { groupOfOtherType } from '../group-type.ts';
 import type { GroupRecord } from '../group-records.ts';
@@ -275,9 +276,8 @@ export class StreamsGroupManager {
     }
     if (group.assignmentEpoch >= group.epoch) return;
     const nowMs = runtime.clock.wallMs();
-    const lastMs = Number(group.assignmentTimestampMs);
     const intervalMs = this.valueOf(groupId, 'assignmentIntervalMs');
-    if (lastMs !== 0 && intervalMs !== 0 && nowMs < lastMs + intervalMs) {
+    if (elapsedMs(group.assignmentTimestampMs, nowMs) < intervalMs) {
       statuses.push(delayed('assignment interval'));
       return;
     }
@@ -400,7 +400,7 @@ export class StreamsGroupManager {
   private wantsDescription({ context, edit, notes, statuses }: Beat): boolean {
     if (context.apiVersion < DESCRIPTIONS_MIN_VERSION || !this.surroundings.streamsConfig().keepsDescriptions)
       return false;
-    const nowMs = this.context.runtime.clock.wallMs();
+    const nowMs = this.context.runtime.clock.monotonicMs();
     const isStale = statuses.some(({ statusCode }) => statusCode === HeartbeatStatus.STALE_TOPOLOGY);
     if (isStale || notes.description?.epoch === edit.group.topology?.epoch || nowMs < notes.askAgainMs)
       return false;

@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { ConsumerMembers } from '../../consumer-members.ts';
 
 let m: ConsumerMembers;
@@ -41,6 +41,14 @@ describe('a member', () => {
     expect(await m.beat('a', { epoch: 2, owned: { t: [0, 1] } })).toMatchObject({ epoch: 3 });
     expect(await m.beat('b', { epoch: 3 })).toMatchObject({ epoch: 3, assignment: { t: [2, 3] } });
     expect(m.describe()).toMatchObject({ state: 'Stable', members: { a: '3 t:0,1', b: '3 t:2,3' } });
+  });
+
+  test('gets its partitions although the clock was set back since the last assignment', async () => {
+    await twoMembers();
+    const { clock } = m.h.clock;
+    vi.spyOn(clock, 'wallMs').mockReturnValue(clock.wallMs() - 3_600_000);
+    await m.beat('a', { epoch: -1 });
+    expect(await m.beat('b', { epoch: 3 })).toMatchObject({ epoch: 4, assignment: { t: [0, 1, 2, 3] } });
   });
 
   test('that leaves hands its partitions on', async () => {
@@ -212,6 +220,16 @@ describe('a pattern', () => {
     await m.h.clock.pass(10_001);
     await m.beat('a', { epoch: 2 });
     expect(await m.beat('a', { epoch: 2 })).toMatchObject({ assignment: { t: [0, 1, 2, 3], t2: [0] } });
+  });
+
+  test('matches a topic that came before the start of the next coordinator', async () => {
+    await m.beat('a', { pattern: 't.*', topics: [] });
+    await m.beat('a', { epoch: 1 });
+    m.topic('t2', 1);
+    await m.h.failOver();
+    await m.h.clock.pass(11_000);
+    await m.beat('a', { epoch: 2 });
+    expect(await m.beat('a', { epoch: 2 })).toMatchObject({ assignment: { t2: [0] } });
   });
 
   test('matches only topics that the member may know of', async () => {

@@ -1,0 +1,81 @@
+import type { Uuid } from '../../../base/uuid.ts';
+import type { Assignment } from '../consumer/assignment.ts';
+import type { AssignorInput, Racks } from './assignor.ts';
+import { type Lot, tradeLots } from './rack-trade.ts';
+
+type Assignments = ReadonlyMap<string, Assignment>;
+/** For each topic, the member id of the owner of each partition. */
+type Owners = ReadonlyMap<Uuid, readonly string[]>;
+
+/** The partition with one number of each of the topics. */
+interface PartitionLot extends Lot {
+  readonly topicIds: readonly Uuid[];
+  readonly partition: number;
+}
+
+/** For `uniform`: members trade single partitions; those of different topics only if all subscribe to the same. */
+export function alignPartitions(
+  assignments: Assignments,
+  { racks, isHomogeneous }: AssignorInput,
+): Assignments {
+  if (racks === undefined) return assignments;
+  const owners = ownersOf(assignments);
+  const byTopic = Array.from(owners.keys(), topicId => lotsOf([topicId], owners, racks));
+  return traded(isHomogeneous ? [byTopic.flat()] : byTopic, racks);
+}
+
+/** For `range`: topics that are assigned alike stay so, because their partitions of one number are traded together. */
+export function alignRanges(assignments: Assignments, { racks }: AssignorInput): Assignments {
+  if (racks === undefined) return assignments;
+  const owners = ownersOf(assignments);
+  const alike = new Map<string, Uuid[]>();
+  for (const [topicId, members] of owners) {
+    const key = JSON.stringify(members);
+    if (!alike.has(key)) alike.set(key, []);
+    alike.get(key)!.push(topicId);
+  }
+  return traded(
+    Array.from(alike.values(), topicIds => lotsOf(topicIds, owners, racks)),
+    racks,
+  );
+}
+
+function ownersOf(assignments: Assignments): Owners {
+  const owners = new Map<Uuid, string[]>();
+  for (const [memberId, assignment] of assignments) {
+    for (const [topicId, partitions] of assignment) {
+      const members = owners.get(topicId) ?? [];
+      for (const partition of partitions) members[partition] = memberId;
+      owners.set(topicId, members);
+    }
+  }
+  return owners;
+}
+
+function lotsOf(topicIds: readonly Uuid[], owners: Owners, racks: Racks): PartitionLot[] {
+  return owners.get(topicIds[0]!)!.map((owner, partition) => ({
+    topicIds,
+    partition,
+    owner,
+    racks: topicIds
+      .map(topicId => racks.ofReplicas(topicId, partition))
+      .reduce((common, next) => common.filter(rack => next.includes(rack))),
+  }));
+}
+
+/** The assignments after the lots of each list have been traded among their owners. */
+function traded(lists: readonly PartitionLot[][], racks: Racks): Assignments {
+  const assignments = new Map<string, Map<Uuid, number[]>>();
+  for (const lots of lists) {
+    tradeLots(lots, racks.ofMembers);
+    for (const { owner, topicIds, partition } of lots) {
+      const assignment = assignments.get(owner) ?? new Map<Uuid, number[]>();
+      assignments.set(owner, assignment);
+      for (const topicId of topicIds) {
+        if (!assignment.has(topicId)) assignment.set(topicId, []);
+        assignment.get(topicId)!.push(partition);
+      }
+    }
+  }
+  return assignments;
+}
