@@ -57,6 +57,8 @@ const WANTED = [
   'a late ProduceRequest met a later transaction',
   'a producer took up the new protocol',
   'a producer went back to the old protocol',
+  'a commit of a former owner was refused',
+  'a member went on from a committed offset',
   'a record of a share group came back',
   'a member of a share group was too late',
 ];

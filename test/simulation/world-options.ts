@@ -1,3 +1,4 @@
+import { SESSION_MS } from './checkers/consumer-groups.ts';
 import type { SimRandom } from './sim-random.ts';
 
 /** Faults of several steps that wait for a moment: see `fault-scenarios.ts`. */
@@ -242,6 +243,11 @@ function drawProperties(random: SimRandom, sizes: Sizes): ReadonlyMap<string, st
   set('offsets.topic.num.partitions', random.between(1, 3));
   set('offsets.topic.replication.factor', sizes.replicationFactor);
   set('group.initial.rebalance.delay.ms', 0);
+  set('group.consumer.min.session.timeout.ms', SESSION_MS);
+  set('group.consumer.session.timeout.ms', SESSION_MS);
+  set('group.consumer.min.heartbeat.interval.ms', 300);
+  set('group.consumer.heartbeat.interval.ms', 300);
+  set('group.consumer.assignment.interval.ms', 100);
   set('share.coordinator.state.topic.num.partitions', 2);
   set('share.coordinator.state.topic.replication.factor', sizes.replicationFactor);
   set('share.coordinator.state.topic.min.isr', sizes.minInsyncReplicas);

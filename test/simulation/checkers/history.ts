@@ -245,6 +245,45 @@ export interface RecordsDeletedEvent {
   readonly lowWatermark: Offset;
 }
 
+/** A member of a consumer group has these partitions from now on, and no others. */
+export interface GroupAssignedEvent {
+  readonly kind: 'groupAssigned';
+  readonly epoch: number;
+  readonly partitions: readonly PartitionKey[];
+}
+
+/** A member was told the committed offset of a partition. */
+export interface GroupOffsetEvent {
+  readonly kind: 'groupOffset';
+  readonly partition: PartitionKey;
+  /** The commit that the metadata of the offset names; `undefined` if there is no offset. */
+  readonly op: number | undefined;
+  readonly offset: Offset;
+  /** The length of the history when the member asked. */
+  readonly asked: number;
+}
+
+export interface GroupReadEvent {
+  readonly kind: 'groupRead';
+  readonly partition: PartitionKey;
+  readonly offsets: readonly Offset[];
+}
+
+export interface GroupCommitEvent {
+  readonly kind: 'groupCommit';
+  readonly op: number;
+  readonly partition: PartitionKey;
+  readonly epoch: number;
+  readonly offset: Offset;
+}
+
+/** The answer to a commit. */
+export interface GroupCommittedEvent {
+  readonly kind: 'groupCommitted';
+  readonly op: number;
+  readonly error: string;
+}
+
 /** The share group of the run is configured, and begins. */
 export interface ShareGroupEvent {
   readonly kind: 'shareGroup';
@@ -319,6 +358,11 @@ export type Observation =
   | TransactionPollEvent
   | DeleteRecordsEvent
   | RecordsDeletedEvent
+  | GroupAssignedEvent
+  | GroupOffsetEvent
+  | GroupReadEvent
+  | GroupCommitEvent
+  | GroupCommittedEvent
   | ShareGroupEvent
   | ShareAcquiredEvent
   | ShareDamagedEvent

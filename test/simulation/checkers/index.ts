@@ -1,6 +1,7 @@
 import type { CheckOptions, Checker, Violation } from './checker.ts';
 import { checkCompaction } from './compaction.ts';
 import { checkClientAnomalies, checkWatermarks } from './client-anomalies.ts';
+import { checkConsumerGroups } from './consumer-groups.ts';
 import type { FinalState } from './final-state.ts';
 import type { History } from './history.ts';
 import { checkMetadataLinearizable } from './metadata-linearizability.ts';
@@ -15,6 +16,7 @@ export const checkers: readonly Checker[] = [
   checkReplicaLogs,
   checkCompaction,
   checkTransactions,
+  checkConsumerGroups,
   checkShareGroups,
   checkMetadataLogs,
   checkMetadataLinearizable,

@@ -1,6 +1,7 @@
 import { add64, type Offset } from '../../../src/base/int64.ts';
 import { type Checker, Findings } from './checker.ts';
-import type { History, PartitionKey, RecordedOf } from './history.ts';
+import type { History, RecordedOf } from './history.ts';
+import { recordKey, writtenRecords } from './written-records.ts';
 
 /** The topic whose records are divided among the members of a share group. */
 export const SHARED_TOPIC = 'shared';
@@ -20,21 +21,6 @@ const WITHOUT_EFFECT: ReadonlySet<string> = new Set([
   'SHARE_SESSION_NOT_FOUND',
   'INVALID_SHARE_SESSION_EPOCH',
 ]);
-
-const recordKey = (partition: PartitionKey, offset: Offset): string => `${partition}@${offset}`;
-
-/** The acknowledged records of the shared topic, with their keys. */
-function* writtenRecords(history: History): Generator<{ record: string; chain: string; offset: Offset }> {
-  const sends = new Map([...history.of('keyedSend')].map(send => [send.op, send]));
-  for (const { op, offset, process } of history.of('keyedSent')) {
-    const send = sends.get(op);
-    if (process !== SHARE_WRITER || send === undefined || offset < 0) continue;
-    for (const [index, { key }] of send.records.entries()) {
-      const at = add64(offset, index);
-      yield { record: recordKey(send.partition, at), chain: `${send.partition} ${key}`, offset: at };
-    }
-  }
-}
 
 /** The operations that were refused as a whole. */
 function withoutEffect(history: History): ReadonlySet<number> {
@@ -73,7 +59,9 @@ export function unfinishedRecords(history: History): string[] {
   for (const { partition, offset, deliveryCount } of history.of('shareAcquired')) {
     if (deliveryCount >= DELIVERY_LIMIT) finished.add(recordKey(partition, offset));
   }
-  return Array.from(writtenRecords(history), ({ record }) => record).filter(record => !finished.has(record));
+  return Array.from(writtenRecords(history, SHARE_WRITER), ({ record }) => record).filter(
+    record => !finished.has(record),
+  );
 }
 
 /**
@@ -133,7 +121,7 @@ class ShareGroupCheck {
       if (offsets === undefined) chains.set(chain, new Set([offset]));
       else offsets.add(offset);
     };
-    for (const { chain, offset } of writtenRecords(history)) note(chain, offset);
+    for (const { chain, offset } of writtenRecords(history, SHARE_WRITER)) note(chain, offset);
     // Writes without an answer may be in the log, too.
     for (const { partition, key, offset } of history.of('shareAcquired')) note(`${partition} ${key}`, offset);
     for (const [chain, offsets] of chains)

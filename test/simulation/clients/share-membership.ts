@@ -1,28 +1,15 @@
 import type { Uuid } from '../../../src/base/uuid.ts';
 import { Errors } from '../../../src/protocol/errors.ts';
 import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../src/protocol/messages/10-find-coordinator.ts';
-import {
   ShareGroupHeartbeatRequest,
   ShareGroupHeartbeatResponse,
 } from '../../../src/protocol/messages/76-share-group-heartbeat.ts';
 import { SHARED_TOPIC } from '../checkers/share-groups.ts';
-import { type ClusterClient, type KnownPartition, NO_BROKER } from './cluster-client.ts';
+import type { ClusterClient, KnownPartition } from './cluster-client.ts';
+import { FORGOTTEN, findCoordinator, JOIN, LEAVE } from './group-requests.ts';
 import { Unanswered } from './protocol-connection.ts';
 
-const FIND_COORDINATOR = { request: FindCoordinatorRequest, response: FindCoordinatorResponse };
 const HEARTBEAT = { request: ShareGroupHeartbeatRequest, response: ShareGroupHeartbeatResponse };
-const GROUP_COORDINATOR = 0;
-const JOIN = 0;
-const LEAVE = -1;
-/** The group does not know the member any more, which joins again. */
-const FORGOTTEN: ReadonlySet<number> = new Set([
-  Errors.UNKNOWN_MEMBER_ID,
-  Errors.FENCED_MEMBER_EPOCH,
-  Errors.GROUP_ID_NOT_FOUND,
-]);
 
 /** The place of a member in its share group: it lasts as long as there are heartbeats. */
 export class ShareMembership {
@@ -76,7 +63,7 @@ export class ShareMembership {
   private async send(memberEpoch: number) {
     const { cluster, groupId, memberId } = this;
     try {
-      const coordinator = (this.coordinator ??= await this.findCoordinator());
+      const coordinator = (this.coordinator ??= await findCoordinator(cluster, groupId));
       if (coordinator === undefined) return undefined;
       return await cluster.ask(coordinator, HEARTBEAT, () => ({
         groupId,
@@ -90,14 +77,5 @@ export class ShareMembership {
       this.isFull = true;
       return undefined;
     }
-  }
-
-  private async findCoordinator(): Promise<number | undefined> {
-    const { coordinators } = await this.cluster.ask(NO_BROKER, FIND_COORDINATOR, () => ({
-      keyType: GROUP_COORDINATOR,
-      coordinatorKeys: [this.groupId],
-    }));
-    const found = coordinators[0];
-    return found?.errorCode === Errors.NONE ? found.nodeId : undefined;
   }
 }

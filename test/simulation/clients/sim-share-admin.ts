@@ -5,16 +5,13 @@ import {
   DescribeConfigsResponse,
 } from '../../../src/protocol/messages/32-describe-configs.ts';
 import {
-  CreatePartitionsRequest,
-  CreatePartitionsResponse,
-} from '../../../src/protocol/messages/37-create-partitions.ts';
-import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
 } from '../../../src/protocol/messages/44-incremental-alter-configs.ts';
 import type { History } from '../checkers/history.ts';
 import { DELIVERY_LIMIT, LOCK_MS, SHARED_TOPIC } from '../checkers/share-groups.ts';
 import { type ClusterClient, NO_BROKER } from './cluster-client.ts';
+import { addPartition } from './group-requests.ts';
 import { Unanswered } from './protocol-connection.ts';
 import { SimWorker, type WorkerSettings } from './sim-worker.ts';
 
@@ -28,9 +25,7 @@ export interface ShareAdminSettings extends WorkerSettings {
 
 const ALTER_CONFIGS = { request: IncrementalAlterConfigsRequest, response: IncrementalAlterConfigsResponse };
 const DESCRIBE_CONFIGS = { request: DescribeConfigsRequest, response: DescribeConfigsResponse };
-const CREATE_PARTITIONS = { request: CreatePartitionsRequest, response: CreatePartitionsResponse };
 const SET = 0;
-const TIMEOUT_MS = 1_000;
 
 /** Configures a share group before it begins, then adds partitions to its topic. */
 export class SimShareAdmin extends SimWorker<ShareAdminSettings> {
@@ -96,20 +91,7 @@ export class SimShareAdmin extends SimWorker<ShareAdminSettings> {
     return brokers.length > 0;
   }
 
-  protected override async work(): Promise<void> {
-    const { cluster, settings } = this;
-    const count = cluster.partitionsOf(SHARED_TOPIC).length + 1;
-    if (count === 1 || count > settings.partitionsMax) return;
-    try {
-      await cluster.ask(
-        NO_BROKER,
-        CREATE_PARTITIONS,
-        () => ({ topics: [{ name: SHARED_TOPIC, count, assignments: null }], timeoutMs: TIMEOUT_MS }),
-        { timeoutMs: 2 * TIMEOUT_MS },
-      );
-    } catch (error) {
-      if (!(error instanceof Unanswered)) throw error;
-    }
-    cluster.forgetMetadata();
+  protected override work(): Promise<void> {
+    return addPartition(this.cluster, SHARED_TOPIC, this.settings.partitionsMax);
   }
 }

@@ -1,5 +1,6 @@
 import type { Offset } from '../../../src/base/int64.ts';
 import { add64 } from '../../../src/base/int64.ts';
+import { GROUP_WRITER, GROUPED_TOPICS, groupStates } from '../checkers/consumer-groups.ts';
 import { History, type PartitionKey, partitionKey } from '../checkers/history.ts';
 import { checkAll } from '../checkers/index.ts';
 import { Probe } from '../checkers/probe.ts';
@@ -16,10 +17,13 @@ import type {
 } from '../simulation-types.ts';
 import type { FaultKind } from '../world-options.ts';
 import { ClusterClient } from './cluster-client.ts';
+import { drawConsumerGroup, type GroupPlan } from './group-plan.ts';
 import { drawShareGroup, type SharePlan } from './share-plan.ts';
 import { type AdminSettings, SimAdmin } from './sim-admin.ts';
 import { SimConsumer } from './sim-consumer.ts';
 import { SimFeatureAdmin } from './sim-feature-admin.ts';
+import { SimGroupAdmin } from './sim-group-admin.ts';
+import { SimGroupMember } from './sim-group-member.ts';
 import { drawKeyedWriter, SimKeyedWriter } from './sim-keyed-writer.ts';
 import { drawLogAdmin, SimLogAdmin } from './sim-log-admin.ts';
 import { SimOperator } from './sim-operator.ts';
@@ -69,7 +73,7 @@ export function createWorkload(world: WorldView): Workload {
     const { lossAllowed, uncleanElection, faults } = at.options;
     const end = readFinalState(at);
     for (const state of transactionStates(end)) at.sometimes(state);
-    for (const state of shareStates(history)) at.sometimes(state);
+    for (const state of [...groupStates(history), ...shareStates(history)]) at.sometimes(state);
     const violations: Violation[] = checkAll(history, end, {
       lossAllowed,
       uncleanElections: uncleanElection,
@@ -102,9 +106,12 @@ function makeClients(world: WorldView, swarm: Swarm, history: History, makeClien
   const keyed = drawKeyedWriter(world.randomFor('compacted'), world.options);
   const transactions = drawTransactions(world.randomFor('transactions'), world.options);
   const sharing = drawShareGroup(world.randomFor('share group'), world.options);
+  const group = drawConsumerGroup(world.randomFor('consumer group'), world.options);
   const admins: AdminSettings = {
     dataTopics: swarm.dataTopics,
-    otherTopics: [keyed?.plan, transactions?.topic, sharing?.writer.plan].filter(plan => plan !== undefined),
+    otherTopics: [keyed?.plan, transactions?.topic, sharing?.writer.plan, group?.writer.plan].filter(
+      plan => plan !== undefined,
+    ),
     shortLived: swarm.shortLived,
     replicationFactor: world.options.replicationFactor,
     thinkMs: swarm.adminThinkMs,
@@ -138,7 +145,23 @@ function makeClients(world: WorldView, swarm: Swarm, history: History, makeClien
   const transactional =
     transactions === undefined ? [] : transactionalClients(world, transactions, history, makeClient);
   const shared = sharing === undefined ? [] : shareClients(world, sharing, history, makeClient);
-  return [...last.writers, ...transactional, ...shared, ...consumers, last, ...operators];
+  const grouped = group === undefined ? [] : groupClients(group, history, makeClient);
+  return [...last.writers, ...transactional, ...shared, ...grouped, ...consumers, last, ...operators];
+}
+
+/** A writer, an admin who adds partitions and a topic, and the members of the consumer group that reads them. */
+function groupClients(
+  { writer, admin, members }: GroupPlan,
+  history: History,
+  makeClient: ClientMaker,
+): SimClient[] {
+  const client = (name: string): ClusterClient => makeClient(name, GROUPED_TOPICS);
+  const writing = new Awaited(new SimKeyedWriter(client(GROUP_WRITER), writer, history));
+  const readers = members.map(
+    (settings, index) =>
+      new SimGroupMember(client(`member-${index + 1}`), settings, history, writing.whenStopped),
+  );
+  return [writing, new SimGroupAdmin(client('group-admin'), admin, history), ...readers];
 }
 
 /** Who writes keyed records, and the members of the share group that divide them. */

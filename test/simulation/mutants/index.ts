@@ -1,4 +1,5 @@
 import { controllerMutants } from './controller-mutants.ts';
+import { groupMutants } from './group-mutants.ts';
 import { logMutants } from './log-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { raftMutants } from './raft-mutants.ts';
@@ -12,6 +13,7 @@ const list: readonly Mutant[] = [
   ...controllerMutants,
   ...logMutants,
   ...transactionMutants,
+  ...groupMutants,
   ...shareMutants,
 ];
 

@@ -1,0 +1,98 @@
+import { add64, type Int64, type Offset } from '../../../src/base/int64.ts';
+import { Errors } from '../../../src/protocol/errors.ts';
+import { FetchRequest, FetchResponse } from '../../../src/protocol/messages/01-fetch.ts';
+import type { Infer } from '../../../src/protocol/schema.ts';
+import { controlRecordTypeId, ControlRecordType } from '../../../src/record/control-records.ts';
+import { batchesOf, type RecordBatch } from '../../../src/record/record-batch.ts';
+import type { ClusterClient, KnownPartition } from './cluster-client.ts';
+
+const FETCH = { request: FetchRequest, response: FetchResponse };
+/** The last one that does not compare the end of the log with the client's. */
+const FETCH_VERSION = 11;
+const READ_COMMITTED = 1;
+const FETCH_WAIT_MS = 20;
+const FETCH_BYTES = 20_000;
+
+type FetchedPartition = Infer<typeof FetchResponse>['responses'][number]['partitions'][number];
+
+/** One Fetch with read_committed; `undefined` if it has to be tried again. Rejects with `Unanswered`. */
+export async function fetchCommitted(
+  cluster: ClusterClient,
+  partition: KnownPartition,
+  fetchOffset: Offset,
+  { meetsDamage }: { readonly meetsDamage: boolean },
+): Promise<FetchedPartition | undefined> {
+  const { topic, index, key, leader, leaderEpoch } = partition;
+  if (leader < 0) {
+    cluster.forgetMetadata();
+    return undefined;
+  }
+  const answer = await cluster.ask(
+    leader,
+    FETCH,
+    () => ({
+      maxWaitMs: FETCH_WAIT_MS,
+      minBytes: 1,
+      maxBytes: FETCH_BYTES,
+      isolationLevel: READ_COMMITTED,
+      sessionId: 0,
+      sessionEpoch: -1,
+      topics: [
+        {
+          topic,
+          partitions: [
+            {
+              partition: index,
+              currentLeaderEpoch: leaderEpoch,
+              fetchOffset,
+              partitionMaxBytes: FETCH_BYTES,
+            },
+          ],
+        },
+      ],
+      forgottenTopicsData: [],
+      rackId: '',
+    }),
+    { maxVersion: FETCH_VERSION },
+  );
+  const fetched = answer.responses[0]?.partitions[0];
+  if (fetched?.errorCode !== Errors.NONE) {
+    cluster.forgetMetadata();
+    return undefined;
+  }
+  const damaged = [...batchesOf(fetched.records ?? Buffer.alloc(0))].find(batch => !batch.isValid());
+  if (damaged === undefined) return fetched;
+  if (!meetsDamage) {
+    const text = `broker ${leader} served a batch of ${key} at ${damaged.baseOffset} with a wrong CRC`;
+    cluster.options.onProtocolError(text);
+  }
+  return undefined;
+}
+
+/** The records of an answer without those of transactions that were aborted, as Kafka's consumer finds them. */
+export function committedRecords(
+  { records: bytes, abortedTransactions }: Pick<FetchedPartition, 'records' | 'abortedTransactions'>,
+  from: Offset,
+): { records: { offset: Offset; value: string }[]; position: Offset } {
+  const aborted = [...(abortedTransactions ?? [])].sort((a, b) => (a.firstOffset < b.firstOffset ? -1 : 1));
+  const abortedProducers = new Set<Int64>();
+  const records: { offset: Offset; value: string }[] = [];
+  let position = from;
+  for (const batch of bytes === null ? [] : batchesOf(bytes)) {
+    while (aborted.length > 0 && aborted[0]!.firstOffset <= batch.lastOffset)
+      abortedProducers.add(aborted.shift()!.producerId);
+    position = add64(batch.lastOffset, 1);
+    if (batch.isControlBatch) {
+      if (isAbort(batch)) abortedProducers.delete(batch.producerId);
+    } else if (!batch.isTransactional || !abortedProducers.has(batch.producerId)) {
+      for (const { offset, value } of batch.records())
+        if (offset >= from) records.push({ offset, value: (value ?? '').toString('latin1').trimEnd() });
+    }
+  }
+  return { records, position };
+}
+
+function isAbort(batch: RecordBatch): boolean {
+  for (const { key } of batch.records()) return controlRecordTypeId(key) === ControlRecordType.ABORT;
+  return false;
+}
