@@ -9,6 +9,9 @@ const REPLICATION_FACTOR_KEYS: ReadonlyMap<string, string> = new Map([
   [InternalTopic.SHARE_GROUP_STATE, 'share.coordinator.state.topic.replication.factor'],
 ]);
 
+/** Internal topics grow this long after a broker has joined, ms: more brokers usually follow when a cluster starts. */
+export const GROWTH_DELAY_MS = 5_000;
+
 /** How many replicas an internal topic gets, and why. */
 export interface InternalReplicationFactor {
   readonly key: string;

@@ -222,7 +222,7 @@ class PartitionPlacement {
 }
 
 /** The host that a broker advertises, on whichever listener. */
-function hostOf({ listeners }: PlaceableBroker): string | undefined {
+export function hostOf({ listeners }: PlaceableBroker): string | undefined {
   for (const { host } of listeners.values()) return host.toLowerCase();
   return undefined;
 }

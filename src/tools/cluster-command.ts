@@ -1,25 +1,14 @@
 import type { Argv } from 'yargs';
 import type { AdminClient } from './admin/admin-client.ts';
 import { decommission } from './admin/decommission.ts';
+import { checkLimits, MOVE_OPTIONS } from './admin/move-limits.ts';
 import { rebalance } from './admin/rebalance.ts';
 import { printStatus } from './admin/status.ts';
 import { ADMIN_OPTIONS, type AdminArguments, withAdmin } from './admin/with-admin.ts';
 import { startCluster } from './cluster-start.ts';
-import { type ToolContext, ToolError } from './tool-context.ts';
+import type { ToolContext } from './tool-context.ts';
 
 const JSON_OPTION = { type: 'boolean', default: false, describe: 'Print JSON' } as const;
-
-const THROTTLE_OPTION = {
-  type: 'number',
-  default: 50_000_000,
-  describe: 'Bytes a second that a broker sends and receives for it at most; 0 for no limit',
-} as const;
-
-const CONCURRENCY_OPTION = {
-  type: 'number',
-  default: 20,
-  describe: 'Partitions that move at a time',
-} as const;
 
 /** `odradek cluster start|status|rebalance|decommission`. */
 export function clusterCommand(yargs: Argv, context: ToolContext, done: (exitCode: number) => void): Argv {
@@ -63,8 +52,7 @@ export function clusterCommand(yargs: Argv, context: ToolContext, done: (exitCod
             describe: 'Move; otherwise only the plan is shown',
           })
           .option('json', JSON_OPTION)
-          .option('throttle', THROTTLE_OPTION)
-          .option('concurrency', CONCURRENCY_OPTION)
+          .options(MOVE_OPTIONS)
           .check(checkLimits),
       args => ask(args, admin => rebalance(context, admin, args)),
     )
@@ -75,8 +63,7 @@ export function clusterCommand(yargs: Argv, context: ToolContext, done: (exitCod
         args
           .positional('node', { type: 'number', demandOption: true, describe: 'The id of the broker' })
           .options(ADMIN_OPTIONS)
-          .option('throttle', THROTTLE_OPTION)
-          .option('concurrency', CONCURRENCY_OPTION)
+          .options(MOVE_OPTIONS)
           .option('remove-voter', {
             type: 'boolean',
             default: false,
@@ -87,14 +74,4 @@ export function clusterCommand(yargs: Argv, context: ToolContext, done: (exitCod
     )
     .demandCommand(1, 'a subcommand is needed: start, status, rebalance or decommission')
     .strict();
-}
-
-function checkLimits({ throttle, concurrency }: { throttle: number; concurrency: number }): true {
-  if (!Number.isSafeInteger(throttle) || throttle < 0) {
-    throw new ToolError('--throttle: it must be a whole number of bytes a second, or 0 for no limit');
-  }
-  if (!Number.isSafeInteger(concurrency) || concurrency < 1) {
-    throw new ToolError('--concurrency: it must be a whole number from 1 on');
-  }
-  return true;
 }

@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path';
 import { loadConfig } from './configuration-files.ts';
 import { formatNodes } from './format-nodes.ts';
-import { type SupervisedNode, superviseNodes } from './node-supervisor.ts';
+import { NodeSupervisor, type SupervisedNode } from './node-supervisor.ts';
 import { printSecuredCluster } from './security/secured-cluster-report.ts';
 import { ADMIN_FILE } from './security/secured-files.ts';
 import { initSecurity } from './security/security-init.ts';
@@ -29,7 +29,7 @@ export async function startCluster(
   context.print(
     `Starting ${nodes.length} nodes; clients: ${brokers.map(at => `${at.host}:${at.port}`).join(',')}`,
   );
-  done(await superviseNodes(context, nodes, { restartsAll: false, sharers: 1 }));
+  done(await new NodeSupervisor(context, nodes, { restartsAll: false, sharers: 1 }).ended());
 }
 
 /** The secured configurations that are made from those of `source` the first time. Their data is beside them. */

@@ -38,30 +38,58 @@ const RESTART_MAX_MS = 60_000;
 
 /**
  * Runs nodes until they have ended. Their output comes with the id of the node in front. The first signal stops them
- * one after the other, a second one ends them at once. Resolves with the exit code.
+ * one after the other, a second one ends them at once.
  */
-export async function superviseNodes(
-  context: ToolContext,
-  nodes: readonly SupervisedNode[],
-  options: SupervisorOptions,
-): Promise<number> {
-  let stopping = false;
-  const processes = nodes.map(node => superviseNode(context, node, options, () => stopping));
-  const stop = (): void => {
-    if (stopping) {
-      for (const node of processes) node.kill('SIGKILL');
+export class NodeSupervisor {
+  private readonly context: ToolContext;
+  private readonly options: SupervisorOptions;
+  /** By node id, in the order of their start. */
+  private readonly processes = new Map<number, NodeProcess>();
+  private readonly retired = new Set<number>();
+  private isStopping = false;
+
+  constructor(context: ToolContext, nodes: readonly SupervisedNode[], options: SupervisorOptions) {
+    this.context = context;
+    this.options = options;
+    for (const node of nodes) this.start(node);
+    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => this.stop());
+    process.on('exit', () => this.killAll());
+  }
+
+  start(node: SupervisedNode): void {
+    if (this.isStopping) return;
+    const { nodeId } = node.config;
+    const isOver = (): boolean => this.isStopping || this.retired.has(nodeId);
+    this.processes.set(nodeId, superviseNode(this.context, node, this.options, isOver));
+  }
+
+  /** Stops one node for good. */
+  async retire(nodeId: number): Promise<void> {
+    this.retired.add(nodeId);
+    const node = this.processes.get(nodeId);
+    node?.kill('SIGTERM');
+    await node?.ended;
+  }
+
+  /** Resolves with the exit code when all nodes have ended, also those that were started meanwhile. */
+  async ended(): Promise<number> {
+    for (const { ended } of this.processes.values()) await ended;
+    return this.isStopping ? 0 : 1;
+  }
+
+  private stop(): void {
+    if (this.isStopping) {
+      this.killAll();
       return;
     }
-    stopping = true;
-    context.print('Stopping the nodes one after the other; once more Ctrl-C ends them at once');
-    stopInOrder(processes);
-  };
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, stop);
-  process.on('exit', () => {
-    for (const node of processes) node.kill('SIGKILL');
-  });
-  await Promise.all(processes.map(({ ended }) => ended));
-  return stopping ? 0 : 1;
+    this.isStopping = true;
+    this.context.print('Stopping the nodes one after the other; once more Ctrl-C ends them at once');
+    void stopInOrder([...this.processes.values()]);
+  }
+
+  private killAll(): void {
+    for (const node of this.processes.values()) node.kill('SIGKILL');
+  }
 }
 
 function superviseNode(

@@ -1,6 +1,7 @@
 import type { Logger } from '../../base/logger.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
-import { internalReplicationFactor } from '../../controller/internal-topics.ts';
+import { GROWTH_DELAY_MS, internalReplicationFactor } from '../../controller/internal-topics.ts';
+import { hostOf } from '../../controller/replica-placer.ts';
 import type { BrokerRegistration } from '../../metadata/broker-registration.ts';
 import type { ClusterImage } from '../../metadata/cluster-image.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
@@ -21,8 +22,6 @@ const ALTER_REASSIGNMENTS = {
   response: AlterPartitionReassignmentsResponse,
 };
 const SEND_TIMEOUT_MS = 30_000;
-/** The delay after a change of the brokers, in ms, because more brokers usually follow when a cluster starts. */
-const SETTLE_MS = 5_000;
 /** The delay after a failed attempt, in ms. */
 const RETRY_MS = 60_000;
 
@@ -74,7 +73,7 @@ export class InternalTopicGrowth implements MetadataPublisher {
     const isNew = delta.topics !== undefined && Object.values(InternalTopic).some(isCreated);
     // Do nothing after other changes: an administrator may remove replicas on purpose, for example before removing a
     // broker.
-    if (hasJoined || isNew) this.schedule(SETTLE_MS);
+    if (hasJoined || isNew) this.schedule(GROWTH_DELAY_MS);
   }
 
   /** Updates the known brokers. Returns whether one of them was unfenced for the first time. */
@@ -151,8 +150,8 @@ function growthOf(
 }
 
 /**
- * Adds brokers to `present`, preferably from other racks. The partitions of a topic get different first replicas, because
- * the first replica is the preferred leader.
+ * Adds brokers to `present`, preferably from other racks, then from other hosts. The partitions of a topic get different
+ * first replicas, because the first replica is the preferred leader.
  */
 function moreReplicas(
   present: readonly number[],
@@ -162,11 +161,13 @@ function moreReplicas(
 ): number[] {
   const replicas = [...present];
   while (replicas.length < factor) {
-    const racks = new Set(brokers.filter(({ id }) => replicas.includes(id)).map(({ rack }) => rack));
-    const free = brokers.filter(({ id }) => !replicas.includes(id));
-    if (free.length === 0) break;
-    const elsewhere = free.filter(({ rack }) => !racks.has(rack));
-    const candidates = elsewhere.length > 0 ? elsewhere : free;
+    const used = brokers.filter(({ id }) => replicas.includes(id));
+    let candidates = brokers.filter(({ id }) => !replicas.includes(id));
+    if (candidates.length === 0) break;
+    for (const domainOf of [({ rack }: BrokerRegistration) => rack, hostOf]) {
+      const elsewhere = candidates.filter(each => used.every(other => domainOf(other) !== domainOf(each)));
+      if (elsewhere.length > 0) candidates = elsewhere;
+    }
     replicas.push(candidates[partition % candidates.length]!.id);
   }
   const first = partition % replicas.length;

@@ -2,22 +2,23 @@ import type { Runtime } from '../../runtime/runtime.ts';
 import { type ToolContext, ToolError } from '../tool-context.ts';
 import {
   type AdminClient,
-  type BrokerDescription,
   type PartitionDescription,
   partitionName,
   type QuorumDescription,
 } from './admin-client.ts';
 import { plannedPartitions, readSettledCluster, runningBrokers } from './cluster-view.ts';
+import type { MoveLimits } from './move-limits.ts';
 import { progressPrinter } from './progress-line.ts';
 import { ReassignmentExecutor } from './reassignment-executor.ts';
 import { planDecommission } from './reassignment-planner.ts';
 
-export interface DecommissionOptions {
-  /** Bytes a second; 0 for no limit. */
-  readonly throttle: number;
-  readonly concurrency: number;
+export interface DecommissionOptions extends MoveLimits {
   /** A controller is taken out of the metadata quorum too, where voters are in its log. */
   readonly removeVoter: boolean;
+  /** Brokers that get none of its replicas, because they leave too. */
+  readonly avoided?: readonly number[];
+  /** Ends the process of the broker when it is empty. Without it, that is left to the user. */
+  readonly stop?: () => Promise<void>;
 }
 
 /** While a broker is emptied the cluster may place new partitions on it; after so many rounds somebody must look. */
@@ -33,7 +34,7 @@ export async function decommission(
   context: ToolContext,
   admin: AdminClient,
   node: number,
-  { throttle, concurrency, removeVoter }: DecommissionOptions,
+  { throttle, concurrency, removeVoter, avoided = [], stop }: DecommissionOptions,
 ): Promise<void> {
   const { clusterId, brokers } = await admin.describeCluster();
   const quorum = await admin.quorum();
@@ -61,7 +62,7 @@ export async function decommission(
   for (let round = 0; ; round++) {
     const view = await readSettledCluster(context.runtime, admin);
     refuseLostPartitions(node, view.partitions);
-    const others = runningBrokers(view).filter(({ id }) => id !== node);
+    const others = runningBrokers(view).filter(({ id }) => id !== node && !avoided.includes(id));
     const plan = planDecommission(leaving, others, plannedPartitions(view));
     if (plan.length === 0) break;
     if (round === ROUNDS_MAX) {
@@ -73,7 +74,8 @@ export async function decommission(
     context.print(`Moving ${plan.length} partitions off broker ${node}`);
     await executor.execute(plan);
   }
-  await unregister(context, admin, leaving);
+  await stop?.();
+  await unregister(context, admin, node, stop === undefined && !leaving.fenced);
   if (removeVoter) await removeFromQuorum(context, admin, clusterId, node);
   else if (isVoter(quorum, node)) context.print(voterAdvice(node, quorum));
 }
@@ -156,7 +158,8 @@ async function isGone({ clock, timers }: Runtime, admin: AdminClient, id: number
 async function unregister(
   context: ToolContext,
   admin: AdminClient,
-  { id, fenced }: BrokerDescription,
+  id: number,
+  isRunning: boolean,
 ): Promise<void> {
   await admin.unregisterBroker(id);
   if (!(await isGone(context.runtime, admin, id))) {
@@ -164,8 +167,8 @@ async function unregister(
       `broker ${id} is empty, but has registered again: stop its process, then run this again`,
     );
   }
-  const stop = fenced
-    ? ''
-    : ' Stop its process now: if it starts again with its configuration, it joins again.';
+  const stop = isRunning
+    ? ' Stop its process now: if it starts again with its configuration, it joins again.'
+    : '';
   context.print(`Broker ${id} holds nothing and is unregistered.${stop}`);
 }

@@ -8,6 +8,7 @@ import {
   partitionName,
   type TopicPartition,
 } from './admin-client.ts';
+import type { MoveLimits } from './move-limits.ts';
 import { type PlannedChange, PlanError } from './reassignment-planner.ts';
 import { FOLLOWER_RATE, FOLLOWER_REPLICAS, LEADER_RATE, LEADER_REPLICAS } from './replication-throttles.ts';
 
@@ -20,11 +21,7 @@ export interface Progress {
   readonly totalBytes: number;
 }
 
-export interface ExecutionOptions {
-  /** What each broker sends and receives for it at most, bytes a second; 0 for no limit. */
-  readonly throttle: number;
-  /** How many partitions move at a time. */
-  readonly concurrency: number;
+export interface ExecutionOptions extends MoveLimits {
   onProgress(progress: Progress): void;
 }
 

@@ -234,3 +234,17 @@ function changes(placement: Placement, partitions: readonly PlannedPartition[]):
     return [{ topic, partition, from: replicas, to, bytes: copies * bytes }];
   });
 }
+
+/** Takes replicas on `leaving` brokers from the partitions that have more than `factorMax`; the preferred one last. */
+export function planFewerReplicas(
+  leaving: readonly number[],
+  factorMax: number,
+  partitions: readonly PlannedPartition[],
+): PlannedChange[] {
+  return partitions
+    .filter(({ replicas }) => replicas.length > factorMax)
+    .map(({ topic, partition, replicas }) => {
+      const dropped = replicas.filter(id => leaving.includes(id)).slice(factorMax - replicas.length);
+      return { topic, partition, from: replicas, to: replicas.filter(id => !dropped.includes(id)), bytes: 0 };
+    });
+}

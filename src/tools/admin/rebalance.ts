@@ -8,17 +8,15 @@ import {
   readSettledCluster,
   runningBrokers,
 } from './cluster-view.ts';
+import type { MoveLimits } from './move-limits.ts';
 import type { PlannedPartition } from './placement.ts';
 import { progressPrinter } from './progress-line.ts';
 import { ReassignmentExecutor } from './reassignment-executor.ts';
 import { type PlannedChange, planRebalance } from './reassignment-planner.ts';
 
-export interface RebalanceOptions {
+export interface RebalanceOptions extends MoveLimits {
   readonly execute: boolean;
   readonly json: boolean;
-  /** Bytes a second; 0 for no limit. */
-  readonly throttle: number;
-  readonly concurrency: number;
 }
 
 /** `odradek cluster rebalance`: shows a plan, and carries it out if that is wanted. */

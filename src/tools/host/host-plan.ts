@@ -49,6 +49,11 @@ export function planHost(config: KafkaConfig, count: number): string[][] {
   return [limits, ...others];
 }
 
+/** Where the broker at `index` of {@link planHost} keeps its metadata. */
+export function metadataDirectoryOf({ metadataLogDir, nodeId }: KafkaConfig, index: number): string {
+  return index === 0 ? metadataLogDir : `${metadataLogDir}-${nodeId + index}`;
+}
+
 function identity(config: KafkaConfig, nodeId: number): string[] {
   return [
     `node.id=${nodeId}`,

@@ -76,7 +76,7 @@ test('a replication factor that the configuration sets is kept, and who waits fo
   expect(lines.map(({ fields }) => fields['reason'])).toEqual([reason]);
 }, 60_000);
 
-test('replicas are added when a broker joins, on other racks first, and not when somebody takes them away', async () => {
+test('replicas are added when a broker joins, on other racks and hosts first, and not when somebody takes them away', async () => {
   const clock = new ManualRuntime();
   const asked: { partitionIndex: number; replicas: number[] }[][] = [];
   const channel = {
@@ -111,5 +111,9 @@ test('replicas are added when a broker joins, on other racks first, and not when
   expect(await publish(partition(offsets, 0, { replicas: [1] }))).toEqual([]);
   expect(await publish(broker(3, { rack: 'b', epoch: 9 }))).toEqual([]);
   expect(await publish(broker(4, { rack: 'a' }))).toEqual([[{ partitionIndex: 0, replicas: [1, 3, 2] }]]);
+  // Broker 2 now shares the host of broker 1.
+  expect(await publish(broker(2, { rack: 'a', host: 'host1' }), broker(5, { rack: 'a' }))).toEqual([
+    [{ partitionIndex: 0, replicas: [1, 3, 4] }],
+  ]);
   growth.close();
 });

@@ -9,6 +9,7 @@ export function broker(
     epoch?: number;
     fenced?: boolean;
     listener?: string;
+    host?: string;
     rack?: string;
     logDirs?: Uuid[];
     cordonedLogDirs?: Uuid[];
@@ -22,7 +23,7 @@ export function broker(
     endPoints: [
       {
         name: options.listener ?? 'PLAINTEXT',
-        host: `host${brokerId}`,
+        host: options.host ?? `host${brokerId}`,
         port: 9000 + brokerId,
         securityProtocol: 0,
       },

@@ -41,9 +41,9 @@ describe.runIf(existsSync(PROGRAM))('odradek host', { timeout: 120_000 }, () => 
     }
   }
 
-  function start(brokers: string): void {
+  function start(brokers: string, ...more: string[]): void {
     output = '';
-    const args = [PROGRAM, 'host', 'start', '-c', 'server.properties', '--brokers', brokers];
+    const args = [PROGRAM, 'host', 'start', '-c', 'server.properties', '--brokers', brokers, ...more];
     host = spawn(process.execPath, args, { cwd: root, stdio: 'pipe' });
     for (const stream of [host.stdout!, host.stderr!]) {
       stream.on('data', (chunk: Buffer) => {
@@ -65,6 +65,8 @@ describe.runIf(existsSync(PROGRAM))('odradek host', { timeout: 120_000 }, () => 
       `controller.quorum.bootstrap.servers=127.0.0.1:${controllerPort}`,
       `bootstrap.listeners=PLAINTEXT://127.0.0.1:${sharedPort}`,
       'max.connections=3000',
+      'offsets.topic.num.partitions=3',
+      'group.initial.rebalance.delay.ms=0',
       'log.dirs=data/node-1',
     ];
     writeFileSync(join(root, 'server.properties'), lines.join('\n'));
@@ -120,7 +122,7 @@ describe.runIf(existsSync(PROGRAM))('odradek host', { timeout: 120_000 }, () => 
   });
 
   test('restarts the brokers one after the other, and keeps what they have', async () => {
-    const restarted = odradek('host', 'restart', '-c', 'server.properties');
+    const restarted = odradek('host', 'restart', '--rolling', '-c', 'server.properties');
     const { refused, answered } = await bootstrapUntil(restarted);
     expect(answered).toBeGreaterThan(0);
     // Otherwise the port moves from one broker to another, which takes a moment.
@@ -133,17 +135,47 @@ describe.runIf(existsSync(PROGRAM))('odradek host', { timeout: 120_000 }, () => 
     expect(await leadersOf('spread')).toEqual([1, 1, 2, 2, 3, 3]);
   });
 
-  test('goes back to one broker, which then has all records', async () => {
-    for (const id of ['3', '2']) await odradek('cluster', 'decommission', id, '-b', bootstrap);
-    const ended = new Promise(resolve => host.on('exit', resolve));
+  async function stop(): Promise<void> {
+    const ended = new Promise(resolve => host.on('close', resolve));
     host.kill('SIGTERM');
     expect(await ended).toBe(0);
-    expect(output.match(/^\d \| ended with exit code 0$/gm)!.slice(-3)).toHaveLength(3);
+  }
 
-    start('1');
-    await until(() => starts(1).length === 1);
+  async function resize(brokers: string): Promise<void> {
+    await stop();
+    start(brokers, '--resize');
+    await until(() => /its new size|has not finished/.test(output));
+    expect(output).toContain('The host has its new size');
+  }
+
+  const read = async (topic: string, ...more: string[]): Promise<string[]> =>
+    (await odradek('consume', topic, ...more, '-b', bootstrap)).trim().split('\n').toSorted();
+
+  test('says which replicas are offline when it is started with fewer brokers', async () => {
+    await odradek('topic', 'create', 'copied', '-p', '1', '-r', '3', '-b', bootstrap);
+    await odradek('produce', 'copied', 'x', 'y', 'z', '-b', bootstrap);
+    expect(await read('copied', '-g', 'readers', '-n', '1')).toEqual(['x']);
+    await stop();
+    expect(output.split('Stopping the nodes')[1]!.match(/^\d \| ended with exit code 0$/gm)).toHaveLength(3);
+    start('2');
+    await until(() => [1, 2].every(id => starts(id).length === 1));
+    expect(output).toMatch(/^Broker 3 is not started, and its replicas in \S+node-1-3 are offline/m);
+  });
+
+  test('goes back to one broker with one command, and keeps records and committed offsets', async () => {
+    await resize('1');
+    expect(output).toMatch(/replication factor to 1, .*: __consumer_offsets, copied$/m);
+    expect(output.match(/^[23] \| ended with exit code 0$/gm)).toHaveLength(2);
     expect(await leadersOf('spread')).toEqual([1, 1, 1, 1, 1, 1]);
-    const values = (await odradek('consume', 'spread', '--exit', '-b', bootstrap)).trim();
-    expect(values.split('\n').toSorted()).toEqual(['a', 'b', 'c', 'd', 'e', 'f']);
+    expect(await read('spread', '--exit')).toEqual(['a', 'b', 'c', 'd', 'e', 'f']);
+    expect(await read('copied', '-g', 'readers', '-n', '1')).toEqual(['y']);
+  });
+
+  test('grows again with one command', async () => {
+    await resize('2');
+    expect(starts(3)).toEqual([]);
+    expect(new Set(await leadersOf('spread'))).toEqual(new Set([1, 2]));
+    expect(await read('spread', '--exit')).toEqual(['a', 'b', 'c', 'd', 'e', 'f']);
+    expect(await read('copied', '-g', 'readers', '-n', '1')).toEqual(['z']);
   });
 });
