@@ -47,22 +47,16 @@ const MAIN_CLASSES: Readonly<Record<string, string>> = {
   'kafka-client-metrics': 'org.apache.kafka.tools.ClientMetricsCommand',
   'kafka-cluster': 'org.apache.kafka.tools.ClusterTool',
   'kafka-configs': 'org.apache.kafka.tools.ConfigCommand',
-  'kafka-consumer-perf-test': 'org.apache.kafka.tools.ConsumerPerformance',
   'kafka-delegation-tokens': 'org.apache.kafka.tools.DelegationTokenCommand',
   'kafka-delete-records': 'org.apache.kafka.tools.DeleteRecordsCommand',
-  'kafka-dump-log': 'org.apache.kafka.tools.DumpLogSegments',
-  'kafka-e2e-latency': 'org.apache.kafka.tools.EndToEndLatency',
   'kafka-features': 'org.apache.kafka.tools.FeatureCommand',
   'kafka-get-offsets': 'org.apache.kafka.tools.GetOffsetShell',
   'kafka-groups': 'org.apache.kafka.tools.GroupsCommand',
   'kafka-leader-election': 'org.apache.kafka.tools.LeaderElectionCommand',
   'kafka-log-dirs': 'org.apache.kafka.tools.LogDirsCommand',
   'kafka-metadata-quorum': 'org.apache.kafka.tools.MetadataQuorumCommand',
-  'kafka-producer-perf-test': 'org.apache.kafka.tools.ProducerPerformance',
   'kafka-reassign-partitions': 'org.apache.kafka.tools.reassign.ReassignPartitionsCommand',
   'kafka-transactions': 'org.apache.kafka.tools.TransactionsCommand',
-  'kafka-verifiable-consumer': 'org.apache.kafka.tools.VerifiableConsumer',
-  'kafka-verifiable-producer': 'org.apache.kafka.tools.VerifiableProducer',
   'kafka-console-consumer': 'org.apache.kafka.tools.consumer.ConsoleConsumer',
   'kafka-consumer-groups': 'org.apache.kafka.tools.consumer.group.ConsumerGroupCommand',
   'kafka-console-producer': 'org.apache.kafka.tools.ConsoleProducer',
@@ -107,7 +101,10 @@ function normalised({ exitCode, stdout, stderr }: CommandResult, name: string): 
     .replace(/^(\tat |java\.|org\.apache\.|Caused by).*\n/gm, '')
     .replace('moves are active.Clearing', 'moves are active.\nClearing')
     .replace(/\d+( +\t0 .*\t)\d{13}(?=\t)/g, 'PRODUCER$1TIME')
-    .replace(/\d+ ms ago/g, 'a while ago')
+    // The metadata log grows while nothing happens.
+    .replace(/(?<=^HighWatermark: +)\d+/m, 'OFFSET')
+    .replace(/(?<=^\d+ *\t[\w-]{22}\t)\d+ *(?=\t.*\tLeader\t$)/m, column => 'OFFSET'.padEnd(column.length))
+    .replace(/(\d{13}|\d+ ms ago) *(?=\t.*Leader\t$)/gm, column => 'TIME'.padEnd(column.length))
     .replace(/[\w-]+-[0-9a-f-]{36}/g, 'MEMBER')
     .split('\n')
     .filter(line => !/^WARNING|^(Option|Warning:) --\S+ is deprecated/.test(line) && !line.includes(other))

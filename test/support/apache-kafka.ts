@@ -1,4 +1,6 @@
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { crc32 } from 'node:zlib';
 import type { BrokerLaunch } from './broker-process.ts';
 import { preparedFolder } from './prepared-folder.ts';
 import { projectRoot, toolsDirectory } from './project.ts';
@@ -48,7 +50,11 @@ export async function fetchWithMaven(
   const args = ['-q', '-B', '-f', pom, `-D${property}=${version}`, `-DoutputDirectory=${folder}`, goal];
   const fetch = () => runCommand('mvn', args, { cwd: projectRoot, timeoutMs: 300_000 });
   // A broken download is common enough to try a second time.
-  return preparedFolder(folder, async () => void (await fetch().catch(fetch)));
+  return preparedFolder(
+    folder,
+    async () => void (await fetch().catch(fetch)),
+    `-${crc32(readFileSync(pom))}`,
+  );
 }
 
 /** Fetches the broker and its tools. Returns the folder of their jars. */

@@ -48,8 +48,7 @@ export function dumpLog(
     for (const record of batch instanceof RecordBatch ? batch.records() : legacyRecords(batch)) {
       if (last !== undefined && Number(record.offset) !== Number(last) + 1) gaps.push([last, record.offset]);
       last = record.offset;
-      const line = recordLine(batch, record, options);
-      if (line !== undefined) options.print(line);
+      options.print(recordLine(batch, record, options));
     }
   }
   const isWhole = options.maxBytes >= file.sizeSync();
@@ -96,9 +95,9 @@ function recordLine(
   batch: RecordBatch | LegacyMessage,
   record: KafkaRecord,
   { texts, onlyTexts }: LogDumpOptions,
-): string | undefined {
+): string {
   const isControl = batch instanceof RecordBatch && batch.isControlBatch;
-  if (onlyTexts && isControl) return undefined;
+  if (onlyTexts && isControl) return '';
   const { offset, timestamp, key, value, headers, sequence } = record;
   const parts: string[] = [];
   if (!onlyTexts) {

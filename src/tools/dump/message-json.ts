@@ -1,5 +1,6 @@
 import { defaultOf } from '../../protocol/codec-compiler.ts';
 import { type Fields, inVersions, type Message, parseVersions, type TypeRef } from '../../protocol/schema.ts';
+import { doubleText } from '../kafka/java-text.ts';
 
 /**
  * A decoded message as Kafka's tools print it: fields in the order of the definition, bytes in base64, 64-bit integers
@@ -14,7 +15,9 @@ function structJson(fields: Fields, version: number, data: Readonly<Record<strin
     if (!inVersions(parseVersions(versions), version)) return [];
     const text = valueJson(type, version, data[name]);
     const isTagged = inVersions(parseVersions(options.tagged), version);
-    if (isTagged && text === valueJson(type, version, defaultOf(type, options))) return [];
+    const usual = defaultOf(type, options);
+    const isUsual = data[name] === null ? usual === null : text === valueJson(type, version, usual);
+    if (isTagged && isUsual) return [];
     return [`${JSON.stringify(name)}:${text}`];
   });
   return `{${texts.join(',')}}`;
@@ -22,6 +25,7 @@ function structJson(fields: Fields, version: number, data: Readonly<Record<strin
 
 function valueJson(type: TypeRef, version: number, value: unknown): string {
   if (value === null || value === undefined) return 'null';
+  if (type === 'float64') return doubleText(value as number);
   if (typeof type === 'string') {
     if (Buffer.isBuffer(value)) return JSON.stringify(value.toString('base64'));
     return typeof value === 'bigint' ? String(value) : JSON.stringify(value);

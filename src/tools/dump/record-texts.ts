@@ -1,4 +1,5 @@
 import { ByteReader, MalformedError } from '../../base/byte-reader.ts';
+import { TRANSACTION_STATE_NAMES } from '../../coordinator/transaction/transaction-state.ts';
 import { codecOf } from '../../protocol/codec.ts';
 import { ConsumerProtocolAssignment, ConsumerProtocolSubscription } from '../../protocol/records/data.ts';
 import * as groupRecords from '../../protocol/records/group-records.ts';
@@ -63,11 +64,18 @@ function valueText(definition: Message, value: Buffer): string {
     throw new MalformedError(`version ${version} of ${definition.name} is not known`);
   }
   const data = codecOf(definition, version).decode(reader);
-  const text = messageJson(definition, version, data);
+  const text = messageJson(definition, version, withStatusName(data));
   const isOfConsumers =
     definition.name === groupRecords.GroupMetadataValue.name &&
     (data as groupRecords.GroupMetadataValue).protocolType === 'consumer';
   return `{"version":"${version}","data":${isOfConsumers ? withProtocol(text) : text}}`;
+}
+
+/** The state of a transaction is printed by its name. */
+function withStatusName(data: object): object {
+  if (!('transactionStatus' in data)) return data;
+  const name = TRANSACTION_STATE_NAMES[data.transactionStatus as keyof typeof TRANSACTION_STATE_NAMES];
+  return { ...data, transactionStatus: name ?? data.transactionStatus };
 }
 
 /** Members of a group of consumers, with what they have subscribed and been assigned in place of its bytes. */

@@ -43,6 +43,7 @@ export const verifiableConsumerTool: PlainTool = {
       let taken = 0;
       let isOver = false;
       streamsOf(context).onInterrupt(() => {
+        print('shutdown_requested');
         isOver = true;
       });
       const oldFile = options.value('consumer.config');
@@ -80,6 +81,8 @@ export const verifiableConsumerTool: PlainTool = {
         }),
       );
       print('shutdown_complete');
+      // Apache Kafka's tool says so whenever its process ends.
+      if (!isOver) print('shutdown_requested');
       return 0;
     },
   }),

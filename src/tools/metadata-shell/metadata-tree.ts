@@ -6,6 +6,14 @@ import { SCRAM_MECHANISMS } from '../../security/sasl/scram-credential.ts';
 import { nameIn } from '../../security/acl/acl.ts';
 import { doubleText } from '../kafka/java-text.ts';
 import { formatTime } from '../time.ts';
+import {
+  aclText,
+  brokerText,
+  fieldsText,
+  optionalText,
+  partitionText,
+  registrationText,
+} from './entry-texts.ts';
 
 /** A file with its text, or a directory, whose entries are made when it is looked into. */
 export type MetadataNode = string | (() => ReadonlyMap<string, MetadataNode>);
@@ -15,25 +23,26 @@ export function metadataTree(image: MetadataImage): MetadataNode {
   const { provenance, features, cluster, topics, configs, clientQuotas, producerIds, acls, scram } = image;
   const { lastContainedOffset: offset, lastContainedEpoch: epoch, lastContainedLogTimeMs: time } = provenance;
   const entries: Readonly<Record<string, MetadataNode>> = {
-    provenance: `offset ${offset}, epoch ${epoch}, time ${formatTime(Math.max(0, Number(time)))}`,
+    provenance: `offset ${offset}, epoch ${epoch}, time ${formatTime(Math.max(0, Number(time)))}[UTC]`,
     features: directory([
       [
         'metadataVersion',
-        METADATA_VERSIONS.find(({ level }) => level === features.metadataVersion)?.name ?? '?',
+        optionalText(METADATA_VERSIONS.find(({ level }) => level === features.metadataVersion)?.name),
       ],
-      ...map(features.finalizedVersions, (name, level) => [`finalized_${name}`, String(level)]),
+      ...map(
+        [...features.finalizedVersions].filter(([name]) => name !== 'metadata.version'),
+        (name, level) => [`finalized_${name}`, String(level)],
+      ),
     ]),
     cluster: directory([
-      [
-        'brokers',
-        directory(
-          map(cluster.brokers, (id, broker) => [String(id), fieldsText('BrokerRegistration', broker)]),
-        ),
-      ],
+      ['brokers', directory(map(cluster.brokers, (id, broker) => [String(id), brokerText(broker)]))],
       [
         'controllers',
         directory(
-          map(cluster.controllers, (id, each) => [String(id), fieldsText('ControllerRegistration', each)]),
+          map(cluster.controllers, (id, each) => [
+            String(id),
+            registrationText('ControllerRegistration', each),
+          ]),
         ),
       ],
     ]),
@@ -56,14 +65,17 @@ export function metadataTree(image: MetadataImage): MetadataNode {
       ]),
     ),
     producerIds: directory([['nextProducerId', String(producerIds.nextProducerId)]]),
-    acls: directory(map(acls.acls, (id, acl) => [id, fieldsText('StandardAcl', acl)])),
+    acls: directory([['byId', directory(map(acls.acls, (id, acl) => [id, aclText(acl)]))]]),
     scram: directory(
       SCRAM_MECHANISMS.map(({ name, type }) => [
         name,
         directory(
           [...scram.credentials.values()]
             .filter(({ mechanism }) => mechanism === type)
-            .map(credential => [credential.name, fieldsText('ScramCredentialData', credential)]),
+            .map(({ name: user, salt, storedKey, serverKey, iterations }) => [
+              user,
+              fieldsText('ScramCredentialData', { salt, storedKey, serverKey, iterations }),
+            ]),
         ),
       ]),
     ),
@@ -96,7 +108,7 @@ function topicNode({ name, id, partitions }: TopicImage): MetadataNode {
     ['id', id],
     ...partitions.map((partition, index): [string, MetadataNode] => [
       String(index),
-      fieldsText('PartitionRegistration', partition),
+      partitionText(partition),
     ]),
   ]);
 }
@@ -107,22 +119,4 @@ function quotaName(type: string): string {
 
 function escaped(name: string): string {
   return name.replace(/[\\()]/g, character => `\\${character}`);
-}
-
-/** `Name(field=value, list=[1, 2])` */
-function fieldsText(name: string, fields: object): string {
-  return `${name}(${Object.entries(fields)
-    .map(([key, value]) => `${key}=${valueText(value)}`)
-    .join(', ')})`;
-}
-
-function valueText(value: unknown): string {
-  if (Buffer.isBuffer(value)) return value.toString('hex');
-  if (Array.isArray(value)) return `[${value.map(valueText).join(', ')}]`;
-  if (value instanceof Map)
-    return `{${Array.from(value, ([key, each]) => `${key}: ${valueText(each)}`).join(', ')}}`;
-  if (typeof value !== 'object' || value === null) return String(value);
-  return `{${Object.entries(value)
-    .map(([key, each]) => `${key}=${valueText(each)}`)
-    .join(', ')}}`;
 }

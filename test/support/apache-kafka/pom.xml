@@ -38,6 +38,11 @@
       <artifactId>log4j-slf4j-impl</artifactId>
       <version>${log4j.version}</version>
     </dependency>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>kafka-shell</artifactId>
+      <version>${broker.version}</version>
+    </dependency>
   </dependencies>
   <build>
     <plugins>
