@@ -2,6 +2,7 @@ import { type Admin, Kafka, logLevel, type Producer } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { runKafkaTool } from '../support/apache-kafka.ts';
 import { type StartedTarget, startTarget } from '../support/broker-target.ts';
+import { buildFranzGoMember, fetchPythonClients } from '../support/client-tools.ts';
 import { GroupMembers } from './group-members.ts';
 import { createTopic } from './records.ts';
 
@@ -21,6 +22,8 @@ let producer: Producer;
 const sent = new Set<string>();
 
 beforeAll(async () => {
+  // Before anything runs: sessions of 4 s do not last beside a compiler.
+  await Promise.all([buildFranzGoMember(), fetchPythonClients('newest')]);
   target = await startTarget('consumer-groups', { properties: QUICK_GROUPS });
   members = new GroupMembers(target.broker.bootstrap);
   const kafka = new Kafka({ brokers: [target.broker.bootstrap], logLevel: logLevel.NOTHING });
@@ -94,4 +97,51 @@ test('consumers join, leave, die and change their protocol, and no partition has
   const isAllRead = () => [...sent].every(value => members.values('work').has(value));
   await members.until(isAllRead, () => `${sent.size} records were sent`);
   expect(members.events.filter(([, event]) => event === 'failed')).toEqual([]);
+});
+
+test.each(['classic', 'consumer'] as const)(
+  'members of franz-go divide a topic in a %s group',
+  async protocol => {
+    const name = `go-${protocol}`;
+    const names = [`${name}-1`, `${name}-2`];
+    await createTopic(target.broker.bootstrap, name, 4);
+    const programs = await Promise.all(names.map(member => members.go(protocol, name, member, name)));
+    await members.settled(name, 4, names);
+    await send(name, 4);
+    await members.until(
+      () => members.values(name).size === 4,
+      () => 'not all records are read',
+    );
+    expect(await describeGroups('--list', '--type', protocol)).toContain(name);
+    programs[0]!.child.stdin?.end();
+    await members.settled(name, 4, names.slice(1));
+  },
+);
+
+test('a member that outsleeps its session comes back, and commits outlive a killed coordinator', async () => {
+  await createTopic(target.broker.bootstrap, 'naps', 2);
+  (await members.java('nappers')).join('awake', 'consumer', 'naps');
+  const sleeper = await members.go('consumer', 'nappers', 'sleeper', 'naps');
+  await members.settled('naps', 2, ['awake', 'sleeper']);
+  const committed = async () => {
+    const [topic] = await admin.fetchOffsets({ groupId: 'nappers', topics: ['naps'] });
+    return topic!.partitions.map(({ offset }) => offset);
+  };
+  members.kill(sleeper, ['sleeper'], 'SIGSTOP');
+  try {
+    await members.settled('naps', 2, ['awake']);
+    await send('naps', 2);
+    await expect.poll(committed).toEqual(['1', '1']);
+    await target.broker.kill();
+    await target.broker.start();
+    await expect.poll(committed).toEqual(['1', '1']);
+  } finally {
+    sleeper.child.kill('SIGCONT');
+  }
+  await members.settled('naps', 2, ['awake', 'sleeper']);
+  await send('naps', 2);
+  await members.until(
+    () => members.values('naps').size === 4,
+    () => 'not all records are read',
+  );
 });

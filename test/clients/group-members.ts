@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { compileJava, fetchPythonClients, JAVA_FLAGS } from '../support/client-tools.ts';
+import { buildFranzGoMember, compileJava, fetchPythonClients, JAVA_FLAGS } from '../support/client-tools.ts';
 import { projectRoot } from '../support/project.ts';
 import { type RunningCommand, startCommand } from '../support/run-command.ts';
 
@@ -9,7 +9,7 @@ const PATIENCE_MS = 150_000;
 /** What members have printed: time, event, member, topic, partition, and for a record its offset and value. */
 type Event = readonly [number, string, string, ...string[]];
 
-/** Consumers in groups, in processes of Java and Python, and who of them had which partition when. */
+/** Consumers in groups, in processes of Java, Python and Go, and who of them had which partition when. */
 export class GroupMembers {
   readonly events: Event[] = [];
   private readonly bootstrap: string;
@@ -35,6 +35,16 @@ export class GroupMembers {
     return this.start(await fetchPythonClients('newest'), [program, this.bootstrap, group, name, topic]);
   }
 
+  /** As {@link python}, with franz-go. */
+  async go(
+    protocol: 'classic' | 'consumer',
+    group: string,
+    name: string,
+    topic: string,
+  ): Promise<RunningCommand> {
+    return this.start(await buildFranzGoMember(), [this.bootstrap, protocol, group, name, topic]);
+  }
+
   private start(file: string, args: readonly string[]): RunningCommand {
     const program = startCommand(file, args, {
       keepInputOpen: true,
@@ -51,9 +61,9 @@ export class GroupMembers {
     return program;
   }
 
-  /** Ends a process without a word; its members are gone from then on. */
-  kill(program: RunningCommand, members: readonly string[]): void {
-    program.child.kill('SIGKILL');
+  /** Ends or halts a process without a word; its members have no partitions from then on. */
+  kill(program: RunningCommand, members: readonly string[], signal: 'SIGKILL' | 'SIGSTOP' = 'SIGKILL'): void {
+    program.child.kill(signal);
     for (const member of members) this.events.push([Date.now(), 'killed', member]);
   }
 

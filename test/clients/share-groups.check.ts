@@ -5,11 +5,9 @@ import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
 } from '../../src/protocol/messages/44-incremental-alter-configs.ts';
-import { ApiKeys } from '../../src/protocol/api-keys.ts';
-import { brokerHandlers } from '../../src/server/handlers/index.ts';
 import { WireClient } from '../oracle/wire-client.ts';
 import { type StartedTarget, startTarget } from '../support/broker-target.ts';
-import { compileJava, JAVA_FLAGS } from '../support/client-tools.ts';
+import { buildFranzGoMember, compileJava, JAVA_FLAGS } from '../support/client-tools.ts';
 import { type RunningCommand, startCommand } from '../support/run-command.ts';
 import { createTopic } from './records.ts';
 
@@ -19,19 +17,14 @@ const DEAD_LETTERS = 'dlq.jobs';
 const KEYS = 6;
 const PATIENCE_MS = 120_000;
 
-/** What members have printed: the time in ns, event, member, partition, offset, and more. */
+/** What members have printed: the time in microseconds, event, member, partition, offset, and more. */
 interface Event {
-  readonly ns: number;
+  readonly time: number;
   readonly name: string;
   readonly member: string;
   readonly offset: number;
   readonly word: string;
 }
-
-/** KafkaShareConsumer needs a broker that lets it join its group. */
-const canJoin = brokerHandlers.some(({ apiKey, refusal }) => {
-  return apiKey === ApiKeys.SHARE_GROUP_HEARTBEAT && refusal === undefined;
-});
 
 let target: StartedTarget;
 let admin: Admin;
@@ -43,25 +36,30 @@ const keys: string[] = [];
 let wake: () => void = () => {};
 
 const note = (name: string, member: string): void => {
-  events.push({ ns: Number(process.hrtime.bigint()), name, member, offset: -1, word: '' });
+  events.push({ time: Date.now() * 1_000, name, member, offset: -1, word: '' });
 };
 
 async function startMembers(...names: string[]): Promise<RunningCommand> {
   const classPath = await compileJava('share', '4.4.0');
   const args = ['-cp', classPath, 'Main', target.broker.bootstrap, GROUP, TOPIC];
-  const program = startCommand('java', [...JAVA_FLAGS, ...args], {
+  const program = start('java', [...JAVA_FLAGS, ...args]);
+  for (const name of names) program.child.stdin?.write(`join\t${name}\n`);
+  return program;
+}
+
+function start(file: string, args: readonly string[]): RunningCommand {
+  const program = startCommand(file, args, {
     keepInputOpen: true,
     timeoutMs: 300_000,
     onLine: line => {
-      const [ns, name, member, , offset, word = ''] = line.split('\t');
+      const [time, name, member, , offset, word = ''] = line.split('\t');
       if (name === undefined || member === undefined) return;
-      events.push({ ns: Number(ns), name, member, offset: Number(offset ?? -1), word });
+      events.push({ time: Number(time), name, member, offset: Number(offset ?? -1), word });
       wake();
     },
   });
   program.result.catch(() => {});
   programs.push(program);
-  for (const name of names) program.child.stdin?.write(`join\t${name}\n`);
   return program;
 }
 
@@ -109,11 +107,12 @@ async function untilFinished(count: number): Promise<void> {
 function findAnomalies(): string[] {
   const anomalies: string[] = [];
   const holders = new Map<number, string>();
+  const killed = new Set<string>();
   const ending = new Map<string, string>();
   const done = new Set<number>();
   /** Records that a member has begun to accept or reject. */
   const isEnding = new Set<number>();
-  for (const { name, member, offset, word } of events.toSorted((a, b) => a.ns - b.ns)) {
+  for (const { name, member, offset, word } of events.toSorted((a, b) => a.time - b.time)) {
     if (name === 'acquired') {
       const holder = holders.get(offset);
       if (holder !== undefined) anomalies.push(`${member} got ${offset} while ${holder} had it`);
@@ -123,7 +122,7 @@ function findAnomalies(): string[] {
       );
       if (earlier >= 0)
         anomalies.push(`${member} got ${offset} before ${earlier} with the same key was done`);
-      holders.set(offset, member);
+      if (!killed.has(member)) holders.set(offset, member);
     } else if (name === 'ending') {
       holders.delete(offset);
       ending.set(`${member} ${offset}`, word);
@@ -131,6 +130,7 @@ function findAnomalies(): string[] {
     } else if (name === 'ended') {
       if (ending.get(`${member} ${offset}`) !== 'release') done.add(offset);
     } else {
+      if (name === 'killed') killed.add(member);
       // A leader that begins anew does not know who has what; a member that is gone has nothing.
       for (const [each, holder] of holders) if (name === 'leader' || holder === member) holders.delete(each);
     }
@@ -173,26 +173,36 @@ afterAll(async () => {
   await target?.dispose();
 });
 
-test.runIf(canJoin)(
-  'members of a share group get each record once and each key in order, whoever dies',
-  async () => {
-    await send(60);
-    const [, victim] = await Promise.all([startMembers('one', 'two'), startMembers('victim')]);
-    await untilFinished(20);
-    victim.child.kill('SIGKILL');
-    note('killed', 'victim');
-    await untilFinished(40);
-    note('leader', '');
-    await target.broker.kill();
-    note('leader', '');
-    await target.broker.start();
-    note('leader', '');
-    await send(40);
-    await untilFinished(keys.length);
-    expect(findAnomalies()).toEqual([]);
-    expect(events.filter(({ name }) => name === 'failed')).toEqual([]);
-    const [partition] = await admin.fetchTopicOffsets(DEAD_LETTERS);
-    // A dead letter is written again if the leader ends before it has noted the first one.
-    expect(Number(partition!.high)).toBeGreaterThanOrEqual(keys.length / 25);
-  },
-);
+test('members of a share group get each record once and each key in order, whoever dies', async () => {
+  await send(60);
+  const [, victim] = await Promise.all([startMembers('one', 'two'), startMembers('victim')]);
+  await untilFinished(20);
+  note('killed', 'victim');
+  victim.child.kill('SIGKILL');
+  await untilFinished(40);
+  note('leader', '');
+  await target.broker.kill();
+  note('leader', '');
+  await target.broker.start();
+  note('leader', '');
+  await send(40);
+  await untilFinished(keys.length);
+  expect(findAnomalies()).toEqual([]);
+  expect(events.filter(({ name }) => name === 'failed')).toEqual([]);
+  const [partition] = await admin.fetchTopicOffsets(DEAD_LETTERS);
+  // A dead letter is written again if the leader ends before it has noted the first one.
+  expect(Number(partition!.high)).toBeGreaterThanOrEqual(keys.length / 25);
+});
+
+test('members of franz-go take over, and accept, release and reject in the order of the keys', async () => {
+  for (const { child } of programs) child.stdin?.end();
+  await Promise.allSettled(programs.map(({ result }) => result));
+  const program = await buildFranzGoMember();
+  const before = events.length;
+  for (const name of ['go-1', 'go-2']) start(program, [target.broker.bootstrap, 'share', GROUP, name, TOPIC]);
+  await send(50);
+  await untilFinished(keys.length);
+  expect(findAnomalies()).toEqual([]);
+  const endings = events.slice(before).filter(({ name }) => name === 'ending');
+  expect(new Set(endings.map(({ word }) => word))).toEqual(new Set(['accept', 'release', 'reject']));
+});

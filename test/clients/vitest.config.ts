@@ -4,7 +4,7 @@ import { defineConfig } from 'vitest/config';
 const ALONE = [
   'test/{conformance,failover}/**/*.check.ts',
   'test/clients/{bank,keyed-history,many-partitions,quotas}.check.ts',
-  'test/oracle/{broker-restart,mixed-cluster,quota-tools,released-cluster}.check.ts',
+  'test/oracle/{broker-restart,crash,mixed-cluster,quota-tools,released-cluster,released-data}.check.ts',
 ];
 
 /** The first that needs a client fetches it, which may take minutes, and a slow machine takes long for everything. */

@@ -195,6 +195,12 @@ export async function buildKadmWalk(age: 'newest' | 'older'): Promise<string> {
   return goProgram(output, [`-modfile=${versions}`, '.'], cwd);
 }
 
+/** Builds the member of groups of any type, which needs the newest franz-go. Returns its path. */
+export function buildFranzGoMember(): Promise<string> {
+  const cwd = join(projectRoot, 'test/clients/surface/go');
+  return goProgram(join(toolsDirectory, 'franz-go', 'member'), ['./member'], cwd);
+}
+
 /** Builds the program of segmentio's kafka-go. Returns its path. */
 export function buildKafkaGo(): Promise<string> {
   const cwd = join(projectRoot, 'test/clients/go/segmentio');

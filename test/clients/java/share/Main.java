@@ -1,6 +1,8 @@
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -16,7 +18,7 @@ import org.apache.kafka.common.TopicIdPartition;
 
 /**
  * Members of a share group. A line of standard input, with tabs between: join NAME; leave NAME.
- * They print, with System.nanoTime() before it, which is the same clock in all processes:
+ * They print, with the time in microseconds before it:
  * "acquired NAME PARTITION OFFSET KEY COUNT",
  * "ending NAME PARTITION OFFSET accept|release|reject" before it is sent, "ended NAME PARTITION OFFSET" when the broker
  * has taken it, "closed NAME", "failed NAME REASON". Ends with standard input.
@@ -102,7 +104,7 @@ public final class Main {
   }
 
   private static synchronized void print(Object... words) {
-    StringBuilder line = new StringBuilder().append(System.nanoTime());
+    StringBuilder line = new StringBuilder().append(ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now()));
     for (Object word : words) line.append("\t").append(word);
     System.out.println(line);
   }

@@ -130,7 +130,7 @@ public final class Main {
     first.close();
     second.beginTransaction();
     send(second, "in", "fencing-0", 0, PARTITIONS);
-    second.commitTransaction();
+    end(second, true);
     second.close();
   }
 
@@ -157,7 +157,7 @@ public final class Main {
     next.initTransactions();
     next.beginTransaction();
     send(next, "in", "next-0", 0, PARTITIONS);
-    next.commitTransaction();
+    end(next, true);
     next.close();
   }
 
@@ -192,13 +192,11 @@ public final class Main {
   }
 
   private static void end(KafkaProducer<String, String> producer, boolean commit) {
-    if (commit) {
-      producer.commitTransaction();
-    } else {
-      // An abort drops what was not sent: all of it has to be in the log.
-      producer.flush();
-      producer.abortTransaction();
-    }
+    // An abort drops what was not sent. And a commit of the clients from 4.0 on can overtake its records: their sender
+    // looks for unsent batches before it takes the lock, so a whole transaction may slip in between on a busy machine.
+    producer.flush();
+    if (commit) producer.commitTransaction();
+    else producer.abortTransaction();
   }
 
   private static String commitOf(KafkaProducer<String, String> producer) {
