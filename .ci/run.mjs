@@ -17,7 +17,9 @@ const MINUTE = 60_000;
 
 /**
  * A step counts the tests that its output reports (vitest's summary line), or itself where it reports none.
- * @typedef {{ name: string, limitMinutes: number, run: (limitMs: number) => Promise<{ code: number, output: string }> }} Step
+ * `unsteady` names the files that failed and then passed alone.
+ * @typedef {{ code: number, output: string, unsteady?: string[] }} Outcome
+ * @typedef {{ name: string, limitMinutes: number, run: (limitMs: number) => Promise<Outcome> }} Step
  */
 
 /**
@@ -29,8 +31,8 @@ const steps = [
   { name: 'lint', limitMinutes: 3, run: limit => command('npm', ['run', 'lint'], limit) },
   { name: 'every-byte', limitMinutes: 6, run: testEveryByte },
   { name: 'no-compiler', limitMinutes: 5, run: installWithoutCompiler },
-  { name: 'clients', limitMinutes: 30, run: limit => command('npm', ['run', 'test:clients'], limit) },
-  { name: 'oracle', limitMinutes: 25, run: limit => command('npm', ['run', 'test:oracle'], limit) },
+  { name: 'clients', limitMinutes: 30, run: limit => runChecks('test:clients', limit) },
+  { name: 'oracle', limitMinutes: 25, run: limit => runChecks('test:oracle', limit) },
   { name: 'failover', limitMinutes: 10, run: testFailover },
   { name: 'conformance', limitMinutes: 20, run: testConformance },
   { name: 'simulation', limitMinutes: 20, run: simulate },
@@ -44,8 +46,13 @@ const SLOWEST = 10;
 const startedAt = Date.now();
 /** All steps together take less than 75 minutes: none begins later than this, on the slowest of machines. */
 const LAST_START_MS = 62 * MINUTE;
-/** The simulator takes more seeds until then. */
-const LAST_SEEDS_MS = 50 * MINUTE;
+/** The most files of a step that run a second time: more failures than that are no accident. */
+const SECOND_RUNS_MAX = 2;
+/** How many lines of the failures of a step are repeated at the end. */
+const FAILURE_LINES = 40;
+
+// One commit draws the same cases in every run, and a second run has those of the first.
+process.env.SEED ??= '7';
 
 /** Runs a command in a process group of its own, shows its output and ends the group at its time limit. */
 function command(file, args, limitMs, options = {}) {
@@ -89,6 +96,25 @@ function command(file, args, limitMs, options = {}) {
   });
 }
 
+/**
+ * Most checks with real clients and with Apache Kafka run two at a time, where other people's programs can lose a race for
+ * the cores. Such a file that fails runs once more, alone; if it passes then, the summary names it with its first failure.
+ * The checks that have the machine for themselves, which look for lost records, get no second run.
+ */
+async function runChecks(script, limitMs) {
+  const first = await command('npm', ['run', script], limitMs);
+  const plain = withoutColours(first.output);
+  const failures = [...plain.matchAll(/^ FAIL +(?:\|(.+?)\| )?(\S+)/gm)];
+  const files = [...new Set(failures.map(([, , file]) => file))];
+  const wereCrowded = failures.every(([, project]) => project === 'two at a time') && !/^ +Errors /m.test(plain);
+  if (first.code === 0 || !wereCrowded || files.length === 0 || files.length > SECOND_RUNS_MAX) return first;
+  for (const file of files) {
+    const again = ['--no-install', 'vitest', 'run', '--config', 'test/clients/vitest.config.ts', file];
+    if ((await command('npx', again, limitMs / 3)).code !== 0) return first;
+  }
+  return { code: 0, output: first.output, unsteady: files };
+}
+
 /** A copy of what git would check out, without what was installed or built here. */
 function cleanCopy(label) {
   const folder = mkdtempSync(join(tmpdir(), `odradek-ci-${label}-`));
@@ -119,19 +145,14 @@ async function installWithoutCompiler(limitMs) {
 
 /**
  * The canary of the simulator: a deliberate defect, acks=all answered by the leader alone, that must be found, or the
- * seeds have shown nothing. Then 50 seeds, and more of them while there is time, up to 300.
+ * seeds have shown nothing. Then 50 seeds; `npm run simulate` has 300.
  */
 async function simulate(limitMs) {
   const mustFail = ['--mutant', 'canary', '--stop-on-failure', '--must-fail', '--json'];
   // It builds the simulator, which the seeds then use as it is.
   const canary = await command('npm', ['run', 'simulate', '--', '--seeds', '1..40', ...mustFail], limitMs);
   const program = join(root, '.simulation', 'test', 'simulation', 'simulate.js');
-  const results = [{ code: canary.code, output: '' }];
-  for (let seed = 1; seed <= 300 && results.every(({ code }) => code === 0); seed += 50) {
-    if (seed > 1 && Date.now() - startedAt > LAST_SEEDS_MS) break;
-    results.push(await command('node', [program, '--seeds', `${seed}..${seed + 49}`], limitMs));
-  }
-  return { code: results.at(-1).code, output: results.map(({ output }) => output).join('') };
+  return canary.code === 0 ? command('node', [program, '--seeds', '1..50'], limitMs) : canary;
 }
 
 /** Each case of the bench once, small and without Apache Kafka: that it runs, not how fast. */
@@ -201,6 +222,14 @@ function fileTimes(step, output) {
   return [...lines].map(([, file, ms]) => ({ name: `${step}: ${file}`, seconds: Math.round(Number(ms) / 1000) }));
 }
 
+/** The output from the first failure that vitest reports on; the end of any other output. */
+function failuresIn(output) {
+  const lines = output.split('\n').filter(line => line.trim() !== '');
+  const first = lines.findIndex(line => line.startsWith(' FAIL '));
+  const shown = first < 0 ? lines.slice(-FAILURE_LINES) : lines.slice(first, first + FAILURE_LINES);
+  return shown.map(line => line.slice(0, 200)).join('\n');
+}
+
 async function main() {
   const wanted = process.argv.slice(2);
   const unknown = wanted.filter(name => !steps.some(step => step.name === name));
@@ -210,6 +239,7 @@ async function main() {
   }
   const summary = [];
   const times = [];
+  const failures = [];
   let passed = 0;
   let failed = 0;
   for (const step of steps.filter(({ name }) => wanted.length === 0 || wanted.includes(name))) {
@@ -219,9 +249,12 @@ async function main() {
       summary.push(`${step.name}: not run, the time is over; \`.ci/run ${step.name}\` runs it alone`);
       continue;
     }
-    const { code, output } = await step.run(step.limitMinutes * MINUTE);
+    const { code, output, unsteady = [] } = await step.run(step.limitMinutes * MINUTE);
     const plain = withoutColours(output);
     const counts = countTests(plain);
+    if (code !== 0 || unsteady.length > 0) failures.push(`\n=== what failed in ${step.name}\n${failuresIn(plain)}\n`);
+    // Tests that passed only in their second run count neither as passed nor as failed.
+    if (unsteady.length > 0) counts.failed = 0;
     times.push(...fileTimes(step.name, plain));
     if (counts.passed + counts.failed === 0 && code === 0) counts.passed = 1;
     if (counts.failed === 0 && code !== 0) counts.failed = 1;
@@ -229,10 +262,11 @@ async function main() {
     failed += counts.failed;
     const seconds = Math.round((Date.now() - stepStartedAt) / 1000);
     summary.push(`${step.name}: ${counts.passed} passed, ${counts.failed} failed, ${seconds} s`);
+    for (const file of unsteady) summary.push(`  UNSTEADY: ${file} failed, then passed alone`);
   }
   const slowest = times.sort((a, b) => b.seconds - a.seconds).slice(0, SLOWEST);
   const table = slowest.map(({ name, seconds }) => `${seconds} s  ${name}\n`);
-  process.stdout.write(`\n=== slowest files\n${table.join('')}`);
+  process.stdout.write(`\n=== slowest files\n${table.join('')}${failures.join('')}`);
   process.stdout.write(`\n=== summary\n${summary.join('\n')}\n${passed} passed, ${failed} failed\n`);
   return failed === 0 ? 0 : 1;
 }

@@ -9,7 +9,7 @@ export default defineConfig({
     maxWorkers: 2,
     // Brokers that tests start; see the set-up for those in this process.
     env: { ODRADEK_OVERWRITE_FREED_MEMORY: '1' },
-    setupFiles: ['test/support/overwrite-freed-memory.ts'],
+    setupFiles: ['test/support/overwrite-freed-memory.ts', 'test/support/seed-properties.ts'],
     // Far more than anything takes: a slow machine fails no test.
     testTimeout: 120_000,
     hookTimeout: 120_000,
