@@ -4,8 +4,13 @@
  * builds dist/ if it is missing or older than the sources. Needs nothing but Node and npm. `--dev` also wants the
  * packages for tests. `--no-install` builds if the compiler is there, and otherwise leaves that to the first command.
  */
-import { spawnSync } from 'node:child_process';
-import {
+import { createRequire } from 'node:module';
+import { dirname, join, relative } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+// An `import` of one of Node's modules loads all that it could export, for which every command would wait.
+const require = createRequire(import.meta.url);
+const {
   copyFileSync,
   existsSync,
   mkdirSync,
@@ -14,9 +19,7 @@ import {
   rmSync,
   statSync,
   writeFileSync,
-} from 'node:fs';
-import { dirname, join, relative } from 'node:path';
-import { fileURLToPath } from 'node:url';
+} = require('node:fs');
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const dist = join(root, 'dist');
@@ -157,6 +160,7 @@ function compiler() {
 }
 
 function run(command, args) {
+  const { spawnSync } = require('node:child_process');
   // What these print is not the output of the command that was asked for.
   const { status, error } = spawnSync(command, args, { cwd: root, stdio: ['ignore', 2, 2] });
   if (status === 0) return;

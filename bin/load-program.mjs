@@ -13,13 +13,15 @@
  *   index: JSON, { name of a file: [CRC-32 of its source, length of its code] }
  *   The index and each code are padded to a multiple of 8 bytes: V8 copies code that is not aligned.
  */
-import fs from 'node:fs';
 import { createRequire } from 'node:module';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { cachedDataVersionTag } from 'node:v8';
 import vm from 'node:vm';
 import { crc32 } from 'node:zlib';
+
+// An `import` would load its promises and streams too.
+const fs = createRequire(import.meta.url)('node:fs');
 
 /** How long a server runs before its cache is written, which then also has the code of its first requests. */
 const SERVER_RUNS_MS = 2_000;

@@ -1,5 +1,6 @@
 import { int64FromHalves, type Int64 } from './int64.ts';
-import { ZERO_UUID, type Uuid, uuidFromBytes } from './uuid.ts';
+import { recentStrings } from './recent-strings.ts';
+import type { Uuid } from './uuid.ts';
 
 /** Bytes that do not say what they should: too short, a length that lies, a varint without an end. */
 export class MalformedError extends Error {
@@ -23,7 +24,7 @@ export class ByteReader {
   constructor(buffer: Buffer, start = 0, end: number = buffer.length) {
     this.buffer = buffer;
     this.position = start;
-    this.end = end;
+    this.end = Math.min(end, buffer.length);
   }
 
   get remaining(): number {
@@ -48,7 +49,8 @@ export class ByteReader {
   }
 
   int16(): number {
-    return this.buffer.readInt16BE(this.skip(2));
+    const at = this.skip(2);
+    return ((this.buffer[at]! << 24) >> 16) | this.buffer[at + 1]!;
   }
 
   uint16(): number {
@@ -56,7 +58,7 @@ export class ByteReader {
   }
 
   int32(): number {
-    return this.buffer.readInt32BE(this.skip(4));
+    return int32At(this.buffer, this.skip(4));
   }
 
   uint32(): number {
@@ -65,7 +67,7 @@ export class ByteReader {
 
   int64(): Int64 {
     const start = this.skip(8);
-    return int64FromHalves(this.buffer.readInt32BE(start), this.buffer.readUInt32BE(start + 4));
+    return int64FromHalves(int32At(this.buffer, start), int32At(this.buffer, start + 4) >>> 0);
   }
 
   float64(): number {
@@ -73,17 +75,7 @@ export class ByteReader {
   }
 
   uuid(): Uuid {
-    const start = this.skip(16);
-    const { buffer } = this;
-    if (
-      buffer.readUInt32BE(start) === 0 &&
-      buffer.readUInt32BE(start + 4) === 0 &&
-      buffer.readUInt32BE(start + 8) === 0 &&
-      buffer.readUInt32BE(start + 12) === 0
-    ) {
-      return ZERO_UUID;
-    }
-    return uuidFromBytes(buffer, start);
+    return recentStrings.uuidAt(this.buffer, this.skip(16));
   }
 
   /** An unsigned varint of at most 5 bytes that fits in 32 bits. */
@@ -132,8 +124,7 @@ export class ByteReader {
 
   /** `size` bytes as UTF-8. */
   utf8(size: number): string {
-    const start = this.skip(size);
-    return this.buffer.toString('utf8', start, start + size);
+    return recentStrings.stringAt(this.buffer, this.skip(size), size);
   }
 
   /** A view of `size` bytes: it shares memory with the buffer and keeps it alive. */
@@ -141,4 +132,9 @@ export class ByteReader {
     const start = this.skip(size);
     return this.buffer.subarray(start, start + size);
   }
+}
+
+/** As `readInt32BE`, without checking the bounds a second time. */
+function int32At(buffer: Buffer, at: number): number {
+  return (buffer[at]! << 24) | (buffer[at + 1]! << 16) | (buffer[at + 2]! << 8) | buffer[at + 3]!;
 }

@@ -35,7 +35,7 @@ export class SnapshotRegistry {
 
   /** The newest snapshot, which records the changes made now. */
   get latest(): Snapshot | undefined {
-    return this.list[this.list.length - 1];
+    return this.list.at(-1);
   }
 
   has(epoch: Int64): boolean {

@@ -1,6 +1,6 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { Gunzip, gzipSync as portableGzipSync } from 'fflate';
 import { crc32 } from '../base/crc32c.ts';
+import { requiredModule } from '../base/optional-module.ts';
 import { type CodecImplementation, corrupt, OutputBuffer, tooLarge, zlibLimit } from './codec.ts';
 
 /** Deflate makes at most 1,032 bytes of one: a slice of this size is inflated into 258 KiB at most. */
@@ -36,10 +36,16 @@ export const nativeGzip: CodecImplementation = {
   },
 };
 
+/** Loaded at its first use: it builds tables for some milliseconds. */
+const fflate = () => requiredModule<typeof import('fflate')>('fflate');
+
 /** RFC 1952, through fflate, which leaves the check of the trailers to us. */
 export const portableGzip: CodecImplementation = {
   compress(input, level) {
-    const output = portableGzipSync(input, level === undefined || level < 0 ? {} : { level: level as 0 | 9 });
+    const output = fflate().gzipSync(
+      input,
+      level === undefined || level < 0 ? {} : { level: level as 0 | 9 },
+    );
     return Buffer.from(output.buffer, output.byteOffset, output.byteLength);
   },
 
@@ -54,7 +60,7 @@ export const portableGzip: CodecImplementation = {
       if (input.readUInt32LE(trailer + 4) !== member.length) throw corrupt('gzip', 'incorrect length check');
       memberStart = output.size;
     };
-    const gunzip = new Gunzip(chunk => output.append(chunk));
+    const gunzip = new (fflate().Gunzip)(chunk => output.append(chunk));
     gunzip.onmember = checkTrailer;
     try {
       for (let at = 0; at < input.length; at += PORTABLE_SLICE_BYTES) {

@@ -196,7 +196,11 @@ export class KafkaError extends Error {
   readonly code: number;
 
   constructor(code: number, message?: string) {
+    // An answer needs no stack, which would cost more than the request. Clients that retry cause very many.
+    const { stackTraceLimit } = Error;
+    Error.stackTraceLimit = 0;
     super(message ?? errorName(code));
+    Error.stackTraceLimit = stackTraceLimit;
     this.name = 'KafkaError';
     this.code = code;
   }

@@ -1,11 +1,11 @@
-import yargs, { type Argv } from 'yargs';
+import yargs from 'yargs';
 import { declareCommands } from './command/nouns.ts';
 import { withArgumentFiles } from './format-arguments.ts';
 import { type ToolContext, ToolError } from './tool-context.ts';
 
 /**
- * Runs the `odradek` command. Only the subcommand that was asked for is loaded: a node starts the sooner. `exit` gets
- * the exit code, unless a node goes on running. Rejects with {@link ToolError} if the arguments are wrong.
+ * Runs the `odradek` command. Only the subcommand that was asked for is loaded. `exit` gets the exit code,
+ * unless a node goes on running. Rejects with {@link ToolError} if the arguments are wrong.
  */
 export async function runOdradek(
   args: readonly string[],
@@ -16,7 +16,6 @@ export async function runOdradek(
   const program = yargs(args[0] === 'storage' ? withArgumentFiles(context, args) : [...args])
     .scriptName('odradek')
     .usage('$0 <command>\n\nA broker server that speaks the protocol of Apache Kafka.');
-  formatHelpOnlyWhenAsked(program);
   declareCommands(program, context, exit);
   await program
     .version(version)
@@ -27,16 +26,4 @@ export async function runOdradek(
       throw error ?? new ToolError(`${message}\nUse --help to see what there is.`);
     })
     .parseAsync();
-}
-
-/**
- * While a command runs, yargs formats its help, for programs that show it afterwards. That takes a twentieth of the CPU
- * time in which a node starts. A version of yargs without these internals does it as before.
- */
-function formatHelpOnlyWhenAsked(program: Argv): void {
-  const internals = program as unknown as {
-    getInternalMethods?(): { getUsageInstance?(): { cacheHelpMessage?: () => void } };
-  };
-  const usage = internals.getInternalMethods?.().getUsageInstance?.();
-  if (usage?.cacheHelpMessage !== undefined) usage.cacheHelpMessage = () => {};
 }

@@ -33,6 +33,10 @@ async function run(args: readonly string[]): Promise<void> {
     const { runHere } = await import('./start-here.ts');
     return await runHere(context, args, exit);
   }
+  if (args[0] === 'server' && args[1] === 'start') {
+    const { startQuickly } = await import('./server-command.ts');
+    if (await startQuickly(context, args.slice(2), exit)) return;
+  }
   const exitCode = await runQuickly(context, args);
   if (exitCode !== undefined) return exit(exitCode);
   const { runOdradek } = await import('./odradek-command.ts');

@@ -11,8 +11,8 @@ import { NodeRuntime, type NodeRuntimeOptions } from '../runtime/node/node-runti
 import { createPinoLogger } from '../runtime/node/pino-logger.ts';
 import { LockedError } from '../runtime/runtime.ts';
 import type { KafkaRaftServer } from '../server/kafka-raft-server.ts';
+import { quickArguments } from './command/command.ts';
 import { loadPolicies } from './policy-loader.ts';
-import { stopServers } from './server-stop.ts';
 import { formatStorage, refuseUnownedData } from './storage-formatter.ts';
 import { loadConfig, OVERRIDE_OPTION } from './configuration-files.ts';
 import { hasColors, type ToolContext, ToolError } from './tool-context.ts';
@@ -28,34 +28,60 @@ const LOG_LEVELS: ReadonlyMap<string, LoggerLevel> = new Map([
   ['silent', 'OFF'],
 ]);
 
+const startSyntax = ({ terminal }: ToolContext) =>
+  ({
+    usage: 'start <config>',
+    positionals: { config: { type: 'string', demandOption: true, describe: 'The configuration file' } },
+    options: {
+      override: OVERRIDE_OPTION,
+      'format-if-new': {
+        type: 'boolean',
+        default: false,
+        describe: 'Format the storage if none of it is formatted',
+      },
+      'log-level': {
+        type: 'string',
+        choices: [...LOG_LEVELS.keys()],
+        default: 'info',
+        describe: 'The least that is logged, until it is changed in the running node',
+      },
+      'log-format': {
+        type: 'string',
+        choices: LOG_FORMATS,
+        default: terminal ? 'text' : 'json',
+        describe: 'Lines for people, or one JSON object a line',
+      },
+    },
+  }) as const;
+
+/** `odradek server start` without yargs, which is slow to load. Resolves to false if yargs has to look at `words`. */
+export async function startQuickly(
+  context: ToolContext,
+  words: readonly string[],
+  done: (exitCode: number) => void,
+): Promise<boolean> {
+  const args = quickArguments(startSyntax(context), words);
+  if (args !== undefined) await startFromFile(context, args as never, done);
+  return args !== undefined;
+}
+
+async function startFromFile(
+  context: ToolContext,
+  args: StartOptions & { readonly config: string; readonly override: readonly string[] },
+  done: (exitCode: number) => void,
+): Promise<void> {
+  await startServer(context, loadConfig(context, args.config, args.override), args, done);
+}
+
 /** `odradek server start|stop`. A server that runs ends the process by itself; other ends go to `done`. */
 export function serverCommand(yargs: Argv, context: ToolContext, done: (exitCode: number) => void): Argv {
+  const start = startSyntax(context);
   return yargs
     .command(
-      'start <config>',
+      start.usage,
       'start a node',
-      args =>
-        args
-          .positional('config', { type: 'string', demandOption: true, describe: 'The configuration file' })
-          .option('override', OVERRIDE_OPTION)
-          .option('format-if-new', {
-            type: 'boolean',
-            default: false,
-            describe: 'Format the storage if none of it is formatted',
-          })
-          .option('log-level', {
-            choices: [...LOG_LEVELS.keys()],
-            default: 'info',
-            describe: 'The least that is logged, until it is changed in the running node',
-          })
-          .option('log-format', {
-            choices: LOG_FORMATS,
-            default: context.terminal ? ('text' as const) : ('json' as const),
-            describe: 'Lines for people, or one JSON object a line',
-          }),
-      async args => {
-        await startServer(context, loadConfig(context, args.config, args.override), args, done);
-      },
+      args => args.positional('config', start.positionals.config).options(start.options),
+      args => startFromFile(context, args, done),
     )
     .command(
       'stop [node]',
@@ -78,7 +104,11 @@ export function serverCommand(yargs: Argv, context: ToolContext, done: (exitCode
           })
           .option('signal', { type: 'string', default: 'TERM', describe: 'The signal to send' })
           .option('timeout', { type: 'number', default: 60, describe: 'Seconds to wait for the end of it' }),
-      async args => done(await stopServers(context, args)),
+      async args => {
+        // It needs yargs, which a start does not load.
+        const { stopServers } = await import('./server-stop.ts');
+        done(await stopServers(context, args));
+      },
     )
     .demandCommand(1, 'a subcommand is needed: start or stop')
     .strict();

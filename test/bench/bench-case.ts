@@ -101,3 +101,11 @@ export interface PartCase extends CaseInfo {
 }
 
 export type AnyBenchCase = BenchCase | ClusterBenchCase | PartCase;
+
+export function median(values: readonly number[]): number | undefined {
+  const sorted = [...values].sort((a, b) => a - b);
+  const middle = Math.floor(sorted.length / 2);
+  const upper = sorted[middle];
+  if (upper === undefined) return undefined;
+  return sorted.length % 2 === 1 ? upper : (upper + (sorted[middle - 1] ?? upper)) / 2;
+}

@@ -13,6 +13,7 @@ import {
   type FigureInfo,
   type Figures,
   FULL,
+  median,
   QUICK,
   type Scale,
 } from './bench-case.ts';
@@ -88,14 +89,6 @@ async function runClusterRound(
     await cluster.dispose();
     folder.remove();
   }
-}
-
-function median(values: readonly number[]): number | undefined {
-  const sorted = [...values].sort((a, b) => a - b);
-  const middle = Math.floor(sorted.length / 2);
-  const upper = sorted[middle];
-  if (upper === undefined) return undefined;
-  return sorted.length % 2 === 1 ? upper : (upper + (sorted[middle - 1] ?? upper)) / 2;
 }
 
 function rowsOf(bench: AnyBenchCase, rounds: Map<string, Figures[]>, against: Against): FigureRow[] {

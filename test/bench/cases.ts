@@ -9,6 +9,7 @@ import { acl } from './acl-case.ts';
 import type { AnyBenchCase, BenchCase, FigureInfo, Figures } from './bench-case.ts';
 import { createServingTopics, load, waitForLeaders } from './bench-client.ts';
 import { CLUSTER_CASES } from './cluster-cases.ts';
+import { commands } from './commands-case.ts';
 import { compaction } from './compaction-case.ts';
 import { GROUP_CASES } from './group-cases.ts';
 import { CLIENT_FLAGS, consumerPerformance, producerPerformance, type ProducerShape } from './kafka-tools.ts';
@@ -112,15 +113,22 @@ const start: BenchCase = {
   name: 'start',
   about: 'an empty, formatted directory',
   figures: {
-    'first Metadata answer': { unit: 'ms', better: 'less', barRatio: 0.25, barValue: 500 },
+    'first Metadata answer': { unit: 'ms', better: 'less', barRatio: 0.1, barValue: 250 },
     'resident memory, idle': { unit: 'MB', better: 'less', barValue: 90 },
+    'of it not shared with other brokers': { unit: 'MB', better: 'less', barValue: 60 },
     'clean stop': { unit: 'ms', better: 'less' },
   },
   async run({ broker, scale, startMs }) {
     await sleep(scale.settleMs);
     const idle = broker.residentBytes() / MB;
+    const own = broker.residentBytes('RssAnon') / MB;
     const stopMs = await broker.stop();
-    return { 'first Metadata answer': startMs, 'resident memory, idle': idle, 'clean stop': stopMs };
+    return {
+      'first Metadata answer': startMs,
+      'resident memory, idle': idle,
+      'of it not shared with other brokers': own,
+      'clean stop': stopMs,
+    };
   },
 };
 
@@ -148,8 +156,8 @@ const manyPartitions: BenchCase = {
   name: 'partitions',
   about: '10 topics of 1,000 partitions on one node',
   figures: {
-    creation: { unit: 'ms', better: 'less', barRatio: 0.3 },
-    'first 8 KiB to each of 500': { unit: 'ms', better: 'less', barRatio: 0.2 },
+    creation: { unit: 'ms', better: 'less', barRatio: 0.25 },
+    'first 8 KiB to each of 500': { unit: 'ms', better: 'less', barRatio: 0.3 },
     'resident memory': { unit: 'MB', better: 'less', barRatio: 0.25 },
     'clean stop': { unit: 'ms', better: 'less', barRatio: 0.3 },
     restart: { unit: 'ms', better: 'less', barRatio: 0.3 },
@@ -183,7 +191,7 @@ const IDLE = 'each idle connection';
 const connections: BenchCase = {
   name: 'connections',
   about: '5,000 connections that asked once and then keep still',
-  figures: { [IDLE]: { unit: 'KB', better: 'less', barValue: 20 } },
+  figures: { [IDLE]: { unit: 'KB', better: 'less', barRatio: 1.5 } },
   async run({ broker, scale }) {
     // A first burst, so that what the runtime allocates once is not counted as the connections' own.
     for (let i = 0; i < 20; i++) await answersMetadata(broker.port, 5_000);
@@ -249,13 +257,13 @@ export const CASES: readonly AnyBenchCase[] = [
     'produce-100x6',
     'ProducerPerformance, 100 B records over 6 partitions, default producer',
     { recordBytes: 100, partitions: 6, records: 10_000_000 },
-    { recordsPerSecond: 1.4, cpu: 0.35 },
+    { recordsPerSecond: 2.1, cpu: 0.2 },
   ),
   producerCase(
     'produce-1kx1',
     'ProducerPerformance, 1 KB records over one partition, default producer',
     { recordBytes: 1000, partitions: 1, records: 1_500_000 },
-    { recordsPerSecond: 1.6, cpu: 0.4 },
+    { recordsPerSecond: 2, cpu: 0.28 },
   ),
   producerCase(
     'produce-1kx6-64k',
@@ -276,6 +284,7 @@ export const CASES: readonly AnyBenchCase[] = [
   ...TLS_CASES,
   acl,
   metrics,
+  commands,
   ...TRANSACTION_CASES,
   ...GROUP_CASES,
   ...CLUSTER_CASES,

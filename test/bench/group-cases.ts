@@ -78,7 +78,8 @@ const commits: BenchCase = {
     const groups: CommittingGroup[] = [];
     for (const [index, connection] of connections.entries())
       groups.push(await CommittingGroup.join(connection, `commits-${index}`));
-    await commitEverySecond(groups, scale.warmUpSeconds);
+    // At this low rate the compilers need long for their work.
+    await commitEverySecond(groups, 3 * scale.seconds);
     const cpuBefore = broker.cpuSeconds();
     const startedAt = performance.now();
     const latencies = await commitEverySecond(groups, scale.seconds);

@@ -7,8 +7,8 @@ import { createServingTopics, load } from './bench-client.ts';
 
 const GB = 1e9;
 const LOAD = { topic: 'raw', connections: 4, window: 5, recordBytes: 100, recordsPerRequest: 160 } as const;
-/** Turns of the two brokers: what disturbs the machine meanwhile disturbs both. */
-const TURNS = 8;
+/** In each turn both brokers have their load at once: the cost of the page cache changes from second to second. */
+const TURNS = 15;
 const TOPICS = 10;
 
 async function startBroker(folder: string, properties: Record<string, string>): Promise<BrokerProcess> {
@@ -41,16 +41,16 @@ async function compare(scale: Scale, folder: string): Promise<Figures> {
   const without = await startBroker(`${folder}/without`, {});
   const withMetrics = await startBroker(`${folder}/with`, { 'metrics.listener': String(metricsPort) });
   try {
-    const seconds = Math.max(0.5, scale.seconds / 3);
+    const seconds = scale.seconds / 5;
     const costs: { with: number; without: number }[] = [];
     for (const broker of [without, withMetrics]) await costOf(broker, scale.warmUpSeconds);
     for (let turn = 0; turn < TURNS; turn++) {
-      const reading = readPage(metricsPort);
-      const isFirst = turn % 2 === 0;
-      const early = await costOf(isFirst ? withMetrics : without, seconds);
-      const late = await costOf(isFirst ? without : withMetrics, seconds);
-      await reading;
-      costs.push(isFirst ? { with: early, without: late } : { with: late, without: early });
+      const [cost, costWithout] = await Promise.all([
+        costOf(withMetrics, seconds),
+        costOf(without, seconds),
+        readPage(metricsPort),
+      ]);
+      costs.push({ with: cost, without: costWithout });
     }
     const topics = Array.from({ length: TOPICS }, (_, index) => `topic-${index}`);
     await createServingTopics(withMetrics.port, topics, scale.partitionsPerTopic);

@@ -15,7 +15,7 @@ export const RAW = {
 
 function produceCase(
   about: Pick<BenchCase, 'name' | 'about' | 'hasTls'>,
-  bars: { readonly throughput: number; readonly cpu: number },
+  bars: { readonly throughput: number; readonly cpu: number; readonly p99: number },
 ): BenchCase {
   return {
     ...about,
@@ -23,7 +23,7 @@ function produceCase(
       throughput: { unit: 'MB/s', better: 'more', barRatio: bars.throughput },
       'broker CPU': { unit: 's/GB', better: 'less', barRatio: bars.cpu },
       'latency p50': { unit: 'ms', better: 'less' },
-      'latency p99': { unit: 'ms', better: 'less', barRatio: 1 },
+      'latency p99': { unit: 'ms', better: 'less', barRatio: bars.p99 },
       'latency p99.9': { unit: 'ms', better: 'less' },
       'resident memory': { unit: 'MB', better: 'less' },
     },
@@ -54,20 +54,23 @@ function produceCase(
 
 const SENT = 'prebuilt requests of 160 records of 100 B, acks=all, 4 connections, 5 in flight on each';
 
-export const rawProduce = produceCase({ name: 'raw-produce', about: SENT }, { throughput: 2, cpu: 1 / 3 });
+export const rawProduce = produceCase(
+  { name: 'raw-produce', about: SENT },
+  { throughput: 2.2, cpu: 0.28, p99: 0.3 },
+);
 
 /** The load generator needs little for its side of TLS, where a Java client needs more than the broker. */
 export const rawProduceOverTls = produceCase(
   { name: 'tls-raw-produce', about: `${SENT}, over TLS`, hasTls: true },
-  { throughput: 1.5, cpu: 0.6 },
+  { throughput: 1.5, cpu: 0.6, p99: 1 },
 );
 
 export const rawFetch: BenchCase = {
   name: 'raw-fetch',
   about: 'fetches of up to 1 MiB from the start of 1 GB, 4 connections',
   figures: {
-    throughput: { unit: 'MB/s', better: 'more' },
-    'broker CPU': { unit: 's/GB', better: 'less' },
+    throughput: { unit: 'MB/s', better: 'more', barRatio: 1.2 },
+    'broker CPU': { unit: 's/GB', better: 'less', barRatio: 1.1 },
     'latency p50': { unit: 'ms', better: 'less' },
     'latency p99': { unit: 'ms', better: 'less' },
   },

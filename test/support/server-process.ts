@@ -141,9 +141,9 @@ export abstract class ServerProcess {
     return processTree(this.pid).reduce((sum, pid) => sum + cpuTicks(pid), 0) / CLOCK_TICKS_PER_SECOND;
   }
 
-  /** Resident memory in bytes of the process and its children. */
-  residentBytes(): number {
-    return processTree(this.pid).reduce((sum, pid) => sum + residentBytesOf(pid), 0);
+  /** Resident memory in bytes of the process and its children. `RssAnon` leaves out files, which processes share. */
+  residentBytes(kind: 'VmRSS' | 'RssAnon' = 'VmRSS'): number {
+    return processTree(this.pid).reduce((sum, pid) => sum + residentBytesOf(pid, kind), 0);
   }
 
   private async end(signal: NodeJS.Signals, timeoutMs: number): Promise<boolean> {
@@ -186,9 +186,9 @@ function cpuTicks(pid: number): number {
   }
 }
 
-function residentBytesOf(pid: number): number {
+function residentBytesOf(pid: number, kind: string): number {
   try {
-    const match = /VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'));
+    const match = new RegExp(`${kind}:\\s+(\\d+) kB`).exec(readFileSync(`/proc/${pid}/status`, 'utf8'));
     return Number(match?.[1] ?? 0) * 1024;
   } catch {
     return 0;

@@ -45,7 +45,7 @@ const ONLY_FOR_YARGS = /^(-[a-zA-Z]=.*|true|false)$/;
  * Returns `undefined` unless every argument is plainly right. Yargs then finds out what is wrong, or prints the help.
  */
 export function quickArguments(
-  { usage, options, positionals }: Command,
+  { usage, options, positionals }: Pick<Command, 'usage' | 'options' | 'positionals'>,
   args: readonly string[],
 ): Readonly<Record<string, unknown>> | undefined {
   if (args.some(word => ONLY_FOR_YARGS.test(word))) return undefined;
