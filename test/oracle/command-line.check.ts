@@ -68,10 +68,10 @@ const MAIN_CLASSES: Readonly<Record<string, string>> = {
 const SIDES = ['side-a', 'side-b'];
 
 /** A file for each side, in which NAME stands for its names; the path has NAME in it too. */
-function jsonFiles(content: object): string {
-  const name = `NAME-${fileCount++}.json`;
+function sideFiles(content: object | string): string {
+  const name = `NAME-${fileCount++}`;
   for (const side of SIDES) {
-    const text = JSON.stringify(content).replaceAll('NAME', side);
+    const text = (typeof content === 'string' ? content : JSON.stringify(content)).replaceAll('NAME', side);
     writeFileSync(join(files.path, name.replace('NAME', side)), text);
   }
   return join(files.path, name);
@@ -309,6 +309,8 @@ test('kafka-consumer-groups', async () => {
   await groups(...reset, '--topic', 'NAME-read', '--to-datetime', '2100-01-01T00:00:00.000');
   await groups(...reset, '--topic', 'NAME-read', '--by-duration', 'PT1H', '--export', '--dry-run');
   await groups('--describe', ...group, '--offsets');
+  const fromFile = ['--group', 'NAME-group', '--from-file', sideFiles('NAME-read,1,1\n')];
+  expect(await groups('--reset-offsets', ...fromFile, '--dry-run')).toMatch(/side-a-read +1 /);
   const reading = ['side-a', 'side-b'].map(side =>
     runTool([
       'consume',
@@ -476,7 +478,7 @@ test('kafka-get-offsets and kafka-delete-records', async () => {
   await offsets('--topic-partitions', 'NAME-log:0,NAME-log:2-4,NAME-log:9-', '--time', '-1');
   await offsets('--topic-partitions', 'NAME-log:-2', '--time', '0');
   const before = (offset: number, partition = 0) =>
-    jsonFiles({ partitions: [{ topic: 'NAME-log', partition, offset }], version: 1 });
+    sideFiles({ partitions: [{ topic: 'NAME-log', partition, offset }], version: 1 });
   const remove = (files: string) => same('kafka-delete-records', ...at, '--offset-json-file', files);
   expect(await remove(before(2))).toContain('partition: side-a-log-0\tlow_watermark: 2\n');
   await remove(before(99));
@@ -490,8 +492,8 @@ test('kafka-get-offsets and kafka-delete-records', async () => {
   await offsets('--nonsense');
   await same('kafka-get-offsets', '--topic', 'a');
   await same('kafka-get-offsets', '--bootstrap-server', 'localhost');
-  await remove(jsonFiles({ version: 2 }));
-  await remove(jsonFiles({ version: 1 }));
+  await remove(sideFiles({ version: 2 }));
+  await remove(sideFiles({ version: 1 }));
   await same('kafka-delete-records', ...at);
 });
 
@@ -509,7 +511,7 @@ test('kafka-leader-election, kafka-log-dirs and kafka-reassign-partitions', asyn
   await elect(
     ...preferred,
     '--path-to-json-file',
-    jsonFiles({ partitions: [{ topic: 'NAME-moved', partition: 1 }] }),
+    sideFiles({ partitions: [{ topic: 'NAME-moved', partition: 1 }] }),
   );
   await elect(...preferred, '--all-topic-partitions');
   await elect(...preferred, '--topic', 'nothing', '--partition', '0');
@@ -524,12 +526,12 @@ test('kafka-leader-election, kafka-log-dirs and kafka-reassign-partitions', asyn
   await logDirs('--topic-list', 'a');
 
   const reassign = (...words: string[]) => same('kafka-reassign-partitions', ...at, ...words);
-  const topics = jsonFiles({ topics: [{ topic: 'NAME-moved' }], version: 1 });
+  const topics = sideFiles({ topics: [{ topic: 'NAME-moved' }], version: 1 });
   expect(await reassign('--generate', '--topics-to-move-json-file', topics, '--broker-list', '1')).toContain(
     '{"version":1,"partitions":[{"topic":"side-a-moved","partition":0,"replicas":[1],"log_dirs":["any"]}',
   );
   const planOf = (replicas: readonly number[], ...more: object[]) =>
-    jsonFiles({ version: 1, partitions: [{ topic: 'NAME-moved', partition: 0, replicas }, ...more] });
+    sideFiles({ version: 1, partitions: [{ topic: 'NAME-moved', partition: 0, replicas }, ...more] });
   const plan = ['--reassignment-json-file', planOf([1])];
   await reassign('--execute', ...plan);
   await reassign('--execute', ...plan, '--throttle', '1000000', '--additional');

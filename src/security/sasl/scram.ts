@@ -111,7 +111,9 @@ export class ScramServer implements SaslServer {
     const { mechanism } = this;
     const { first, token, keys, isKnown, nonce, message } = this.challenge!;
     const final = parseClientFinal(response);
-    if (final.nonce !== nonce) throw new SaslError("the client's proof is for another nonce");
+    // Old versions of librdkafka put their own nonce in front once more. The proof still covers the server's.
+    if (final.nonce !== nonce && final.nonce !== first.nonce + nonce)
+      throw new SaslError("the client's proof is for another nonce");
     const signed = `${first.bare},${message},${final.withoutProof}`;
     const signature = hmac(mechanism, keys.storedKey, signed);
     if (final.proof.length !== signature.length) throw new SaslError("the client's proof has a wrong length");

@@ -1,6 +1,6 @@
 """Logs in with confluent-kafka, sends a record and reads it. Arguments: bootstrap mechanism user password topic.
 
-With OAUTHBEARER the password is the token.
+With OAUTHBEARER the password is the token. One more argument, the file of a certificate authority, turns TLS on.
 """
 
 import sys
@@ -8,7 +8,7 @@ import time
 
 from confluent_kafka import Consumer, Producer
 
-bootstrap, mechanism, user, password, topic = sys.argv[1:]
+bootstrap, mechanism, user, password, topic, *authority = sys.argv[1:]
 login = {
     "bootstrap.servers": bootstrap,
     "security.protocol": "SASL_PLAINTEXT",
@@ -16,6 +16,8 @@ login = {
     "sasl.username": user,
     "sasl.password": password,
 }
+if any(authority):
+    login.update({"security.protocol": "SASL_SSL", "ssl.ca.location": authority[0]})
 if mechanism == "OAUTHBEARER":
     del login["sasl.username"], login["sasl.password"]
     login["oauth_cb"] = lambda _config: (password, time.time() + 300)

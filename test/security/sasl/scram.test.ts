@@ -187,7 +187,8 @@ describe('SCRAM', () => {
     expect(recorded.userName).toBe('alice');
 
     const nonceReplaced = Buffer.from(proof.toString().replace('r=clientone', 'r=clienttwo'));
-    for (const message of [proof, nonceReplaced]) {
+    const nonceRepeated = Buffer.from(proof.toString().replace('r=clientone', 'r=clientclienttwo'));
+    for (const message of [proof, nonceReplaced, nonceRepeated]) {
       const server = serverFor(SHA_256, users, 'two');
       server.evaluateResponse(first);
       expect(errorOf(() => server.evaluateResponse(message))?.name).toBe('SaslError');

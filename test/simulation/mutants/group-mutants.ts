@@ -38,7 +38,7 @@ export const groupMutants: readonly Mutant[] = [
   {
     name: 'group-commits-skip',
     description: 'The offset after the committed one is stored, so that the next owner skips a record.',
-    caughtBy: ['G4', 'skipped'],
+    caughtBy: ['G4', 'liveness'],
     apply: () =>
       patchCommit(records =>
         records.map(record => ({

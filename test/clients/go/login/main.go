@@ -1,9 +1,11 @@
-// Logs in to a broker with a token, sends a record and reads it. Arguments: bootstrap topic token, or
-// bootstrap topic id hmac for a delegation token.
+// Logs in to a broker, sends a record and reads it. Arguments: bootstrap topic, and then a token; or id and hmac of a
+// delegation token; or user, password and mechanism. The file of a certificate authority in $AUTHORITY turns TLS on.
 package main
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"os"
 	"time"
@@ -11,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
@@ -18,7 +21,14 @@ func main() {
 	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
 	defer cancel()
 	mechanism := oauth.Auth{Token: os.Args[3], Extensions: map[string]string{"trace": "a b"}}.AsMechanism()
-	if len(os.Args) > 4 {
+	if len(os.Args) > 5 {
+		user := scram.Auth{User: os.Args[3], Pass: os.Args[4]}
+		mechanism = map[string]sasl.Mechanism{
+			"PLAIN":         plain.Auth{User: user.User, Pass: user.Pass}.AsMechanism(),
+			"SCRAM-SHA-256": user.AsSha256Mechanism(),
+			"SCRAM-SHA-512": user.AsSha512Mechanism(),
+		}[os.Args[5]]
+	} else if len(os.Args) > 4 {
 		mechanism = scram.Auth{User: os.Args[3], Pass: os.Args[4], IsToken: true}.AsSha512Mechanism()
 	}
 	if err := run(ctx, os.Args[1], os.Args[2], mechanism); err != nil {
@@ -29,7 +39,13 @@ func main() {
 }
 
 func run(ctx context.Context, bootstrap, topic string, mechanism sasl.Mechanism) error {
+	var secured *tls.Config
+	if authority, err := os.ReadFile(os.Getenv("AUTHORITY")); err == nil {
+		secured = &tls.Config{RootCAs: x509.NewCertPool()}
+		secured.RootCAs.AppendCertsFromPEM(authority)
+	}
 	client, err := kgo.NewClient(
+		kgo.DialTLSConfig(secured),
 		kgo.SeedBrokers(bootstrap),
 		kgo.SASL(mechanism),
 		kgo.ConsumeTopics(topic),
