@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { randomUuid } from '../../src/base/uuid.ts';
 import { loadKafkaConfig } from '../../src/config/config-loader.ts';
 import { parsePropertiesFile } from '../../src/config/properties-file.ts';
@@ -106,10 +106,9 @@ async function useEveryFeature(brokers: string[]): Promise<void> {
   await transactional.connect();
   const transaction = await transactional.transaction();
   await transaction.send({ topic: 't', messages: [{ value: 'transactional' }] });
-  await transaction.sendOffsets({
-    consumerGroupId: 'by-transaction',
-    topics: [{ topic: 't', partitions: [{ partition: 0, offset: '1' }] }],
-  });
+  const topics = [{ topic: 't', partitions: [{ partition: 0, offset: '1' }] }];
+  // kafkajs does not try again by itself if the coordinator has not yet heard of the new `__consumer_offsets`.
+  await vi.waitFor(() => transaction.sendOffsets({ consumerGroupId: 'by-transaction', topics }), 60_000);
   await transaction.commit();
   await transactional.disconnect();
 
