@@ -290,8 +290,9 @@ const checkGroups: Check = (config, report) => {
   for (const what of ['delivery.count.limit', 'record.lock.duration.ms', 'partition.max.record.locks']) {
     checkWithin(config, `group.share.${what}`, `group.share.min.${what}`, `group.share.max.${what}`, report);
   }
-  if (config.int('group.streams.num.standby.replicas') > config.int('group.streams.max.standby.replicas')) {
-    report('group.streams.num.standby.replicas', 'must not be more than group.streams.max.standby.replicas');
+  for (const role of ['standby', 'warmup']) {
+    const [name, most] = [`group.streams.num.${role}.replicas`, `group.streams.max.${role}.replicas`];
+    if (config.int(name) > config.int(most)) report(name, `must not be more than ${most}`);
   }
 };
 

@@ -130,6 +130,18 @@ export const GROUP_RESOURCE_KEYS: ReadonlyMap<string, GroupKeyDefinition> = new 
     count('streams.num.standby.replicas', 0, 'Standby replicas of each task.'),
   ),
   group(
+    'group.streams.num.warmup.replicas',
+    count('streams.num.warmup.replicas', 0, 'Tasks whose state is copied to their next owners at a time.'),
+  ),
+  group(
+    'group.streams.acceptable.recovery.lag',
+    count(
+      'streams.acceptable.recovery.lag',
+      10000,
+      'Records that a warm-up task may be behind to become active.',
+    ),
+  ),
+  group(
     'group.streams.initial.rebalance.delay.ms',
     count('streams.initial.rebalance.delay.ms', 3000, 'How long in ms a new group waits for more members.'),
   ),

@@ -42,7 +42,7 @@ export function configurationDocument(): string {
     '',
     'Apache Kafka does not have `log.durability`, `log.dirs.min.free.bytes`, `batch.decompressed.max.bytes`,',
     '`broker.crash.detection.enable`, `metrics.listener`, `bootstrap.listeners`, `create.topic.policy` and',
-    '`alter.config.policy`.',
+    '`alter.config.policy`. The three keys of warm-up tasks have the names of KIP-1071; Apache Kafka 4.4 ignores them.',
     '',
     '## Keys of the server',
     ...groups.flatMap(({ title, keys }) => ['', `### ${title}`, '', ...table(keys, brokerRow)]),

@@ -1,4 +1,10 @@
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
+import {
+  StreamsGroupDescribeRequest,
+  StreamsGroupDescribeResponse,
+} from '../../src/protocol/messages/89-streams-group-describe.ts';
+import { WireClient } from '../oracle/wire-client.ts';
+import type { ClusterProcess } from '../support/cluster-process.ts';
 import { targetName, temporaryFolder } from '../support/broker-target.ts';
 import { createTopic } from '../support/cluster-process-admin.ts';
 import { startTransactionalCluster } from '../support/transactional-cluster.ts';
@@ -7,11 +13,14 @@ import { Instance, killPrograms, program, read, waitForCount } from './shop-prog
 
 /*
  * The shop of streams.check.ts with `group.protocol=streams` (KIP-1071): the broker checks the topology, creates the
- * internal topics and assigns the tasks. One of two instances is killed with -9; the other one restores the state from
- * the changelogs, and every result must be there just once.
+ * internal topics and assigns the tasks. A second instance joins and gets its tasks after a warm-up. Then the first is
+ * killed with -9; the second restores the rest of the state from the changelogs, and every result must
+ * be there just once.
  */
 
 const PARTITIONS = 2;
+/** Of both instances. */
+const THREADS = 4;
 const ORDERS_PER_SECOND = 100;
 /** Results before an instance is killed, and after that. */
 const RESULTS_BETWEEN = 300;
@@ -21,6 +30,7 @@ const BROKER_PROPERTIES = {
   'group.streams.min.session.timeout.ms': '6000',
   'group.streams.heartbeat.interval.ms': '500',
   'group.streams.min.heartbeat.interval.ms': '500',
+  'group.streams.num.warmup.replicas': '2',
   'group.streams.initial.rebalance.delay.ms': '0',
 };
 
@@ -30,6 +40,31 @@ afterEach(async () => {
   killPrograms();
   await dispose();
 });
+
+/** Until all threads have as many active tasks. Tasks are named with their members. */
+async function waitForEvenTasks(cluster: ClusterProcess): Promise<{ warmedUp: string[]; active: string[] }> {
+  const warmedUp = new Set<string>();
+  const client = await WireClient.open(cluster.brokers[0]!.process.port);
+  onTestFinished(() => client.close());
+  return vi.waitFor(async () => {
+    const { groups } = await client.send(StreamsGroupDescribeRequest, StreamsGroupDescribeResponse, 0, {
+      groupIds: ['shop'],
+    });
+    const { groupState, members } = groups[0]!;
+    const tasksIn = (role: 'activeTasks' | 'warmupTasks'): string[][] =>
+      members.map(({ memberId, assignment }) =>
+        assignment[role].flatMap(({ subtopologyId, partitions }) =>
+          partitions.map(id => `${memberId} ${subtopologyId}_${id}`),
+        ),
+      );
+    const warming = tasksIn('warmupTasks').flat();
+    for (const task of warming) warmedUp.add(task);
+    const counts = tasksIn('activeTasks').map(tasks => tasks.length);
+    expect([groupState, members.length, warming]).toEqual(['Stable', THREADS, []]);
+    expect(Math.max(...counts) - Math.min(...counts)).toBeLessThanOrEqual(1);
+    return { warmedUp: [...warmedUp], active: tasksIn('activeTasks').flat() };
+  }, 150_000);
+}
 
 test(`an application of the streams protocol on ${targetName()} has every result once when an instance is killed`, async () => {
   const folder = temporaryFolder('streams-groups');
@@ -54,7 +89,7 @@ test(`an application of the streams protocol on ${targetName()} has every result
   await Promise.race([customers, feed.result]);
   const a = new Instance('a', cluster, folder.path, 'streams');
   const b = new Instance('b', cluster, folder.path, 'streams');
-  await Promise.all([a.start(), b.start()]);
+  await a.start();
   const seen = new Map<string, number>();
   const total = () => [...seen.values()].reduce((sum, count) => sum + count, 0);
   await program(['read', cluster.bootstrap, 'follow', ...RESULTS], ([kind, topic = '']) => {
@@ -62,6 +97,10 @@ test(`an application of the streams protocol on ${targetName()} has every result
   });
   const details = () => [...a.notes, ...b.notes, cluster.logTails()].join('\n');
   await waitForCount('results', total, RESULTS_BETWEEN, details);
+  await b.start();
+  const { warmedUp, active } = await waitForEvenTasks(cluster);
+  // Apache Kafka 4.4 gives out no warm-up tasks.
+  if (targetName() === 'odradek') expect(warmedUp.filter(task => active.includes(task))).not.toEqual([]);
   await a.kill();
   await waitForCount('results', total, total() + RESULTS_BETWEEN, details);
   feed.child.stdin?.end();

@@ -39,7 +39,7 @@ afterAll(async () => {
 
 /** Keys that only we show: our own, and those that Apache Kafka leaves to its authorizer. */
 const OWN_KEYS =
-  /^ {2}(allow\.everyone\.if\.no\.acl\.found|alter\.config\.policy|batch\.decompressed\.max\.bytes|bootstrap\.listeners|broker\.crash\.detection\.enable|create\.topic\.policy|log\.dirs\.min\.free\.bytes|log\.durability|metrics\.listener|share\.key\.order\.enable|super\.users)=/;
+  /^ {2}(allow\.everyone\.if\.no\.acl\.found|alter\.config\.policy|batch\.decompressed\.max\.bytes|bootstrap\.listeners|broker\.crash\.detection\.enable|create\.topic\.policy|(group\.)?streams\.(\w+\.warmup\.replicas|acceptable\.recovery\.lag)|log\.dirs\.min\.free\.bytes|log\.durability|metrics\.listener|share\.key\.order\.enable|super\.users)=/;
 /** What two brokers cannot have in common: ports and directories. */
 const OWN_VALUES = /^ {2}(advertised\.listeners|controller\.quorum\.\w+|listeners|log\.dirs)=/;
 

@@ -202,6 +202,23 @@ export const GROUP_KEYS: readonly KeyDefinition[] = [
   int('group.streams.max.standby.replicas', 2, 'MEDIUM', 'Most standby replicas that a group may ask for.', {
     check: atLeast(0),
   }),
+  int(
+    'group.streams.num.warmup.replicas',
+    0,
+    'MEDIUM',
+    'Tasks of a group whose state is copied to their next owners at a time. 0: tasks move at once.',
+    { check: atLeast(0) },
+  ),
+  int('group.streams.max.warmup.replicas', 20, 'MEDIUM', 'Most warm-up tasks that a group may ask for.', {
+    check: atLeast(0),
+  }),
+  int(
+    'group.streams.acceptable.recovery.lag',
+    10000,
+    'MEDIUM',
+    'Records that a warm-up task may be behind to become active.',
+    { check: atLeast(0) },
+  ),
 ];
 
 /** The timing keys that consumer, streams and share groups have alike. */

@@ -22,6 +22,12 @@ const SET = 0;
 const DELETE = 1;
 const APPEND = 2;
 const SUBTRACT = 3;
+/** Keys of groups that only we have. */
+const OWN_GROUP_KEYS = [
+  'share.key.order.enable',
+  'streams.num.warmup.replicas',
+  'streams.acceptable.recovery.lag',
+];
 const DESCRIBE_VERSION = 4;
 
 type Resource = readonly [type: number, name: string];
@@ -65,12 +71,11 @@ async function describe(
   const body = { resources, includeSynonyms: true };
   await session.send(step, DescribeConfigsRequest, DescribeConfigsResponse, body, {
     version: DESCRIBE_VERSION,
-    // A key of groups that only we have.
     keep: answer => ({
       ...answer,
       results: answer.results.map(result => ({
         ...result,
-        configs: result.configs.filter(({ name }) => name !== 'share.key.order.enable'),
+        configs: result.configs.filter(({ name }) => !OWN_GROUP_KEYS.includes(name)),
       })),
     }),
   });

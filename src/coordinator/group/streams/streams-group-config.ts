@@ -18,6 +18,10 @@ export interface StreamsGroupConfig {
   readonly initialRebalanceDelayMs: GroupTiming;
   /** Standby tasks for each active task that has state. */
   readonly standbyReplicas: GroupTiming;
+  /** Tasks of a group whose state is copied to their next owners at a time. 0: tasks move without a warm-up. */
+  readonly warmupReplicas: GroupTiming;
+  /** How many records a warm-up task may be behind its changelogs to become active. */
+  readonly acceptableRecoveryLag: GroupTiming;
   /** Keys of client tags that members should have. */
   readonly rackAwareTags: readonly string[];
   /** Whether descriptions of topologies are asked for and kept, in memory. */
@@ -34,6 +38,8 @@ export const DEFAULT_STREAMS_GROUP_CONFIG: StreamsGroupConfig = {
   assignmentIntervalMs: { value: 1_000, min: 0, max: 15_000 },
   initialRebalanceDelayMs: { value: 3_000, min: 0, max: INT_MAX },
   standbyReplicas: { value: 0, min: 0, max: 2 },
+  warmupReplicas: { value: 0, min: 0, max: 20 },
+  acceptableRecoveryLag: { value: 10_000, min: 0, max: INT_MAX },
   rackAwareTags: [],
   keepsDescriptions: false,
 };
@@ -71,6 +77,16 @@ export function currentStreamsGroupConfig(current: () => ConfigReader): () => St
         min: 0,
         max: config.int('group.streams.max.standby.replicas'),
       },
+      warmupReplicas: {
+        value: config.int('group.streams.num.warmup.replicas'),
+        min: 0,
+        max: config.int('group.streams.max.warmup.replicas'),
+      },
+      acceptableRecoveryLag: {
+        value: config.int('group.streams.acceptable.recovery.lag'),
+        min: 0,
+        max: INT_MAX,
+      },
       rackAwareTags: config.list('group.streams.rack.aware.assignment.tags'),
       keepsDescriptions: config.optionalString('group.streams.topology.description.plugin.class') !== null,
     };
@@ -84,6 +100,8 @@ const GROUP_KEYS = {
   assignmentIntervalMs: 'streams.assignment.interval.ms',
   initialRebalanceDelayMs: 'streams.initial.rebalance.delay.ms',
   standbyReplicas: 'streams.num.standby.replicas',
+  warmupReplicas: 'streams.num.warmup.replicas',
+  acceptableRecoveryLag: 'streams.acceptable.recovery.lag',
 } as const;
 
 /** One of the values for a group whose own configuration is `own`. */
@@ -98,6 +116,8 @@ export function streamsGroupValue(
 /** What an assignment depends on besides members and topics. A change of it leads to another one. */
 export interface AssignmentConfigs {
   readonly standbyReplicas: number;
+  readonly warmupReplicas: number;
+  readonly acceptableRecoveryLag: number;
   readonly tags: readonly string[];
   /** As the record of the group keeps it, by key. */
   readonly entries: readonly { readonly key: string; readonly value: string }[];
@@ -108,6 +128,8 @@ export function assignmentConfigsOf(
   own: ReadonlyMap<string, string>,
 ): AssignmentConfigs {
   const standbyReplicas = streamsGroupValue(config, 'standbyReplicas', own);
+  const warmupReplicas = streamsGroupValue(config, 'warmupReplicas', own);
+  const acceptableRecoveryLag = streamsGroupValue(config, 'acceptableRecoveryLag', own);
   const ownTags = own.get('streams.rack.aware.assignment.tags');
   const tags =
     ownTags === undefined
@@ -117,6 +139,7 @@ export function assignmentConfigsOf(
           .map(tag => tag.trim())
           .filter(tag => tag !== '');
   const entries = [{ key: 'num.standby.replicas', value: String(standbyReplicas) }];
+  if (warmupReplicas > 0) entries.push({ key: 'num.warmup.replicas', value: String(warmupReplicas) });
   if (tags.length > 0) entries.push({ key: 'rack.aware.assignment.tags', value: tags.join(',') });
-  return { standbyReplicas, tags, entries };
+  return { standbyReplicas, warmupReplicas, acceptableRecoveryLag, tags, entries };
 }

@@ -48,7 +48,7 @@ import {
 import { streamsTargetRecord, streamsTargetRecords } from './streams-target-assignment.ts';
 import { GroupNotes, StreamsNotes } from './streams-notes.ts';
 import { reconcileTasks } from './task-reconciler.ts';
-import { type MemberTasks, NO_TASKS, sameTasks, taskIdsOf, tasksOf } from './tasks.ts';
+import { type MemberTasks, NO_TASKS, sameTasks, taskIdsOf, taskKeysOf, tasksOf } from './tasks.ts';
 import { DescriptionStatus } from './topology-description.ts';
 import { TopologyChecker } from './topology-checker.ts';
 import { sameTopology, topologyOf } from './topology-record.ts';
@@ -69,9 +69,10 @@ export interface StreamsGroupSurroundings {
   streamsConfig(): StreamsGroupConfig;
 }
 
-/** How often members report the offsets of their state, ms; and the lag with which they count as caught up. */
+/** How often members report the offsets of their state, ms. A warm-up task that has caught up is reported at once. */
 const TASK_OFFSET_INTERVAL_MS = 60_000;
-const ACCEPTABLE_RECOVERY_LAG = 10_000;
+/** The first version whose clients report those offsets. */
+const OFFSETS_MIN_VERSION = 1;
 /** The first version that tells of missing client tags. */
 const TAGS_MIN_VERSION = 1;
 /** The first version that asks for a description of the topology. */
@@ -148,12 +149,14 @@ export class StreamsGroupManager {
     // What a member says before the group is written is not kept, so that only groups that exist have notes.
     const notes = this.groups.find(groupId)?.type === 'streams' ? this.notes.of(groupId) : new GroupNotes();
     const beat = { context, request, edit, owned, notes, statuses: [] };
+    const formerId = instanceId === null ? undefined : edit.group.staticMember(instanceId)?.memberId;
     const former = streamsMemberOf(edit, memberId, instanceId, memberEpoch, owned);
+    if (formerId !== undefined && formerId !== memberId) notes.forgetMember(formerId);
     const isMemberChanged = this.updateMember(beat, former);
     const configured = this.updateTopology(beat);
     const configs = this.assignmentConfigs(groupId);
-    this.raiseEpoch(beat, configured, configs, isMemberChanged);
-    this.assign(beat, configured);
+    this.raiseEpoch(beat, configured, configs, isMemberChanged || hasWarmedUp(beat, configs));
+    this.assign(beat, configured, configs);
     const next = this.reconcile(beat, edit.group.member(memberId)!);
     this.scheduleSession(groupId, memberId);
     if (request.shutdownApplication) beat.notes.shutdownRequestedBy ??= memberId;
@@ -213,7 +216,7 @@ export class StreamsGroupManager {
   }
 
   /** The topology of the group, of which the first member has told, as the topics allow it to run. */
-  private updateTopology({ edit, request, owned, notes }: Beat): ConfiguredTopology {
+  private updateTopology({ context, edit, request, owned, notes }: Beat): ConfiguredTopology {
     const { groupId, group } = edit;
     const sent = request.topology && topologyOf(request.topology);
     if (group.topology === undefined) {
@@ -225,6 +228,7 @@ export class StreamsGroupManager {
     const configured = this.topologies.check(edit.group.topology!, this.surroundings.metadata());
     if (configured.problem === undefined && owned !== null) refuseUnknownTasks(owned, configured);
     notes.takeOffsets(request.memberId, request.taskOffsets, request.taskEndOffsets, configured);
+    if (context.apiVersion < OFFSETS_MIN_VERSION) notes.withoutOffsets.add(request.memberId);
     return configured;
   }
 
@@ -258,7 +262,11 @@ export class StreamsGroupManager {
   }
 
   /** Computes a target assignment for the epoch of the group, if there is none and the last one is old enough. */
-  private assign({ edit, notes, statuses }: Beat, configured: ConfiguredTopology): void {
+  private assign(
+    { edit, notes, statuses }: Beat,
+    configured: ConfiguredTopology,
+    configs: AssignmentConfigs,
+  ): void {
     const { group, groupId, before } = edit;
     const { timer, runtime } = this.context;
     const delayed = (why: string): StatusEntry => ({
@@ -281,8 +289,7 @@ export class StreamsGroupManager {
       statuses.push(delayed('assignment interval'));
       return;
     }
-    const { standbyReplicas } = this.assignmentConfigs(groupId);
-    edit.write(...streamsTargetRecords(group, configured, standbyReplicas, notes.taskOffsets, nowMs));
+    edit.write(...streamsTargetRecords(group, configured, configs, notes, nowMs));
   }
 
   /** The initial rebalance delay is over. */
@@ -294,8 +301,8 @@ export class StreamsGroupManager {
     const records = streamsTargetRecords(
       group,
       this.topologies.check(group.topology, this.surroundings.metadata()),
-      this.assignmentConfigs(groupId).standbyReplicas,
-      this.notes.of(groupId).taskOffsets,
+      this.assignmentConfigs(groupId),
+      this.notes.of(groupId),
       this.context.runtime.clock.wallMs(),
     );
     return { records, response: undefined };
@@ -319,7 +326,7 @@ export class StreamsGroupManager {
     former: StreamsMember,
     next: StreamsMember,
     configured: ConfiguredTopology,
-    { tags }: AssignmentConfigs,
+    { tags, acceptableRecoveryLag }: AssignmentConfigs,
   ): StreamsGroupHeartbeatAnswer {
     const { edit, request, context, notes, statuses } = beat;
     const { groupId, group } = edit;
@@ -351,7 +358,7 @@ export class StreamsGroupManager {
       memberEpoch: next.memberEpoch,
       heartbeatIntervalMs: this.valueOf(groupId, 'heartbeatIntervalMs'),
       taskOffsetIntervalMs: TASK_OFFSET_INTERVAL_MS,
-      acceptableRecoveryLag: ACCEPTABLE_RECOVERY_LAG,
+      acceptableRecoveryLag,
       activeTasks: tellsTasks ? taskIdsOf(next.assigned.active) : null,
       standbyTasks: tellsTasks ? taskIdsOf(next.assigned.standby) : null,
       warmupTasks: tellsTasks ? taskIdsOf(next.assigned.warmup) : null,
@@ -502,6 +509,16 @@ function ownedTasksOf({
 }: StreamsGroupHeartbeatRequest): MemberTasks | null {
   if (activeTasks === null || standbyTasks === null || warmupTasks === null) return null;
   return { active: tasksOf(activeTasks), standby: tasksOf(standbyTasks), warmup: tasksOf(warmupTasks) };
+}
+
+/** Whether a warm-up task of the member is ready to become active, and no new assignment is due anyway. */
+function hasWarmedUp(
+  { edit: { group }, request: { memberId }, notes }: Beat,
+  { acceptableRecoveryLag }: AssignmentConfigs,
+): boolean {
+  if (group.epoch > group.assignmentEpoch) return false;
+  const { warmup } = group.target(memberId) ?? NO_TASKS;
+  return [...taskKeysOf(warmup)].some(task => notes.isReady(memberId, task, acceptableRecoveryLag));
 }
 
 /** Whether nothing has changed by which tasks are assigned. */

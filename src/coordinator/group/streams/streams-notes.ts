@@ -1,4 +1,4 @@
-import type { Int64 } from '../../../base/int64.ts';
+import { INT64_MAX, type Int64 } from '../../../base/int64.ts';
 import { Errors, KafkaError } from '../../../protocol/errors.ts';
 import type { StreamsGroupHeartbeatRequest } from '../../../protocol/messages/88-streams-group-heartbeat.ts';
 import type { ConfiguredTopology } from './configured-topology.ts';
@@ -17,6 +17,8 @@ export class GroupNotes {
   readonly taskOffsets = new Map<string, ReadonlyMap<string, Int64>>();
   /** The ends of the changelogs, as members have seen them. */
   readonly taskEndOffsets = new Map<string, ReadonlyMap<string, Int64>>();
+  /** Members whose clients are too old to report offsets. */
+  readonly withoutOffsets = new Set<string>();
   /** What the application looks like, as a member has described it; and the epoch of that topology. */
   description: { readonly epoch: number; readonly topology: TopologyDescription } | undefined;
   /** When members may be asked for the description again, wall clock, ms. */
@@ -33,7 +35,17 @@ export class GroupNotes {
     if (endOffsets !== null) this.taskEndOffsets.set(memberId, byTask(endOffsets, configured));
   }
 
+  /** Whether the member is at most `lag` records behind with the state of a task, or will never tell. */
+  isReady(memberId: string, task: string, lag: number): boolean {
+    if (this.withoutOffsets.has(memberId)) return true;
+    // Clients report the largest number for what they do not know.
+    const offset = this.taskOffsets.get(memberId)?.get(task) ?? 0;
+    const end = this.taskEndOffsets.get(memberId)?.get(task) ?? INT64_MAX;
+    return offset < INT64_MAX && end < INT64_MAX && Number(end) - Number(offset) <= lag;
+  }
+
   forgetMember(memberId: string): void {
+    this.withoutOffsets.delete(memberId);
     this.taskOffsets.delete(memberId);
     this.taskEndOffsets.delete(memberId);
   }

@@ -2,11 +2,10 @@ import type { Int64 } from '../../../base/int64.ts';
 import type { ConfiguredTopology } from './configured-topology.ts';
 import type { StreamsGroup } from './streams-group.ts';
 import type { StreamsGroupRecord } from './streams-group-records.ts';
-import { assignSticky } from './sticky-task-assignor.ts';
+import type { AssignmentConfigs } from './streams-group-config.ts';
+import type { GroupNotes } from './streams-notes.ts';
 import { type MemberTasks, NO_TASKS, sameTasks, taskIdsOf } from './tasks.ts';
-
-/** What members have reported of the state of their tasks, by member id and task key. */
-export type TaskOffsets = ReadonlyMap<string, ReadonlyMap<string, Int64>>;
+import { assignWithWarmups } from './warmup-assignor.ts';
 
 /**
  * The records of a new target assignment for the epoch of the group: one for each member that it changes. While topics
@@ -15,20 +14,20 @@ export type TaskOffsets = ReadonlyMap<string, ReadonlyMap<string, Int64>>;
 export function streamsTargetRecords(
   group: StreamsGroup,
   { subtopologies, problem }: ConfiguredTopology,
-  standbyReplicas: number,
-  taskOffsets: TaskOffsets,
+  { standbyReplicas, warmupReplicas, acceptableRecoveryLag }: AssignmentConfigs,
+  notes: GroupNotes,
   nowMs: number,
 ): StreamsGroupRecord[] {
   const { groupId, epoch } = group;
   const assignments =
     problem !== undefined || subtopologies === undefined
       ? new Map<string, MemberTasks>()
-      : assignSticky({
+      : assignWithWarmups({
           members: Array.from(group.members, ({ memberId, processId, assigned }) => ({
             memberId,
             processId,
             assigned,
-            taskOffsets: taskOffsets.get(memberId) ?? new Map<string, Int64>(),
+            taskOffsets: notes.taskOffsets.get(memberId) ?? new Map<string, Int64>(),
           })),
           subtopologies: Array.from(subtopologies, ([id, { tasks, isStateful }]) => ({
             id,
@@ -36,6 +35,8 @@ export function streamsTargetRecords(
             isStateful,
           })),
           standbyReplicas,
+          warmupReplicas,
+          isReady: (memberId, task) => notes.isReady(memberId, task, acceptableRecoveryLag),
         });
   const records: StreamsGroupRecord[] = [];
   for (const { memberId } of group.members) {

@@ -6,12 +6,14 @@ import type { StreamsMember } from './streams-member.ts';
 import {
   hasTasks,
   type MemberTasks,
+  memberTasksOf,
   NO_TASKS,
   TASK_ROLES,
   taskKeysOf,
   type TaskRole,
   type Tasks,
-  tasksOfKeys,
+  type TaskSets,
+  taskSetsOf,
   type TasksWithEpochs,
 } from './tasks.ts';
 
@@ -23,9 +25,6 @@ export interface TaskReconcileInput {
   /** What the member says it has; null if it does not say. */
   readonly owned: MemberTasks | null;
 }
-
-/** The keys of tasks by role. */
-type TaskSets = Readonly<Record<TaskRole, Set<string>>>;
 
 /**
  * The member after its next step towards the target assignment; the same value if there is none to take. The states are
@@ -62,14 +61,6 @@ export function reconcileTasks(
       }
       return nextTasks(group, member, targetEpoch, input);
   }
-}
-
-function taskSetsOf(tasks: MemberTasks): TaskSets {
-  return {
-    active: taskKeysOf(tasks.active),
-    standby: taskKeysOf(tasks.standby),
-    warmup: taskKeysOf(tasks.warmup),
-  };
 }
 
 /** Whether the member still has one of `revoked`, or does not say. */
@@ -181,10 +172,6 @@ function common(a: ReadonlySet<string>, b: ReadonlySet<string>): Set<string> {
 
 function without(a: ReadonlySet<string>, b: ReadonlySet<string>): Set<string> {
   return new Set([...a].filter(task => !b.has(task)));
-}
-
-function memberTasksOf({ active, standby, warmup }: TaskSets): MemberTasks {
-  return { active: tasksOfKeys(active), standby: tasksOfKeys(standby), warmup: tasksOfKeys(warmup) };
 }
 
 /** Each of `tasks` with the epoch that `known` has for it, or with `epoch` if it is new. */

@@ -65,6 +65,17 @@ export function tasksOfKeys(keys: Iterable<string>): Tasks {
   );
 }
 
+/** The keys of tasks by role. */
+export type TaskSets = Readonly<Record<TaskRole, Set<string>>>;
+
+export function taskSetsOf({ active, standby, warmup }: MemberTasks): TaskSets {
+  return { active: taskKeysOf(active), standby: taskKeysOf(standby), warmup: taskKeysOf(warmup) };
+}
+
+export function memberTasksOf({ active, standby, warmup }: TaskSets): MemberTasks {
+  return { active: tasksOfKeys(active), standby: tasksOfKeys(standby), warmup: tasksOfKeys(warmup) };
+}
+
 export function hasTasks(tasks: MemberTasks): boolean {
   return TASK_ROLES.some(role => tasks[role].size > 0);
 }

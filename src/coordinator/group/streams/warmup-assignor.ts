@@ -1,0 +1,98 @@
+import { assignSticky, type TaskAssignorInput, type TaskAssignorMember } from './sticky-task-assignor.ts';
+import { type MemberTasks, memberTasksOf, taskKey, type TaskSets, taskSetsOf, tasksOfKeys } from './tasks.ts';
+
+export interface WarmupInput extends TaskAssignorInput {
+  /** How many tasks of the group may have their state copied at a time. 0: tasks move at once. */
+  readonly warmupReplicas: number;
+  /** Whether the member can take the task over without a warm-up. `task`: as of `taskKey`. */
+  isReady(memberId: string, task: string): boolean;
+}
+
+interface Member extends TaskAssignorMember {
+  readonly has: TaskSets;
+  readonly gets: TaskSets;
+}
+
+/** A task with state that is to go to a process that is not ready for it. */
+interface Move {
+  readonly task: string;
+  readonly from: Member;
+  readonly to: Member;
+}
+
+/**
+ * The next step towards the sticky assignment. A task with state stays with its owner until the next owner has copied
+ * that state as a warm-up task. As long as any task is held back there is a warm-up task, and the caller asks for the
+ * next step when one is ready.
+ */
+export function assignWithWarmups(input: WarmupInput): Map<string, MemberTasks> {
+  if (input.warmupReplicas === 0) return assignSticky(input);
+  const goal = assignSticky({ ...input, members: afterWarmups(input.members) });
+  const members = input.members.map(member => ({
+    has: taskSetsOf(member.assigned),
+    gets: taskSetsOf(goal.get(member.memberId)!),
+    ...member,
+  }));
+  const moves = movesOf(members, input);
+  let free = input.warmupReplicas - moves.filter(isCopying).length;
+  for (const move of moves) {
+    const { task, from, to } = move;
+    to.gets.active.delete(task);
+    from.gets.active.add(task);
+    if (isCopying(move) || free-- > 0) to.gets.warmup.add(task);
+    keepStandby(move, members);
+  }
+  return new Map(members.map(({ memberId, gets }) => [memberId, memberTasksOf(gets)]));
+}
+
+/** The members as if their warm-up tasks were active already, so that a later step does not choose another member. */
+function afterWarmups(members: readonly TaskAssignorMember[]): TaskAssignorMember[] {
+  const tasks = members.map(({ assigned }) => taskSetsOf(assigned));
+  const warming = new Set(tasks.flatMap(({ warmup }) => [...warmup]));
+  return members.map((member, index) => {
+    const { active, standby, warmup } = tasks[index]!;
+    const leaving = [...active].filter(task => warming.has(task));
+    const staying = [...active].filter(task => !warming.has(task));
+    const assigned = {
+      ...member.assigned,
+      active: tasksOfKeys([...staying, ...warmup]),
+      standby: tasksOfKeys([...standby, ...leaving]),
+    };
+    return { ...member, assigned };
+  });
+}
+
+function movesOf(members: readonly Member[], { subtopologies, isReady }: WarmupInput): Move[] {
+  const ownersBy = (side: 'has' | 'gets'): Map<string, Member> =>
+    new Map(members.flatMap(member => Array.from(member[side].active, task => [task, member] as const)));
+  const owners = ownersBy('has');
+  const nextOwners = ownersBy('gets');
+  const moves: Move[] = [];
+  for (const { id, tasks } of subtopologies.filter(({ isStateful }) => isStateful)) {
+    for (let partition = 0; partition < tasks; partition++) {
+      const task = taskKey(id, partition);
+      const from = owners.get(task);
+      const to = nextOwners.get(task)!;
+      if (from !== undefined && from.processId !== to.processId && !isReady(to.memberId, task))
+        moves.push({ task, from, to });
+    }
+  }
+  return moves;
+}
+
+/** Whether the next owner reads the changelogs already: that goes on whatever the limit is. */
+function isCopying({ task, to }: Move): boolean {
+  return to.has.warmup.has(task) || to.has.standby.has(task);
+}
+
+/** The process of the owner cannot have the standby task yet: that stays where it is, too. */
+function keepStandby({ task, from }: Move, members: readonly Member[]): void {
+  const early = members.find(({ processId, gets }) => processId === from.processId && gets.standby.has(task));
+  if (early === undefined) return;
+  early.gets.standby.delete(task);
+  const holders = members.filter(({ gets }) => Object.values(gets).some(tasks => tasks.has(task)));
+  const taken = new Set(holders.map(({ processId }) => processId));
+  members
+    .find(({ processId, has }) => has.standby.has(task) && !taken.has(processId))
+    ?.gets.standby.add(task);
+}
