@@ -38,9 +38,10 @@ class TlsServer {
     const key = keyOf(socket);
     return new Promise((resolve, reject) => {
       const end = (): void => {
-        this.handshakes.delete(key);
+        // A later connection may have the same address and port.
+        if (this.handshakes.get(key) === handshake) this.handshakes.delete(key);
       };
-      this.handshakes.set(key, {
+      const handshake: Handshake = {
         resolve: secured => {
           end();
           resolve(secured);
@@ -49,9 +50,10 @@ class TlsServer {
           end();
           reject(error);
         },
-      });
+      };
+      this.handshakes.set(key, handshake);
       // If TLS closed the connection, `tlsClientError` with the reason comes first.
-      const closed = (): void => reject(new ClosedByPeerError());
+      const closed = (): void => handshake.reject(new ClosedByPeerError());
       socket.once('close', () => setImmediate(closed));
       this.server.emit('connection', socket);
     });
