@@ -2,9 +2,9 @@ import { join } from 'node:path';
 import { CreateTopicsRequest, CreateTopicsResponse } from '../../src/protocol/messages/19-create-topics.ts';
 import { ListOffsetsRequest, ListOffsetsResponse } from '../../src/protocol/messages/02-list-offsets.ts';
 import { MetadataRequest, MetadataResponse } from '../../src/protocol/messages/03-metadata.ts';
-import { WireClient } from '../oracle/wire-client.ts';
 import { projectRoot } from '../support/project.ts';
 import { runCommand } from '../support/run-command.ts';
+import { BenchConnection } from './bench-connection.ts';
 import type { LoadOptions, LoadResult } from './load-generator.ts';
 
 const PATIENCE_MS = 120_000;
@@ -16,7 +16,7 @@ export async function createTopics(
   partitions: number,
   settings: Readonly<Record<string, string>> = {},
 ): Promise<void> {
-  const client = await WireClient.open(port, PATIENCE_MS);
+  const client = await BenchConnection.open(port);
   const configs = Object.entries(settings).map(([name, value]) => ({ name, value }));
   for (const name of names) {
     const answer = await client.send(CreateTopicsRequest, CreateTopicsResponse, 5, {
@@ -35,7 +35,7 @@ export async function waitForLeaders(
   names: readonly string[],
   partitions: number,
 ): Promise<void> {
-  const client = await WireClient.open(port, PATIENCE_MS);
+  const client = await BenchConnection.open(port);
   const deadline = performance.now() + PATIENCE_MS;
   const indexes = Array.from({ length: partitions }, (_, partitionIndex) => partitionIndex);
   while (performance.now() < deadline) {

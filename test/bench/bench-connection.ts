@@ -1,82 +1,61 @@
-import { ByteWriter } from '../../src/base/byte-writer.ts';
-import { codecOf } from '../../src/protocol/codec.ts';
+import { silentLogger } from '../../src/base/logger.ts';
+import { type HostAndPort, NetworkClient } from '../../src/client/network-client.ts';
 import { Errors } from '../../src/protocol/errors.ts';
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
 } from '../../src/protocol/messages/10-find-coordinator.ts';
 import { OffsetFetchRequest, OffsetFetchResponse } from '../../src/protocol/messages/09-offset-fetch.ts';
+import { ApiVersionsRequest, ApiVersionsResponse } from '../../src/protocol/messages/18-api-versions.ts';
 import type { Infer, Input, Message } from '../../src/protocol/schema.ts';
-import { decodeAnswer } from '../oracle/wire-client.ts';
-import { Channel, open } from './load-generator.ts';
+import { NodeRuntime } from '../../src/runtime/node/node-runtime.ts';
 
 const FIND_COORDINATOR_VERSION = 4;
 const PATIENCE_MS = 120_000;
 const LOOK_EVERY_MS = 5;
+const ANSWER_BYTES_MAX = 256 * 1024 * 1024;
 
-interface Waiting {
-  readonly resolve: (answer: Buffer) => void;
-  readonly reject: (error: Error) => void;
-}
+const runtime = new NodeRuntime();
 
-/** A connection of a light client: any number of requests in flight, which the broker answers in their order. */
+/** One connection of the project's client. Each request names its version, so that both brokers get the same bytes. */
 export class BenchConnection {
-  private readonly channel: Channel;
-  private readonly waiting: Waiting[] = [];
-  private isOpen = true;
+  private readonly client: NetworkClient;
+  private readonly address: HostAndPort;
+  private readonly timeoutMs: number;
 
-  private constructor(socket: Awaited<ReturnType<typeof open>>) {
-    this.channel = new Channel(socket, answer => this.waiting.shift()?.resolve(answer.subarray(4)));
-    socket.on('close', () => {
-      this.isOpen = false;
-      for (const { reject } of this.waiting.splice(0)) reject(new Error('the broker closed the connection'));
-    });
+  private constructor(port: number, timeoutMs: number) {
+    const options = { clientId: 'bench', connectTimeoutMs: timeoutMs, maxFrameBytes: ANSWER_BYTES_MAX };
+    this.client = new NetworkClient(runtime, silentLogger, options);
+    this.address = { host: '127.0.0.1', port };
+    this.timeoutMs = timeoutMs;
   }
 
-  static async open(port: number): Promise<BenchConnection> {
-    return new BenchConnection(await open(port));
+  /** Connects now, and not in the time of the first request that is measured. */
+  static async open(port: number, timeoutMs = PATIENCE_MS): Promise<BenchConnection> {
+    const connection = new BenchConnection(port, timeoutMs);
+    await connection.ping();
+    return connection;
   }
 
-  /** Rejects if the connection ends first. */
-  async send<Q extends Message, R extends Message>(
+  /** Rejects if the connection ends first, or the answer does not come in time. */
+  send<Q extends Message, R extends Message>(
     request: Q,
     response: R,
     version: number,
     body: Input<Q>,
   ): Promise<Infer<R>> {
-    return decodeAnswer(response, version, await this.sendFrame(frameOf(request, version, body)));
+    const options = { timeoutMs: this.timeoutMs, minVersion: version, maxVersion: version };
+    return this.client.send(this.address, { request, response }, body, options);
   }
 
-  /** The answer without its size. */
-  sendFrame(frame: Buffer): Promise<Buffer> {
-    if (!this.isOpen) return Promise.reject(new Error('the connection is closed'));
-    return new Promise((resolve, reject) => {
-      this.waiting.push({ resolve, reject });
-      this.channel.write(frame);
-    });
+  /** Waits for the answer to a request that makes no work. */
+  async ping(): Promise<void> {
+    await this.send(ApiVersionsRequest, ApiVersionsResponse, 0, {});
   }
 
   close(): void {
-    this.waiting.length = 0;
-    this.isOpen = false;
-    this.channel.end();
+    this.client.close();
   }
-}
-
-/** A whole request with its size, correlation id 1 and no client id. */
-export function frameOf<Q extends Message>(request: Q, version: number, body: Input<Q>): Buffer {
-  const codec = codecOf(request, version);
-  const writer = new ByteWriter();
-  writer.int32(0);
-  writer.int16(request.apiKey ?? -1);
-  writer.int16(version);
-  writer.int32(1);
-  writer.int16(-1);
-  if (codec.flexible) writer.uvarint(0);
-  codec.encode(writer, body);
-  const frame = writer.concat();
-  frame.writeInt32BE(frame.length - 4, 0);
-  return frame;
 }
 
 export function check(what: string, errorCode: number): void {

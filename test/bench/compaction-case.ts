@@ -5,11 +5,11 @@ import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
 } from '../../src/protocol/messages/44-incremental-alter-configs.ts';
-import { WireClient } from '../oracle/wire-client.ts';
 import { activeSegmentStart, cleanedUpTo, segmentFiles } from '../support/log-directory-files.ts';
 import { runCommand } from '../support/run-command.ts';
 import type { BenchCase } from './bench-case.ts';
 import { createServingTopics } from './bench-client.ts';
+import { BenchConnection } from './bench-connection.ts';
 import { fillWithKeys, KEYED_RECORD_BYTES } from './keyed-records.ts';
 import { PacedProducer } from './paced-producer.ts';
 
@@ -40,7 +40,7 @@ function cleanablePart(dataDirectory: string): CleanablePart {
 }
 
 async function setDirtyRatio(port: number, value: string): Promise<void> {
-  const client = await WireClient.open(port, 60_000);
+  const client = await BenchConnection.open(port);
   const configs = [{ name: 'min.cleanable.dirty.ratio', configOperation: SET, value }];
   const answer = await client.send(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, 1, {
     resources: [{ resourceType: TOPIC_RESOURCE, resourceName: TOPIC, configs }],

@@ -1,6 +1,6 @@
 import { ProduceRequest, ProduceResponse } from '../../src/protocol/messages/00-produce.ts';
-import { WireClient } from '../oracle/wire-client.ts';
 import { askMetadata, type ClusterProcess } from '../support/cluster-process.ts';
+import { BenchConnection } from './bench-connection.ts';
 import { plainBatch } from './load-generator.ts';
 
 const PRODUCE_VERSION = 7;
@@ -18,7 +18,7 @@ export class FailoverProbe {
   private readonly topic: string;
   private readonly partition: number;
   private readonly records = plainBatch(100, 1);
-  private client: WireClient | undefined;
+  private client: BenchConnection | undefined;
   private stopped = false;
   private lastAckedAt = 0;
   private longestMs = 0;
@@ -71,7 +71,7 @@ export class FailoverProbe {
     }
   }
 
-  private async write(client: WireClient): Promise<void> {
+  private async write(client: BenchConnection): Promise<void> {
     const answer = await client.send(ProduceRequest, ProduceResponse, PRODUCE_VERSION, {
       acks: ACKS_ALL,
       timeoutMs: PATIENCE_MS,
@@ -82,18 +82,18 @@ export class FailoverProbe {
   }
 
   /** A connection to the leader in the eyes of the first broker that knows a living one. */
-  private async connect(): Promise<WireClient> {
+  private async connect(): Promise<BenchConnection> {
     for (const { process } of this.cluster.brokers) {
       if (!process.responsive) continue;
       const leader = await this.leaderSeenAt(process.port).catch(() => undefined);
       if (leader === undefined || !this.cluster.node(leader).process.responsive) continue;
-      return WireClient.open(this.cluster.node(leader).process.port, PATIENCE_MS);
+      return BenchConnection.open(this.cluster.node(leader).process.port, PATIENCE_MS);
     }
     throw new Error('nobody knows a living leader');
   }
 
   private async leaderSeenAt(port: number): Promise<number | undefined> {
-    const client = await WireClient.open(port, PATIENCE_MS);
+    const client = await BenchConnection.open(port, PATIENCE_MS);
     try {
       const { topics } = await askMetadata(client, [this.topic]);
       const found = topics[0]?.partitions.find(({ partitionIndex }) => partitionIndex === this.partition);

@@ -2,10 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { coordinatorPartitionOf } from '../../src/coordinator/runtime/coordinator-partition.ts';
 import { OffsetCommitRequest, OffsetCommitResponse } from '../../src/protocol/messages/08-offset-commit.ts';
 import { OffsetFetchRequest, OffsetFetchResponse } from '../../src/protocol/messages/09-offset-fetch.ts';
-import { ApiVersionsRequest } from '../../src/protocol/messages/18-api-versions.ts';
 import type { BenchCase } from './bench-case.ts';
 import { createServingTopics } from './bench-client.ts';
-import { BenchConnection, check, frameOf, isComing, waitForCoordinators } from './bench-connection.ts';
+import { BenchConnection, check, isComing, waitForCoordinators } from './bench-connection.ts';
 
 const MB = 1e6;
 const TOPIC = 'committed';
@@ -120,11 +119,10 @@ class Pings {
   }
 
   private async run(connection: BenchConnection): Promise<number> {
-    const request = frameOf(ApiVersionsRequest, 0, {});
     let longestMs = 0;
     while (this.isWanted) {
       const sentAt = performance.now();
-      await connection.sendFrame(request);
+      await connection.ping();
       longestMs = Math.max(longestMs, performance.now() - sentAt);
       await sleep(1);
     }

@@ -1,10 +1,10 @@
 import { MetadataRequest, MetadataResponse } from '../../src/protocol/messages/03-metadata.ts';
-import { WireClient } from '../oracle/wire-client.ts';
 import { type BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
 import { odradek } from '../support/odradek-process.ts';
 import type { FigureInfo, Figures, PartCase, Scale } from './bench-case.ts';
 import { createTopics, load } from './bench-client.ts';
+import { BenchConnection } from './bench-connection.ts';
 import type { LoadResult } from './load-generator.ts';
 import { RAW } from './raw-cases.ts';
 
@@ -34,7 +34,7 @@ function host(count: number): BrokerLaunch {
 }
 
 async function metadataOf(port: number, topics: readonly string[]) {
-  const client = await WireClient.open(port, PATIENCE_MS);
+  const client = await BenchConnection.open(port);
   try {
     return await client.send(MetadataRequest, MetadataResponse, 8, {
       topics: topics.map(name => ({ name })),

@@ -9,12 +9,12 @@ import {
   InitProducerIdRequest,
   InitProducerIdResponse,
 } from '../../src/protocol/messages/22-init-producer-id.ts';
-import { WireClient } from '../oracle/wire-client.ts';
 import type { BrokerProcess } from '../support/broker-process.ts';
 import { compileJava } from '../support/client-tools.ts';
 import { runCommand } from '../support/run-command.ts';
 import type { BenchCase } from './bench-case.ts';
 import { createServingTopics } from './bench-client.ts';
+import { BenchConnection } from './bench-connection.ts';
 import { CLIENT_FLAGS, consumerPerformance } from './kafka-tools.ts';
 
 const MB = 1e6;
@@ -129,7 +129,7 @@ const transactionalIds: BenchCase = {
 };
 
 async function initProducerIds(port: number, prefix: string, count: number): Promise<void> {
-  const client = await WireClient.open(port, 60_000);
+  const client = await BenchConnection.open(port);
   for (let index = 0; index < count; index++) {
     const transactionalId = `${prefix}-${index}`;
     for (;;) {

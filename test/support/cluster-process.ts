@@ -240,7 +240,10 @@ function problemIn(metadata: ClusterMetadata, brokers: number): string | undefin
   return undefined;
 }
 
-export function askMetadata(client: WireClient, names?: readonly string[]): Promise<ClusterMetadata> {
+export function askMetadata(
+  client: Pick<WireClient, 'send'>,
+  names?: readonly string[],
+): Promise<ClusterMetadata> {
   return client.send(MetadataRequest, MetadataResponse, METADATA_VERSION, {
     topics: names === undefined ? null : names.map(name => ({ name })),
     allowAutoTopicCreation: false,
