@@ -1,8 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ByteWriter } from '../../src/base/byte-writer.ts';
 import { decodeAssignment, encodeAssignment } from '../../src/coordinator/group/consumer-protocol.ts';
-import { codecOf } from '../../src/protocol/codec.ts';
 import { Errors } from '../../src/protocol/errors.ts';
 import { JoinGroupRequest, JoinGroupResponse } from '../../src/protocol/messages/11-join-group.ts';
 import { HeartbeatRequest, HeartbeatResponse } from '../../src/protocol/messages/12-heartbeat.ts';
@@ -12,7 +10,7 @@ import {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
 } from '../../src/protocol/messages/68-consumer-group-heartbeat.ts';
-import { ConsumerProtocolSubscription } from '../../src/protocol/records/data.ts';
+import { subscriptionTo } from '../support/consumer-subscription.ts';
 import { type BenchConnection, check } from './bench-connection.ts';
 
 /** Between heartbeats of a group that is not stable yet. The brokers, not the members, must take the time. */
@@ -169,13 +167,6 @@ export async function syncClassic(
   if (errorCode === Errors.REBALANCE_IN_PROGRESS) return undefined;
   check('SyncGroup', errorCode);
   return decodeAssignment(assignment).assignedPartitions.flatMap(each => each.partitions);
-}
-
-function subscriptionTo(topic: string): Buffer {
-  const writer = new ByteWriter();
-  writer.int16(0);
-  codecOf(ConsumerProtocolSubscription, 0).encode(writer, { topics: [topic] });
-  return writer.concat();
 }
 
 export const consumerGroup: GroupKind = async (connections, shape) => {

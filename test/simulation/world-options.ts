@@ -243,6 +243,7 @@ function drawProperties(random: SimRandom, sizes: Sizes): ReadonlyMap<string, st
   set('offsets.topic.num.partitions', random.between(1, 3));
   set('offsets.topic.replication.factor', sizes.replicationFactor);
   set('group.initial.rebalance.delay.ms', 0);
+  set('group.min.session.timeout.ms', SESSION_MS);
   set('group.consumer.min.session.timeout.ms', SESSION_MS);
   set('group.consumer.session.timeout.ms', SESSION_MS);
   set('group.consumer.min.heartbeat.interval.ms', 300);

@@ -8,7 +8,7 @@ function group() {
   return {
     history,
     assign(member: string, epoch: number) {
-      history.record(member, { kind: 'groupAssigned', epoch, partitions: [P] });
+      history.record(member, { kind: 'groupAssigned', protocol: 'consumer', epoch, partitions: [P] });
     },
     commit(member: string, epoch: number, offset: number, error = 'NONE') {
       const op = history.newOp();

@@ -8,11 +8,15 @@ export const LATE_TOPIC = 'grouped-late';
 export const GROUPED_TOPICS: readonly string[] = [GROUPED_TOPIC, LATE_TOPIC];
 /** The only client that writes to {@link GROUPED_TOPIC}. */
 export const GROUP_WRITER = 'group-writer';
-/** `group.consumer.session.timeout.ms`. */
+/** The session timeout of members of both protocols. */
 export const SESSION_MS = 2_000;
 
 /** Errors with which a commit has had no effect. After any other error it may take effect at any time. */
-const FENCED: ReadonlySet<string> = new Set(['STALE_MEMBER_EPOCH', 'UNKNOWN_MEMBER_ID']);
+const FENCED: ReadonlySet<string> = new Set([
+  'STALE_MEMBER_EPOCH',
+  'ILLEGAL_GENERATION',
+  'UNKNOWN_MEMBER_ID',
+]);
 
 /** `sentAt` and `acknowledgedAt` are positions in the history. */
 interface Commit extends RecordedOf<'groupCommit'> {
@@ -44,8 +48,17 @@ export function unreadRecords(history: History): string[] {
   return [...unread];
 }
 
+/** The protocols of the members that have joined. */
+function protocolsOf(history: History): string[] {
+  const protocols = new Set<string>();
+  for (const { protocol, epoch } of history.of('groupAssigned')) if (epoch > 0) protocols.add(protocol);
+  return [...protocols].sort();
+}
+
 /** Interesting states of consumer groups that a run has reached. */
 export function* groupStates(history: History): Generator<string> {
+  const protocols = protocolsOf(history);
+  if (protocols.length > 0) yield `a group had ${protocols.join(' and ')} members`;
   for (const { error } of history.of('groupCommitted')) {
     if (FENCED.has(error)) yield 'a commit of a former owner was refused';
   }
@@ -107,7 +120,8 @@ export const checkConsumerGroups: Checker = (history, _end, { lossAllowed, uncle
   if (lossAllowed || uncleanElections) return [];
   const findings = new Findings();
   const commits = commitsOf(history);
-  checkOwners(history, commits, findings);
+  // An empty group that changes its type begins its epochs anew.
+  if (protocolsOf(history).length === 1) checkOwners(history, commits, findings);
   checkOffsets(history, commits, findings);
   for (const record of atRest ? unreadRecords(history) : [])
     findings.add('skipped', history.events.at(-1)!.atMs, `no member of the group has read ${record}`);

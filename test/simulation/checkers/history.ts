@@ -248,6 +248,7 @@ export interface RecordsDeletedEvent {
 /** A member of a consumer group has these partitions from now on, and no others. */
 export interface GroupAssignedEvent {
   readonly kind: 'groupAssigned';
+  readonly protocol: 'classic' | 'consumer';
   readonly epoch: number;
   readonly partitions: readonly PartitionKey[];
 }

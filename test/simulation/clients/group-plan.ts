@@ -5,7 +5,7 @@ import type { GroupAdminSettings } from './sim-group-admin.ts';
 import type { GroupMemberSettings } from './sim-group-member.ts';
 import type { KeyedWriterSettings } from './sim-keyed-writer.ts';
 
-/** A topic, and the members of a consumer group (KIP-848) that divide its partitions. */
+/** A topic, and the members of a group that divide its partitions, by one protocol or by both. */
 export interface GroupPlan {
   readonly writer: KeyedWriterSettings;
   readonly admin: GroupAdminSettings;
@@ -14,11 +14,12 @@ export interface GroupPlan {
 
 /** `undefined` in most seeds. */
 export function drawConsumerGroup(random: SimRandom, options: WorldOptions): GroupPlan | undefined {
-  if (!random.chance(0.35)) return undefined;
+  if (!random.chance(0.5)) return undefined;
   const partitions = random.between(1, 3);
   const configs = [{ name: 'min.insync.replicas', value: String(options.minInsyncReplicas) }];
   const patterns = random.pick([0, 0.5, 1]);
   const assignor = random.pick(['uniform', 'range']);
+  const classics = random.pick([0, 0.5, 1]);
   return {
     writer: {
       plan: { topic: GROUPED_TOPIC, partitions, configs },
@@ -30,6 +31,7 @@ export function drawConsumerGroup(random: SimRandom, options: WorldOptions): Gro
     },
     admin: { partitionsMax: partitions + 2, replicationFactor: options.replicationFactor, thinkMs: 2_000 },
     members: Array.from({ length: random.between(2, 4) }, () => ({
+      protocol: random.chance(classics) ? 'classic' : 'consumer',
       assignor,
       hasPattern: random.chance(patterns),
       isStatic: random.chance(0.3),

@@ -1,26 +1,22 @@
 import type { Offset } from '../../../src/base/int64.ts';
-import type { Uuid } from '../../../src/base/uuid.ts';
 import { Errors, errorName } from '../../../src/protocol/errors.ts';
 import {
   OffsetCommitRequest,
   OffsetCommitResponse,
 } from '../../../src/protocol/messages/08-offset-commit.ts';
 import { OffsetFetchRequest, OffsetFetchResponse } from '../../../src/protocol/messages/09-offset-fetch.ts';
-import {
-  ConsumerGroupHeartbeatRequest,
-  ConsumerGroupHeartbeatResponse,
-} from '../../../src/protocol/messages/68-consumer-group-heartbeat.ts';
 import { GROUPED_TOPICS, SESSION_MS, unreadRecords } from '../checkers/consumer-groups.ts';
-import { type History, type PartitionKey, partitionKey } from '../checkers/history.ts';
+import type { GroupAssignedEvent, History, PartitionKey } from '../checkers/history.ts';
 import type { ClusterClient, KnownPartition } from './cluster-client.ts';
 import { committedRecords, fetchCommitted } from './committed-fetch.ts';
-import { FORGOTTEN, findCoordinator, JOIN, LEAVE } from './group-requests.ts';
+import { findCoordinator, JOIN } from './group-requests.ts';
 import { Unanswered } from './protocol-connection.ts';
 import { SimWorker, type WorkerSettings } from './sim-worker.ts';
 
 export interface GroupMemberSettings extends WorkerSettings {
+  readonly protocol: GroupAssignedEvent['protocol'];
+  /** Of the consumer protocol: its assignor, and whether it subscribes by a regular expression instead of names. */
   readonly assignor: string;
-  /** Subscribes by a regular expression instead of names. */
   readonly hasPattern: boolean;
   readonly isStatic: boolean;
   /** The chances, per piece of work, that it stands still for longer than its session, and that it ends. */
@@ -31,26 +27,24 @@ export interface GroupMemberSettings extends WorkerSettings {
   readonly meetsDamage: boolean;
 }
 
-const HEARTBEAT = { request: ConsumerGroupHeartbeatRequest, response: ConsumerGroupHeartbeatResponse };
 const OFFSET_COMMIT = { request: OffsetCommitRequest, response: OffsetCommitResponse };
 const OFFSET_FETCH = { request: OffsetFetchRequest, response: OffsetFetchResponse };
 /** The last version of both that names topics. */
 const BY_NAME = { maxVersion: 9 };
 const GROUP = 'readers';
-const LEAVE_FOR_A_WHILE = -2;
 
 /**
- * A member of a consumer group (KIP-848). It reads its partitions from their committed offsets on, and commits. It also
+ * A member of a group of consumers. It reads its partitions from their committed offsets on, and commits. It also
  * outsleeps its session and commits all the same, leaves, and ends without a word.
  */
-export class SimGroupMember extends SimWorker<GroupMemberSettings> {
+export abstract class SimGroupMember extends SimWorker<GroupMemberSettings> {
   private readonly whenWritten: Promise<void>;
-  private life = 0;
-  private epoch = JOIN;
+  protected abstract memberId: string;
+  /** The member epoch, or the generation. */
+  protected epoch = JOIN;
   /** The broker that answered the last heartbeat. */
   private coordinator: number | undefined;
   private dueMs = 0;
-  private assigned: { topicId: Uuid; partitions: number[] }[] = [];
   /** The next offset to read of each partition that the member has; `undefined` until the coordinator has told it. */
   private positions = new Map<PartitionKey, Offset | undefined>();
 
@@ -70,11 +64,19 @@ export class SimGroupMember extends SimWorker<GroupMemberSettings> {
     await super.stop();
   }
 
-  private get identity() {
-    return { groupId: GROUP, memberId: `${this.name}-${this.life}` };
+  /** Joins if need be, and calls {@link take}. Returns the time until the next heartbeat, ms; nothing after an error. */
+  protected abstract heartbeat(coordinator: number): Promise<number | undefined>;
+
+  protected abstract leave(coordinator: number): Promise<void>;
+
+  /** Forgets the member id, as a new process would. */
+  protected abstract beginLife(): void;
+
+  protected get identity() {
+    return { groupId: GROUP, memberId: this.memberId };
   }
 
-  private get partitions(): KnownPartition[] {
+  protected get partitions(): KnownPartition[] {
     return GROUPED_TOPICS.flatMap(topic => this.cluster.partitionsOf(topic));
   }
 
@@ -110,52 +112,27 @@ export class SimGroupMember extends SimWorker<GroupMemberSettings> {
   private async beat(): Promise<void> {
     const coordinator = this.coordinator ?? (await findCoordinator(this.cluster, GROUP));
     if (coordinator === undefined) return;
-    const { errorCode, memberEpoch, assignment, heartbeatIntervalMs } = await this.sendBeat(
-      coordinator,
-      this.epoch,
-    );
-    this.coordinator = errorCode === Errors.NONE ? coordinator : undefined;
-    if (errorCode === Errors.NONE) {
-      this.dueMs = this.cluster.nowMs() + heartbeatIntervalMs;
-      this.take(memberEpoch, assignment?.topicPartitions ?? this.assigned);
-    } else if (FORGOTTEN.has(errorCode)) {
-      this.take(JOIN, []);
-    }
+    const intervalMs = await this.heartbeat(coordinator);
+    this.coordinator = intervalMs === undefined ? undefined : coordinator;
+    this.dueMs = this.cluster.nowMs() + (intervalMs ?? 0);
   }
 
-  private sendBeat(coordinator: number, memberEpoch: number) {
-    const { hasPattern, isStatic, assignor } = this.settings;
-    return this.cluster.ask(coordinator, HEARTBEAT, () => ({
-      ...this.identity,
-      memberEpoch,
-      instanceId: isStatic ? this.name : null,
-      rebalanceTimeoutMs: 2 * SESSION_MS,
-      subscribedTopicNames: hasPattern ? [] : [...GROUPED_TOPICS],
-      subscribedTopicRegex: hasPattern ? 'grouped.*' : null,
-      serverAssignor: assignor,
-      topicPartitions: this.assigned,
-    }));
-  }
-
-  private take(epoch: number, assigned: SimGroupMember['assigned']): void {
-    const partitions = assigned.flatMap(each =>
-      each.partitions.map(index => partitionKey(each.topicId, index)),
-    );
+  /** The member has these partitions from now on, and no others. */
+  protected take(epoch: number, partitions: readonly PartitionKey[]): void {
     this.epoch = epoch;
-    this.assigned = assigned;
     this.positions = new Map(partitions.map(key => [key, this.positions.get(key)]));
-    this.history.record(this.name, { kind: 'groupAssigned', epoch, partitions });
+    const { protocol } = this.settings;
+    this.history.record(this.name, { kind: 'groupAssigned', protocol, epoch, partitions });
   }
 
   /** Leaves or is killed, and comes back under another member id. */
   private async restart(): Promise<void> {
-    const { coordinator, settings } = this;
+    const { coordinator } = this;
     this.take(JOIN, []);
     try {
-      if (coordinator !== undefined && this.cluster.random.chance(0.7))
-        await this.sendBeat(coordinator, settings.isStatic ? LEAVE_FOR_A_WHILE : LEAVE);
+      if (coordinator !== undefined && this.cluster.random.chance(0.7)) await this.leave(coordinator);
     } finally {
-      this.life++;
+      this.beginLife();
       this.coordinator = undefined;
     }
   }
@@ -180,8 +157,9 @@ export class SimGroupMember extends SimWorker<GroupMemberSettings> {
   ): Promise<Offset | undefined> {
     const asked = this.history.events.length;
     const group = {
-      ...this.identity,
-      memberEpoch: this.epoch,
+      ...(this.settings.protocol === 'classic'
+        ? { groupId: GROUP }
+        : { ...this.identity, memberEpoch: this.epoch }),
       topics: [{ name: topic, partitionIndexes: [index] }],
     };
     const { groups } = await this.cluster.ask(

@@ -21,9 +21,10 @@ import { drawConsumerGroup, type GroupPlan } from './group-plan.ts';
 import { drawShareGroup, type SharePlan } from './share-plan.ts';
 import { type AdminSettings, SimAdmin } from './sim-admin.ts';
 import { SimConsumer } from './sim-consumer.ts';
+import { SimClassicMember } from './sim-classic-member.ts';
+import { SimConsumerMember } from './sim-consumer-member.ts';
 import { SimFeatureAdmin } from './sim-feature-admin.ts';
 import { SimGroupAdmin } from './sim-group-admin.ts';
-import { SimGroupMember } from './sim-group-member.ts';
 import { drawKeyedWriter, SimKeyedWriter } from './sim-keyed-writer.ts';
 import { drawLogAdmin, SimLogAdmin } from './sim-log-admin.ts';
 import { SimOperator } from './sim-operator.ts';
@@ -157,10 +158,10 @@ function groupClients(
 ): SimClient[] {
   const client = (name: string): ClusterClient => makeClient(name, GROUPED_TOPICS);
   const writing = new Awaited(new SimKeyedWriter(client(GROUP_WRITER), writer, history));
-  const readers = members.map(
-    (settings, index) =>
-      new SimGroupMember(client(`member-${index + 1}`), settings, history, writing.whenStopped),
-  );
+  const readers = members.map((settings, index) => {
+    const Member = settings.protocol === 'classic' ? SimClassicMember : SimConsumerMember;
+    return new Member(client(`member-${index + 1}`), settings, history, writing.whenStopped);
+  });
   return [writing, new SimGroupAdmin(client('group-admin'), admin, history), ...readers];
 }
 

@@ -1,4 +1,5 @@
 import { add64 } from '../../../src/base/int64.ts';
+import { ClassicGroup } from '../../../src/coordinator/group/classic-group.ts';
 import { ConsumerGroup } from '../../../src/coordinator/group/consumer/consumer-group.ts';
 import { OffsetManager } from '../../../src/coordinator/group/offset-manager.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';
@@ -28,6 +29,12 @@ export const groupMutants: readonly Mutant[] = [
     description: 'Commits of members that have expired are taken.',
     caughtBy: ['G2'],
     apply: () => patch(OffsetManager, 'validateMemberCommit', () => () => {}),
+  },
+  {
+    name: 'classic-takes-stale-commits',
+    description: 'A classic group takes commits of earlier generations.',
+    caughtBy: ['G2'],
+    apply: () => patch(ClassicGroup, 'validateOffsetCommit', () => () => {}),
   },
   {
     name: 'group-commits-not-stored',
