@@ -37,7 +37,10 @@ class TlsServer {
   secure(socket: TcpSocket): Promise<tls.TLSSocket> {
     const key = keyOf(socket);
     return new Promise((resolve, reject) => {
+      // If TLS closed the connection, `tlsClientError` with the reason comes first.
+      const onClose = (): unknown => setImmediate(() => handshake.reject(new ClosedByPeerError()));
       const end = (): void => {
+        socket.off('close', onClose);
         // A later connection may have the same address and port.
         if (this.handshakes.get(key) === handshake) this.handshakes.delete(key);
       };
@@ -52,9 +55,7 @@ class TlsServer {
         },
       };
       this.handshakes.set(key, handshake);
-      // If TLS closed the connection, `tlsClientError` with the reason comes first.
-      const closed = (): void => handshake.reject(new ClosedByPeerError());
-      socket.once('close', () => setImmediate(closed));
+      socket.once('close', onClose);
       this.server.emit('connection', socket);
     });
   }
@@ -128,6 +129,8 @@ export class NodeTls {
   private readonly contexts = new WeakMap<TlsSettings, tls.SecureContext>();
   /** Handshakes that clients have begun, in the order of their first messages. */
   private readonly begun: (() => void)[] = [];
+  /** A handshake has its turn, or the pause after it is not over. */
+  private isPacing = false;
 
   /** Throws an error that says why the settings cannot be used. */
   check(settings: TlsSettings): void {
@@ -185,15 +188,19 @@ export class NodeTls {
           if (socket.destroyed) onClose();
           else resolve();
         });
-        if (this.begun.length === 1) setImmediate(() => this.next());
+        if (this.isPacing) return;
+        this.isPacing = true;
+        setImmediate(() => this.next());
       });
     });
   }
 
   private next(): void {
+    const answer = this.begun.shift();
+    this.isPacing = answer !== undefined;
+    if (answer === undefined) return;
     const startedAt = performance.now();
-    this.begun.shift()?.();
-    if (this.begun.length === 0) return;
+    answer();
     setImmediate(() => setTimeout(() => this.next(), performance.now() - startedAt));
   }
 }

@@ -29,19 +29,24 @@ export class HandlerTable<Services> {
   }
 }
 
+/** By API key. Other versions come in another map. */
+type ControllerVersions = ReadonlyMap<number, VersionRange> | undefined;
+
 /**
  * What a broker says it serves: its own APIs, and of those that it passes on the versions that the active controller
  * serves too, which may be another version of this program or Apache Kafka. All of its table while it does not know.
  */
 export class AdvertisedApis {
   private readonly table: { all(): Iterable<ServedApi> };
-  private readonly controllerVersions: () => ReadonlyMap<number, VersionRange> | undefined;
+  private readonly controllerVersions: () => ControllerVersions;
   private readonly unwanted: ReadonlySet<number>;
+  /** Every new connection asks for the list. */
+  private last: { readonly versions: ControllerVersions; readonly apis: readonly ServedApi[] } | undefined;
 
   /** `unwanted` are the keys of APIs that are served, and that nobody needs as this broker is configured. */
   constructor(
     table: { all(): Iterable<ServedApi> },
-    controllerVersions: () => ReadonlyMap<number, VersionRange> | undefined,
+    controllerVersions: () => ControllerVersions,
     unwanted: ReadonlySet<number> = new Set(),
   ) {
     this.table = table;
@@ -49,8 +54,15 @@ export class AdvertisedApis {
     this.unwanted = unwanted;
   }
 
-  *all(): Iterable<ServedApi> {
+  all(): Iterable<ServedApi> {
     const versions = this.controllerVersions();
+    if (this.last === undefined || this.last.versions !== versions) {
+      this.last = { versions, apis: [...this.inCommonWith(versions)] };
+    }
+    return this.last.apis;
+  }
+
+  private *inCommonWith(versions: ControllerVersions): Iterable<ServedApi> {
     for (const api of this.table.all()) {
       if (this.unwanted.has(api.apiKey)) continue;
       if (versions === undefined || !api.forwarded) {

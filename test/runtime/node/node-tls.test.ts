@@ -1,7 +1,10 @@
 import * as net from 'node:net';
 import * as tls from 'node:tls';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { afterEach, describe, expect, test } from 'vitest';
 import { NodeNetwork } from '../../../src/runtime/node/node-network.ts';
+import { ClosedByPeerError } from '../../../src/runtime/closed-by-peer.ts';
 import type { ServerSocket, Socket, TlsPeer, TlsSettings } from '../../../src/runtime/runtime.ts';
 import { CertificateAuthority } from '../../support/certificate-authority.ts';
 
@@ -99,6 +102,30 @@ describe('a listener with TLS', () => {
     opened.push(from);
     const { socket } = await next();
     expect(String(await received(socket, 5))).toBe('early');
+  });
+
+  test('keeps nothing of a handshake that the client breaks off', async () => {
+    const same = settings();
+    const options = { host: '127.0.0.1', port: 0, backlog: 5, tls: () => same };
+    const reasons: WeakRef<Error>[] = [];
+    const server = await network.listen(options, socket => {
+      socket.handshake!().catch(error => {
+        if (error instanceof ClosedByPeerError) reasons.push(new WeakRef(error));
+      });
+    });
+    servers.push(server);
+    // The first bytes of a ClientHello.
+    const from = net.connect(server.port, '127.0.0.1', () => from.write(Buffer.from('1603010200', 'hex')));
+    setTimeout(() => from.destroy(), 200);
+    await expect.poll(() => reasons.length, { timeout: 10_000 }).toBe(1);
+    setFlagsFromString('--expose-gc');
+    const collect = runInNewContext('gc') as () => void;
+    // Whoever keeps the handshake keeps its promise, and with it the reason.
+    const isKept = (): boolean => {
+      collect();
+      return reasons[0]!.deref() !== undefined;
+    };
+    await expect.poll(isKept, { timeout: 10_000 }).toBe(false);
   });
 
   test('tells the certificate that a client shows', async () => {
