@@ -10,7 +10,8 @@ fi
 # Operations on files, each directory its share, and DNS: four threads would be few where several disks are slow.
 export UV_THREADPOOL_SIZE="${UV_THREADPOOL_SIZE:-16}"
 # Records are garbage as soon as they have passed: a heap that starts larger is collected less often.
-set -- node --initial-old-space-size=128 "$bin/odradek.mjs" server start "$@"
+# A small young generation saves up to 100 MB of memory.
+set -- node --initial-old-space-size=128 --max-semi-space-size=4 "$bin/odradek.mjs" server start "$@"
 [ -n "$daemon" ] || exec "$@"
 node "$bin/ensure-built.mjs" || exit 1
 logs="${LOG_DIR:-$bin/../data/logs}"

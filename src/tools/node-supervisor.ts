@@ -7,6 +7,8 @@ import { hasColors, type ToolContext } from './tool-context.ts';
 const POOL_THREADS = 16;
 /** In MB, as `kafka-server-start.sh` has it: a heap that starts larger is collected less often. */
 const HEAP_START = 128;
+/** In MB, as in that script too: a small young generation saves memory. */
+const SEMI_SPACE = 4;
 
 /** A node that runs as a process of its own. */
 export interface SupervisedNode {
@@ -140,6 +142,7 @@ function startProcess(
   const format = context.terminal ? 'text' : 'json';
   const args = [
     `--initial-old-space-size=${Math.ceil(HEAP_START / sharers)}`,
+    `--max-semi-space-size=${SEMI_SPACE}`,
     ...[program, 'server', 'start', path, '--log-format', format],
     ...overrides.flatMap(each => ['--override', each]),
   ];
