@@ -145,3 +145,15 @@ test('a member that outsleeps its session comes back, and commits outlive a kill
     () => 'not all records are read',
   );
 });
+
+test('members with franz-go hand over the tasks of a streams group', async () => {
+  await createTopic(target.broker.bootstrap, 'tasks', 4);
+  const first = await members.go('streams', 'application', 'first', 'tasks');
+  await members.settled('tasks', 4, ['first']);
+  await members.go('streams', 'application', 'second', 'tasks');
+  await members.settled('tasks', 4, ['first', 'second']);
+  expect(members.owners('tasks').get('second')).toHaveLength(2);
+  first.child.stdin?.end();
+  await members.settled('tasks', 4, ['second']);
+  expect((await first.result).exitCode).toBe(0);
+});

@@ -37,7 +37,7 @@ export class GroupMembers {
 
   /** As {@link python}, with franz-go. */
   async go(
-    protocol: 'classic' | 'consumer',
+    protocol: 'classic' | 'consumer' | 'streams',
     group: string,
     name: string,
     topic: string,

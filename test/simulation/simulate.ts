@@ -29,6 +29,8 @@ const WANTED = [
   'the active controller changed',
   'an ISR shrank to one',
   'a follower truncated',
+  'a group had classic members',
+  'a group had classic and consumer members',
   'a snapshot of the metadata was fetched',
   'died between two operations of the disk',
   'died in recovery',

@@ -1,5 +1,5 @@
-// A member of a group, with the newest franz-go. It prints what the Java programs `members` (for the types classic and
-// consumer) and `share` print, and leaves when standard input ends.
+// A member of a group, with the newest franz-go. It prints what the Java programs `members` (for the types classic,
+// consumer and streams) and `share` print, and leaves when standard input ends.
 //
 // Arguments: bootstrap type group name topic
 package main
@@ -100,9 +100,12 @@ func main() {
 		_, _ = io.Copy(io.Discard, os.Stdin)
 		stop()
 	}()
-	if kind == "share" {
+	switch kind {
+	case "share":
 		share(running)
-	} else {
+	case "streams":
+		streams(running)
+	default:
 		consume(running)
 	}
 	say("closed")
