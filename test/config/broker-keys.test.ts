@@ -9,24 +9,7 @@ import {
 import { parseConfigValue } from '../../src/config/config-value.ts';
 import type { KeyDefinition } from '../../src/config/key-definition.ts';
 import { TOPIC_KEYS } from '../../src/config/topic-keys.ts';
-
-/** Keys that Apache Kafka does not have. */
-const OWN_KEYS = [
-  'alter.config.policy',
-  'broker.crash.detection.enable',
-  'create.topic.policy',
-  'group.streams.num.warmup.replicas',
-  'group.streams.max.warmup.replicas',
-  'group.streams.acceptable.recovery.lag',
-  'log.dirs.min.free.bytes',
-  'log.durability',
-  'metrics.listener',
-  'bootstrap.listeners',
-  'batch.decompressed.max.bytes',
-];
-
-/** Keys of Apache Kafka's authorizer, which its broker does not know itself. */
-const AUTHORIZER_KEYS = ['allow.everyone.if.no.acl.found', 'super.users'];
+import { AUTHORIZER_KEYS, OWN_KEYS } from '../support/own-keys.ts';
 
 /** Rows of a table printed from the definitions of Apache Kafka 4.4.0. */
 function reference(name: string): Map<string, string[]> {

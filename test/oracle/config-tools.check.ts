@@ -2,6 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { KafkaToolDriver } from '../clients/kafka-tool-driver.ts';
 import { type StartedTarget, startTarget, targetName } from '../support/broker-target.ts';
 import { untilPublishedAt } from './published.ts';
+import { AUTHORIZER_KEYS, OWN_GROUP_KEYS, OWN_KEYS } from '../support/own-keys.ts';
 
 /*
  * kafka-configs of Apache Kafka 4.4 for every type of entity, against a broker of ours and one of Apache Kafka: each
@@ -38,8 +39,7 @@ afterAll(async () => {
 });
 
 /** Keys that only we show: our own, and those that Apache Kafka leaves to its authorizer. */
-const OWN_KEYS =
-  /^ {2}(allow\.everyone\.if\.no\.acl\.found|alter\.config\.policy|batch\.decompressed\.max\.bytes|bootstrap\.listeners|broker\.crash\.detection\.enable|create\.topic\.policy|(group\.)?streams\.(\w+\.warmup\.replicas|acceptable\.recovery\.lag)|log\.dirs\.min\.free\.bytes|log\.durability|metrics\.listener|share\.key\.order\.enable|super\.users)=/;
+const ONLY_OURS = [...OWN_KEYS, ...OWN_GROUP_KEYS, ...AUTHORIZER_KEYS];
 /** What two brokers cannot have in common: ports and directories. */
 const OWN_VALUES = /^ {2}(advertised\.listeners|controller\.quorum\.\w+|listeners|log\.dirs)=/;
 
@@ -48,7 +48,7 @@ function normalised(exitCode: number, stdout: string, stderr: string): string {
   const lines = stdout
     .split('\n')
     .filter(line => line.trim() !== '' && !/^\s*at |^Error while executing|^Caused by/.test(line))
-    .filter(line => !OWN_KEYS.test(line) && !OWN_VALUES.test(line));
+    .filter(line => !ONLY_OURS.some(key => line.startsWith(`  ${key}=`)) && !OWN_VALUES.test(line));
   const error =
     /org\.apache\.kafka\.common\.errors\.\w+|\w*(IllegalArgument|InvalidConfiguration)Exception/.exec(
       `${stdout}\n${stderr}`,

@@ -18,6 +18,14 @@ export const OPERATION_KEYS: readonly KeyDefinition[] = [
     'A class that decides the quotas of clients.',
     JAVA_CLASS,
   ),
+  int(
+    'quota.divisor',
+    1,
+    'LOW',
+    'The number of brokers that share the quotas of a client: this node divides producer_byte_rate, ' +
+      'consumer_byte_rate and request_percentage by it. odradek host start --divide-quotas sets it.',
+    { check: atLeast(1) },
+  ),
   int('quota.window.num', 11, 'LOW', 'Samples kept for quotas of clients.', {
     check: atLeast(1),
   }),

@@ -19,6 +19,8 @@ export interface ClientQuotaOptions {
   readonly window: RateWindow;
   /** The longest throttle time, in ms. */
   readonly throttleMaxMs: number;
+  /** The number of brokers that share each quota. Default: 1. */
+  readonly divisor?: number;
   /** Creates the meter for one limit. Default: a rate over `window`. */
   readonly meter?: () => QuotaMeter;
 }
@@ -71,7 +73,7 @@ export class ClientQuotaManager {
 
   /** Sets the quota of `entity`; null removes it. */
   update(entity: ClientQuotaEntity, bound: number | null): void {
-    this.limits.set(entity, bound);
+    this.limits.set(entity, bound === null ? null : bound / (this.options.divisor ?? 1));
     this.changes++;
   }
 

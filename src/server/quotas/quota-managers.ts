@@ -31,8 +31,9 @@ export class QuotaManagers implements MetadataPublisher {
       sampleMs: config.int('quota.window.size.seconds') * 1_000,
     };
     this.connections = new ConnectionRates(clock, limited, window, connections);
+    const divisor = config.int('quota.divisor');
     const managerOf = (quota: ClientQuotaKey, throttleMaxMs: number): ClientQuotaManager =>
-      new ClientQuotaManager(clock, limited, { quota, window, throttleMaxMs });
+      new ClientQuotaManager(clock, limited, { quota, window, throttleMaxMs, divisor });
     this.produce = managerOf(ClientQuotaKey.PRODUCER_BYTE_RATE, THROTTLE_MS_MAX);
     this.fetch = managerOf(ClientQuotaKey.CONSUMER_BYTE_RATE, THROTTLE_MS_MAX);
     const requestTime = managerOf(ClientQuotaKey.REQUEST_PERCENTAGE, window.sampleMs);

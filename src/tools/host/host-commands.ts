@@ -44,6 +44,11 @@ const start = command({
       default: false,
       describe: 'Move partitions to brokers that are new, or off those that are no longer wanted',
     },
+    'divide-quotas': {
+      type: 'boolean',
+      default: false,
+      describe: 'Quotas of clients hold for the whole machine: each broker allows an equal part',
+    },
     ...MOVE_OPTIONS,
   },
   async run(context, args) {
@@ -52,7 +57,7 @@ const start = command({
       throw new ToolError('--brokers: it must be auto, or a whole number from 1 to 1000');
     checkTimeout(args);
     checkLimits(args);
-    const nodes = nodesOf(context, args.config, count);
+    const nodes = nodesOf(context, args.config, count, args.divideQuotas ? [`quota.divisor=${count}`] : []);
     if (count > 1) refuseRootsOfDisks(context, nodes[0]!.config);
     formatNodes(context, nodes);
     context.print(
@@ -61,6 +66,7 @@ const start = command({
     for (const { key, total, share } of sharesOf(loadConfig(context, args.config).config, count)) {
       context.print(`Each broker gets its part of ${key}=${total}: ${share}`);
     }
+    if (args.divideQuotas) context.print(`Each broker allows 1/${count} of the quotas of a client`);
     const surplus = formattedNodes(context, args.config).slice(count);
     const supervisor = new NodeSupervisor(context, nodes, { restartsAll: true, sharers: count });
     if (args.resize) {
@@ -116,14 +122,19 @@ function bootstrapServers(nodes: readonly SupervisedNode[]): string {
   return shared.length > 0 ? shared.join() : addressesOf(nodes);
 }
 
-function nodesOf(context: ToolContext, path: string, count: number): SupervisedNode[] {
+/** `common` are overrides for all of them. */
+function nodesOf(
+  context: ToolContext,
+  path: string,
+  count: number,
+  common: readonly string[] = [],
+): SupervisedNode[] {
   const { config } = loadConfig(context, path);
   try {
-    return planHost(config, count).map(overrides => ({
-      path,
-      overrides,
-      config: loadConfig(context, path, overrides).config,
-    }));
+    return planHost(config, count).map(own => {
+      const overrides = [...own, ...common];
+      return { path, overrides, config: loadConfig(context, path, overrides).config };
+    });
   } catch (error) {
     throw error instanceof HostPlanError ? new ToolError(`${path}: ${error.message}`) : error;
   }

@@ -12,6 +12,7 @@ import {
 } from '../../../src/protocol/messages/44-incremental-alter-configs.ts';
 import { untilPublished } from '../published.ts';
 import type { DifferentialCase, Session } from '../session.ts';
+import { OWN_GROUP_KEYS } from '../../support/own-keys.ts';
 
 const TOPIC = 2;
 const BROKER = 4;
@@ -22,12 +23,6 @@ const SET = 0;
 const DELETE = 1;
 const APPEND = 2;
 const SUBTRACT = 3;
-/** Keys of groups that only we have. */
-const OWN_GROUP_KEYS = [
-  'share.key.order.enable',
-  'streams.num.warmup.replicas',
-  'streams.acceptable.recovery.lag',
-];
 const DESCRIBE_VERSION = 4;
 
 type Resource = readonly [type: number, name: string];

@@ -70,7 +70,7 @@ describe.runIf(existsSync(PROGRAM))('odradek host', { timeout: 120_000 }, () => 
       'log.dirs=data/node-1',
     ];
     writeFileSync(join(root, 'server.properties'), lines.join('\n'));
-    start('3');
+    start('3', '--divide-quotas');
     await until(() => [1, 2, 3].every(id => starts(id).length === 1));
   }, 100_000);
 
@@ -119,6 +119,23 @@ describe.runIf(existsSync(PROGRAM))('odradek host', { timeout: 120_000 }, () => 
     expect(output).toContain(`Starting 3 brokers; clients: ${shared}`);
     expect(output).toContain('Each broker gets its part of max.connections=3000: 1000');
     await odradek('produce', 'spread', 'a', 'b', 'c', 'd', 'e', 'f', '-b', shared);
+  });
+
+  test('holds a client to a third of its quota at each broker', async () => {
+    await odradek('quota', 'set', 'producer_byte_rate=30000', '--client', 'greedy', '-b', bootstrap);
+    await odradek('topic', 'create', 'limited', '-p', '1', '-r', '1', '-b', bootstrap);
+    const producer = new Kafka({
+      clientId: 'greedy',
+      brokers: [bootstrap],
+      logLevel: logLevel.NOTHING,
+    }).producer();
+    await producer.connect();
+    const heldBack = () => /^.*a client is held back by its quota.*\n/m.exec(output)?.[0];
+    while (heldBack() === undefined)
+      await producer.send({ topic: 'limited', messages: [{ value: 'x'.repeat(5_000) }] });
+    await producer.disconnect();
+    expect(heldBack()).toContain('"bound":10000,');
+    await odradek('topic', 'delete', 'limited', '-b', bootstrap);
   });
 
   test('restarts the brokers one after the other, and keeps what they have', async () => {

@@ -1,0 +1,25 @@
+/** Keys that Apache Kafka does not have. */
+export const OWN_KEYS = [
+  'alter.config.policy',
+  'broker.crash.detection.enable',
+  'create.topic.policy',
+  'group.streams.num.warmup.replicas',
+  'group.streams.max.warmup.replicas',
+  'group.streams.acceptable.recovery.lag',
+  'log.dirs.min.free.bytes',
+  'log.durability',
+  'metrics.listener',
+  'quota.divisor',
+  'bootstrap.listeners',
+  'batch.decompressed.max.bytes',
+];
+
+/** Keys of Apache Kafka's authorizer, which its broker does not know itself. */
+export const AUTHORIZER_KEYS = ['allow.everyone.if.no.acl.found', 'super.users'];
+
+/** Keys of groups that only we have. */
+export const OWN_GROUP_KEYS = [
+  'share.key.order.enable',
+  'streams.num.warmup.replicas',
+  'streams.acceptable.recovery.lag',
+];
