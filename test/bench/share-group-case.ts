@@ -53,11 +53,14 @@ export const shareGroup: BenchCase = {
     });
     const topicId = topics[0]!.topicId;
     admin.close();
-    const delivered = new Delivered(requests * RAW.recordsPerRequest);
+    const records = requests * RAW.recordsPerRequest;
+    // The warm-up of a fast broker must leave records to measure with.
+    const delivered = new Delivered(records / 3);
     const members = await Promise.all(
       Array.from({ length: MEMBERS }, () => ShareMember.join(port, topicId, delivered)),
     );
     await runAll(members, scale.warmUpSeconds);
+    delivered.wanted = records;
     const before = delivered.acknowledged;
     const cpuBefore = broker.cpuSeconds();
     const seconds = await runAll(members, scale.seconds);
@@ -93,16 +96,17 @@ async function runAll(members: readonly ShareMember[], seconds: number): Promise
 /** Which records have been with a member: none may be with two. */
 class Delivered {
   acknowledged = 0;
-  private readonly total: number;
+  /** With so many records the members stop. */
+  wanted: number;
   private readonly seen = new Map<number, Uint8Array>();
   private acquired = 0;
 
-  constructor(total: number) {
-    this.total = total;
+  constructor(wanted: number) {
+    this.wanted = wanted;
   }
 
   get isAll(): boolean {
-    return this.acquired >= this.total;
+    return this.acquired >= this.wanted;
   }
 
   acquire(partition: number, first: number, last: number): void {
