@@ -7,6 +7,7 @@ import {
   type SendOptions,
 } from '../../client/network-client.ts';
 import type { SaslLogin } from '../../client/sasl-login.ts';
+import { ApiKeys } from '../../protocol/api-keys.ts';
 import { Errors, errorName, KafkaError } from '../../protocol/errors.ts';
 import { MetadataRequest, MetadataResponse } from '../../protocol/messages/03-metadata.ts';
 import type { Infer, Input, Message } from '../../protocol/schema.ts';
@@ -56,6 +57,25 @@ const RETRIABLE: ReadonlySet<number> = new Set([
   Errors.NOT_LEADER_OR_FOLLOWER,
 ]);
 
+/** APIs that write to the metadata log. */
+const CHANGING_METADATA: ReadonlySet<number | undefined> = new Set([
+  ApiKeys.CREATE_TOPICS,
+  ApiKeys.DELETE_TOPICS,
+  ApiKeys.CREATE_PARTITIONS,
+  ApiKeys.CREATE_ACLS,
+  ApiKeys.DELETE_ACLS,
+  ApiKeys.INCREMENTAL_ALTER_CONFIGS,
+  ApiKeys.ALTER_CLIENT_QUOTAS,
+  ApiKeys.ALTER_USER_SCRAM_CREDENTIALS,
+  ApiKeys.CREATE_DELEGATION_TOKEN,
+  ApiKeys.RENEW_DELEGATION_TOKEN,
+  ApiKeys.EXPIRE_DELEGATION_TOKEN,
+  ApiKeys.ELECT_LEADERS,
+  ApiKeys.ALTER_PARTITION_REASSIGNMENTS,
+  ApiKeys.UPDATE_FEATURES,
+  ApiKeys.UNREGISTER_BROKER,
+]);
+
 /**
  * Asks the brokers of a cluster; every tool does so through this class. Rejects with `KafkaError`, whose message says
  * what was asked for.
@@ -64,6 +84,8 @@ export class ClusterClient {
   readonly runtime: Runtime;
   /** The addresses are those of controllers, which answer fewer requests than brokers. */
   readonly asksControllers: boolean;
+  /** A request that writes to the metadata log has been answered. */
+  hasChangedMetadata = false;
   private readonly client: NetworkClient;
   /** The one that answered last comes first. */
   private addresses: HostAndPort[];
@@ -153,6 +175,7 @@ export class ClusterClient {
         ...options,
       });
       this.hasAnswered = true;
+      this.hasChangedMetadata ||= CHANGING_METADATA.has(api.request.apiKey);
       return answer;
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;

@@ -20,7 +20,7 @@ export interface FeatureDescription {
 }
 
 export interface FeaturesDescription {
-  /** When the levels last changed, as an offset of the metadata log; -1 if that is not known. */
+  /** The last offset of the metadata log that the node has applied; -1 if that is not known. */
   readonly epoch: number | bigint;
   /** By name. */
   readonly features: readonly FeatureDescription[];

@@ -2,6 +2,7 @@ import { silentLogger } from '../../base/logger.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import { type ToolContext, ToolError } from '../tool-context.ts';
 import { AdminClient } from './admin-client.ts';
+import { awaitChangeSpread } from './change-spread.ts';
 import { PlanError } from './reassignment-planner.ts';
 import { type AdminArguments, clusterAddress, toolErrorOf } from './with-cluster.ts';
 
@@ -17,6 +18,7 @@ export async function withAdmin(
   const admin = new AdminClient(context.runtime, silentLogger, bootstrap, security);
   try {
     await run(admin);
+    await awaitChangeSpread(admin);
   } catch (error) {
     if (error instanceof PlanError) throw new ToolError(error.message);
     throw error instanceof KafkaError ? toolErrorOf(error) : error;

@@ -58,7 +58,10 @@ export async function clusterAddress(
   return { bootstrap, security: connectionSecurity(context, commandConfig ?? 'the properties', all) };
 }
 
-/** Runs `run` with a client of a cluster, and closes the client. Rejects with `KafkaError` if the cluster refuses. */
+/**
+ * Runs `run` with a client of a cluster, waits until the brokers know what it has changed, and closes the client. Rejects
+ * with `KafkaError` if the cluster refuses.
+ */
 export async function withClient<T>(
   context: ToolContext,
   args: AdminArguments,
@@ -70,7 +73,10 @@ export async function withClient<T>(
   try {
     // Only one of the controllers does most things: which one is found by asking all of them.
     if (asksControllers) await (await import('./cluster-nodes.ts')).describeCluster(client);
-    return await run(client);
+    const result = await run(client);
+    // Commands that only read do not load it.
+    if (client.hasChangedMetadata) await (await import('./change-spread.ts')).awaitChangeSpread(client);
+    return result;
   } finally {
     client.close();
   }

@@ -1,4 +1,5 @@
 import type { RecordHeader } from '../../record/record.ts';
+import { awaitChangeSpread } from '../admin/change-spread.ts';
 import type { ClusterClient } from '../admin/cluster-client.ts';
 import { createTopics, listTopics } from '../admin/topics.ts';
 import { withClient } from '../admin/with-cluster.ts';
@@ -121,4 +122,5 @@ async function createIfMissing(context: ToolContext, client: ClusterClient, topi
     `Topic "${topic}" does not exist. Will create topic with 1 partition(s) and replication factor = 1`,
   );
   await createTopics(client, [{ name: topic, partitions: 1, replicationFactor: 1 }]);
+  await awaitChangeSpread(client);
 }
