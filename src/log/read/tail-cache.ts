@@ -7,6 +7,9 @@ import type { LogSegment } from '../segment/log-segment.ts';
  */
 const COPY_IF_PINNED_TIMES = 8;
 
+/** A log is not cached after more appends than this without a read, if some of them have left the cache unread. */
+const UNREAD_APPENDS_MAX = 64;
+
 /** Consecutive batches that were appended together. */
 export interface TailEntry {
   readonly baseOffset: Offset;
@@ -104,7 +107,10 @@ function isOfPool(records: Buffer): boolean {
   return records.buffer.byteLength === Buffer.poolSize && records.length < Buffer.poolSize / 2;
 }
 
-/** The cached end of one log: consecutive entries in the order of offsets. */
+/**
+ * The cached end of one log: consecutive entries in the order of offsets. A log that nobody follows is left out until
+ * it is read again: its records would only push those of other logs out of the cache.
+ */
 export class TailCacheOfLog {
   private readonly cache: TailCache;
   private readonly maxBytes: number;
@@ -112,6 +118,8 @@ export class TailCacheOfLog {
   private entries: (TailEntry | undefined)[] = [];
   private head = 0;
   private bytes = 0;
+  /** The number of appends since the last read. */
+  private unread = 0;
 
   constructor(cache: TailCache, maxBytes: number) {
     this.cache = cache;
@@ -119,6 +127,11 @@ export class TailCacheOfLog {
   }
 
   add(baseOffset: Offset, nextOffset: Offset, segment: LogSegment, position: number, records: Buffer): void {
+    if (this.unread > UNREAD_APPENDS_MAX && this.unread > this.entries.length - this.head) {
+      this.clear();
+      return;
+    }
+    this.unread++;
     const entry: TailEntry = {
       baseOffset,
       nextOffset,
@@ -139,6 +152,7 @@ export class TailCacheOfLog {
    * Returns the slot of the entry that contains `offset`, or of the next one; -1 if the cache starts above `offset`.
    */
   find(offset: Offset): number {
+    this.unread = 0;
     const { entries } = this;
     let low = this.head;
     if (low >= entries.length || entries[low]!.baseOffset > offset) return -1;

@@ -64,10 +64,31 @@ describe('TailCache', () => {
     const segments = Array.from({ length: 100 }, (_, offset) => {
       const each = { baseOffset: offset } as LogSegment;
       log.add(offset, offset + 1, each, 0, Buffer.allocUnsafeSlow(1_500));
+      log.find(offset);
       return each;
     });
     expect(keptBy(log, new Set(segments))).toEqual(segments.slice(-2));
     expect(keptBy(cache, new Set(segments))).toEqual(segments.slice(-2));
+  });
+
+  it('leaves out a log that nobody reads, until it is read again', () => {
+    const cache = new TailCache(BUDGET_BYTES, BUDGET_BYTES);
+    const unread = cache.forLog();
+    const followed = cache.forLog();
+    const add = (offset: number) => unread.add(offset, offset + 1, segment, 0, Buffer.allocUnsafeSlow(1_500));
+    for (let offset = 0; offset < 100; offset++) add(offset);
+    expect(cache.bytes).toBe(0);
+    followed.add(7, 8, segment, 0, Buffer.allocUnsafeSlow(100));
+    for (let offset = 100; offset < 200; offset++) add(offset);
+    expect(followed.find(7)).toBe(0);
+    expect(unread.find(199)).toBe(-1);
+    add(200);
+    expect([unread.find(199), unread.at(unread.find(200))?.baseOffset]).toEqual([-1, 200]);
+  });
+
+  it('keeps many unread appends as long as all of them fit', () => {
+    const small = Array.from({ length: 200 }, () => Buffer.allocUnsafeSlow(10));
+    expect(left(small)).toEqual({ first: 0, bytes: 2_000 });
   });
 
   it('keeps nothing of what a busy log has dropped while a log with older records is idle', () => {
@@ -79,6 +100,7 @@ describe('TailCache', () => {
     const segments = Array.from({ length: 100 }, (_, offset) => {
       const each = { baseOffset: offset } as LogSegment;
       busy.add(offset, offset + 1, each, 0, Buffer.allocUnsafeSlow(1_500));
+      busy.find(offset);
       return each;
     });
     expect(cache.bytes).toBe(3_100);
