@@ -11,6 +11,7 @@ import type {
 } from '../runtime.ts';
 import { NodeSocket } from './node-socket.ts';
 import type { NodeTls } from './node-tls.ts';
+import { receiveDecrypted } from './receive-decrypted.ts';
 
 /** One read takes up to this much. */
 const RECEIVE_BUFFER_BYTES = 256 * 1024;
@@ -45,7 +46,7 @@ export class NodeNetwork implements Network {
       return this.open(options, socket => onConnection(takeOver(socket, this.receiveBuffer)));
     }
     const tls = await this.loadTls();
-    return this.open(options, socket => onConnection(tls.accept(socket, settings)));
+    return this.open(options, socket => onConnection(tls.accept(socket, this.receiveBuffer, settings)));
   }
 
   private open(options: ListenOptions, onAccepted: (socket: net.Socket) => void): Promise<ServerSocket> {
@@ -98,7 +99,7 @@ export class NodeNetwork implements Network {
     const socket = (await this.loadTls()).connect(options);
     return whenReady(socket, 'secureConnect', options, () => {
       const connected = new NodeSocket(socket);
-      socket.on('data', chunk => connected.receive(chunk));
+      receiveDecrypted(socket, this.receiveBuffer, chunk => connected.receive(chunk));
       return connected;
     });
   }

@@ -1,6 +1,8 @@
 import type * as net from 'node:net';
 import type { Socket, SocketHandlers } from '../runtime.ts';
 
+const NO_HANDLERS: SocketHandlers = { onData() {}, onDrain() {}, onClose() {} };
+
 /** A connected TCP socket. */
 export class NodeSocket implements Socket {
   readonly remoteAddress: string;
@@ -28,7 +30,12 @@ export class NodeSocket implements Socket {
     const first = this.handlers === undefined;
     this.handlers = handlers;
     if (!first) return;
-    this.socket.on('close', () => this.handlers!.onClose(this.error));
+    this.socket.on('close', () => {
+      const last = this.handlers!;
+      // Node keeps a closed TLS socket until a full garbage collection. It must not keep the connection's state too.
+      this.handlers = NO_HANDLERS;
+      last.onClose(this.error);
+    });
   }
 
   /** Called by who made the socket, for each chunk that it reads. */

@@ -4,6 +4,7 @@ import * as tls from 'node:tls';
 import { ClosedByPeerError } from '../closed-by-peer.ts';
 import type { ConnectOptions, SocketHandlers, TlsPeer, TlsSettings } from '../runtime.ts';
 import { NodeSocket } from './node-socket.ts';
+import { receiveDecrypted } from './receive-decrypted.ts';
 
 /** OpenSSL needs a name for the sessions that clients can resume. */
 const SESSION_CONTEXT = 'odradek';
@@ -137,8 +138,8 @@ export class NodeTls {
     this.contextOf(settings);
   }
 
-  accept(socket: TcpSocket, settings: () => TlsSettings): NodeSocket {
-    return new AcceptedTlsSocket(socket, async () => {
+  accept(socket: TcpSocket, receiveBuffer: Buffer, settings: () => TlsSettings): NodeSocket {
+    return new AcceptedTlsSocket(socket, receiveBuffer, async () => {
       await this.turn(socket);
       const current = settings();
       let server = this.servers.get(current);
@@ -225,11 +226,13 @@ export function contextOptions(settings: TlsSettings): tls.SecureContextOptions 
 /** A connection to a listener with TLS. It uses the TCP socket until the handshake is complete, then the TLS socket. */
 class AcceptedTlsSocket extends NodeSocket {
   readonly handshake: () => Promise<TlsPeer>;
+  private readonly receiveBuffer: Buffer;
   private isSecured = false;
   private isReading = false;
 
-  constructor(accepted: TcpSocket, secure: () => Promise<tls.TLSSocket>) {
+  constructor(accepted: TcpSocket, receiveBuffer: Buffer, secure: () => Promise<tls.TLSSocket>) {
     super(accepted);
+    this.receiveBuffer = receiveBuffer;
     this.handshake = async () => {
       const secured = await secure();
       secured.on('error', error => {
@@ -245,7 +248,12 @@ class AcceptedTlsSocket extends NodeSocket {
     super.setHandlers(handlers);
     if (!this.isSecured || this.isReading) return;
     this.isReading = true;
-    this.socket.on('data', chunk => this.receive(chunk));
+    const { socket } = this;
+    receiveDecrypted(socket, this.receiveBuffer, chunk => this.receive(chunk));
+    // The peer has closed its side. An orderly end would only send it one more record and wait for the system.
+    socket.once('end', () => {
+      if (socket.writableLength === 0) socket.destroy();
+    });
   }
 
   override pause(): void {

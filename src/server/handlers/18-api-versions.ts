@@ -4,6 +4,7 @@ import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { ApiVersionsRequest, ApiVersionsResponse } from '../../protocol/messages/18-api-versions.ts';
 import { FeatureName, SUPPORTED_FEATURES } from '../../metadata/features.ts';
 import { defineNodeHandler } from './handler.ts';
+import type { ServedApi } from './served-api.ts';
 
 /** What a client may call itself (KIP-511). */
 const NAME_PATTERN = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
@@ -49,13 +50,13 @@ export const apiVersions = defineNodeHandler({
       );
     }
 
-    const apiKeys = [];
-    for (const { apiKey, minVersion, maxVersion, refusal } of node.apis.all()) {
-      if (apiKey >= OWN_APIS_FROM && request.clientSoftwareName !== SOFTWARE_NAME) continue;
+    const apiKeys = advertised(node.apis.all(), {
+      knowsOwnApis: request.clientSoftwareName === SOFTWARE_NAME,
       // kafka-python fails on an API that it does not know.
-      if (apiKey === NEWEST_API && apiVersion < 5) continue;
-      if (refusal === undefined || refusal.isAdvertised) apiKeys.push({ apiKey, minVersion, maxVersion });
-    }
+      knowsNewestApi: apiVersion >= 5,
+    });
+    // Older versions have no features.
+    if (apiVersion < 3) return { apiKeys };
     const supportedFeatures = [];
     for (const [name, { min, max }] of SUPPORTED_FEATURES) {
       if (apiVersion >= 4 || min > 0) supportedFeatures.push({ name, minVersion: min, maxVersion: max });
@@ -76,3 +77,22 @@ export const apiVersions = defineNodeHandler({
     return { apiKeys, supportedFeatures, finalizedFeatures, finalizedFeaturesEpoch: highestOffset };
   },
 });
+
+type ApiKeyList = ApiVersionsResponse['apiKeys'];
+
+/** The lists that were made of a node's APIs, one for each kind of client. Every new connection asks for one. */
+const lists = new WeakMap<Iterable<ServedApi>, ApiKeyList[]>();
+
+function advertised(
+  apis: Iterable<ServedApi>,
+  { knowsOwnApis, knowsNewestApi }: { readonly knowsOwnApis: boolean; readonly knowsNewestApi: boolean },
+): ApiKeyList {
+  let byClient = lists.get(apis);
+  if (byClient === undefined) lists.set(apis, (byClient = []));
+  return (byClient[(knowsOwnApis ? 2 : 0) + (knowsNewestApi ? 1 : 0)] ??= [...apis]
+    .filter(
+      ({ apiKey }) => (knowsOwnApis || apiKey < OWN_APIS_FROM) && (knowsNewestApi || apiKey !== NEWEST_API),
+    )
+    .filter(({ refusal }) => refusal === undefined || refusal.isAdvertised)
+    .map(({ apiKey, minVersion, maxVersion }) => ({ apiKey, minVersion, maxVersion })));
+}

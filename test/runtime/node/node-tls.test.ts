@@ -1,4 +1,6 @@
+import { randomBytes } from 'node:crypto';
 import * as net from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import * as tls from 'node:tls';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -92,6 +94,47 @@ describe('a listener with TLS', () => {
     expect((await atServer).equals(message)).toBe(true);
     server.write([Buffer.from('he'), Buffer.from('llo')]);
     expect(String(await atClient)).toBe('hello');
+  });
+
+  test('reads bulk data into one buffer, in order, also when the reader pauses at each chunk', async () => {
+    const { port, next } = await listen(() => settings());
+    const [{ socket: server }, from] = await Promise.all([next(), connect(port, settings())]);
+    const message = randomBytes(3_000_000);
+    const chunks: Buffer[] = [];
+    const memories = new Set<ArrayBufferLike>();
+    const closed = new Promise(onClose => {
+      const onData = (chunk: Buffer): void => {
+        chunks.push(Buffer.from(chunk));
+        memories.add(chunk.buffer);
+        server.pause();
+        setImmediate(() => server.resume());
+      };
+      server.setHandlers({ onData, onDrain() {}, onClose });
+    });
+    from.write([message]);
+    from.end();
+    expect(await closed).toBeUndefined();
+    expect(Buffer.concat(chunks).equals(message)).toBe(true);
+    // A record has 16 KiB at most: with an allocation for each there would be 184.
+    expect(memories.size).toBeLessThan(20);
+  });
+
+  test('stops reading when it is paused at the first chunk of bulk data', async () => {
+    const { port, next } = await listen(() => settings());
+    const [{ socket: server }, from] = await Promise.all([next(), connect(port, settings())]);
+    const size = 20_000_000;
+    let bytes = 0;
+    const onData = (chunk: Buffer): void => {
+      if (bytes === 0) server.pause();
+      bytes += chunk.length;
+    };
+    server.setHandlers({ onData, onDrain() {}, onClose() {} });
+    from.write([Buffer.alloc(size)]);
+    await expect.poll(() => bytes).toBeGreaterThan(0);
+    await sleep(300);
+    expect(bytes).toBeLessThan(1_000_000);
+    server.resume();
+    await expect.poll(() => bytes).toBe(size);
   });
 
   test('loses no bytes that come right behind the handshake', async () => {
