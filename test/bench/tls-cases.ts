@@ -1,10 +1,11 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { buildConnectionStorm } from '../support/client-tools.ts';
+import { freePort } from '../support/free-ports.ts';
 import { projectRoot } from '../support/project.ts';
-import { runCommand } from '../support/run-command.ts';
+import { runCommand, startCommand } from '../support/run-command.ts';
 import type { BenchCase } from './bench-case.ts';
 import { createServingTopics } from './bench-client.ts';
-import type { StormOptions, StormResult } from './connection-storm.ts';
 import { producerPerformance } from './kafka-tools.ts';
 import { PacedProducer } from './paced-producer.ts';
 import { rawProduceOverTls } from './raw-cases.ts';
@@ -12,6 +13,7 @@ import { rawProduceOverTls } from './raw-cases.ts';
 const GB = 1e9;
 const MB = 1e6;
 const CONNECTIONS_PER_SECOND = 500;
+const BYSTANDER = join(projectRoot, '.bench/build/test/bench/bystander.js');
 
 const produce: BenchCase = {
   name: 'tls-produce',
@@ -61,34 +63,50 @@ const storm: BenchCase = {
     'produce p99 without': { unit: 'ms', better: 'less' },
     'produce p99 beside it': { unit: 'ms', better: 'less' },
     'beside it / without': { unit: 'x', better: 'less', barValue: 2 },
+    'elsewhere / without': { unit: 'x', better: 'less' },
     connections: { unit: 'per second', better: 'more' },
     'broker CPU': { unit: 's/s', better: 'less' },
   },
   async run({ broker, tls, scale }) {
-    const { port } = tls!;
+    const { port, ownFile } = tls!;
+    const program = await buildConnectionStorm();
     await createServingTopics(broker.port, ['beside'], 1);
     const producer = await PacedProducer.start(port, 'beside', { hasTls: true });
-    try {
-      const options = { port, perSecond: CONNECTIONS_PER_SECOND };
-      // Both brokers have compiled their handshakes when it counts.
-      await connectionStorm({ ...options, seconds: scale.warmUpSeconds });
-      await sleep(scale.settleMs);
+    const otherPort = await freePort();
+    const bystander = startCommand(process.execPath, [BYSTANDER, ownFile, String(otherPort)], {
+      timeoutMs: 600_000,
+    });
+    // It is ended by a signal.
+    const ended = bystander.result.catch(() => {});
+    const p99During = async (load: Promise<unknown>): Promise<number> => {
       producer.takeLatencies();
-      await sleep(scale.seconds * 1000);
-      const without = p99(producer.takeLatencies());
+      await load;
+      return p99(producer.takeLatencies());
+    };
+    try {
+      // All servers have compiled their handshakes when it counts.
+      await connectionStorm(program, port, scale.warmUpSeconds);
+      await connectionStorm(program, otherPort, scale.warmUpSeconds);
+      await sleep(scale.settleMs);
+      const without = await p99During(sleep(scale.seconds * 1000));
+      const elsewhere = await p99During(connectionStorm(program, otherPort, scale.seconds));
       const cpuBefore = broker.cpuSeconds();
-      const { connections, seconds } = await connectionStorm({ ...options, seconds: scale.seconds });
+      const measured = connectionStorm(program, port, scale.seconds);
+      const beside = await p99During(measured);
       const cpu = broker.cpuSeconds() - cpuBefore;
-      const beside = p99(producer.takeLatencies());
+      const { connections, seconds } = await measured;
       return {
         'produce p99 without': without,
         'produce p99 beside it': beside,
         'beside it / without': beside / without,
+        'elsewhere / without': elsewhere / without,
         connections: connections / seconds,
         'broker CPU': cpu / seconds,
       };
     } finally {
       producer.end();
+      bystander.child.kill();
+      await ended;
     }
   },
 };
@@ -97,11 +115,20 @@ function p99(latencies: readonly number[]): number {
   return latencies[Math.floor(latencies.length * 0.99)] ?? Number.NaN;
 }
 
-async function connectionStorm(options: StormOptions): Promise<StormResult> {
-  const program = join(projectRoot, '.bench/build/test/bench/connection-storm.js');
-  const timeoutMs = options.seconds * 1000 + 60_000;
-  const { stdout } = await runCommand(process.execPath, [program, JSON.stringify(options)], { timeoutMs });
-  return JSON.parse(stdout) as StormResult;
+interface StormResult {
+  /** Connections that got their answer. A broker may refuse the others, or take too long. */
+  readonly connections: number;
+  /** From the first connection to the last answer. */
+  readonly seconds: number;
+}
+
+async function connectionStorm(program: string, port: number, seconds: number): Promise<StormResult> {
+  const args = [`-port=${port}`, `-per-second=${CONNECTIONS_PER_SECOND}`, `-seconds=${seconds}`];
+  // It stands for other machines: the broker and the honest client come first on the cores of this one.
+  const { stdout } = await runCommand('nice', [program, ...args], { timeoutMs: seconds * 1000 + 60_000 });
+  const result = JSON.parse(stdout) as StormResult;
+  if (result.connections === 0) throw new Error(`no connection to port ${port} was answered`);
+  return result;
 }
 
 export const TLS_CASES: readonly BenchCase[] = [produce, rawProduceOverTls, storm];

@@ -9,6 +9,8 @@ export interface TlsAccess {
   readonly port: number;
   /** The authority that its certificate is from, PEM. */
   readonly authorityFile: string;
+  /** Its key and certificate, PEM. */
+  readonly ownFile: string;
 }
 
 /** What a broker needs for a listener with TLS beside its usual ones. Its key is one of P-256. */
@@ -24,7 +26,7 @@ export async function tlsListener(
   const [port, controllerPort, tlsPort] = [await freePort(), await freePort(), await freePort()];
   const listeners = `PLAINTEXT://127.0.0.1:${port},SSL://127.0.0.1:${tlsPort}`;
   return {
-    access: { port: tlsPort, authorityFile },
+    access: { port: tlsPort, authorityFile, ownFile },
     options: {
       port,
       controllerPort,

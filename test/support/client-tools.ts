@@ -207,6 +207,12 @@ export function buildKafkaGo(): Promise<string> {
   return goProgram(join(toolsDirectory, 'segmentio', 'check'), ['.'], cwd);
 }
 
+/** Builds the bench's program that opens many TLS connections. Returns its path. */
+export function buildConnectionStorm(): Promise<string> {
+  const cwd = join(projectRoot, 'test/bench/connection-storm');
+  return goProgram(join(toolsDirectory, 'connection-storm', 'storm'), ['main.go'], cwd);
+}
+
 /** Builds a Go program where its sources are newer than it is. Returns its path. */
 async function goProgram(output: string, args: string[], cwd: string): Promise<string> {
   await oneAtATime(output, async () => {
