@@ -1,11 +1,12 @@
 import { type Int64, writeInt64 } from './int64.ts';
-import { type Uuid, uuidToBytes } from './uuid.ts';
+import { type Uuid, uuidToBytes, ZERO_UUID } from './uuid.ts';
 
 const TWO_32 = 0x1_0000_0000;
 /** Larger byte strings are referenced, not copied, by {@link ByteWriter.chunk}. */
 const REFERENCE_MIN_BYTES = 4096;
-/** A writer that is used again keeps no more memory than this. */
-const KEPT_MAX_BYTES = 65_536;
+/** Up to this length a loop over the characters of a string is faster than a call into Node. */
+const SHORT_STRING_LENGTH = 48;
+const ZERO_UUID_BYTES = uuidToBytes(ZERO_UUID);
 
 /**
  * Writes big-endian values into a list of chunks. Small values go into a growing buffer; large byte strings (record
@@ -14,11 +15,16 @@ const KEPT_MAX_BYTES = 65_536;
 export class ByteWriter {
   private done: Buffer[] = [];
   private doneBytes = 0;
+  private readonly sizeHint: number;
   private buffer: Buffer;
   private start = 0;
   private next = 0;
+  /** The UUID that was written last, and its bytes: records name the same topic many times in a row. */
+  private recentUuid = ZERO_UUID;
+  private recentUuidBytes = ZERO_UUID_BYTES;
 
   constructor(sizeHint = 256) {
+    this.sizeHint = sizeHint;
     this.buffer = Buffer.allocUnsafeSlow(Math.max(16, sizeHint));
   }
 
@@ -38,7 +44,7 @@ export class ByteWriter {
 
   private grow(size: number): number {
     const used = this.next - this.start;
-    const larger = Buffer.allocUnsafeSlow(Math.max((used + size) * 2, 64));
+    const larger = Buffer.allocUnsafeSlow(Math.max((used + size) * 2, this.sizeHint, 64));
     this.buffer.copy(larger, 0, this.start, this.next);
     this.buffer = larger;
     this.start = 0;
@@ -87,9 +93,13 @@ export class ByteWriter {
   }
 
   uuid(value: Uuid): void {
-    const bytes = uuidToBytes(value);
+    if (value !== this.recentUuid) {
+      this.recentUuidBytes = uuidToBytes(value);
+      this.recentUuid = value;
+    }
     const at = this.reserve(16);
-    bytes.copy(this.buffer, at);
+    const { buffer, recentUuidBytes } = this;
+    for (let index = 0; index < 16; index++) buffer[at + index] = recentUuidBytes[index]!;
   }
 
   /** `value` is an unsigned integer below 2^32. */
@@ -129,10 +139,12 @@ export class ByteWriter {
     this.int8(Number(rest));
   }
 
-  /** UTF-8 bytes without a length. `size` is `Buffer.byteLength(text)`. */
+  /** UTF-8 bytes without a length. `size` is `utf8Size(text)`. */
   utf8(text: string, size: number): void {
     const at = this.reserve(size);
-    this.buffer.write(text, at, size, 'utf8');
+    const { buffer } = this;
+    if (size > SHORT_STRING_LENGTH || size !== text.length) buffer.write(text, at, size, 'utf8');
+    else for (let index = 0; index < size; index++) buffer[at + index] = text.charCodeAt(index);
   }
 
   /** Copies `bytes`. */
@@ -173,23 +185,24 @@ export class ByteWriter {
     return this.done;
   }
 
-  /** A copy of all bytes written. The writer is empty afterwards, and keeps its memory unless that is large. */
+  /** All bytes written, as one buffer. The writer is empty afterwards, and goes on behind them in the same memory. */
   take(): Buffer {
-    const copy = Buffer.allocUnsafe(this.size);
-    let at = 0;
-    for (const chunk of this.done) at += chunk.copy(copy, at);
-    this.buffer.copy(copy, at, this.start, this.next);
+    const taken = this.done.length === 0 ? this.buffer.subarray(this.start, this.next) : this.concat();
     this.clear();
-    return copy;
+    return taken;
   }
 
-  /** Forgets what was written. Nobody may have been given any of it but by {@link take}. */
+  /** Forgets what was written since the last {@link take}. */
   clear(): void {
-    this.done = [];
+    if (this.done.length > 0) this.done = [];
     this.doneBytes = 0;
-    this.start = 0;
-    this.next = 0;
-    if (this.buffer.length > KEPT_MAX_BYTES) this.buffer = Buffer.allocUnsafeSlow(KEPT_MAX_BYTES);
+    this.start = this.next;
+    // Do not hold on to memory that one large value has needed.
+    if (this.buffer.length > this.sizeHint * 4) {
+      this.buffer = Buffer.allocUnsafeSlow(this.sizeHint);
+      this.start = 0;
+      this.next = 0;
+    }
   }
 
   /** All bytes written as one buffer. The writer may not be used afterwards. */
@@ -197,6 +210,15 @@ export class ByteWriter {
     const chunks = this.chunks();
     return chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks, this.doneBytes);
   }
+}
+
+/** The size of `text` in UTF-8, as `Buffer.byteLength`. */
+export function utf8Size(text: string): number {
+  const { length } = text;
+  if (length > SHORT_STRING_LENGTH) return Buffer.byteLength(text);
+  let bits = 0;
+  for (let index = 0; index < length; index++) bits |= text.charCodeAt(index);
+  return bits < 0x80 ? length : Buffer.byteLength(text);
 }
 
 /** The size of `value` as an unsigned varint. */

@@ -489,11 +489,12 @@ export class GroupCoordinator {
     return this.write(request.groupId, shard => shard.deleteOffsets(request));
   }
 
-  private async write<T>(
+  private write<T>(
     groupId: string,
     operation: (shard: GroupCoordinatorShard) => CoordinatorResult<T, GroupRecord>,
   ): Promise<T> {
-    return this.shards.write(this.activePartition(groupId), operation);
+    if (this.stopped) return Promise.reject(new KafkaError(Errors.COORDINATOR_NOT_AVAILABLE));
+    return this.shards.write(this.partitionFor(groupId), operation);
   }
 
   private activePartition(groupId: string): number {

@@ -1,5 +1,5 @@
 import { type ByteReader, MalformedError } from '../base/byte-reader.ts';
-import { ByteWriter } from '../base/byte-writer.ts';
+import { ByteWriter, utf8Size } from '../base/byte-writer.ts';
 
 /** A value that the chosen version of a message has no field for. */
 export class UnsupportedFieldError extends Error {
@@ -109,13 +109,13 @@ export const encodeSupport = {
   noNullValue,
 
   string(writer: ByteWriter, text: string): void {
-    const size = Buffer.byteLength(text);
+    const size = utf8Size(text);
     writer.int16(size);
     writer.utf8(text, size);
   },
 
   compactString(writer: ByteWriter, text: string): void {
-    const size = Buffer.byteLength(text);
+    const size = utf8Size(text);
     writer.uvarint(size + 1);
     writer.utf8(text, size);
   },

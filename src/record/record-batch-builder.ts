@@ -116,7 +116,7 @@ export class RecordBatchBuilder {
     writer.varint(offsetDelta);
     writeNullable(writer, record.key);
     writeNullable(writer, record.value);
-    const headers = record.headers ?? [];
+    const headers = record.headers ?? NO_HEADERS;
     writer.varint(headers.length);
     for (const { key, value } of headers) {
       const size = Buffer.byteLength(key);
@@ -144,21 +144,21 @@ export class RecordBatchBuilder {
         ? uncompressed
         : compressRecords(uncompressed, compression, options);
     const logAppendTime = options.timestampType === TimestampType.LOG_APPEND_TIME;
-    writeBatchHeader(buffer, {
+    writeBatchHeader(buffer, options, {
       lastOffsetDelta: lastOffset === undefined ? this.lastOffsetDelta : diff64(lastOffset, this.baseOffset),
       baseTimestamp: this.baseTimestamp ?? NO_TIMESTAMP,
       maxTimestamp: logAppendTime ? (options.logAppendTime ?? NO_TIMESTAMP) : this.maxTimestamp,
       count: this.records,
-      // Last: a property behind a spread takes more time than the rest of a small batch.
-      ...options,
     });
     return buffer;
   }
 }
 
+const NO_HEADERS: NonNullable<RecordInput['headers']> = [];
 const EMPTY_HEADER = new Uint8Array(RECORD_BATCH_OVERHEAD);
 
-export interface BatchHeaderFields extends RecordBatchOptions {
+/** The fields of a header that follow from the records of its batch. */
+export interface RecordsSummary {
   readonly lastOffsetDelta: number;
   readonly baseTimestamp: Timestamp;
   readonly maxTimestamp: Timestamp;
@@ -166,28 +166,28 @@ export interface BatchHeaderFields extends RecordBatchOptions {
 }
 
 /** Writes the header of a v2 batch whose records already stand behind it in `buffer`, and the checksum. */
-export function writeBatchHeader(buffer: Buffer, fields: BatchHeaderFields): void {
+export function writeBatchHeader(buffer: Buffer, options: RecordBatchOptions, records: RecordsSummary): void {
   const attributes =
-    (fields.compression ?? CompressionType.NONE) |
-    (fields.timestampType === TimestampType.LOG_APPEND_TIME ? TIMESTAMP_TYPE_MASK : 0) |
-    (fields.isTransactional === true ? TRANSACTIONAL_MASK : 0) |
-    (fields.isControlBatch === true ? CONTROL_MASK : 0) |
-    (fields.deleteHorizonMs === undefined ? 0 : DELETE_HORIZON_MASK);
-  writeInt64(buffer, 0, fields.baseOffset ?? 0);
+    (options.compression ?? CompressionType.NONE) |
+    (options.timestampType === TimestampType.LOG_APPEND_TIME ? TIMESTAMP_TYPE_MASK : 0) |
+    (options.isTransactional === true ? TRANSACTIONAL_MASK : 0) |
+    (options.isControlBatch === true ? CONTROL_MASK : 0) |
+    (options.deleteHorizonMs === undefined ? 0 : DELETE_HORIZON_MASK);
+  writeInt64(buffer, 0, options.baseOffset ?? 0);
   buffer.writeInt32BE(buffer.length - LOG_OVERHEAD, BATCH_LENGTH_POSITION);
   buffer.writeInt32BE(
-    fields.partitionLeaderEpoch ?? NO_PARTITION_LEADER_EPOCH,
+    options.partitionLeaderEpoch ?? NO_PARTITION_LEADER_EPOCH,
     PARTITION_LEADER_EPOCH_POSITION,
   );
   buffer.writeInt8(MAGIC_V2, MAGIC_POSITION);
   buffer.writeInt16BE(attributes, ATTRIBUTES_POSITION);
-  buffer.writeInt32BE(fields.lastOffsetDelta, LAST_OFFSET_DELTA_POSITION);
-  writeInt64(buffer, BASE_TIMESTAMP_POSITION, fields.baseTimestamp);
-  writeInt64(buffer, MAX_TIMESTAMP_POSITION, fields.maxTimestamp);
-  writeInt64(buffer, PRODUCER_ID_POSITION, fields.producerId ?? NO_PRODUCER_ID);
-  buffer.writeInt16BE(fields.producerEpoch ?? NO_PRODUCER_EPOCH, PRODUCER_EPOCH_POSITION);
-  buffer.writeInt32BE(fields.baseSequence ?? NO_SEQUENCE, BASE_SEQUENCE_POSITION);
-  buffer.writeInt32BE(fields.count, RECORD_COUNT_POSITION);
+  buffer.writeInt32BE(records.lastOffsetDelta, LAST_OFFSET_DELTA_POSITION);
+  writeInt64(buffer, BASE_TIMESTAMP_POSITION, records.baseTimestamp);
+  writeInt64(buffer, MAX_TIMESTAMP_POSITION, records.maxTimestamp);
+  writeInt64(buffer, PRODUCER_ID_POSITION, options.producerId ?? NO_PRODUCER_ID);
+  buffer.writeInt16BE(options.producerEpoch ?? NO_PRODUCER_EPOCH, PRODUCER_EPOCH_POSITION);
+  buffer.writeInt32BE(options.baseSequence ?? NO_SEQUENCE, BASE_SEQUENCE_POSITION);
+  buffer.writeInt32BE(records.count, RECORD_COUNT_POSITION);
   new RecordBatch(buffer).updateCrc();
 }
 
@@ -201,8 +201,7 @@ export function emptyBatch(
   maxTimestamp: Timestamp,
 ): Buffer {
   const buffer = Buffer.alloc(RECORD_BATCH_OVERHEAD);
-  writeBatchHeader(buffer, {
-    ...options,
+  writeBatchHeader(buffer, options, {
     lastOffsetDelta: diff64(lastOffset, options.baseOffset ?? 0),
     baseTimestamp: NO_TIMESTAMP,
     maxTimestamp,
@@ -238,7 +237,7 @@ function writeNullable(writer: ByteWriter, bytes: Buffer | null): void {
 function recordBodySize(record: RecordInput, delta: Int64, offsetDelta: number): number {
   let size = 1 + varlongSize(delta) + varintSize(offsetDelta);
   size += nullableSize(record.key) + nullableSize(record.value);
-  const headers = record.headers ?? [];
+  const headers = record.headers ?? NO_HEADERS;
   size += uvarintSize(headers.length * 2);
   for (const { key, value } of headers) {
     const keySize = Buffer.byteLength(key);

@@ -232,6 +232,11 @@ export class ReplicaManager {
     );
   }
 
+  /** See `LogWriter.beforeWrites`. */
+  beforeWrites(append: () => void): void {
+    this.logManager.environment.writer.beforeWrites(append);
+  }
+
   *partitions(): Iterable<Partition> {
     for (const topic of this.topics.values()) yield* topic.partitions.values();
   }

@@ -1,6 +1,8 @@
 import type { JoinGroupRequest, JoinGroupResponse } from '../../protocol/messages/11-join-group.ts';
 import type { SyncGroupResponse } from '../../protocol/messages/14-sync-group.ts';
 import type { Input } from '../../protocol/schema.ts';
+import type { TimerOperation } from '../runtime/coordinator-shard.ts';
+import type { GroupRecord } from './group-records.ts';
 
 export type JoinGroupAnswer = Input<typeof JoinGroupResponse>;
 export type SyncGroupAnswer = Input<typeof SyncGroupResponse>;
@@ -44,6 +46,8 @@ export class ClassicGroupMember {
   isNew = false;
   /** When it last sent a request; monotonic, ms. */
   heardAtMs = 0;
+  /** The timer that ends its session. Every heartbeat and commit puts it off, so it is made only once. */
+  sessionTimer: { readonly key: string; readonly expire: TimerOperation<GroupRecord> } | undefined;
   /** Its JoinGroup waits for the others. Set through `ClassicGroup` only, which counts them. */
   awaitingJoin: Respond<JoinGroupAnswer> | undefined;
   /** Its SyncGroup waits for the leader's. */

@@ -42,14 +42,17 @@ export class ClassicRebalancer {
 
   rescheduleHeartbeat(group: ClassicGroup, member: ClassicGroupMember): void {
     member.heardAtMs = this.context.runtime.clock.monotonicMs();
-    this.scheduleHeartbeat(group, member.memberId, member.sessionTimeoutMs);
+    const { key, expire } = (member.sessionTimer ??= this.sessionTimerOf(group.groupId, member.memberId));
+    this.context.timer.schedule(key, member.sessionTimeoutMs, expire);
   }
 
   scheduleHeartbeat(group: ClassicGroup, memberId: string, timeoutMs: number): void {
-    const { groupId } = group;
-    this.context.timer.schedule(heartbeatKey(groupId, memberId), timeoutMs, () =>
-      this.expireMember(groupId, memberId),
-    );
+    const { key, expire } = this.sessionTimerOf(group.groupId, memberId);
+    this.context.timer.schedule(key, timeoutMs, expire);
+  }
+
+  private sessionTimerOf(groupId: string, memberId: string) {
+    return { key: heartbeatKey(groupId, memberId), expire: () => this.expireMember(groupId, memberId) };
   }
 
   cancelHeartbeat(group: ClassicGroup, memberId: string): void {

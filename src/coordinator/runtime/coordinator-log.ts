@@ -158,15 +158,16 @@ export class CoordinatorLog<R> {
 
   private openBatch(maxBytes: number, transaction: VerifiedTransaction | undefined): CoordinatorBatch {
     const { runtime, written: baseOffset } = this;
-    const { appendLingerMs, compression } = this.options;
+    const { appendLingerMs, compression, writer } = this.options;
     const timestamp = runtime.clock.wallMs();
     const batch = new CoordinatorBatch({ baseOffset, maxBytes, compression, timestamp, transaction });
     const flush = () => {
       if (this.batch === batch) this.flush();
     };
-    if (transaction !== undefined) return batch;
-    if (appendLingerMs < 0) runtime.timers.soon(flush);
-    else if (appendLingerMs > 0) runtime.timers.after(appendLingerMs, flush);
+    if (transaction !== undefined || appendLingerMs === 0) return batch;
+    if (appendLingerMs > 0) runtime.timers.after(appendLingerMs, flush);
+    else if (writer.atEndOfTurn !== undefined) writer.atEndOfTurn(flush);
+    else runtime.timers.soon(flush);
     return batch;
   }
 

@@ -48,6 +48,11 @@ export interface PartitionWriter {
   /** Calls `listener` from now on, the first time at the next change of the high watermark. */
   registerListener(partition: CoordinatorPartition, listener: PartitionListener): void;
   deregisterListener(partition: CoordinatorPartition, listener: PartitionListener): void;
+  /**
+   * Calls `append` at the end of this turn of the event loop, and writes the batches that it appends in the same turn. Left
+   * out by a writer that has no such moment.
+   */
+  atEndOfTurn?(append: () => void): void;
   /** The largest batch that the partition takes now, in bytes (`max.message.bytes`). */
   maxBatchBytes(partition: CoordinatorPartition): number;
   /**

@@ -20,7 +20,7 @@ export function encodeValue<M extends Message>(message: M, version: number, fiel
 }
 
 /** For all keys and values: coordinators write many small ones. It is empty between two calls. */
-const writer = new ByteWriter(4096);
+const writer = new ByteWriter(8192);
 
 function encode<M extends Message>(head: number, message: M, version: number, fields: Input<M>): Buffer {
   // An earlier one may have failed half-way.

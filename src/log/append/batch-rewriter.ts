@@ -66,8 +66,7 @@ export function recompressed(
   const buffer = Buffer.allocUnsafeSlow(RECORD_BATCH_OVERHEAD + records.length);
   records.copy(buffer, RECORD_BATCH_OVERHEAD);
   const { lastOffsetDelta, baseTimestamp, count } = batch;
-  writeBatchHeader(buffer, {
-    ...batchOptions(append, compression, batch),
+  writeBatchHeader(buffer, batchOptions(append, compression, batch), {
     lastOffsetDelta,
     baseTimestamp,
     maxTimestamp,

@@ -20,6 +20,7 @@ export class LogWriter {
   readonly mode: WriteMode;
   private readonly timers: Timers;
   private queues: StagedAppends[] = [];
+  private gatherers: (() => void)[] = [];
   private scheduled = false;
 
   constructor(timers: Timers, mode: WriteMode = 'synchronous') {
@@ -30,15 +31,34 @@ export class LogWriter {
   /** Calls `queue.write` at the end of this turn of the event loop. */
   schedule(queue: StagedAppends): void {
     this.queues.push(queue);
+    this.runSoon();
+  }
+
+  /** Calls `append` at the end of this turn of the event loop, before the writes: they include what it stages. */
+  beforeWrites(append: () => void): void {
+    this.gatherers.push(append);
+    this.runSoon();
+  }
+
+  private runSoon(): void {
     if (this.scheduled) return;
     this.scheduled = true;
     this.timers.soon(() => this.run());
   }
 
   private run(): void {
+    try {
+      for (let left = this.gatherers.length; left > 0; left--) this.gatherers.shift()!();
+    } finally {
+      this.scheduled = false;
+      if (this.gatherers.length > 0) this.runSoon();
+      this.writeQueues();
+    }
+  }
+
+  private writeQueues(): void {
     const { queues } = this;
     this.queues = [];
-    this.scheduled = false;
     let done = 0;
     try {
       while (done < queues.length) queues[done++]!.write();

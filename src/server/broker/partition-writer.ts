@@ -56,6 +56,10 @@ export class ReplicaPartitionWriter implements PartitionWriter, PartitionReader 
     if (listeners?.size === 0) this.listeners.delete(key);
   }
 
+  atEndOfTurn(append: () => void): void {
+    this.replicaManager.beforeWrites(append);
+  }
+
   maxBatchBytes(partition: CoordinatorPartition): number {
     return this.replicaManager.partitionOrThrow(partition).leaderLog().config.maxMessageBytes;
   }

@@ -1,6 +1,6 @@
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { OffsetCommitRequest, OffsetCommitResponse } from '../../protocol/messages/08-offset-commit.ts';
-import { CommittedTopics, failedTopics } from '../broker/committed-topics.ts';
+import { commitKnownTopics, failedTopics } from '../broker/committed-topics.ts';
 import { defineHandler } from './handler.ts';
 
 /** The first version with topic ids in place of names. */
@@ -25,12 +25,10 @@ export const offsetCommit = defineHandler({
     }
     rights.require('Read Group', request.groupId);
     const byId = apiVersion >= TOPIC_ID_MIN_VERSION;
-    const topics = new CommittedTopics(request.topics, byId, broker.metadata(), rights.filter('Read Topic'));
-    const { present } = topics;
-    if (present.length === 0) return { topics: topics.answer([]) };
-    return broker.groupCoordinator
-      .commitOffsets({ ...request, topics: present }, apiVersion)
-      .then(answer => ({ topics: topics.answer(answer.topics ?? []) }));
+    const checks = { byId, image: broker.metadata(), mayCommit: rights.filter('Read Topic') };
+    return commitKnownTopics(request, checks, known =>
+      broker.groupCoordinator.commitOffsets(known, apiVersion),
+    );
   },
   failure: (request, errorCode) => ({ topics: failedTopics(request.topics, errorCode) }),
 });

@@ -3,7 +3,7 @@ import {
   TxnOffsetCommitRequest,
   TxnOffsetCommitResponse,
 } from '../../protocol/messages/28-txn-offset-commit.ts';
-import { CommittedTopics, failedTopics } from '../broker/committed-topics.ts';
+import { commitKnownTopics, failedTopics } from '../broker/committed-topics.ts';
 import { defineHandler } from './handler.ts';
 
 /** The first version whose clients retry after COORDINATOR_LOAD_IN_PROGRESS. Older ones fail (KAFKA-7296). */
@@ -29,12 +29,10 @@ export const txnOffsetCommit = defineHandler({
     rights.require('Write TransactionalId', request.transactionalId);
     rights.require('Read Group', request.groupId);
     const byId = apiVersion >= TOPIC_ID_MIN_VERSION;
-    const topics = new CommittedTopics(request.topics, byId, broker.metadata(), rights.filter('Read Topic'));
-    const { present } = topics;
-    if (present.length === 0) return { topics: topics.answer([]) };
-    return broker.groupCoordinator
-      .commitTransactionalOffsets({ ...request, topics: present }, apiVersion)
-      .then(answer => ({ topics: topics.answer(answer.topics ?? []) }));
+    const checks = { byId, image: broker.metadata(), mayCommit: rights.filter('Read Topic') };
+    return commitKnownTopics(request, checks, known =>
+      broker.groupCoordinator.commitTransactionalOffsets(known, apiVersion),
+    );
   },
   failure(request, errorCode, _message, { apiVersion }) {
     const isKnown =
