@@ -1,12 +1,19 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { JoinGroupRequest, JoinGroupResponse } from '../../src/protocol/messages/11-join-group.ts';
+import {
+  ConsumerGroupHeartbeatRequest,
+  ConsumerGroupHeartbeatResponse,
+} from '../../src/protocol/messages/68-consumer-group-heartbeat.ts';
 import { KafkaToolDriver } from '../clients/kafka-tool-driver.ts';
 import { type StartedTarget, startTarget, temporaryFolder } from '../support/broker-target.ts';
+import { subscriptionTo } from '../support/consumer-subscription.ts';
 import type { CommandResult } from '../support/run-command.ts';
 import { runTool } from '../support/tool-runner.ts';
 import { subtopology } from '../coordinator/streams-members.ts';
 import { StreamsBeats } from './streams-beats.ts';
+import { MAIN_CLASSES } from './tool-classes.ts';
 import { WireClient } from './wire-client.ts';
 
 /*
@@ -26,10 +33,13 @@ beforeAll(async () => {
       'num.partitions': '2',
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
       'super.users': 'User:ANONYMOUS',
-      // Nobody beats for the members of the streams groups while the tools run.
+      // Nobody beats for the members of streams and consumer groups while the tools run.
       'group.streams.session.timeout.ms': '600000',
       'group.streams.max.session.timeout.ms': '600000',
       'group.streams.initial.rebalance.delay.ms': '0',
+      'group.consumer.session.timeout.ms': '600000',
+      'group.consumer.max.session.timeout.ms': '600000',
+      'group.consumer.assignment.interval.ms': '0',
     },
   });
   tools = await KafkaToolDriver.start();
@@ -40,30 +50,6 @@ afterAll(async () => {
   await target?.dispose();
   files.remove();
 });
-
-const MAIN_CLASSES: Readonly<Record<string, string>> = {
-  'kafka-acls': 'org.apache.kafka.tools.AclCommand',
-  'kafka-broker-api-versions': 'org.apache.kafka.tools.BrokerApiVersionsCommand',
-  'kafka-client-metrics': 'org.apache.kafka.tools.ClientMetricsCommand',
-  'kafka-cluster': 'org.apache.kafka.tools.ClusterTool',
-  'kafka-configs': 'org.apache.kafka.tools.ConfigCommand',
-  'kafka-delegation-tokens': 'org.apache.kafka.tools.DelegationTokenCommand',
-  'kafka-delete-records': 'org.apache.kafka.tools.DeleteRecordsCommand',
-  'kafka-features': 'org.apache.kafka.tools.FeatureCommand',
-  'kafka-get-offsets': 'org.apache.kafka.tools.GetOffsetShell',
-  'kafka-groups': 'org.apache.kafka.tools.GroupsCommand',
-  'kafka-leader-election': 'org.apache.kafka.tools.LeaderElectionCommand',
-  'kafka-log-dirs': 'org.apache.kafka.tools.LogDirsCommand',
-  'kafka-metadata-quorum': 'org.apache.kafka.tools.MetadataQuorumCommand',
-  'kafka-reassign-partitions': 'org.apache.kafka.tools.reassign.ReassignPartitionsCommand',
-  'kafka-transactions': 'org.apache.kafka.tools.TransactionsCommand',
-  'kafka-console-consumer': 'org.apache.kafka.tools.consumer.ConsoleConsumer',
-  'kafka-consumer-groups': 'org.apache.kafka.tools.consumer.group.ConsumerGroupCommand',
-  'kafka-console-producer': 'org.apache.kafka.tools.ConsoleProducer',
-  'kafka-streams-groups': 'org.apache.kafka.tools.streams.StreamsGroupCommand',
-  'kafka-share-groups': 'org.apache.kafka.tools.consumer.group.ShareGroupCommand',
-  'kafka-topics': 'org.apache.kafka.tools.TopicCommand',
-};
 
 const SIDES = ['side-a', 'side-b'];
 
@@ -105,7 +91,7 @@ function normalised({ exitCode, stdout, stderr }: CommandResult, name: string): 
     .replace(/(?<=^HighWatermark: +)\d+/m, 'OFFSET')
     .replace(/(?<=^\d+ *\t[\w-]{22}\t)\d+ *(?=\t.*\tLeader\t$)/m, column => 'OFFSET'.padEnd(column.length))
     .replace(/(\d{13}|\d+ ms ago) *(?=\t.*Leader\t$)/gm, column => 'TIME'.padEnd(column.length))
-    .replace(/[\w-]+-[0-9a-f-]{36}/g, 'MEMBER')
+    .replace(/([\w-]+-)?[0-9a-f]{8}-[0-9a-f-]{27}/g, 'MEMBER')
     .split('\n')
     .filter(line => !/^WARNING|^(Option|Warning:) --\S+ is deprecated/.test(line) && !line.includes(other))
     .map(line =>
@@ -124,7 +110,7 @@ function normalised({ exitCode, stdout, stderr }: CommandResult, name: string): 
     lines.splice(0, lines.length, ...lines.map(line => line.trimStart()).sort());
   }
   // Apache Kafka's tools describe topics, and partitions of groups, in the order of a hash table.
-  if (/^NAME-(group|busy|read)/m.test(lines.join('\n'))) lines.sort();
+  if (/^NAME-(group|busy|read|mixed)/m.test(lines.join('\n'))) lines.sort();
   const topicOf = (line: string): string => /^\t?Topic: (\S+)/.exec(line)?.[1] ?? '';
   if (topicOf(lines[0]!) !== '') lines.sort((a, b) => topicOf(a).localeCompare(topicOf(b)));
   // The message of wrong arguments is the first line that is neither logged nor a hint.
@@ -264,6 +250,10 @@ test('kafka-console-producer and kafka-console-consumer', async () => {
   expect(await consume(...group, '3')).toBe('one\ntwo\n\n');
   expect(await consume(...group, '2')).toBe('three ü\nv\n');
   await consume(...topic, '--partition', '0', '--offset', '8', '--timeout-ms', '300');
+  await produce('by name\n', ...topic, '--line-reader', 'org.apache.kafka.tools.LineMessageReader');
+  for (const name of ['Default', 'Logging', 'NoOp']) {
+    await consume(...all, '--formatter', `org.apache.kafka.tools.consumer.${name}MessageFormatter`);
+  }
   // Wrong ones.
   await produce('x\n', '--topic', 'a', '--nonsense');
   await produce('x\n');
@@ -299,6 +289,8 @@ test('kafka-consumer-groups', async () => {
   expect(await groups('--describe', ...group)).toMatch(/side-a-group +side-a-read +1 +1 +3 +2 +- +- +-\n/);
   await groups('--describe', ...group, '--state');
   await groups('--describe', ...group, '--members');
+  for (const shown of ['--offsets', '--members', '--state'])
+    await groups('--describe', ...group, shown, '--verbose');
   await groups('--list', '--state', 'stable');
   await groups('--list', '--type', 'share');
   const reset = ['--reset-offsets', ...group];
@@ -337,6 +329,7 @@ test('kafka-consumer-groups', async () => {
   await groups('--describe', ...busy, '--state');
   await groups('--describe', ...busy, '--members');
   await groups('--describe', ...busy);
+  expect(await groups('--describe', ...busy, '--members', '--verbose')).toContain('side-a-read:0,1 ');
   await groups('--reset-offsets', ...busy, '--all-topics', '--to-latest', '--execute');
   await groups('--delete', ...busy);
   for (const side of ['side-a', 'side-b']) {
@@ -365,6 +358,39 @@ test('kafka-consumer-groups', async () => {
   await same('kafka-consumer-groups', '--validate-regex', 'a.*');
   await same('kafka-consumer-groups', '--validate-regex', 'a(*');
   await same('kafka-consumer-groups', '--list');
+});
+
+test('kafka-consumer-groups --verbose for a group in which both protocols are spoken', async () => {
+  const { bootstrap, port } = target.broker;
+  const client = await WireClient.open(port, 20_000);
+  for (const side of SIDES) {
+    const groupId = `${side}-mixed`;
+    await runTool(['topic', 'create', groupId, '-p', '12', '-b', bootstrap]);
+    const times = { rebalanceTimeoutMs: 600_000 };
+    const joined = await client.send(ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, 1, {
+      ...{ groupId, memberId: 'new', memberEpoch: 0, instanceId: 'a', ...times },
+      ...{ subscribedTopicNames: [groupId], topicPartitions: [] },
+    });
+    const old = await client.send(JoinGroupRequest, JoinGroupResponse, 3, {
+      ...{ groupId, memberId: '', sessionTimeoutMs: 600_000, ...times, protocolType: 'consumer' },
+      protocols: [{ name: 'range', metadata: subscriptionTo(groupId) }],
+    });
+    expect([joined.errorCode, old.errorCode]).toEqual([0, 0]);
+  }
+  client.close();
+  const describe = (shown: string) =>
+    same(
+      'kafka-consumer-groups',
+      '--bootstrap-server',
+      bootstrap,
+      '--describe',
+      '--group',
+      'NAME-mixed',
+      shown,
+      '--verbose',
+    );
+  expect(await describe('--members')).toMatch(/UPGRADED\n[\s\S]*side-a-mixed:0,1,2,3,4,5,6,7,8,9,10,11 /);
+  await describe('--state');
 });
 
 test('kafka-configs', async () => {

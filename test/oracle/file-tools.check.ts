@@ -9,13 +9,9 @@ import { type CommandResult, runCommand } from '../support/run-command.ts';
 import { runTool } from '../support/tool-runner.ts';
 import { allFiles } from './dump-log-segments.ts';
 import { clientOf, fillBroker } from './fill-broker.ts';
+import { MAIN_CLASSES } from './tool-classes.ts';
 
 /* The tools that read and write the files of a node, beside those of Apache Kafka 4.4: same exit code, same output. */
-
-const MAIN_CLASSES = {
-  'kafka-dump-log': 'org.apache.kafka.tools.DumpLogSegments',
-  'kafka-storage': 'kafka.tools.StorageTool',
-} as const;
 
 let target: StartedTarget;
 let tools: KafkaToolDriver;
@@ -63,11 +59,11 @@ const textOf = ({ exitCode, stdout }: CommandResult): string =>
   `exit code ${exitCode}\n${stdout.replace(/^Bootstrap metadata: .*\n/, '').replace(/\.?0*(?=Z\[UTC\])/, '')}`;
 
 /** Runs our script and Apache Kafka's tool, each after `prepare`. Returns our standard output. */
-async function same(tool: keyof typeof MAIN_CLASSES, args: string[], prepare = () => {}): Promise<string> {
+async function same(tool: string, args: string[], prepare = () => {}): Promise<string> {
   prepare();
   const ours = await runCommand(join(projectRoot, 'bin', `${tool}.sh`), args, { allowedExitCodes: [1] });
   prepare();
-  const theirs = await tools.run(MAIN_CLASSES[tool], args);
+  const theirs = await tools.run(MAIN_CLASSES[tool]!, args);
   expect.soft(textOf(ours), args.join(' ')).toBe(textOf(theirs));
   return ours.stdout;
 }

@@ -6,20 +6,13 @@ import { runKafkaTool } from '../support/apache-kafka.ts';
 import { type StartedTarget, startTarget, temporaryFolder } from '../support/broker-target.ts';
 import { runTool } from '../support/tool-runner.ts';
 import { untilPublishedAt } from './published.ts';
+import { MAIN_CLASSES } from './tool-classes.ts';
 
 /*
  * The tools that write and read records, beside those of Apache Kafka 4.4. The broker is Apache Kafka's here, behind TLS
  * and a login, and both sides get the same `--command-config`. `NAME` in a line stands for a name of each side's own.
  */
 
-const MAIN_CLASSES = {
-  'kafka-console-share-consumer': 'consumer.ConsoleShareConsumer',
-  'kafka-consumer-perf-test': 'ConsumerPerformance',
-  'kafka-e2e-latency': 'EndToEndLatency',
-  'kafka-producer-perf-test': 'ProducerPerformance',
-  'kafka-verifiable-consumer': 'VerifiableConsumer',
-  'kafka-verifiable-producer': 'VerifiableProducer',
-} as const;
 const SCRAM = 'org.apache.kafka.common.security.scram.ScramLoginModule required';
 
 const folder = temporaryFolder('load-tools');
@@ -34,9 +27,12 @@ beforeAll(async () => {
     'sasl.enabled.mechanisms': 'SCRAM-SHA-256',
     'listener.name.ssl.scram-sha-256.sasl.jaas.config': `${SCRAM};`,
     'offsets.topic.num.partitions': '1',
+    'transaction.state.log.num.partitions': '1',
     'share.coordinator.state.topic.num.partitions': '1',
     'share.coordinator.state.topic.replication.factor': '1',
     'share.coordinator.state.topic.min.isr': '1',
+    // Both sides must find the same records in that topic.
+    'share.coordinator.state.topic.prune.interval.ms': '3600000',
     'group.share.min.heartbeat.interval.ms': '500',
     'group.share.heartbeat.interval.ms': '500',
   };
@@ -54,7 +50,8 @@ beforeAll(async () => {
   writeFileSync(file, lines.join('\r\n'));
   connection = ['--bootstrap-server', `127.0.0.1:${access.port}`, '--command-config', file];
   for (const side of ['ours', 'theirs']) {
-    for (const topic of ['numbers', 'load', 'latency']) await odradek(`topic create ${side}-${topic} -p 1`);
+    for (const topic of ['numbers', 'load', 'latency', 'committed'])
+      await odradek(`topic create ${side}-${topic} -p 1`);
     await odradek(`config set group ${side}-share share.auto.offset.reset=earliest`);
   }
   await odradek('topic create words -p 1');
@@ -74,10 +71,10 @@ async function odradek(line: string): Promise<string> {
 }
 
 /** Holds the outputs of both tools against each other, as `view` shows them. Returns ours as it is. */
-async function same(tool: keyof typeof MAIN_CLASSES, line: string, view = (text: string): unknown => text) {
+async function same(tool: string, line: string, view = (text: string): unknown => text) {
   const ours = await odradek(`${tool} ${line.replaceAll('NAME', 'ours')}`);
   const args = [...line.replaceAll('NAME', 'theirs').split(' '), ...connection];
-  const { stdout } = await runKafkaTool(`org.apache.kafka.tools.${MAIN_CLASSES[tool]}`, args);
+  const { stdout } = await runKafkaTool(MAIN_CLASSES[tool]!, args);
   expect.soft(view(ours), line).toEqual(view(stdout.replaceAll('theirs', 'ours')));
   return ours;
 }
@@ -109,6 +106,17 @@ test('kafka-producer-perf-test and kafka-consumer-perf-test', async () => {
   expect(read).toMatch(/, 0\.0954, [\d.]+, 1000, /);
 });
 
+test('kafka-producer-perf-test in transactions', async () => {
+  const load = '--topic NAME-committed --num-records 20 --payload-monotonic --throughput 50';
+  const transactions = '--transactional-id NAME --transaction-duration-ms 50 --reporting-interval 600000';
+  await same('kafka-producer-perf-test', `${load} ${transactions}`, layout);
+  const values = Array.from({ length: 20 }, (_, index) => `${index}\n`).join('');
+  expect(await odradek('consume ours-committed --committed -n 20')).toBe(values);
+  // Markers take offsets too.
+  const offsets = (await odradek('consume ours-committed --exit --format %o,')).split(',');
+  expect(Number(offsets[19])).toBeGreaterThan(19);
+});
+
 test('kafka-e2e-latency', async () => {
   const line = '--topic NAME-latency --num-records 5 --producer-acks all --record-size 10';
   // Progress is printed with as many decimals as it happens to have.
@@ -122,6 +130,22 @@ test('kafka-console-share-consumer', async () => {
   );
   const line = `--topic words --group NAME-share --max-messages 3 ${printed.join(' ')}`;
   expect(await same('kafka-console-share-consumer', line)).toContain('Delivery:1\tkey\tthree\n');
+});
+
+test.each([
+  ['OffsetsMessageFormatter', '__consumer_offsets', '"group":"ours","topic":"words"'],
+  ['GroupMetadataMessageFormatter', '__consumer_offsets', '"protocolType":"consumer"'],
+  ['ShareGroupMessageFormatter', '__consumer_offsets', '"groupId":"ours-share"'],
+  ['TransactionLogMessageFormatter', '__transaction_state', '"transactionStatus":"CompleteCommit"'],
+  ['group.share.ShareGroupStateMessageFormatter', '__share_group_state', '"groupId":"ours-share"'],
+])('kafka-console-consumer --formatter %s', async (formatter, topic, part) => {
+  const count = (await odradek(`consume ${topic} --exit --format .`)).length;
+  const records = `--topic ${topic} --partition 0 --offset earliest --max-messages ${count}`;
+  const line = `${records} --formatter org.apache.kafka.tools.consumer.${formatter}`;
+  // The records of both sides are in these topics.
+  const view = (text: string) =>
+    text.replaceAll('theirs', 'ours').replace(/^The consumer rebalance protocol.*\n/m, '');
+  expect(await same('kafka-console-consumer', line, view)).toContain(part);
 });
 
 test.each([

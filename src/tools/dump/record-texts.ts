@@ -1,12 +1,11 @@
 import { ByteReader, MalformedError } from '../../base/byte-reader.ts';
-import { TRANSACTION_STATE_NAMES } from '../../coordinator/transaction/transaction-state.ts';
 import { codecOf } from '../../protocol/codec.ts';
 import { ConsumerProtocolAssignment, ConsumerProtocolSubscription } from '../../protocol/records/data.ts';
 import * as groupRecords from '../../protocol/records/group-records.ts';
 import * as shareRecords from '../../protocol/records/share-records.ts';
 import * as transactionRecords from '../../protocol/records/transaction-records.ts';
-import type { Message } from '../../protocol/schema.ts';
 import type { KafkaRecord } from '../../record/record.ts';
+import { CoordinatorJson, type CoordinatorPart } from './coordinator-json.ts';
 import { messageJson } from './message-json.ts';
 
 /** What is printed of a record's key and value. */
@@ -23,33 +22,20 @@ export const plainTexts: RecordReader = ({ key, value }) => ({
   payload: value?.toString('utf8'),
 });
 
-/** The messages of a topic whose records are Kafka's own, by the number that begins each key. */
-function messagesIn(module: Readonly<Record<string, unknown>>): {
-  readonly keys: ReadonlyMap<number, Message>;
-  readonly values: ReadonlyMap<number, Message>;
-} {
-  const messages = Object.values(module).filter((each): each is Message => typeof each === 'object');
-  const ofKind = (kind: Message['kind']): Map<number, Message> =>
-    new Map(messages.filter(each => each.kind === kind).map(each => [each.apiKey!, each]));
-  return { keys: ofKind('coordinator-key'), values: ofKind('coordinator-value') };
-}
-
-/** Reads `type int16 | key` and `version int16 | value`. */
+/** Keys and values of one of the cluster's own topics as JSON. */
 function coordinatorTexts(module: Readonly<Record<string, unknown>>): RecordReader {
-  const { keys, values } = messagesIn(module);
-  return ({ key, value, offset }) => {
-    if (key === null)
+  const records = new CoordinatorJson(module);
+  return ({ key: keyBytes, value, offset }) => {
+    if (keyBytes === null)
       return { key: `Error at offset ${offset}, skipping. it has no key`, payload: undefined };
     try {
-      const keyReader = new ByteReader(key);
-      const type = keyReader.int16();
-      const definition = keys.get(type);
-      if (definition === undefined) {
+      const key = records.key(keyBytes);
+      if (key === undefined) {
+        const type = keyBytes.readInt16BE();
         return { key: `Unknown record type ${type} at offset ${offset}, skipping.`, payload: undefined };
       }
-      const keyData = codecOf(definition, 0).decode(keyReader);
-      const keyText = `{"type":"${type}","data":${messageJson(definition, 0, keyData)}}`;
-      return { key: keyText, payload: value === null ? '<DELETE>' : valueText(values.get(type)!, value) };
+      const payload = value === null ? '<DELETE>' : valueText(records.value(key, value));
+      return { key: `{"type":"${key.number}","data":${key.json}}`, payload };
     } catch (error) {
       if (!(error instanceof MalformedError)) throw error;
       return { key: `Error at offset ${offset}, skipping. ${error.message}`, payload: undefined };
@@ -57,25 +43,11 @@ function coordinatorTexts(module: Readonly<Record<string, unknown>>): RecordRead
   };
 }
 
-function valueText(definition: Message, value: Buffer): string {
-  const reader = new ByteReader(value);
-  const version = reader.int16();
-  if (version < definition.minVersion || version > definition.maxVersion) {
-    throw new MalformedError(`version ${version} of ${definition.name} is not known`);
-  }
-  const data = codecOf(definition, version).decode(reader);
-  const text = messageJson(definition, version, withStatusName(data));
+function valueText({ message, number, data, json }: CoordinatorPart): string {
   const isOfConsumers =
-    definition.name === groupRecords.GroupMetadataValue.name &&
+    message.name === groupRecords.GroupMetadataValue.name &&
     (data as groupRecords.GroupMetadataValue).protocolType === 'consumer';
-  return `{"version":"${version}","data":${isOfConsumers ? withProtocol(text) : text}}`;
-}
-
-/** The state of a transaction is printed by its name. */
-function withStatusName(data: object): object {
-  if (!('transactionStatus' in data)) return data;
-  const name = TRANSACTION_STATE_NAMES[data.transactionStatus as keyof typeof TRANSACTION_STATE_NAMES];
-  return { ...data, transactionStatus: name ?? data.transactionStatus };
+  return `{"version":"${number}","data":${isOfConsumers ? withProtocol(json) : json}}`;
 }
 
 /** Members of a group of consumers, with what they have subscribed and been assigned in place of its bytes. */

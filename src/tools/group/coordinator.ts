@@ -15,6 +15,8 @@ import { byTopic, partitionKey, type TopicPartition } from '../records/topic-lea
 export interface CommittedOffset extends TopicPartition {
   readonly offset: Offset;
   readonly metadata?: string | null;
+  /** Of the record before it; -1 if the client has not told it. Not committed by the tools. */
+  readonly leaderEpoch?: number;
 }
 
 /** A member that commits; tools that change the offsets of a group from outside have none. */
@@ -30,11 +32,12 @@ const PATIENCE_MS = 30_000;
 /** With topic ids from 10 on. */
 const LAST_VERSION_WITH_NAMES = 9;
 
-/** The coordinator has moved, is loading, or cannot be reached: it is looked for again. */
+/** The coordinator has moved, is loading, is ending a transaction or cannot be reached: it is asked again. */
 const PASSING: ReadonlySet<number> = new Set([
   Errors.COORDINATOR_LOAD_IN_PROGRESS,
   Errors.COORDINATOR_NOT_AVAILABLE,
   Errors.NOT_COORDINATOR,
+  Errors.CONCURRENT_TRANSACTIONS,
   Errors.NETWORK_EXCEPTION,
   Errors.REQUEST_TIMED_OUT,
 ]);
@@ -100,11 +103,16 @@ export async function committedOffsets(
   );
   const offsets = new Map<string, CommittedOffset>();
   for (const { name, partitions } of answer.groups[0]?.topics ?? answer.topics) {
-    for (const { partitionIndex, committedOffset, metadata, errorCode } of partitions) {
+    for (const { partitionIndex, committedOffset, committedLeaderEpoch, metadata, errorCode } of partitions) {
       failOn(what, { errorCode });
       if (committedOffset === -1) continue;
       const partition = { topic: name, partition: partitionIndex };
-      offsets.set(partitionKey(name, partitionIndex), { ...partition, offset: committedOffset, metadata });
+      offsets.set(partitionKey(name, partitionIndex), {
+        ...partition,
+        offset: committedOffset,
+        metadata,
+        leaderEpoch: committedLeaderEpoch,
+      });
     }
   }
   return offsets;

@@ -34,6 +34,12 @@ export function isRebalance(error: unknown): boolean {
   return error instanceof KafkaError && REJOIN.has(error.code);
 }
 
+export interface MemberOptions {
+  readonly sessionTimeoutMs?: number | undefined;
+  /** Makes it a static member (KIP-345), which keeps its place when it ends. */
+  readonly instanceId?: string | undefined;
+}
+
 /**
  * A member of a consumer group, in the classic protocol.
  *
@@ -45,14 +51,16 @@ export function isRebalance(error: unknown): boolean {
 export class GroupMember {
   private readonly client: ClusterClient;
   private readonly group: string;
-  private readonly topics: readonly string[];
+  private readonly sessionTimeoutMs: number;
+  private readonly groupInstanceId: string | null;
   private member: MemberIdentity = { memberId: '', generation: -1 };
   private nextHeartbeatMs = 0;
 
-  constructor(client: ClusterClient, group: string, topics: readonly string[]) {
+  constructor(client: ClusterClient, group: string, { sessionTimeoutMs, instanceId }: MemberOptions = {}) {
     this.client = client;
     this.group = group;
-    this.topics = topics;
+    this.sessionTimeoutMs = sessionTimeoutMs ?? SESSION_MS;
+    this.groupInstanceId = instanceId ?? null;
   }
 
   /** For commits. */
@@ -61,10 +69,10 @@ export class GroupMember {
   }
 
   /** Takes part in a rebalance, and resolves to the partitions that this member gets. */
-  async join(): Promise<readonly TopicPartition[]> {
+  async join(topics: readonly string[]): Promise<readonly TopicPartition[]> {
     for (;;) {
       try {
-        const partitions = await this.tryToJoin();
+        const partitions = await this.tryToJoin(topics);
         this.nextHeartbeatMs = this.client.runtime.clock.monotonicMs() + HEARTBEAT_MS;
         return partitions;
       } catch (error) {
@@ -76,8 +84,8 @@ export class GroupMember {
     }
   }
 
-  private async tryToJoin(): Promise<readonly TopicPartition[]> {
-    const metadata = encode(ConsumerProtocolSubscription, { topics: [...this.topics] });
+  private async tryToJoin(topics: readonly string[]): Promise<readonly TopicPartition[]> {
+    const metadata = encode(ConsumerProtocolSubscription, { topics: [...topics] });
     const joined: JoinGroupResponse = await askCoordinator(
       this.client,
       this.group,
@@ -85,7 +93,8 @@ export class GroupMember {
       { request: JoinGroupRequest, response: JoinGroupResponse },
       {
         groupId: this.group,
-        sessionTimeoutMs: SESSION_MS,
+        sessionTimeoutMs: this.sessionTimeoutMs,
+        groupInstanceId: this.groupInstanceId,
         rebalanceTimeoutMs: REBALANCE_MS,
         memberId: this.member.memberId,
         protocolType: PROTOCOL_TYPE,
@@ -109,6 +118,7 @@ export class GroupMember {
         groupId: this.group,
         generationId: joined.generationId,
         memberId: joined.memberId,
+        groupInstanceId: this.groupInstanceId,
         protocolType: PROTOCOL_TYPE,
         protocolName: ASSIGNOR,
         assignments: isLeader ? await this.assign(joined.members) : [],
@@ -154,12 +164,13 @@ export class GroupMember {
       this.group,
       `stay in group ${this.group}`,
       { request: HeartbeatRequest, response: HeartbeatResponse },
-      { groupId: this.group, generationId: generation, memberId },
+      { groupId: this.group, generationId: generation, memberId, groupInstanceId: this.groupInstanceId },
       topLevel,
     );
   }
 
   async leave(): Promise<void> {
+    if (this.groupInstanceId !== null) return;
     const { memberId } = this.member;
     await askCoordinator(
       this.client,

@@ -31,6 +31,17 @@ export interface DescribedMember {
   readonly clientId: string;
   readonly host: string;
   readonly partitions: readonly TopicPartition[];
+  /** Only in a group of the consumer protocol. */
+  readonly progress?: MemberProgress;
+}
+
+/** How far a member has followed the assignment of its group (KIP-848). */
+export interface MemberProgress {
+  readonly epoch: number;
+  /** The partitions that it is to have. */
+  readonly target: readonly TopicPartition[];
+  /** False for a member that still speaks the classic protocol; `undefined` if the broker does not tell. */
+  readonly isUpgraded: boolean | undefined;
 }
 
 export interface DescribedGroup {
@@ -38,12 +49,17 @@ export interface DescribedGroup {
   readonly state: string;
   readonly assignor: string;
   readonly members: readonly DescribedMember[];
+  /** Classic groups have neither. */
+  readonly epoch?: number;
+  readonly assignmentEpoch?: number;
 }
 
 /** How far a group is in a partition. */
 export interface GroupPosition extends TopicPartition {
   /** `undefined` if it has committed nothing. */
   readonly offset: Offset | undefined;
+  /** The leader epoch that was committed with the offset, if any. */
+  readonly leaderEpoch?: number | undefined;
   /** `undefined` if the partition has no leader that could tell. */
   readonly end: Offset | undefined;
   /** Records that the group has not taken yet; `undefined` if one of the two is not known. */
@@ -149,16 +165,29 @@ async function describeNewGroup(client: ClusterClient, id: string): Promise<Desc
     id,
     state: group.groupState,
     assignor: group.assignorName,
-    members: group.members.map(({ memberId, instanceId, clientId, clientHost, assignment }) => ({
-      memberId,
-      instanceId,
-      clientId,
-      host: clientHost,
-      partitions: assignment.topicPartitions.flatMap(({ topicName, partitions }) =>
-        partitions.map(partition => ({ topic: topicName, partition })),
-      ),
+    epoch: group.groupEpoch,
+    assignmentEpoch: group.assignmentEpoch,
+    members: group.members.map(member => ({
+      memberId: member.memberId,
+      instanceId: member.instanceId,
+      clientId: member.clientId,
+      host: member.clientHost,
+      partitions: partitionsOf(member.assignment),
+      progress: {
+        epoch: member.memberEpoch,
+        target: partitionsOf(member.targetAssignment),
+        isUpgraded: member.memberType < 0 ? undefined : member.memberType > 0,
+      },
     })),
   };
+}
+
+function partitionsOf({
+  topicPartitions,
+}: ConsumerGroupDescribeResponse['groups'][number]['members'][number]['assignment']): TopicPartition[] {
+  return topicPartitions.flatMap(({ topicName, partitions }) =>
+    partitions.map(partition => ({ topic: topicName, partition })),
+  );
 }
 
 /** How far a group is in every partition that it reads or has read, by topic and number. */
@@ -178,11 +207,12 @@ export async function groupPositions(
     partitions.map(([, { topic, partition }]) => ({ topic, partition, timestamp: LATEST })),
   );
   const positions = partitions.map(([key, { topic, partition }]): GroupPosition => {
-    const offset = committed.get(key)?.offset;
+    const { offset, leaderEpoch: epoch = -1 } = committed.get(key) ?? {};
+    const leaderEpoch = epoch < 0 ? undefined : epoch;
     const found = ends.get(key);
     const end = found === undefined || found instanceof KafkaError ? undefined : found.offset;
     const lag = offset === undefined || end === undefined ? undefined : sub64(end, offset);
-    return { topic, partition, offset, end, lag, member: readers.get(key)?.member };
+    return { topic, partition, offset, leaderEpoch, end, lag, member: readers.get(key)?.member };
   });
   return positions.sort((a, b) =>
     a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1,

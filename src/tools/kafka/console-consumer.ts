@@ -4,13 +4,14 @@ import { listTopics } from '../admin/topics.ts';
 import { withClient } from '../admin/with-cluster.ts';
 import { consumeInGroup, type ConsumeOptions, consumePartitions } from '../records/consume.ts';
 import { EARLIEST, LATEST } from '../records/list-offsets.ts';
+import { PartitionWatch } from '../records/partition-watch.ts';
 import { streamsOf } from '../records/process-streams.ts';
 import { type Position, positionsAt } from '../records/record-reader.ts';
 import { TopicLeaders } from '../records/topic-leaders.ts';
 import type { ToolContext } from '../tool-context.ts';
-import { formatterProperties, propertiesIn, refuseBoth } from './console-options.ts';
+import { CONSUMER_OUTPUT_OPTIONS, formatterOf, propertiesIn, refuseBoth } from './console-options.ts';
 import { exceptionName, kafkaTool, reasonOf } from './kafka-tool.ts';
-import { messageFormatter } from './message-formatter.ts';
+import type { MessageFormatter } from './message-formatter.ts';
 import { type ParsedOptions, UsageError } from './option-parser.ts';
 
 const OPTIONS = {
@@ -34,6 +35,7 @@ const OPTIONS = {
     describe:
       'read_committed leaves out records of transactions that are open or aborted. Default: read_uncommitted.',
   },
+  ...CONSUMER_OUTPUT_OPTIONS,
   'formatter-property': {
     argument: 'key=value',
     describe:
@@ -75,7 +77,16 @@ export const consoleConsumerTool = kafkaTool({
       return 1;
     }
     const start = startOf(options);
-    const format = messageFormatter(await formatterProperties(context, options));
+    const format = await formatterOf(context, options);
+    const formatOrSkip: MessageFormatter = record => {
+      try {
+        return format(record);
+      } catch (error) {
+        if (!options.has('skip-message-on-error')) throw error;
+        context.complain(`ERROR ${(error as Error).message}`);
+        return Buffer.alloc(0);
+      }
+    };
     const maximum = options.integer('max-messages') ?? -1;
     const timeoutMs = options.integer('timeout-ms', Number.MAX_SAFE_INTEGER) ?? -1;
     const streams = streamsOf(context);
@@ -100,19 +111,18 @@ export const consoleConsumerTool = kafkaTool({
       async take(records) {
         const wanted = records.slice(0, limit - taken);
         if (wanted.length === 0) return 0;
-        const printed = wanted.map(record => {
-          try {
-            return format(record);
-          } catch (error) {
-            if (!options.has('skip-message-on-error')) throw error;
-            context.complain(`ERROR ${(error as Error).message}`);
-            return Buffer.alloc(0);
+        const printed: Buffer[] = [];
+        try {
+          for (const record of wanted) {
+            taken++;
+            printed.push(formatOrSkip(record));
           }
-        });
-        taken += wanted.length;
-        if (!(await streams.write(Buffer.concat(printed)))) {
-          context.complain('Unable to write to standard out, closing consumer.');
-          isOver = true;
+        } finally {
+          // The records before one that cannot be printed are printed.
+          if (!(await streams.write(Buffer.concat(printed)))) {
+            context.complain('Unable to write to standard out, closing consumer.');
+            isOver = true;
+          }
         }
         lastMs = clock.monotonicMs();
         return wanted.length;
@@ -125,17 +135,33 @@ export const consoleConsumerTool = kafkaTool({
     };
     try {
       await withClient(context, connection, async client => {
-        const topics = await topicsOf(client, options);
-        if (group !== undefined) {
-          const commits = properties.get('enable.auto.commit') !== 'false';
-          await consumeInGroup(client, group, topics, { ...consumeOptions, commits });
+        const partition = options.integer('partition');
+        if (partition !== undefined) {
+          const position = await positionOf(
+            client,
+            options.value('topic')!,
+            partition,
+            start ?? { timestamp: reset },
+          );
+          await consumePartitions(client, position, consumeOptions);
           return;
         }
-        await consumePartitions(
+        const maxAgeMs = Number(properties.get('metadata.max.age.ms'));
+        const watch = new PartitionWatch(
           client,
-          await startPositions(client, topics, options, start, reset),
-          consumeOptions,
+          () => topicsOf(client, options),
+          maxAgeMs >= 0 ? maxAgeMs : undefined,
         );
+        const partitions = await watch.look({ mayCreate: options.has('topic') });
+        if (group === undefined) {
+          await consumePartitions(client, await positionsAt(client, partitions, reset), {
+            ...consumeOptions,
+            watch,
+          });
+        } else {
+          const commits = properties.get('enable.auto.commit') !== 'false';
+          await consumeInGroup(client, group, watch.topics, { ...consumeOptions, commits, watch });
+        }
       });
       return 0;
     } catch (error) {
@@ -144,6 +170,7 @@ export const consoleConsumerTool = kafkaTool({
       return 1;
     } finally {
       context.complain(`Processed a total of ${taken} messages`);
+      if (options.has('enable-systest-events')) context.print('shutdown_complete');
     }
   },
 });
@@ -221,19 +248,13 @@ async function topicsOf(client: ClusterClient, options: Options): Promise<string
     .map(({ name }) => name);
 }
 
-async function startPositions(
+async function positionOf(
   client: ClusterClient,
-  topics: readonly string[],
-  options: Options,
-  start: ReturnType<typeof startOf>,
-  reset: typeof EARLIEST | typeof LATEST,
+  topic: string,
+  partition: number,
+  { offset, timestamp }: NonNullable<ReturnType<typeof startOf>>,
 ): Promise<Position[]> {
-  const partition = options.integer('partition');
-  if (partition !== undefined && start?.offset !== undefined) {
-    return [{ topic: topics[0]!, partition, offset: start.offset }];
-  }
-  const leaders = new TopicLeaders(client, topics, { mayCreate: options.has('topic') });
-  await leaders.refresh();
-  const partitions = partition === undefined ? leaders.partitions : [{ topic: topics[0]!, partition }];
-  return positionsAt(client, partitions, start?.timestamp ?? reset);
+  if (offset !== undefined) return [{ topic, partition, offset }];
+  await new TopicLeaders(client, [topic], { mayCreate: true }).refresh();
+  return positionsAt(client, [{ topic, partition }], timestamp);
 }

@@ -1,4 +1,5 @@
 import type { ToolContext } from '../tool-context.ts';
+import { type MessageFormatter, messageFormatter } from './message-formatter.ts';
 import { type ParsedOptions, UsageError } from './option-parser.ts';
 
 /** An option that has an old name and a new one is given by one of them; the old one gets a warning. */
@@ -25,14 +26,35 @@ export async function propertiesIn(
 }
 
 type FormatterOption =
+  | 'formatter'
   | 'formatter-config'
   | 'formatter-property'
   | 'key-deserializer'
   | 'property'
   | 'value-deserializer';
 
+/** Options that both console consumers have. */
+export const CONSUMER_OUTPUT_OPTIONS = {
+  formatter: {
+    argument: 'class',
+    describe: "One of Kafka's formatters, such as org.apache.kafka.tools.consumer.OffsetsMessageFormatter.",
+  },
+  'enable-systest-events': { describe: 'Print shutdown_complete at the end.' },
+} as const;
+
+/** How records are printed. Throws {@link UsageError}. */
+export async function formatterOf(
+  context: ToolContext,
+  options: ParsedOptions<FormatterOption>,
+): Promise<MessageFormatter> {
+  const properties = await formatterProperties(context, options);
+  const className = options.value('formatter');
+  if (className === undefined) return messageFormatter(properties);
+  return (await import('./named-formatters.ts')).namedFormatter(className, properties);
+}
+
 /** The properties that say how records are printed, from wherever they are given. */
-export async function formatterProperties(
+async function formatterProperties(
   context: ToolContext,
   options: ParsedOptions<FormatterOption>,
 ): Promise<Map<string, string>> {

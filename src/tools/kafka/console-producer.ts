@@ -13,10 +13,12 @@ import { LineError, LineMessageReader } from './line-message-reader.ts';
 import { type ParsedOptions, UsageError } from './option-parser.ts';
 
 const HAS_NO_EFFECT = 'Taken, without effect: this producer needs no tuning.';
+const LINE_READER = 'org.apache.kafka.tools.LineMessageReader';
 
 const OPTIONS = {
   'bootstrap-server': { argument: 'host:port,...', describe: 'REQUIRED: brokers to connect to.' },
   topic: { argument: 'topic', describe: 'REQUIRED: the topic to write to.' },
+  'line-reader': { argument: 'class', describe: `How lines are read: only ${LINE_READER}.` },
   'reader-property': {
     argument: 'key=value',
     describe:
@@ -106,6 +108,10 @@ function checkOptions(context: ToolContext, options: Options): void {
   if (servers.trim() === '') throw new UsageError('Error while validating the bootstrap address\n');
   if (servers.split(',').some(server => !parseHostAndPort(server.trim()).ok)) {
     throw new UsageError('Please provide valid host:port like host1:9091,host2:9092\n');
+  }
+  const reader = options.value('line-reader') ?? LINE_READER;
+  if (reader !== LINE_READER) {
+    throw new UsageError(`--line-reader: ${reader} cannot be loaded without Java; there is ${LINE_READER}`);
   }
   refuseBoth(context, options, ['command-property', 'producer-property'], 'producer-property');
   refuseBoth(context, options, ['command-config', 'producer.config'], 'producer.config');

@@ -3,9 +3,8 @@ import { withClient } from '../admin/with-cluster.ts';
 import { streamsOf } from '../records/process-streams.ts';
 import { AcknowledgeType, ShareConsumer, type SharedRecord } from '../records/share-consumer.ts';
 import type { ToolContext } from '../tool-context.ts';
-import { formatterProperties, propertiesIn, refuseBoth } from './console-options.ts';
+import { CONSUMER_OUTPUT_OPTIONS, formatterOf, propertiesIn, refuseBoth } from './console-options.ts';
 import { exceptionName, kafkaTool, reasonOf } from './kafka-tool.ts';
-import { messageFormatter } from './message-formatter.ts';
 import { type ParsedOptions, UsageError } from './option-parser.ts';
 
 const OPTIONS = {
@@ -17,6 +16,7 @@ const OPTIONS = {
   reject: { describe: 'Reject the records: nobody gets them again.' },
   release: { describe: 'Release the records: another member of the group gets them.' },
   'reject-message-on-error': { describe: 'Reject a record that cannot be printed, and go on.' },
+  ...CONSUMER_OUTPUT_OPTIONS,
   'formatter-property': {
     argument: 'key=value',
     describe:
@@ -54,7 +54,7 @@ export const consoleShareConsumerTool = kafkaTool({
     const words = options.properties('consumer-property', 'command-property');
     const properties = new Map([...(await propertiesIn(context, file)), ...words]);
     const group = groupOf(options, properties);
-    const format = messageFormatter(await formatterProperties(context, options));
+    const format = await formatterOf(context, options);
     const maximum = options.integer('max-messages') ?? -1;
     const limit = maximum < 0 ? Number.POSITIVE_INFINITY : maximum;
     const timeoutMs = options.integer('timeout-ms', Number.MAX_SAFE_INTEGER) ?? -1;
@@ -112,6 +112,7 @@ export const consoleShareConsumerTool = kafkaTool({
       return 1;
     } finally {
       context.complain(`Processed a total of ${taken} messages`);
+      if (options.has('enable-systest-events')) context.print('shutdown_complete');
     }
   },
 });

@@ -1,14 +1,12 @@
 import { Errors, errorName, KafkaError } from '../../protocol/errors.ts';
 import type { ClusterClient } from '../admin/cluster-client.ts';
 import { withClient } from '../admin/with-cluster.ts';
-import { commitOffsets, committedOffsets, findCoordinator } from '../group/coordinator.ts';
+import { commitOffsets, committedOffsets } from '../group/coordinator.ts';
 import { partitionsNamed } from '../group/group-commands.ts';
 import {
   deleteGroup,
   deleteOffsets,
-  type DescribedGroup,
   describeGroup,
-  groupPositions,
   isConsumerGroup,
   type ListedGroup,
   listGroups,
@@ -18,6 +16,7 @@ import type { Position } from '../records/record-reader.ts';
 import { partitionKey } from '../records/topic-leaders.ts';
 import { type ToolContext, ToolError } from '../tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
+import { printMembers, printOffsets, printState } from './consumer-group-tables.ts';
 import { positionsInFile, printError, printRows } from './group-output.ts';
 import { exceptionName, kafkaTool, reasonOf } from './kafka-tool.ts';
 import { RESET_OPTIONS, RESET_SCENARIOS, resetTargetOf } from './offset-reset.ts';
@@ -51,6 +50,7 @@ const OPTIONS = {
     isOptional: true,
     describe: 'With --list: the types, or only groups of these.',
   },
+  verbose: { describe: 'With --describe: also epochs, and the partitions of each member.' },
   ...RESET_OPTIONS,
   timeout: { argument: 'ms', describe: 'Taken, without effect.' },
 } as const;
@@ -59,7 +59,6 @@ type Name = keyof typeof OPTIONS;
 type Options = ParsedOptions<Name>;
 
 const ACTIONS = ['list', 'describe', 'delete', 'reset-offsets', 'delete-offsets'] as const;
-const MISSING = '-';
 
 /** `kafka-consumer-groups.sh` */
 export const consumerGroupsTool = kafkaTool({
@@ -197,9 +196,10 @@ const RUN: Readonly<
   async describe(context, client, options) {
     for (const id of await groupIds(client, options)) {
       const group = await describeGroup(client, id);
-      if (options.has('members')) printMembers(context, group);
-      else if (options.has('state')) await printState(context, client, group);
-      else await printOffsets(context, client, group);
+      const isVerbose = options.has('verbose');
+      if (options.has('members')) printMembers(context, group, isVerbose);
+      else if (options.has('state')) await printState(context, client, group, isVerbose);
+      else await printOffsets(context, client, group, isVerbose);
     }
   },
 
@@ -331,61 +331,6 @@ async function stateOf(client: ClusterClient, group: string): Promise<string> {
     if (error instanceof KafkaError && error.code === Errors.GROUP_ID_NOT_FOUND) return 'Dead';
     throw error;
   }
-}
-
-/** Says what there is to say of a state. Returns whether there are rows to print. */
-function hasRows(context: ToolContext, { id, state }: DescribedGroup, rows: number): boolean {
-  if (state === 'Empty') context.complain(`\nConsumer group '${id}' has no active members.`);
-  else if (state === 'Dead') printError(context, `Consumer group '${id}' does not exist.`);
-  else if (state !== 'Stable') context.complain(`\nWarning: Consumer group '${id}' is rebalancing.`);
-  return state !== 'Dead' && rows > 0;
-}
-
-async function printOffsets(
-  context: ToolContext,
-  client: ClusterClient,
-  group: DescribedGroup,
-): Promise<void> {
-  const positions = await groupPositions(client, group);
-  if (!hasRows(context, group, positions.length)) return;
-  const head = [
-    ...['GROUP', 'TOPIC', 'PARTITION', 'CURRENT-OFFSET', 'LOG-END-OFFSET', 'LAG'],
-    ...['CONSUMER-ID', 'HOST', 'CLIENT-ID'],
-  ];
-  const rows = positions.map(({ topic, partition, offset, end, lag, member }) => [
-    ...[
-      group.id,
-      topic,
-      partition,
-      String(offset ?? MISSING),
-      String(end ?? MISSING),
-      String(lag ?? MISSING),
-    ],
-    ...[member?.memberId ?? MISSING, member?.host ?? MISSING, member?.clientId ?? MISSING],
-  ]);
-  printRows(context, [15, 15, -10, -15, -15, -15, 15, 15], [head, ...rows]);
-}
-
-function printMembers(context: ToolContext, group: DescribedGroup): void {
-  const { id, members } = group;
-  // Apache Kafka's tool prints the head of the table for a group without members too.
-  hasRows(context, group, members.length);
-  const hasInstances = members.some(({ instanceId }) => instanceId !== null);
-  const rows = members.map(({ memberId, instanceId, host, clientId, partitions }) => [
-    ...[id, memberId, ...(hasInstances ? [instanceId ?? ''] : []), host, clientId, partitions.length, ''],
-  ]);
-  const head = ['GROUP', 'CONSUMER-ID', ...(hasInstances ? ['GROUP-INSTANCE-ID'] : []), 'HOST', 'CLIENT-ID'];
-  const widths = [15, 15, ...(hasInstances ? [17] : []), 15, 15, -15];
-  printRows(context, widths, [[...head, '#PARTITIONS', ''], ...rows]);
-}
-
-async function printState(context: ToolContext, client: ClusterClient, group: DescribedGroup): Promise<void> {
-  if (!hasRows(context, group, 1)) return;
-  const { id, host, port } = await findCoordinator(client, group.id);
-  const assignor = group.assignor === '' ? MISSING : group.assignor;
-  const row = [group.id, `${host}:${port}  (${id})`, assignor, group.state, group.members.length];
-  const head = ['GROUP', 'COORDINATOR (ID)', 'ASSIGNMENT-STRATEGY', 'STATE', '#MEMBERS'];
-  printRows(context, [15, 25, -20, -20], [head, row]);
 }
 
 async function resetPlan(

@@ -7,6 +7,15 @@ export function doubleText(value: number): string {
   return `${withFraction(digits!)}E${Number(exponent)}`;
 }
 
+/** A 32-bit floating-point number as Java prints it: with the fewest digits that tell it from its neighbours. */
+export function floatText(value: number): string {
+  for (let digits = 1; digits < 9; digits++) {
+    const short = Number(value.toPrecision(digits));
+    if (Math.fround(short) === value) return doubleText(short);
+  }
+  return doubleText(Number(value.toPrecision(9)));
+}
+
 function withFraction(digits: string): string {
   return digits.includes('.') ? digits : `${digits}.0`;
 }

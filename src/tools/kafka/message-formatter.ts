@@ -1,6 +1,14 @@
 import { TimestampType } from '../../record/record.ts';
 import type { ReadRecord } from '../records/fetched-records.ts';
+import { ToolError } from '../tool-context.ts';
+import { doubleText, floatText } from './java-text.ts';
 import { UsageError } from './option-parser.ts';
+
+/** Gives the bytes that are printed for a record. Throws {@link FormatError}. */
+export type MessageFormatter = (record: ReadRecord) => Buffer;
+
+/** A record that its formatter cannot read. */
+export class FormatError extends ToolError {}
 
 const PACKAGE = 'org.apache.kafka.common.serialization.';
 
@@ -13,16 +21,19 @@ const DESERIALIZERS: ReadonlyMap<string, (bytes: Buffer) => string | Buffer> = n
   ['ShortDeserializer', bytes => String(sized(bytes, 2).readInt16BE())],
   ['IntegerDeserializer', bytes => String(sized(bytes, 4).readInt32BE())],
   ['LongDeserializer', bytes => String(sized(bytes, 8).readBigInt64BE())],
+  ['FloatDeserializer', bytes => floatText(sized(bytes, 4).readFloatBE())],
+  ['DoubleDeserializer', bytes => doubleText(sized(bytes, 8).readDoubleBE())],
+  ['UUIDDeserializer', bytes => bytes.toString().toLowerCase()],
   ['BooleanDeserializer', bytes => String(sized(bytes, 1)[0] !== 0)],
 ]);
 
 function sized(bytes: Buffer, size: number): Buffer {
-  if (bytes.length !== size) throw new Error(`the data has ${bytes.length} bytes, not ${size}`);
+  if (bytes.length !== size) throw new FormatError(`the data has ${bytes.length} bytes, not ${size}`);
   return bytes;
 }
 
-/** Gives the bytes that kafka-console-consumer prints for a record. Throws {@link UsageError}. */
-export function messageFormatter(properties: ReadonlyMap<string, string>): (record: ReadRecord) => Buffer {
+/** Kafka's default formatter. Throws {@link UsageError}. */
+export function messageFormatter(properties: ReadonlyMap<string, string>): MessageFormatter {
   const has = (name: string, otherwise = false): boolean => {
     const value = properties.get(`print.${name}`);
     return value === undefined ? otherwise : value.trim().toLowerCase() === 'true';

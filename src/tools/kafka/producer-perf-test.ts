@@ -1,9 +1,11 @@
+import { randomUuid } from '../../base/uuid.ts';
 import { prepareCodecs } from '../../compression/codecs.ts';
 import { compressionTypeOf } from '../../compression/compression-type.ts';
 import { withClient } from '../admin/with-cluster.ts';
 import { type LoadSummary, LoadStats } from '../perf/load-stats.ts';
 import { produceLoad, randomValues } from '../perf/produce-load.ts';
 import { streamsOf } from '../records/process-streams.ts';
+import { ProducerTransaction } from '../records/producer-transaction.ts';
 import { readFile, type ToolContext, ToolError } from '../tool-context.ts';
 import { kafkaCommand, type PlainTool } from './command-tool.ts';
 import type { ParsedOptions } from './option-parser.ts';
@@ -38,6 +40,11 @@ const OPTIONS = {
     describe: 'The old name of --command-property.',
   },
   'producer.config': { argument: 'file', describe: 'The old name of --command-config.' },
+  'transactional-id': { argument: 'id', describe: 'Write in transactions of this id.' },
+  'transaction-duration-ms': {
+    argument: 'ms',
+    describe: 'Write in transactions, and commit each after this time. Default with an id: 3000.',
+  },
   'print-metrics': { describe: 'Taken, without effect: this producer has no metrics.' },
   'warmup-records': {
     argument: 'number',
@@ -56,6 +63,7 @@ type Options = ParsedOptions<keyof typeof OPTIONS>;
 
 const BATCH_BYTES = 16 * 1024;
 const REPORT_MS = 5000;
+const TRANSACTION_MS = 3000;
 
 /** `kafka-producer-perf-test.sh` */
 export const producerPerfTestTool: PlainTool = {
@@ -94,6 +102,8 @@ export const producerPerfTestTool: PlainTool = {
         isOver = true;
       });
       const acks = properties.get('acks');
+      const topic = options.value('topic')!;
+      const transactions = transactionsOf(context, options, properties);
       const connection = {
         bootstrapServer: options.value('bootstrap-server') ?? properties.get('bootstrap.servers') ?? '',
         commandConfig: undefined,
@@ -101,11 +111,17 @@ export const producerPerfTestTool: PlainTool = {
       };
       await withClient(context, connection, client =>
         produceLoad(client, {
-          topic: options.value('topic')!,
+          topic,
           count,
           rate: rate > 0 ? rate : Number.POSITIVE_INFINITY,
           batchBytes: Number(properties.get('batch.size') ?? BATCH_BYTES),
-          producer: { acks: acks === '0' || acks === '1' ? 1 : -1, compression },
+          producer: {
+            acks: acks === '0' || acks === '1' ? 1 : -1,
+            compression,
+            transaction:
+              transactions && new ProducerTransaction(client, transactions.id, topic, transactions.timeoutMs),
+          },
+          transactionMs: transactions?.durationMs,
           record: (index, timestamp) => ({
             timestamp,
             key: keyOf(index),
@@ -141,6 +157,24 @@ async function propertiesOf(context: ToolContext, options: Options): Promise<Map
   const { readClientProperties } = await import('../admin/command-config.ts');
   const read = readClientProperties(context, file);
   return new Map([...read, ...options.properties('producer-props', 'command-property')]);
+}
+
+/** `undefined` if nothing asks for transactions. */
+function transactionsOf(context: ToolContext, options: Options, properties: ReadonlyMap<string, string>) {
+  const id = options.value('transactional-id') ?? properties.get('transactional.id');
+  const durationMs = options.integer('transaction-duration-ms', Number.MAX_SAFE_INTEGER);
+  if (id === undefined && durationMs === undefined) return undefined;
+  if (durationMs !== undefined && durationMs <= 0) {
+    throw new ToolError('--transaction-duration-ms should be greater than zero.');
+  }
+  if (!['all', '-1'].includes(properties.get('acks') ?? 'all'))
+    throw new ToolError('transactions need acks=all');
+  const timeoutMs = Number(properties.get('transaction.timeout.ms'));
+  return {
+    id: id ?? `performance-producer-${randomUuid(size => context.runtime.random.bytes(size))}`,
+    durationMs: durationMs ?? TRANSACTION_MS,
+    timeoutMs: timeoutMs > 0 ? timeoutMs : undefined,
+  };
 }
 
 function valuesOf(context: ToolContext, options: Options): (index: number) => Buffer {

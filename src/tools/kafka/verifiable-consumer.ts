@@ -26,8 +26,9 @@ export const verifiableConsumerTool: PlainTool = {
         argument: 'policy',
         describe: 'earliest (the default) or latest: where a new group begins.',
       },
-      'session-timeout': { argument: 'ms', describe: NO_EFFECT },
-      'group-instance-id': { argument: 'id', describe: NO_EFFECT },
+      'session-timeout': { argument: 'ms', describe: 'How long the group waits for a heartbeat.' },
+      'close-timeout': { argument: 'ms', describe: NO_EFFECT },
+      'group-instance-id': { argument: 'id', describe: 'Be the static member of this name.' },
       'group-protocol': { argument: 'protocol', describe: NO_EFFECT },
       'group-remote-assignor': { argument: 'assignor', describe: NO_EFFECT },
       'assignment-strategy': { argument: 'class', describe: NO_EFFECT },
@@ -53,6 +54,8 @@ export const verifiableConsumerTool: PlainTool = {
         consumeInGroup(client, options.value('group-id')!, [options.value('topic')!], {
           reset: reset === 'latest' ? LATEST : EARLIEST,
           commitPeriodMs: options.has('enable-autocommit') ? 5000 : 0,
+          sessionTimeoutMs: options.integer('session-timeout'),
+          instanceId: options.value('group-instance-id'),
           isOver: () => isOver || taken >= limit,
           async take(records) {
             const wanted = records.slice(0, limit - taken);

@@ -11,6 +11,8 @@ export interface ProducerLoad {
   /** How much one request has for a partition, about. */
   readonly batchBytes: number;
   readonly producer: ProducerOptions;
+  /** With `producer.transaction`: a transaction is committed when it has been open for this long, and at the end. */
+  readonly transactionMs?: number | undefined;
   /** Makes the record with this number. */
   record(index: number, nowMs: number): RecordInput;
   /** Called when records are written, with how long that took. */
@@ -26,6 +28,8 @@ export async function produceLoad(client: ClusterClient, load: ProducerLoad): Pr
   const { clock } = client.runtime;
   const startMs = clock.monotonicMs();
   let next = 0;
+  const { transaction } = load.producer;
+  let begunMs: number | undefined;
   const run = async (): Promise<void> => {
     const producer = new RecordProducer(client, load.topic, load.producer);
     while (next < load.count && !load.isOver()) {
@@ -45,9 +49,16 @@ export async function produceLoad(client: ClusterClient, load: ProducerLoad): Pr
       }
       await producer.send(records);
       load.onWritten(clock.monotonicMs() - createdMs, records.length, bytes);
+      begunMs ??= createdMs;
+      if (transaction !== undefined && clock.monotonicMs() - begunMs >= (load.transactionMs ?? 0)) {
+        await transaction.commit();
+        begunMs = undefined;
+      }
     }
   };
-  await Promise.all(Array.from({ length: LANES }, run));
+  // A transactional id has one producer.
+  await Promise.all(Array.from({ length: transaction === undefined ? LANES : 1 }, run));
+  await transaction?.commit();
 }
 
 const LETTERS = 26;

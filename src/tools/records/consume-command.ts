@@ -5,10 +5,11 @@ import { parseTime } from '../time.ts';
 import { ToolError } from '../tool-context.ts';
 import { consumeInGroup, type ConsumeOptions, consumePartitions } from './consume.ts';
 import { EARLIEST, LATEST } from './list-offsets.ts';
+import { PartitionWatch } from './partition-watch.ts';
 import { streamsOf } from './process-streams.ts';
 import { jsonLine, recordFormat } from './record-lines.ts';
 import { type Position, positionsAt } from './record-reader.ts';
-import { partitionKey, TopicLeaders } from './topic-leaders.ts';
+import { partitionKey, type TopicPartition } from './topic-leaders.ts';
 
 export const consumeCommand = command({
   usage: 'consume <topics..>',
@@ -74,20 +75,28 @@ export const consumeCommand = command({
       },
     };
     await withCluster(context, args, async client => {
+      const watch = new PartitionWatch(client, async () => topics);
       if (group !== undefined) {
         if (start.offset !== undefined || start.timestamp >= 0) {
           throw new ToolError('--group: --from can only be beginning or end');
         }
         const reset = start.timestamp === LATEST ? LATEST : EARLIEST;
-        await consumeInGroup(client, group, topics, { ...options, reset });
+        await watch.look({ mayCreate: true });
+        await consumeInGroup(client, group, topics, { ...options, reset, watch });
         return;
       }
-      const positions = await startPositions(client, topics, args.partition, start);
+      const positions = await startPositions(client, await watch.look(), args.partition, start);
       const ends = args.exit ? await positionsAt(client, positions, LATEST) : undefined;
       const endOf = new Map(ends?.map(each => [partitionKey(each.topic, each.partition), each.offset]));
       const isAtEnd = (next: readonly Position[]): boolean =>
         args.exit && next.every(each => each.offset >= endOf.get(partitionKey(each.topic, each.partition))!);
-      if (!isAtEnd(positions)) await consumePartitions(client, positions, { ...options, afterPoll: isAtEnd });
+      if (isAtEnd(positions)) return;
+      const follows = !args.exit && args.partition === undefined;
+      await consumePartitions(client, positions, {
+        ...options,
+        afterPoll: isAtEnd,
+        watch: follows ? watch : undefined,
+      });
     });
     return 0;
   },
@@ -110,15 +119,11 @@ function startOf(text: string): Start {
 
 async function startPositions(
   client: ClusterClient,
-  topics: readonly string[],
+  all: readonly TopicPartition[],
   partition: number | undefined,
   { offset, timestamp }: Start,
 ): Promise<Position[]> {
-  const leaders = new TopicLeaders(client, topics);
-  await leaders.refresh();
-  const partitions = leaders.partitions.filter(
-    each => partition === undefined || each.partition === partition,
-  );
+  const partitions = all.filter(each => partition === undefined || each.partition === partition);
   if (partitions.length === 0) throw new ToolError(`--partition: there is no partition ${partition}`);
   if (offset === undefined) return positionsAt(client, partitions, timestamp);
   return partitions.map(each => ({ ...each, offset }));

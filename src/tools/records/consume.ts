@@ -3,9 +3,10 @@ import { KafkaError } from '../../protocol/errors.ts';
 import { prepareCodecs } from '../../compression/codecs.ts';
 import type { ClusterClient } from '../admin/cluster-client.ts';
 import { commitOffsets, committedOffsets } from '../group/coordinator.ts';
-import { GroupMember, isRebalance } from '../group/group-member.ts';
+import { GroupMember, isRebalance, type MemberOptions } from '../group/group-member.ts';
 import type { ReadRecord } from './fetched-records.ts';
 import { type EARLIEST, LATEST } from './list-offsets.ts';
+import type { PartitionWatch } from './partition-watch.ts';
 import { type Position, positionsAt, type ReaderOptions, RecordReader } from './record-reader.ts';
 import { partitionKey, type TopicPartition } from './topic-leaders.ts';
 
@@ -15,10 +16,12 @@ export interface ConsumeOptions extends ReaderOptions {
   readonly take: (records: readonly ReadRecord[]) => Promise<number>;
   /** Called before each look for records: whether to end now. */
   readonly isOver: () => boolean;
+  /** Given: partitions that it finds later are read too. It must have had its first look. */
+  readonly watch?: PartitionWatch | undefined;
 }
 
 /** The same as a member of a group. */
-export interface GroupConsumeOptions extends ConsumeOptions {
+export interface GroupConsumeOptions extends ConsumeOptions, MemberOptions {
   /** What was taken is committed; default true. */
   readonly commits?: boolean;
   readonly commitPeriodMs?: number;
@@ -39,8 +42,14 @@ export async function consumePartitions(
   options: ConsumeOptions & { readonly afterPoll?: (positions: readonly Position[]) => boolean },
 ): Promise<void> {
   await prepareCodecs();
-  const reader = new RecordReader(client, positions, options);
+  let reader = new RecordReader(client, positions, options);
   while (!options.isOver()) {
+    const added = (await options.watch?.lookIfDue()) ?? [];
+    if (added.length > 0) {
+      // All records of a new partition are newer than the start of the reader. If the first of them are gone, `reset` counts.
+      const starts = added.map(({ topic, partition }) => ({ topic, partition, offset: 0 }));
+      reader = new RecordReader(client, [...reader.next, ...starts], options);
+    }
     const records = await reader.poll(WAIT_MS);
     if ((await options.take(records)) < records.length) return;
     if (options.afterPoll?.(reader.next) === true) return;
@@ -58,10 +67,10 @@ export async function consumeInGroup(
   options: GroupConsumeOptions,
 ): Promise<void> {
   await prepareCodecs();
-  const member = new GroupMember(client, group, topics);
+  const member = new GroupMember(client, group, options);
   let isEnough = false;
   while (!isEnough && !options.isOver()) {
-    const partitions = await member.join();
+    const partitions = await member.join(options.watch?.topics ?? topics);
     options.onAssigned?.(partitions);
     const positions = await startOf(client, group, partitions, options.reset ?? LATEST);
     isEnough = await consumeGeneration(client, group, member, positions, options);
@@ -100,6 +109,10 @@ async function consumeGeneration(
   let commitAtMs = clock.monotonicMs() + periodMs;
   try {
     while (!options.isOver()) {
+      if (((await options.watch?.lookIfDue()) ?? []).length > 0) {
+        await commit();
+        return false;
+      }
       await member.heartbeat();
       const records = await reader.poll(WAIT_MS);
       const count = await options.take(records);

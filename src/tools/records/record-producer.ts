@@ -16,6 +16,7 @@ import {
 import { RecordBatchBuilder } from '../../record/record-batch-builder.ts';
 import { type ClusterClient, failOn, topLevel } from '../admin/cluster-client.ts';
 import { partitionForKey } from './partitioner.ts';
+import type { ProducerIdentity, ProducerTransaction } from './producer-transaction.ts';
 import { TopicLeaders, type TopicPartition } from './topic-leaders.ts';
 
 export interface ProducerOptions {
@@ -24,6 +25,8 @@ export interface ProducerOptions {
   readonly compression?: CompressionType;
   /** How long one call of `send` tries, ms. */
   readonly timeoutMs?: number;
+  /** Given: records are written in its transactions, which the caller commits. */
+  readonly transaction?: ProducerTransaction | undefined;
 }
 
 /** Where a record goes: to a partition of the caller's, or to that of its key. */
@@ -47,6 +50,8 @@ const BATCH_BYTES = 128 * 1024;
 const PATIENCE_MS = 30_000;
 /** With topic ids from 13 on. */
 const LAST_VERSION_WITH_NAMES = 12;
+/** From 12 on the broker adds partitions to a transaction, and expects a new epoch for each (KIP-890). */
+const LAST_VERSION_OF_ADDED = 11;
 
 /**
  * Writes records to one topic, in their order, and each once: the producer is idempotent where the cluster lets it be.
@@ -56,7 +61,7 @@ export class RecordProducer {
   private readonly topic: string;
   private readonly options: ProducerOptions;
   private readonly leaders: TopicLeaders;
-  private identity: { readonly id: number | bigint; readonly epoch: number } | undefined;
+  private identity: ProducerIdentity | undefined;
   /** The next sequence by partition. */
   private readonly sequences = new Map<number, number>();
   /** Of records without a key: they go round, one partition for each call of {@link send}. */
@@ -83,6 +88,7 @@ export class RecordProducer {
       else others.push(record);
     }
     this.turn++;
+    await this.options.transaction?.include([...partitions.keys()]);
     const written = await Promise.all(
       Array.from(partitions, ([partition, own]) => this.sendTo(partition, own)),
     );
@@ -91,8 +97,9 @@ export class RecordProducer {
 
   private async start(): Promise<void> {
     await this.leaders.refresh();
-    this.identity = { id: NO_PRODUCER_ID, epoch: NO_PRODUCER_EPOCH };
-    if (this.options.acks === 1) return;
+    const { acks, transaction } = this.options;
+    this.identity = (await transaction?.start()) ?? { id: NO_PRODUCER_ID, epoch: NO_PRODUCER_EPOCH };
+    if (acks === 1 || transaction !== undefined) return;
     try {
       const { producerId, producerEpoch } = await this.client.ask(
         'get a producer id',
@@ -157,6 +164,7 @@ export class RecordProducer {
       compression: this.options.compression ?? 0,
       producerId: id,
       producerEpoch: epoch,
+      isTransactional: this.options.transaction !== undefined,
       baseSequence: isIdempotent ? (this.sequences.get(partition) ?? 0) : NO_SEQUENCE,
     });
     for (const record of records) builder.append(record);
@@ -168,18 +176,22 @@ export class RecordProducer {
     const leader = this.leaders.leaderOf(batch);
     if (leader === undefined) return this.leaders.whyNone(batch);
     const what = `write to ${batch.topic}-${batch.partition}`;
-    const acks = this.options.acks ?? -1;
+    const { acks = -1, transaction } = this.options;
     try {
       const { responses } = await this.client.send(
         what,
         leader,
         { request: ProduceRequest, response: ProduceResponse },
         {
+          transactionalId: transaction?.transactionalId ?? null,
           acks,
           timeoutMs: 10_000,
           topicData: [{ name: batch.topic, partitionData: [{ index: batch.partition, records: bytes }] }],
         },
-        { minVersion: 3, maxVersion: LAST_VERSION_WITH_NAMES },
+        {
+          minVersion: 3,
+          maxVersion: transaction === undefined ? LAST_VERSION_WITH_NAMES : LAST_VERSION_OF_ADDED,
+        },
       );
       const answer = responses[0]?.partitionResponses[0];
       if (answer === undefined)

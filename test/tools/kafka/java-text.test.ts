@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { doubleText, tabbedTable } from '../../../src/tools/kafka/java-text.ts';
+import { doubleText, floatText, tabbedTable } from '../../../src/tools/kafka/java-text.ts';
 
 test.each([
   [0, '0.0'],
@@ -13,6 +13,15 @@ test.each([
   [Number.POSITIVE_INFINITY, 'Infinity'],
 ])('%s is printed as Java does it', (value, text) => {
   expect(doubleText(value)).toBe(text);
+});
+
+test.each([
+  [0.1, '0.1'],
+  [1 / 3, '0.33333334'],
+  [16_777_216, '1.6777216E7'],
+  [Number.NaN, 'NaN'],
+])('%s as a 32-bit number is printed as Java does it', (value, text) => {
+  expect(floatText(Math.fround(value))).toBe(text);
 });
 
 test('a table has columns as wide as their cells, each with a tab behind it', () => {
