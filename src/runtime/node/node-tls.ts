@@ -250,10 +250,20 @@ class AcceptedTlsSocket extends NodeSocket {
     this.isReading = true;
     const { socket } = this;
     receiveDecrypted(socket, this.receiveBuffer, chunk => this.receive(chunk));
-    // The peer has closed its side. An orderly end would only send it one more record and wait for the system.
-    socket.once('end', () => {
-      if (socket.writableLength === 0) socket.destroy();
-    });
+    socket.allowHalfOpen = true;
+    socket.once('end', () => this.closeAfterPeer());
+  }
+
+  /**
+   * Closes the connection if the peer has closed its side. Not during a pause: TLS reports the end with the last
+   * records, and the reader may have requests of them left to start.
+   */
+  private closeAfterPeer(): void {
+    const { socket } = this;
+    if (!socket.readableEnded || socket.isPaused()) return;
+    // With nothing left to send, an orderly end would only cost one more record and a wait for the system.
+    if (socket.writableLength === 0) socket.destroy();
+    else socket.end();
   }
 
   override pause(): void {
@@ -261,6 +271,8 @@ class AcceptedTlsSocket extends NodeSocket {
   }
 
   override resume(): void {
-    if (this.isSecured) super.resume();
+    if (!this.isSecured) return;
+    super.resume();
+    this.closeAfterPeer();
   }
 }

@@ -137,6 +137,33 @@ describe('a listener with TLS', () => {
     await expect.poll(() => bytes).toBe(size);
   });
 
+  test.each([100, 30_000])(
+    'stays open while it is paused, although %i bytes and the end came at once',
+    async size => {
+      const { port, next } = await listen(() => settings());
+      const [{ socket: server }, from] = await Promise.all([next(), connect(port, settings())]);
+      let bytes = 0;
+      let isClosed = false;
+      const onData = (chunk: Buffer): void => {
+        if (bytes === 0) server.pause();
+        bytes += chunk.length;
+      };
+      const onClose = (): void => {
+        isClosed = true;
+      };
+      server.setHandlers({ onData, onDrain() {}, onClose });
+      from.write([Buffer.alloc(size)]);
+      from.end();
+      await expect.poll(() => bytes).toBeGreaterThan(0);
+      await sleep(200);
+      // The reader may have requests without an answer (acks=0) left, which a close would drop.
+      expect(isClosed).toBe(false);
+      server.resume();
+      await expect.poll(() => isClosed).toBe(true);
+      expect(bytes).toBe(size);
+    },
+  );
+
   test('loses no bytes that come right behind the handshake', async () => {
     const { port, next } = await listen(() => settings());
     const from = tls.connect({ host: '127.0.0.1', port, ca: authority.certificate }, () =>

@@ -6,8 +6,11 @@ import * as tls from 'node:tls';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { MemoryLogger } from '../../../src/base/logger.ts';
+import { CompressionType } from '../../../src/compression/compression-type.ts';
 import { NodeRuntime } from '../../../src/runtime/node/node-runtime.ts';
+import { ProduceRequest } from '../../../src/protocol/messages/00-produce.ts';
 import { ApiVersionsRequest } from '../../../src/protocol/messages/18-api-versions.ts';
+import { RecordBatchBuilder } from '../../../src/record/record-batch-builder.ts';
 import { runOdradek } from '../../../src/tools/odradek-command.ts';
 import type { ToolContext } from '../../../src/tools/tool-context.ts';
 import { CertificateAuthority, type Issued } from '../../support/certificate-authority.ts';
@@ -89,6 +92,28 @@ async function principalOf(from: Issued | undefined): Promise<string | undefined
 }
 
 describe('a broker whose listeners have TLS', () => {
+  test('writes all records of a producer that closes its connection without waiting (acks=0)', async () => {
+    await start();
+    const admin = kafka().admin();
+    await admin.createTopics({ topics: [{ topic: 'unanswered', numPartitions: 1 }] });
+    // The connection waits for a worker to check such a batch, and the end comes meanwhile.
+    const records = new RecordBatchBuilder({ compression: CompressionType.GZIP })
+      .append({ timestamp: Date.now(), key: null, value: Buffer.alloc(8_000_000) })
+      .build();
+    const topicData = [{ name: 'unanswered', partitionData: [{ index: 0, records }] }];
+    const frame = requestFrame(ProduceRequest, 3, { acks: 0, timeoutMs: 1_000, topicData });
+    const count = 3;
+    const socket = tls.connect({ host: 'localhost', port: broker!.portOf('SSL'), ca: authority.certificate });
+    socket.write(requestFrame(ApiVersionsRequest, 0, {}));
+    await new Promise(resolve => socket.once('data', resolve));
+    socket.end(Buffer.concat(Array.from({ length: count }, () => frame)));
+    await new Promise(resolve => socket.resume().once('close', resolve));
+    await expect
+      .poll(async () => (await admin.fetchTopicOffsets('unanswered'))[0]?.high, { timeout: 20_000 })
+      .toBe(String(count));
+    await admin.disconnect();
+  });
+
   test('serves clients, and itself', async () => {
     await start();
     const producer = kafka().producer();
