@@ -61,9 +61,7 @@ function parseRecords(lines: readonly string[][]): PrintedRecord[] {
 
 async function consumeInTwoLives(version: JavaClientVersion, topic: string, count: number): Promise<void> {
   const group = `group-${topic}`;
-  // The first life ends behind a poll: on a slow machine one may bring all that there is.
-  const config = atLeast(version, '0.10') ? ['max.poll.records=20'] : [];
-  const args = [target.broker.bootstrap, topic, group, `${count}`, ...config];
+  const args = [target.broker.bootstrap, topic, group, `${count}`];
   const stdout = await programs.runProgram('consumer', version, args);
   const lines = tabbedLines(stdout);
   const inGroup = parseRecords(lines.filter(([life]) => life === '1' || life === '2'));

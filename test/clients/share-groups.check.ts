@@ -72,15 +72,24 @@ async function send(count: number): Promise<void> {
   await producer.send({ topic: TOPIC, messages });
 }
 
-/** The offsets that the broker has taken as accepted or rejected. */
+/**
+ * The offsets that the broker has taken as accepted or rejected. A kill of the member or of the broker can lose the answer
+ * to an acknowledgement that was taken: such a record counts as finished unless it is delivered again.
+ */
 function finished(): Set<number> {
+  const killed = new Set(events.filter(({ name }) => name === 'killed').map(({ member }) => member));
+  const restartedAt = events.findLast(({ name }) => name === 'leader')?.time ?? 0;
   const last = new Map<string, string>();
   const done = new Set<number>();
-  for (const { name, member, offset, word } of events) {
-    if (name === 'ending') last.set(`${member} ${offset}`, word);
-    else if (name === 'ended' && last.get(`${member} ${offset}`) !== 'release') done.add(offset);
+  const inDoubt = new Set<number>();
+  for (const { time, name, member, offset, word } of events.toSorted((a, b) => a.time - b.time)) {
+    if (name === 'acquired') inDoubt.delete(offset);
+    if (name === 'ended' && last.get(`${member} ${offset}`) !== 'release') done.add(offset);
+    if (name !== 'ending') continue;
+    last.set(`${member} ${offset}`, word);
+    if (word !== 'release' && (killed.has(member) || time < restartedAt)) inDoubt.add(offset);
   }
-  return done;
+  return new Set([...done, ...inDoubt]);
 }
 
 async function untilFinished(count: number): Promise<void> {
@@ -88,9 +97,11 @@ async function untilFinished(count: number): Promise<void> {
   while (finished().size < count) {
     if (Date.now() > endMs) {
       const missing = keys.flatMap((_, offset) => (finished().has(offset) ? [] : [offset]));
-      const last = events.slice(-5).map(event => JSON.stringify(event));
+      const last = events
+        .filter(({ offset }) => missing.slice(0, KEYS).includes(offset))
+        .map(event => JSON.stringify(event));
       throw new Error(
-        `${finished().size} of ${count} are done, not ${missing.join()}; last: ${last.join('\n')}`,
+        `${finished().size} of ${count} are done, not ${missing.join()}; of these: ${last.join('\n')}`,
       );
     }
     await new Promise<void>(resolve => {

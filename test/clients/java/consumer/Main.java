@@ -1,13 +1,15 @@
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.Properties;
+import java.util.Set;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.TopicPartition;
 
 /**
- * Reads COUNT records in a group, in two lives: the first commits after about half of them and leaves, the second
+ * Reads COUNT records in a group, in two lives: the first commits after half of them and leaves, the second
  * goes on from what was committed. Then seeks without a group to offset 1 of partition 0. Prints for each record
  * "life TAB partition TAB offset TAB key TAB value". Works with every client from 0.9 on.
  * Arguments: bootstrap topic group count [config=value]...
@@ -54,11 +56,18 @@ public final class Main {
     KafkaConsumer<String, String> consumer = new KafkaConsumer<String, String>(config);
     consumer.subscribe(Arrays.asList(topic));
     int read = 0;
+    Set<TopicPartition> rewound = new HashSet<TopicPartition>();
     long deadline = System.currentTimeMillis() + PATIENCE_MS;
     while (read < wanted && System.currentTimeMillis() < deadline) {
       for (ConsumerRecord<String, String> record : poll(consumer)) {
-        print(life, record);
-        read++;
+        TopicPartition partition = new TopicPartition(record.topic(), record.partition());
+        if (read < wanted || !life.equals("1")) {
+          print(life, record);
+          read++;
+        } else if (rewound.add(partition)) {
+          // One poll may bring all records. The rest is left for the second life.
+          consumer.seek(partition, record.offset());
+        }
       }
     }
     consumer.commitSync();
