@@ -25,6 +25,7 @@ const ASKED_MAX = 32;
  */
 export async function awaitChangeSpread(client: ClusterClient): Promise<void> {
   if (!client.hasChangedMetadata || client.asksControllers) return;
+  client.hasChangedMetadata = false;
   const wait = { isOver: false };
   let end = (): void => {};
   const timeout = new Promise<void>(resolve => {

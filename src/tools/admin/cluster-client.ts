@@ -84,7 +84,7 @@ export class ClusterClient {
   readonly runtime: Runtime;
   /** The addresses are those of controllers, which answer fewer requests than brokers. */
   readonly asksControllers: boolean;
-  /** A request that writes to the metadata log has been answered. */
+  /** A request that writes to the metadata log has been answered, and nobody has waited for the brokers since. */
   hasChangedMetadata = false;
   private readonly client: NetworkClient;
   /** The one that answered last comes first. */

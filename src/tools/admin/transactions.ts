@@ -181,12 +181,22 @@ export async function abortInPartition(
 
 /** Aborts the open transaction of an id, and shuts its producer out. */
 export async function terminateTransaction(client: ClusterClient, id: string): Promise<void> {
-  await askCoordinator(
+  await takeTransactionalId(client, id, `end the transaction of ${id}`, REQUEST_TIMEOUT_MS);
+}
+
+/** Becomes the producer of a transactional id, in place of any earlier one. `what` completes "cannot ...". */
+export function takeTransactionalId(
+  client: ClusterClient,
+  id: string,
+  what: string,
+  transactionTimeoutMs: number,
+): Promise<InitProducerIdResponse> {
+  return askCoordinator(
     client,
     id,
-    `end the transaction of ${id}`,
+    what,
     { request: InitProducerIdRequest, response: InitProducerIdResponse },
-    { transactionalId: id, transactionTimeoutMs: REQUEST_TIMEOUT_MS },
+    { transactionalId: id, transactionTimeoutMs },
     topLevel,
     { kind: CoordinatorKind.TRANSACTION },
   );

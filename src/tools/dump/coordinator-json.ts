@@ -1,4 +1,5 @@
-import { ByteReader, MalformedError } from '../../base/byte-reader.ts';
+import { ByteReader } from '../../base/byte-reader.ts';
+import { decodeValue } from '../../coordinator/runtime/record-codec.ts';
 import { TRANSACTION_STATE_NAMES } from '../../coordinator/transaction/transaction-state.ts';
 import { codecOf } from '../../protocol/codec.ts';
 import type { Message } from '../../protocol/schema.ts';
@@ -41,12 +42,8 @@ export class CoordinatorJson {
   /** The value that belongs to `key`. Throws `MalformedError`. */
   value(key: CoordinatorPart, bytes: Buffer): CoordinatorPart {
     const message = this.values.get(key.number)!;
-    const reader = new ByteReader(bytes);
-    const version = reader.int16();
-    if (version < message.minVersion || version > message.maxVersion) {
-      throw new MalformedError(`version ${version} of ${message.name} is not known`);
-    }
-    const data = codecOf(message, version).decode(reader);
+    const data = decodeValue(message, bytes);
+    const version = bytes.readInt16BE();
     return { message, number: version, data, json: messageJson(message, version, withStatusName(data)) };
   }
 }

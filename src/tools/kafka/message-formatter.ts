@@ -4,11 +4,8 @@ import { ToolError } from '../tool-context.ts';
 import { doubleText, floatText } from './java-text.ts';
 import { UsageError } from './option-parser.ts';
 
-/** Gives the bytes that are printed for a record. Throws {@link FormatError}. */
+/** Gives the bytes that are printed for a record. Throws {@link ToolError} for one that it cannot read. */
 export type MessageFormatter = (record: ReadRecord) => Buffer;
-
-/** A record that its formatter cannot read. */
-export class FormatError extends ToolError {}
 
 const PACKAGE = 'org.apache.kafka.common.serialization.';
 
@@ -28,7 +25,7 @@ const DESERIALIZERS: ReadonlyMap<string, (bytes: Buffer) => string | Buffer> = n
 ]);
 
 function sized(bytes: Buffer, size: number): Buffer {
-  if (bytes.length !== size) throw new FormatError(`the data has ${bytes.length} bytes, not ${size}`);
+  if (bytes.length !== size) throw new ToolError(`the data has ${bytes.length} bytes, not ${size}`);
   return bytes;
 }
 

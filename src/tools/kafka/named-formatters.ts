@@ -3,7 +3,8 @@ import * as groupRecords from '../../protocol/records/group-records.ts';
 import * as shareRecords from '../../protocol/records/share-records.ts';
 import * as transactionRecords from '../../protocol/records/transaction-records.ts';
 import { CoordinatorJson } from '../dump/coordinator-json.ts';
-import { FormatError, type MessageFormatter, messageFormatter } from './message-formatter.ts';
+import { ToolError } from '../tool-context.ts';
+import { type MessageFormatter, messageFormatter } from './message-formatter.ts';
 import { UsageError } from './option-parser.ts';
 
 const PACKAGE = 'org.apache.kafka.tools.consumer.';
@@ -43,7 +44,7 @@ function coordinatorFormatter(module: Readonly<Record<string, unknown>>, shown =
       return Buffer.from(`{"key":{"type":${key.number},"data":${key.json}},"value":${valueJson}}`);
     } catch (error) {
       if (!(error instanceof MalformedError)) throw error;
-      throw new FormatError(`Could not read record at offset ${record.offset} due to: ${error.message}`);
+      throw new ToolError(`Could not read record at offset ${record.offset} due to: ${error.message}`);
     }
   };
 }

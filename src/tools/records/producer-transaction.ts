@@ -1,15 +1,12 @@
 import type { Int64 } from '../../base/int64.ts';
 import { Errors } from '../../protocol/errors.ts';
 import {
-  InitProducerIdRequest,
-  InitProducerIdResponse,
-} from '../../protocol/messages/22-init-producer-id.ts';
-import {
   AddPartitionsToTxnRequest,
   AddPartitionsToTxnResponse,
 } from '../../protocol/messages/24-add-partitions-to-txn.ts';
 import { EndTxnRequest, EndTxnResponse } from '../../protocol/messages/26-end-txn.ts';
 import { type ClusterClient, topLevel } from '../admin/cluster-client.ts';
+import { takeTransactionalId } from '../admin/transactions.ts';
 import { askCoordinator, CoordinatorKind } from '../group/coordinator.ts';
 
 export interface ProducerIdentity {
@@ -46,16 +43,9 @@ export class ProducerTransaction {
 
   /** Shuts out earlier producers with this transactional id, and aborts what they have left open. */
   async start(): Promise<ProducerIdentity> {
-    const { transactionalId } = this;
-    const { producerId, producerEpoch } = await askCoordinator(
-      this.client,
-      transactionalId,
-      `get the producer id of ${transactionalId}`,
-      { request: InitProducerIdRequest, response: InitProducerIdResponse },
-      { transactionalId, transactionTimeoutMs: this.timeoutMs },
-      topLevel,
-      { kind },
-    );
+    const { client, transactionalId, timeoutMs } = this;
+    const what = `get the producer id of ${transactionalId}`;
+    const { producerId, producerEpoch } = await takeTransactionalId(client, transactionalId, what, timeoutMs);
     return (this.identity = { id: producerId, epoch: producerEpoch });
   }
 
