@@ -109,7 +109,7 @@ async function runChecks(script, limitMs) {
   const wereCrowded = failures.every(([, project]) => project === 'two at a time') && !/^ +Errors /m.test(plain);
   if (first.code === 0 || !wereCrowded || files.length === 0 || files.length > SECOND_RUNS_MAX) return first;
   for (const file of files) {
-    const again = ['--no-install', 'vitest', 'run', '--config', 'test/clients/vitest.config.ts', file];
+    const again = ['--no-install', 'vitest', 'run', '--config', 'test/checks.config.ts', file];
     if ((await command('npx', again, limitMs / 3)).code !== 0) return first;
   }
   return { code: 0, output: first.output, unsteady: files };
@@ -136,7 +136,7 @@ async function installWithoutCompiler(limitMs) {
     const options = { cwd: folder, env: { ...process.env, CI: '1', NO_COLOR: '1', PATH: bin } };
     const installed = await command('npm', ['ci', '--no-audit', '--no-fund'], limitMs, options);
     if (installed.code !== 0) return installed;
-    const tests = ['vitest', 'run', '--config', 'test/vitest.config.ts', 'test/compression'];
+    const tests = ['vitest', 'run', '--config', 'test/vitest.config.ts', 'test/unit/compression'];
     return await command('npx', ['--no-install', ...tests], limitMs, options);
   } finally {
     rmSync(folder, { recursive: true, force: true });
@@ -181,7 +181,7 @@ function testConformance(limitMs) {
 /** A log cut at every byte of its last 64 KiB, where `npm test` takes a part of them. */
 function testEveryByte(limitMs) {
   const env = { ...process.env, CI: '1', NO_COLOR: '1', ODRADEK_EVERY_BYTE: '1' };
-  const tests = ['vitest', 'run', '--config', 'test/vitest.config.ts', 'test/log/log-recovery.test.ts'];
+  const tests = ['vitest', 'run', '--config', 'test/vitest.config.ts', 'test/unit/log/log-recovery.test.ts'];
   return command('npx', ['--no-install', ...tests], limitMs, { env });
 }
 

@@ -186,7 +186,7 @@ describe('all files', () => {
   test('have names in kebab case', () => {
     const wrong = files.filter(
       file =>
-        !/^[a-z0-9]+(-[a-z0-9]+)*(\.(test|check|config))?(\.(ts|mjs|sh))?$/.test(
+        !/^[a-z0-9]+(-[a-z0-9]+)*(\.(test|slow\.test|check|config))?(\.(ts|mjs|sh))?$/.test(
           file.path.split('/').at(-1)!,
         ),
     );

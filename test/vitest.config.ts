@@ -1,13 +1,22 @@
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 
+const SLOW = 'test/**/*.slow.test.ts';
+
+/**
+ * The tests that need only Node. The project `quick` is `npm test`. The project `slow` has the files that start processes,
+ * wait for real timers or draw many cases: `npm run test:slow`.
+ */
 export default defineConfig({
   root: fileURLToPath(new URL('..', import.meta.url)),
   test: {
-    include: ['test/**/*.test.ts'],
+    projects: [
+      { extends: true, test: { name: 'quick', include: ['test/**/*.test.ts'], exclude: [SLOW] } },
+      { extends: true, test: { name: 'slow', include: [SLOW] } },
+    ],
     // Tests start processes and write files: two at a time are what a small machine can bear.
     maxWorkers: 2,
-    // Brokers that tests start; see the set-up for those in this process.
+    // For the brokers that tests start as processes. The set-up file does the same in the test's own process.
     env: { ODRADEK_OVERWRITE_FREED_MEMORY: '1' },
     setupFiles: ['test/support/overwrite-freed-memory.ts', 'test/support/seed-properties.ts'],
     // Far more than anything takes: a slow machine fails no test.

@@ -9,7 +9,7 @@ import {
 } from '../../src/security/acl/acl.ts';
 import { Authorizer } from '../../src/server/authorizer.ts';
 import type { RequestContext } from '../../src/server/network/request-context.ts';
-import { MINIMAL_LINES, readConfig } from '../config/config-of-text.ts';
+import { MINIMAL_LINES, readConfig } from '../unit/config/config-of-text.ts';
 import type { PartCase } from './bench-case.ts';
 
 const ACLS = 100_000;

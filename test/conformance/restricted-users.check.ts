@@ -12,7 +12,7 @@ import type { Access } from '../../src/server/handlers/access.ts';
 import { createBroker, type SecuredBroker } from '../oracle/authorization-brokers.ts';
 import { aclFor, connectAs, SUPER_USER } from '../oracle/authorization-matrix.ts';
 import type { WireClient } from '../oracle/wire-client.ts';
-import { errorCodes } from '../server/sample-request.ts';
+import { errorCodes } from '../unit/server/sample-request.ts';
 import { targetName, temporaryFolder } from '../support/broker-target.ts';
 import { compileConformanceProgram, fetchKafkaStreams, JAVA_FLAGS } from '../support/client-tools.ts';
 import { type RunningCommand, startCommand } from '../support/run-command.ts';

@@ -7,7 +7,7 @@ import { ListOffsetsRequest, ListOffsetsResponse } from '../../src/protocol/mess
 import { RecordBatch } from '../../src/record/record-batch.ts';
 import { RecordBatchBuilder, type RecordBatchOptions } from '../../src/record/record-batch-builder.ts';
 import { crc32c } from '../../src/base/crc32c.ts';
-import type { RawClient } from '../server/raw-client.ts';
+import type { RawClient } from '../unit/server/raw-client.ts';
 import { HostileHarness } from './hostile-harness.ts';
 
 /** Threat rows 4, 5 and 24: record batches that lie, and those that blow up. */

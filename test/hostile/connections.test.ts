@@ -5,7 +5,7 @@ import { FetchRequest, FetchResponse } from '../../src/protocol/messages/01-fetc
 import { MetadataRequest } from '../../src/protocol/messages/03-metadata.ts';
 import { ProduceRequest, ProduceResponse } from '../../src/protocol/messages/00-produce.ts';
 import { RecordBatchBuilder } from '../../src/record/record-batch-builder.ts';
-import { requestFrame } from '../server/fake-network.ts';
+import { requestFrame } from '../unit/server/fake-network.ts';
 import { HostileHarness, securedListeners } from './hostile-harness.ts';
 
 /** Threat rows 7, 8, 10, 25 and 26: connections that are many, slow, half open, or do not read. */

@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { ByteReader, MalformedError } from '../../src/base/byte-reader.ts';
 import { codecOf } from '../../src/protocol/codec.ts';
 import type { Message } from '../../src/protocol/schema.ts';
-import { ALL_MESSAGES } from '../protocol/all-messages.ts';
-import { interpretEncode, randomValue } from '../protocol/interpreter.ts';
+import { ALL_MESSAGES } from '../unit/protocol/all-messages.ts';
+import { interpretEncode, randomValue } from '../unit/protocol/interpreter.ts';
 
 /** Threat rows 3 and 6: no bytes make a decoder do anything but give an object or refuse them. */
 

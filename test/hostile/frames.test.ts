@@ -2,8 +2,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { MetadataRequest } from '../../src/protocol/messages/03-metadata.ts';
 import { ApiVersionsRequest, ApiVersionsResponse } from '../../src/protocol/messages/18-api-versions.ts';
 import { brokerHandlers } from '../../src/server/handlers/index.ts';
-import { framed, requestFrame } from '../server/fake-network.ts';
-import type { RawClient } from '../server/raw-client.ts';
+import { framed, requestFrame } from '../unit/server/fake-network.ts';
+import type { RawClient } from '../unit/server/raw-client.ts';
 import { HostileHarness, securedListeners, type Way, WAYS } from './hostile-harness.ts';
 
 /** Threat rows 1, 2, 3, 6 and 21: frames, headers and bodies that are not what they say, on each kind of listener. */

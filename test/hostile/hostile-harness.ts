@@ -12,7 +12,7 @@ import {
   SaslAuthenticateRequest,
   SaslAuthenticateResponse,
 } from '../../src/protocol/messages/36-sasl-authenticate.ts';
-import { RawClient } from '../server/raw-client.ts';
+import { RawClient } from '../unit/server/raw-client.ts';
 import { CertificateAuthority } from '../support/certificate-authority.ts';
 import { TestBroker } from '../support/test-broker.ts';
 

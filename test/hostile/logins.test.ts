@@ -13,8 +13,8 @@ import {
   SaslAuthenticateRequest,
   SaslAuthenticateResponse,
 } from '../../src/protocol/messages/36-sasl-authenticate.ts';
-import { framed, requestFrame } from '../server/fake-network.ts';
-import { RawClient } from '../server/raw-client.ts';
+import { framed, requestFrame } from '../unit/server/fake-network.ts';
+import { RawClient } from '../unit/server/raw-client.ts';
 import { connectTls, HostileHarness, logIn, securedListeners } from './hostile-harness.ts';
 
 /** Threat rows 2, 8, 9 and 16: handshakes of TLS and logins by SASL that are not what they should be. */

@@ -20,7 +20,7 @@ import {
   DescribeConfigsResponse,
 } from '../../src/protocol/messages/32-describe-configs.ts';
 import { RecordBatchBuilder } from '../../src/record/record-batch-builder.ts';
-import type { RawClient } from '../server/raw-client.ts';
+import type { RawClient } from '../unit/server/raw-client.ts';
 import { HostileHarness } from './hostile-harness.ts';
 
 /** Threat rows 11, 21 and 23: names that want to be a path, a pattern or the key of an object. */

@@ -29,7 +29,7 @@ import {
   ReadShareGroupStateSummaryResponse,
 } from '../../src/protocol/messages/87-read-share-group-state-summary.ts';
 import type { Infer, Input, Message } from '../../src/protocol/schema.ts';
-import { errorCodes } from '../server/sample-request.ts';
+import { errorCodes } from '../unit/server/sample-request.ts';
 import { type BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../support/broker-target.ts';
 import { freePort } from '../support/free-ports.ts';

@@ -3,7 +3,7 @@ import { AclPermission, AclResourceType, CLUSTER_NAME, PatternType } from '../..
 import type { Access, AclOperation, ResourceType } from '../../src/server/handlers/access.ts';
 import { OPERATION_CODES } from '../../src/server/handlers/authorized-operations.ts';
 import type { CreateAclsRequest } from '../../src/protocol/messages/30-create-acls.ts';
-import { sampleRequest } from '../server/sample-request.ts';
+import { sampleRequest } from '../unit/server/sample-request.ts';
 import { outlineOf } from './answer-outline.ts';
 import { type OwnNames, type RequestKind, requestKinds } from './authorization-requests.ts';
 import { NoAnswer, WireClient } from './wire-client.ts';

@@ -9,7 +9,7 @@ import { AclResourceType, PatternType } from '../../src/security/acl/acl.ts';
 import { deleteGroups } from '../../src/server/handlers/42-delete-groups.ts';
 import { brokerHandlers, controllerHandlers } from '../../src/server/handlers/index.ts';
 import type { ServedApi } from '../../src/server/handlers/served-api.ts';
-import { errorCodes } from '../server/sample-request.ts';
+import { errorCodes } from '../unit/server/sample-request.ts';
 import { type BrokerPair, type SecuredBroker, startPair } from './authorization-brokers.ts';
 import { AUTHORIZATION_DIFFERENCES } from './authorization-differences.ts';
 import {

@@ -18,8 +18,8 @@ import {
   DescribeDelegationTokenResponse,
 } from '../../src/protocol/messages/41-describe-delegation-token.ts';
 import { tokenHmac } from '../../src/security/delegation-token.ts';
-import type { RawClient } from '../server/raw-client.ts';
-import { logInByPlain, logInByScram } from '../server/sasl-login.ts';
+import type { RawClient } from '../unit/server/raw-client.ts';
+import { logInByPlain, logInByScram } from '../unit/server/sasl-login.ts';
 import { type StartedTarget, startTarget } from '../support/broker-target.ts';
 import { freePort } from '../support/free-ports.ts';
 

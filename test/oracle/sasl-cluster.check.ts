@@ -7,8 +7,8 @@ import {
   CreateDelegationTokenRequest,
   CreateDelegationTokenResponse,
 } from '../../src/protocol/messages/38-create-delegation-token.ts';
-import type { RawClient } from '../server/raw-client.ts';
-import { logInByScram } from '../server/sasl-login.ts';
+import type { RawClient } from '../unit/server/raw-client.ts';
+import { logInByScram } from '../unit/server/sasl-login.ts';
 import { apacheKafka } from '../support/apache-kafka.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';

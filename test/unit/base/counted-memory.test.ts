@@ -1,0 +1,81 @@
+import { beforeEach, describe, expect, test } from 'vitest';
+import { memoryPool, releaseMemory, retainMemory } from '../../../src/base/counted-memory.ts';
+
+const KIB = 1024;
+
+describe('memory that is used again', () => {
+  beforeEach(() => {
+    memoryPool.trim();
+    memoryPool.trim();
+    expect(memoryPool.freeBytes).toBe(0);
+  });
+
+  test('serves the next buffer of a similar size when its last use is released', () => {
+    const first = memoryPool.take(16 * KIB);
+    const view = first.subarray(100, 200);
+    retainMemory(view);
+    releaseMemory(first);
+    expect(memoryPool.take(16 * KIB).buffer).not.toBe(first.buffer);
+    releaseMemory(view);
+    const next = memoryPool.take(15 * KIB);
+    expect(next).toHaveLength(15 * KIB);
+    expect(next.buffer).toBe(first.buffer);
+  });
+
+  test('is overwritten in tests, so that a reader who came too late notices', () => {
+    const memory = memoryPool.take(4 * KIB).fill(1);
+    const late = memory.subarray(0, 4);
+    releaseMemory(memory);
+    expect([...late]).toEqual([0xa5, 0xa5, 0xa5, 0xa5]);
+  });
+
+  test('is at most a quarter larger than asked for', () => {
+    for (const size of [2048, 2049, 3000, 16_384, 16_385, 70_000, 1_048_576 + 8192, 4 * KIB * KIB]) {
+      const memory = memoryPool.take(size);
+      expect(memory).toHaveLength(size);
+      expect(memory.buffer.byteLength).toBeGreaterThanOrEqual(size);
+      expect(memory.buffer.byteLength).toBeLessThanOrEqual(size * 1.25);
+    }
+  });
+
+  test('leaves buffers of other origin alone', () => {
+    for (const other of [
+      Buffer.alloc(8 * KIB, 1),
+      memoryPool.take(100).fill(1),
+      memoryPool.take(5 * KIB * KIB).fill(1),
+    ]) {
+      retainMemory(other);
+      releaseMemory(other);
+      releaseMemory(other);
+      expect(other.every(byte => byte === 1)).toBe(true);
+    }
+    expect(memoryPool.freeBytes).toBe(0);
+  });
+
+  test('is given back when it was not needed for a while', () => {
+    const taken = Array.from({ length: 4 }, () => memoryPool.take(64 * KIB));
+    for (const memory of taken) releaseMemory(memory);
+    expect(memoryPool.freeBytes).toBe(4 * 64 * KIB);
+    memoryPool.trim();
+    const again = memoryPool.take(64 * KIB);
+    releaseMemory(again);
+    memoryPool.trim();
+    expect(memoryPool.freeBytes).toBe(64 * KIB);
+    memoryPool.trim();
+    expect(memoryPool.freeBytes).toBe(0);
+  });
+
+  test('is still there when several servers of a process look at the same time', () => {
+    releaseMemory(memoryPool.take(64 * KIB));
+    for (const nowMs of [10_000, 10_000, 10_001, 10_999]) memoryPool.trimSometimes(nowMs);
+    expect(memoryPool.freeBytes).toBe(64 * KIB);
+    memoryPool.trimSometimes(11_000);
+    expect(memoryPool.freeBytes).toBe(0);
+  });
+
+  test('is kept only up to a limit', () => {
+    const taken = Array.from({ length: 40 }, () => memoryPool.take(1024 * KIB));
+    for (const memory of taken) releaseMemory(memory);
+    expect(memoryPool.freeBytes).toBe(16 * 1024 * KIB);
+  });
+});

@@ -1,0 +1,152 @@
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { projectRoot } from '../../support/project.ts';
+import { runCommand } from '../../support/run-command.ts';
+
+const LOADER = join(projectRoot, 'bin/load-program.mjs');
+
+let root: string;
+/** A program of two files. */
+let program: string;
+/** The user's directory for caches. */
+let home: string;
+
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'odradek-load-'));
+  program = join(root, 'program');
+  home = join(root, 'home');
+  mkdirSync(program, { mode: 0o755 });
+  writeFileSync(
+    join(program, 'main.cjs'),
+    "exports.done = Promise.resolve(require('./part.cjs').speak());\n",
+  );
+  writePart('one');
+  // Notes each file that is compiled, and whether V8 took its code from the cache.
+  writeFileSync(
+    join(root, 'notes.cjs'),
+    `const vm = require('node:vm');
+const { Script } = vm;
+vm.Script = class extends Script {
+  constructor(code, options) {
+    super(code, options);
+    const isCached = options.cachedData !== undefined && !this.cachedDataRejected;
+    process.stderr.write(options.filename + (isCached ? ' cached' : ' compiled') + '\\n');
+  }
+};\n`,
+  );
+});
+
+afterEach(() => {
+  rmSync(root, { recursive: true });
+});
+
+function writePart(word: string): void {
+  writeFileSync(join(program, 'part.cjs'), `exports.speak = () => console.log('${word}');\n`);
+}
+
+async function run(command = 'speak', exitCode = 0): Promise<{ output: string; files: string[] }> {
+  const code = `process.exitCode = ${exitCode};
+import(${JSON.stringify(LOADER)}).then(({ loadProgram }) =>
+  loadProgram(${JSON.stringify(program)}, 'main.cjs', ${JSON.stringify(command)}));`;
+  const { stdout, stderr } = await runCommand(
+    process.execPath,
+    ['--require', join(root, 'notes.cjs'), '-e', code],
+    {
+      env: { ...process.env, XDG_CACHE_HOME: home },
+      timeoutMs: 60_000,
+      allowedExitCodes: [exitCode],
+    },
+  );
+  return {
+    output: stdout.trim(),
+    files: stderr
+      .trim()
+      .split('\n')
+      .map(line => basename(line)),
+  };
+}
+
+function caches(directory: string): string[] {
+  return existsSync(directory) ? readdirSync(directory).filter(name => name.includes('.cache')) : [];
+}
+
+const COMPILED = { output: 'one', files: ['main.cjs compiled', 'part.cjs compiled'] };
+const CACHED = { output: 'one', files: ['main.cjs cached', 'part.cjs cached'] };
+
+test('a command runs with the code that its last run has compiled', async () => {
+  expect(await run()).toEqual(COMPILED);
+  expect(await run()).toEqual(CACHED);
+  expect(caches(program)).toHaveLength(1);
+  expect(existsSync(home)).toBe(false);
+  // Other commands need other functions.
+  expect(await run('listen')).toEqual(COMPILED);
+  expect(await run()).toEqual(CACHED);
+});
+
+test('code from the cache imports modules as new code does', async () => {
+  writeFileSync(
+    join(program, 'part.cjs'),
+    "exports.speak = async () => console.log((await importModule('node:path')).posix.sep);\n",
+  );
+  expect((await run()).output).toBe('/');
+  expect(await run()).toEqual({ output: '/', files: ['main.cjs cached', 'part.cjs cached'] });
+  // The build has replaced all others, which would fail.
+  const files = join(projectRoot, 'dist/program');
+  const sources = readdirSync(files).filter(name => name.endsWith('.cjs'));
+  expect(sources).toContain('odradek.cjs');
+  expect(sources.filter(name => /\bimport\(/.test(readFileSync(join(files, name), 'utf8')))).toEqual([]);
+});
+
+test('code of a file that has changed since is not used, even if its length is the same', async () => {
+  await run();
+  writePart('two');
+  expect(await run()).toEqual({ output: 'two', files: ['main.cjs cached', 'part.cjs compiled'] });
+  expect(await run()).toEqual({ output: 'two', files: ['main.cjs cached', 'part.cjs cached'] });
+});
+
+test('a damaged cache is not used, and replaced', async () => {
+  await run();
+  const path = join(program, caches(program)[0]!);
+  for (const damaged of ['', 'short', 'x'.repeat(statSync(path).size)]) {
+    writeFileSync(path, damaged);
+    expect(await run()).toEqual(COMPILED);
+    expect(await run()).toEqual(CACHED);
+  }
+});
+
+test('a command that fails leaves no cache: it has hardly run', async () => {
+  await run('speak', 1);
+  expect(caches(program)).toEqual([]);
+});
+
+test('where others could write a cache, none is read or written: it is in the directory of the user', async () => {
+  await run();
+  chmodSync(program, 0o777);
+  expect(await run()).toEqual(COMPILED);
+  expect(await run()).toEqual(CACHED);
+  expect(caches(join(home, 'odradek'))).toHaveLength(1);
+  expect(statSync(join(home, 'odradek')).mode & 0o777).toBe(0o700);
+
+  chmodSync(join(home, 'odradek'), 0o777);
+  expect(await run()).toEqual(COMPILED);
+  expect(await run()).toEqual(COMPILED);
+});
+
+test('without any place for a cache a program runs as well', async () => {
+  chmodSync(program, 0o777);
+  writeFileSync(home, 'a file, where a directory would be');
+  expect(await run()).toEqual(COMPILED);
+  expect(await run()).toEqual(COMPILED);
+});

@@ -1,0 +1,107 @@
+import { describe, expect, it } from 'vitest';
+import { DirectoryLane, DirectoryLanes } from '../../../../src/log/directories/directory-lanes.ts';
+import { ManualRuntime } from '../../../support/manual-runtime.ts';
+
+/** Operations that end when the test says so. */
+class Operations {
+  readonly begun: string[] = [];
+  private readonly ends = new Map<string, () => void>();
+
+  begin(name: string): () => Promise<void> {
+    return () => {
+      this.begun.push(name);
+      return new Promise(resolve => this.ends.set(name, resolve));
+    };
+  }
+
+  async end(name: string): Promise<void> {
+    this.ends.get(name)!();
+    await new Promise(resolve => setImmediate(resolve));
+  }
+}
+
+describe('the lane of a log directory', () => {
+  it('runs a few operations at a time, the others in order, and always has room for a write', async () => {
+    const { clock, timers } = new ManualRuntime();
+    const lane = new DirectoryLane(clock, timers, 3);
+    const operations = new Operations();
+    for (const name of ['a', 'b', 'c', 'd']) void lane.run(operations.begin(name));
+    expect(operations.begun).toEqual(['a', 'b']);
+    void lane.run(operations.begin('write'), true);
+    void lane.run(operations.begin('next write'), true);
+    expect(operations.begun).toEqual(['a', 'b', 'write']);
+    await operations.end('a');
+    expect(operations.begun.slice(3)).toEqual(['next write']);
+    await operations.end('write');
+    expect(operations.begun.slice(4)).toEqual(['c']);
+    await operations.end('b');
+    expect(operations.begun.slice(5)).toEqual(['d']);
+  });
+
+  it('is slow while something takes long and some time after, not when the process itself stood still', async () => {
+    const runtime = new ManualRuntime();
+    const lane = new DirectoryLane(runtime.clock, runtime.timers, 3);
+    const operations = new Operations();
+    let warnings = 0;
+    lane.onSlowForLong = () => warnings++;
+    void lane.run(operations.begin('quick'));
+    await runtime.settle();
+    runtime.nowMs += 60_000;
+    await operations.end('quick');
+    await runtime.pass(1_000);
+    expect(lane.isSlow).toBe(false);
+    void lane.run(operations.begin('slow'));
+    await runtime.pass(100);
+    expect(lane.isSlow).toBe(false);
+    await runtime.pass(400);
+    expect([lane.isSlow, warnings]).toEqual([true, 0]);
+    for (let i = 0; i < 100; i++) await runtime.pass(300);
+    expect([lane.isSlow, warnings > 0]).toEqual([true, true]);
+    await operations.end('slow');
+    await runtime.pass(9_000);
+    expect(lane.isSlow).toBe(true);
+    await runtime.pass(2_000);
+    expect(lane.isSlow).toBe(false);
+    lane.close();
+    expect(runtime.pendingTimers).toBe(0);
+  });
+
+  it('is slow after a write that kept the event loop', () => {
+    const runtime = new ManualRuntime();
+    runtime.disk.makeDirectorySync('/a');
+    const lanes = new DirectoryLanes(runtime, ['/a', '/b']);
+    const file = lanes.openSync('/a/file', 'write');
+    runtime.disk.fault = () => {
+      runtime.nowMs += 30;
+      return undefined;
+    };
+    file.writeSync([Buffer.from('x')], 0);
+    expect([lanes.laneOf('/a/file').isSlow, lanes.laneOf('/b').isSlow]).toEqual([true, false]);
+  });
+
+  it('leaves threads of the pool to others however many directories hang', async () => {
+    for (const [threads, directories, each] of [
+      [4, 1, 3],
+      [4, 2, 1],
+      [16, 2, 7],
+      [16, 5, 3],
+    ] as const) {
+      const runtime = new ManualRuntime();
+      Object.assign(runtime.disk, { parallelOperations: threads });
+      runtime.disk.hangs = () => true;
+      const paths = Array.from({ length: directories }, (_, i) => `/d${i}`);
+      const lanes = new DirectoryLanes(runtime, paths);
+      for (const path of paths) {
+        runtime.disk.makeDirectorySync(path);
+        const file = lanes.openSync(`${path}/file`, 'write');
+        for (let i = 0; i < 20; i++) {
+          void file.sync();
+          void file.write([Buffer.from('x')], 0);
+        }
+      }
+      await runtime.settle();
+      expect(runtime.disk.hanging.length).toBe(each * directories);
+      expect(runtime.disk.hanging.length).toBeLessThan(threads);
+    }
+  });
+});

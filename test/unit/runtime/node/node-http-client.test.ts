@@ -1,0 +1,81 @@
+import { once } from 'node:events';
+import { createServer, type RequestListener, type Server } from 'node:http';
+import { createServer as createSecureServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import { afterEach, expect, test } from 'vitest';
+import { NodeHttpClient } from '../../../../src/runtime/node/node-http-client.ts';
+import type { HttpRequest, TlsSettings } from '../../../../src/runtime/runtime.ts';
+import { CertificateAuthority } from '../../../support/certificate-authority.ts';
+
+const client = new NodeHttpClient();
+let server: Server | undefined;
+
+afterEach(() => {
+  server?.closeAllConnections();
+  server?.close();
+});
+
+async function listen(created: Server): Promise<number> {
+  server = created;
+  created.listen(0, '127.0.0.1');
+  await once(created, 'listening');
+  return (created.address() as AddressInfo).port;
+}
+
+async function ask(listener: RequestListener, more: Partial<HttpRequest> = {}) {
+  const url = `http://127.0.0.1:${await listen(createServer(listener))}/path?x=1`;
+  return client.ask({ url, method: 'GET', headers: {}, timeoutMs: 10_000, maxBytes: 1_000, ...more });
+}
+
+test('sends a request and gives the answer, whatever its status', async () => {
+  const answer = await ask(
+    (request, response) => {
+      request.on('data', body => response.writeHead(404).end(`${request.method} ${request.url} ${body}`));
+    },
+    { method: 'POST', body: 'text' },
+  );
+  expect([answer.status, answer.body.toString()]).toEqual([404, 'POST /path?x=1 text']);
+});
+
+test('does not follow to another address', async () => {
+  const answer = await ask((_request, response) => response.writeHead(302, { location: '/other' }).end());
+  expect(answer.status).toBe(302);
+});
+
+test('breaks off an answer that is too large, or takes too long', async () => {
+  await expect(ask((_request, response) => response.end('x'.repeat(1_001)))).rejects.toThrow(
+    'the answer has more than 1000 bytes',
+  );
+  server?.close();
+  const slowly: RequestListener = (_request, response) => void response.writeHead(200).write('x');
+  await expect(ask(slowly, { timeoutMs: 100 })).rejects.toThrow('ETIMEDOUT: no whole answer within 100 ms');
+  server?.close();
+  await expect(ask(() => {}, { timeoutMs: 100 })).rejects.toThrow(/ETIMEDOUT/);
+});
+
+test('trusts the authorities that it is given, and no others', async () => {
+  const authority = new CertificateAuthority();
+  const { privateKey, certificate } = authority.issue({ subject: [['CN', 'x']], hosts: ['127.0.0.1'] });
+  const port = await listen(
+    createSecureServer({ key: privateKey, cert: certificate }, (_request, response) => response.end('ok')),
+  );
+  const tls: TlsSettings = {
+    privateKey: undefined,
+    certificateChain: undefined,
+    trustedCertificates: authority.certificate,
+    minVersion: 'TLSv1.2',
+    maxVersion: 'TLSv1.3',
+    cipherSuites: undefined,
+    clientAuthentication: 'none',
+    checksServerName: true,
+  };
+  const request: HttpRequest = {
+    url: `https://127.0.0.1:${port}/`,
+    method: 'GET',
+    headers: {},
+    timeoutMs: 10_000,
+    maxBytes: 100,
+  };
+  expect((await client.ask({ ...request, tls })).body.toString()).toBe('ok');
+  await expect(client.ask(request)).rejects.toThrow(/certificate/);
+});
