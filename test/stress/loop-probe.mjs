@@ -1,0 +1,69 @@
+/*
+ * Loaded into a broker by `--import`; `loop-watch.ts` is its other half. One SIGUSR2 starts a measurement and the next
+ * one ends it. Each is answered in the file that LOOP_WATCH_FILE names. Needs Linux's /proc.
+ */
+import { openSync, readFileSync, readSync, renameSync, writeFileSync } from 'node:fs';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { isMainThread } from 'node:worker_threads';
+
+/** Written to /proc/self/clear_refs, it sets the peak of resident memory back to the present size. */
+const RESET_PEAK = '5';
+
+function listen(file) {
+  setFlagsFromString('--expose-gc');
+  const collectGarbage = runInNewContext('gc');
+  const schedstat = openSync('/proc/thread-self/schedstat', 'r');
+  const line = Buffer.alloc(64);
+  const threadCpuMs = () =>
+    Number.parseInt(line.toString('latin1', 0, readSync(schedstat, line, 0, line.length, 0)), 10) / 1e6;
+  const statusBytes = name =>
+    Number(new RegExp(`${name}:\\s+(\\d+) kB`).exec(readFileSync('/proc/self/status', 'utf8'))[1]) * 1024;
+  const liveBytes = () => {
+    // The second collection finishes freeing the buffers that the first one found.
+    collectGarbage();
+    collectGarbage();
+    const { heapUsed, external } = process.memoryUsage();
+    return heapUsed + external;
+  };
+
+  /** Starts a measurement. Returns the function that ends it. */
+  function start() {
+    const liveBefore = liveBytes();
+    writeFileSync('/proc/self/clear_refs', RESET_PEAK);
+    const residentBefore = statusBytes('VmRSS');
+    const firstCpuMs = threadCpuMs();
+    let cpuMs = firstCpuMs;
+    let wallMs = performance.now();
+    let longestTurnMs = 0;
+    let longestStallMs = 0;
+    const endTurn = () => {
+      const [nowCpuMs, nowWallMs] = [threadCpuMs(), performance.now()];
+      longestTurnMs = Math.max(longestTurnMs, nowCpuMs - cpuMs);
+      longestStallMs = Math.max(longestStallMs, nowWallMs - wallMs);
+      [cpuMs, wallMs] = [nowCpuMs, nowWallMs];
+    };
+    const timer = setInterval(endTurn, 1).unref();
+    return () => {
+      clearInterval(timer);
+      endTurn();
+      return {
+        longestTurnMs,
+        longestStallMs,
+        cpuMs: cpuMs - firstCpuMs,
+        peakGrowthMiB: (statusBytes('VmHWM') - residentBefore) / 2 ** 20,
+        liveGrowthMiB: (liveBytes() - liveBefore) / 2 ** 20,
+      };
+    };
+  }
+
+  let end;
+  process.on('SIGUSR2', () => {
+    const figures = end?.() ?? null;
+    end = figures === null ? start() : undefined;
+    writeFileSync(`${file}.new`, JSON.stringify(figures));
+    renameSync(`${file}.new`, file);
+  });
+}
+
+if (isMainThread) listen(process.env.LOOP_WATCH_FILE);

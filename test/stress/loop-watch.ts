@@ -1,0 +1,93 @@
+import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type BrokerLaunch, type BrokerOptions, BrokerProcess } from '../support/broker-process.ts';
+import { temporaryFolder } from '../support/broker-target.ts';
+import { odradek } from '../support/odradek-process.ts';
+
+const PATIENCE_MS = 60_000;
+const LOOK_EVERY_MS = 5;
+
+/** The cost of a load to a broker. */
+export interface LoadFigures {
+  /** The longest turn of the event loop in CPU time of its thread, which other processes do not lengthen. */
+  readonly longestTurnMs: number;
+  /** The longest turn by the wall clock. It includes blocking calls, and waits for a core on a busy machine. */
+  readonly longestStallMs: number;
+  /** The CPU time of the event loop's thread during the whole load. */
+  readonly cpuMs: number;
+  /** The peak of resident memory during the load, less the resident memory before it. Garbage counts. */
+  readonly peakGrowthMiB: number;
+  /** The growth of objects and buffers that are still in use when the load ends. Garbage does not count. */
+  readonly liveGrowthMiB: number;
+}
+
+/**
+ * A broker process with a probe that measures its event loop and its memory.
+ *
+ * ```ts
+ * const watch = await LoopWatch.start('large-groups', { properties: { 'num.partitions': '10' } });
+ * const { longestTurnMs, peakGrowthMiB } = await watch.measure(() => joinAll(watch.broker.port));
+ * await watch.dispose();
+ * ```
+ */
+export class LoopWatch {
+  readonly broker: BrokerProcess;
+  private readonly file: string;
+  private readonly removeFolder: () => void;
+
+  private constructor(broker: BrokerProcess, file: string, removeFolder: () => void) {
+    this.broker = broker;
+    this.file = file;
+    this.removeFolder = removeFolder;
+  }
+
+  /** Formats and starts a broker in a temporary folder. */
+  static async start(label: string, options: Partial<BrokerOptions> = {}): Promise<LoopWatch> {
+    const folder = temporaryFolder(label);
+    const file = join(folder.path, 'loop-watch.json');
+    try {
+      const broker = await BrokerProcess.create(withProbe(file), { workDirectory: folder.path, ...options });
+      await broker.start();
+      return new LoopWatch(broker, file, folder.remove);
+    } catch (error) {
+      folder.remove();
+      throw error;
+    }
+  }
+
+  /** Runs `load` and returns its cost to the broker. One measurement runs at a time. */
+  async measure(load: () => Promise<unknown>): Promise<LoadFigures> {
+    await this.signalProbe();
+    try {
+      await load();
+    } catch (error) {
+      if (this.broker.unexpectedExit === undefined) await this.signalProbe();
+      throw error;
+    }
+    return JSON.parse(await this.signalProbe()) as LoadFigures;
+  }
+
+  /** Ends the broker and removes its folder. */
+  async dispose(): Promise<void> {
+    await this.broker.kill();
+    this.removeFolder();
+  }
+
+  private async signalProbe(): Promise<string> {
+    rmSync(this.file, { force: true });
+    process.kill(this.broker.pid, 'SIGUSR2');
+    for (let waitedMs = 0; waitedMs < PATIENCE_MS; waitedMs += LOOK_EVERY_MS) {
+      await sleep(LOOK_EVERY_MS);
+      if (existsSync(this.file)) return readFileSync(this.file, 'utf8');
+    }
+    throw new Error(`the probe in the broker did not answer:\n${this.broker.logTail()}`);
+  }
+}
+
+function withProbe(file: string): BrokerLaunch {
+  const launch = odradek();
+  const probe = new URL('./loop-probe.mjs', import.meta.url).href;
+  const env = { ...process.env, NODE_OPTIONS: `--import=${probe}`, LOOP_WATCH_FILE: file };
+  return { ...launch, command: (...args) => ({ ...launch.command(...args), env }) };
+}
