@@ -40,7 +40,13 @@ export type OffsetCommitAnswer = Input<typeof OffsetCommitResponse>;
 export type TxnOffsetCommitAnswer = Input<typeof TxnOffsetCommitResponse>;
 export type OffsetDeleteAnswer = Input<typeof OffsetDeleteResponse>;
 /** One group of an OffsetFetch request, as v8 and later have it. */
-export type OffsetFetchGroup = OffsetFetchRequest['groups'][number];
+export type OffsetFetchGroup = OffsetFetchRequest['groups'][number] & {
+  /**
+   * Set if all offsets are asked for by topic id: returns the present id of a topic. Offsets of deleted topics, and of
+   * former topics of a name, are then left out.
+   */
+  readonly topicIdOf?: ((name: string) => Uuid | undefined) | undefined;
+};
 export type OffsetFetchGroupAnswer = NonNullable<Input<typeof OffsetFetchResponse>['groups']>[number];
 type FetchedTopic = NonNullable<OffsetFetchGroupAnswer['topics']>[number];
 type FetchedPartition = NonNullable<FetchedTopic['partitions']>[number];
@@ -226,7 +232,7 @@ export class OffsetManager {
     const group = this.groups.find(groupId, epoch);
     if (group?.type === 'consumer' || group?.type === 'streams')
       validateFetch(group, request.memberId, request.memberEpoch);
-    if (request.topics === null) return { groupId, topics: this.fetchAll(groupId, requireStable, epoch) };
+    if (request.topics === null) return { groupId, topics: this.fetchAll(request, requireStable, epoch) };
     const known = group !== undefined;
     const topics = request.topics.map(({ name, topicId, partitionIndexes }) => ({
       name,
@@ -264,16 +270,23 @@ export class OffsetManager {
     };
   }
 
-  private fetchAll(groupId: string, requireStable: boolean, epoch: Int64 | undefined): FetchedTopic[] {
+  private fetchAll(
+    { groupId, topicIdOf }: OffsetFetchGroup,
+    requireStable: boolean,
+    epoch: Int64 | undefined,
+  ): FetchedTopic[] {
     const topics: FetchedTopic[] = [];
     if (this.groups.find(groupId, epoch) === undefined) return topics;
     for (const [name, byPartition] of this.offsets.ofGroup(groupId, epoch)?.entries(epoch) ?? []) {
+      const topicId = topicIdOf === undefined ? ZERO_UUID : topicIdOf(name);
+      if (topicId === undefined) continue;
       const partitions: FetchedPartition[] = [];
       for (const [partitionIndex, offset] of byPartition.entries(epoch)) {
-        const waits = requireStable && this.pending.hasPending(groupId, name, partitionIndex);
-        partitions.push(waits ? unstable(partitionIndex) : fetched(partitionIndex, offset));
+        if (requireStable && this.pending.hasPending(groupId, name, partitionIndex))
+          partitions.push(unstable(partitionIndex));
+        else if (isOfTopic(offset, topicId)) partitions.push(fetched(partitionIndex, offset));
       }
-      if (partitions.length > 0) topics.push({ name, partitions });
+      if (partitions.length > 0) topics.push({ name, topicId, partitions });
     }
     return topics;
   }

@@ -1,4 +1,4 @@
-import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
+import type { Uuid } from '../../base/uuid.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { Errors } from '../../protocol/errors.ts';
 
@@ -15,7 +15,7 @@ interface AnsweredTopic {
 }
 
 interface ResolvedTopic {
-  /** The topic of the request, with its name. */
+  /** The topic of the request, with its name and its id. */
   readonly topic: RequestTopic;
   /** The error codes of all partitions, in the order of the request. */
   readonly errors: readonly number[];
@@ -41,16 +41,16 @@ export interface TopicChecks {
 
 /**
  * Passes the existing partitions of a request to `commit`, which is the group coordinator, and merges its answer with the
- * errors of the other partitions.
+ * errors of the other partitions. The coordinator gets each topic with its name and its id, and stores both.
  */
 export function commitKnownTopics<R extends CommitRequest, A extends CommitAnswer>(
   request: R,
   checks: TopicChecks,
   commit: (request: R) => Promise<A>,
 ): Promise<A | MergedAnswer> | MergedAnswer {
-  // The usual request needs no copy.
-  if (!checks.byId && request.topics.length > 0 && request.topics.every(topic => isWhole(topic, checks)))
-    return commit(request);
+  const whole = checks.byId ? undefined : wholeTopics(request.topics, checks);
+  // The usual request has no errors to merge.
+  if (whole !== undefined && whole.length > 0) return commit({ ...request, topics: whole });
   const topics = request.topics.map(topic => resolve(topic, checks));
   const present: RequestTopic[] = [];
   for (const { topic, errors } of topics) {
@@ -61,11 +61,20 @@ export function commitKnownTopics<R extends CommitRequest, A extends CommitAnswe
   return commit({ ...request, topics: present }).then(answer => merge(topics, answer.topics ?? []));
 }
 
-/** Whether a topic that is given by name has partitions, and all of them can be committed. */
-function isWhole({ name, partitions }: RequestTopic, { image, mayCommit }: TopicChecks): boolean {
-  const found = image.topics.topic(name);
-  if (found === undefined || partitions.length === 0 || mayCommit?.(name) === false) return false;
-  return partitions.every(({ partitionIndex }) => found.partitions[partitionIndex] !== undefined);
+/** Adds the ids to topics that are given by name. Returns `undefined` unless all partitions can be committed. */
+function wholeTopics(
+  topics: readonly RequestTopic[],
+  { image, mayCommit }: TopicChecks,
+): RequestTopic[] | undefined {
+  const whole: RequestTopic[] = [];
+  for (const { name, partitions } of topics) {
+    const found = image.topics.topic(name);
+    if (found === undefined || partitions.length === 0 || mayCommit?.(name) === false) return undefined;
+    if (partitions.some(({ partitionIndex }) => found.partitions[partitionIndex] === undefined))
+      return undefined;
+    whole.push({ name, topicId: found.id, partitions });
+  }
+  return whole;
 }
 
 type MergedAnswer = ReturnType<typeof merge>;
@@ -109,9 +118,8 @@ function resolve(topic: RequestTopic, { byId, image, mayCommit }: TopicChecks): 
     const error = byId ? Errors.UNKNOWN_TOPIC_ID : Errors.UNKNOWN_TOPIC_OR_PARTITION;
     return { topic, errors: topic.partitions.map(() => error) };
   }
-  const topicId: Uuid = byId ? topic.topicId : ZERO_UUID;
   return {
-    topic: { name: found.name, topicId, partitions: topic.partitions },
+    topic: { name: found.name, topicId: found.id, partitions: topic.partitions },
     errors: topic.partitions.map(({ partitionIndex }) =>
       found.partitions[partitionIndex] === undefined ? Errors.UNKNOWN_TOPIC_OR_PARTITION : Errors.NONE,
     ),

@@ -1,6 +1,5 @@
 import { ZERO_UUID } from '../../base/uuid.ts';
 import type { OffsetFetchGroup, OffsetFetchGroupAnswer } from '../../coordinator/group/offset-manager.ts';
-import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { errorCodeOf, Errors, KafkaError } from '../../protocol/errors.ts';
 import { OffsetFetchRequest, OffsetFetchResponse } from '../../protocol/messages/09-offset-fetch.ts';
 import type { Input } from '../../protocol/schema.ts';
@@ -71,10 +70,10 @@ async function fetchGroup(
         ? await fetchSome(group, topics, requireStable, broker, byId, mayDescribe)
         : await broker.groupCoordinator.fetchOffsets(group, requireStable);
     }
-    const all = await broker.groupCoordinator.fetchOffsets(group, requireStable);
+    const topicIdOf = byId ? (name: string) => broker.metadata().topics.topic(name)?.id : undefined;
+    const all = await broker.groupCoordinator.fetchOffsets({ ...group, topicIdOf }, requireStable);
     const visible = all.topics?.filter(({ name }) => rights.allowsQuietly('Describe Topic', name)) ?? [];
-    const answer = { ...all, topics: visible };
-    return byId ? withTopicIds(answer, broker.metadata()) : answer;
+    return { ...all, topics: visible };
   } catch (error) {
     return { groupId, errorCode: errorCodeOf(error) };
   }
@@ -112,16 +111,6 @@ async function fetchSome(
           },
     ),
   };
-}
-
-/** Leaves out the offsets of deleted topics, because they have no topic id. */
-function withTopicIds(answer: OffsetFetchGroupAnswer, image: MetadataImage): OffsetFetchGroupAnswer {
-  const topics = [];
-  for (const topic of answer.topics ?? []) {
-    const found = image.topics.topic(topic.name ?? '');
-    if (found !== undefined) topics.push({ ...topic, topicId: found.id });
-  }
-  return { ...answer, topics };
 }
 
 /** The answer in versions that ask for one group. */

@@ -174,6 +174,33 @@ describe('OffsetCommit and OffsetFetch', () => {
     }
   });
 
+  it.each([
+    ['OffsetCommit', offsetCommit, 9],
+    ['TxnOffsetCommit', txnOffsetCommit, 5],
+  ])('keep an offset of %s by name from a later topic of that name', async (_, handler, version) => {
+    // Partition 9 does not exist: a request with an error takes another path through the handler.
+    for (const indexes of [[1], [1, 9]]) {
+      const server = await Server.start();
+      const partitions = indexes.map(partitionIndex => ({ partitionIndex, committedOffset: 7 }));
+      const producer = { transactionalId: 'txn', producerId: 9, producerEpoch: 0 };
+      await server.ask(handler, version, { ...producer, groupId: 'g', topics: [{ name: 't', partitions }] });
+      await server.harness.end(9, true);
+      await server.harness.failOver();
+      const offsets = async (topics: object[] | null): Promise<number[]> => {
+        const { groups } = await server.ask(offsetFetch, 10, { groups: [{ groupId: 'g', topics }] });
+        return groups[0].topics.flatMap((topic: Wire) =>
+          topic.partitions.map((partition: Wire) => partition.committedOffset),
+        );
+      };
+      expect(await offsets([{ topicId: T, partitionIndexes: [1] }])).toEqual([7]);
+      expect(await offsets(null)).toEqual([7]);
+      // The topic is created again while no coordinator hears of its deletion.
+      server.topics[0]!.id = UNKNOWN;
+      expect.soft(await offsets([{ topicId: UNKNOWN, partitionIndexes: [1] }])).toEqual([-1]);
+      expect.soft(await offsets(null)).toEqual([]);
+    }
+  });
+
   it('refuse version 0, whose offsets were in ZooKeeper', async () => {
     const server = await Server.start();
     const partitions = [{ partitionIndex: 0, committedOffset: 7, committedMetadata: '' }];
