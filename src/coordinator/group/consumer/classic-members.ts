@@ -146,9 +146,15 @@ export class ClassicMembers {
     };
   }
 
-  /** Throws `KafkaError` for what the member must do. */
-  heartbeat(group: ConsumerGroup, request: HeartbeatRequest): Result<HeartbeatAnswer> {
-    const member = classicMember(group, request);
+  /**
+   * Computes the target assignment if one is due: the group may have no member of the consumer protocol whose heartbeat
+   * does that. Throws `KafkaError` for what the member must do.
+   */
+  heartbeat(before: ConsumerGroup, request: HeartbeatRequest): Result<HeartbeatAnswer> {
+    const member = classicMember(before, request);
+    const edit = new GroupEdit(before);
+    this.manager.updateTarget(edit, false);
+    const { group, records } = edit;
     this.manager.scheduleSession(group.groupId, member);
     const hasNextStep =
       member.memberEpoch < group.assignmentEpoch ||
@@ -156,7 +162,7 @@ export class ClassicMembers {
       (member.state === MemberState.UNRELEASED && !group.waitsForOthers(member));
     if (hasNextStep) this.awaitJoin(group.groupId, member);
     return {
-      records: [],
+      records,
       response: { errorCode: hasNextStep ? Errors.REBALANCE_IN_PROGRESS : Errors.NONE },
     };
   }

@@ -286,9 +286,14 @@ export class ConsumerGroupManager {
     const assignorDiffers =
       former.serverAssignor !== member.serverAssignor &&
       preferredAssignor(before, assignors[0]!) !== preferredAssignor(edit.group, assignors[0]!);
-    this.raiseEpoch(edit, namesDiffer || patternCounts || assignorDiffers);
-    this.assign(edit);
+    this.updateTarget(edit, namesDiffer || patternCounts || assignorDiffers);
     return this.reconcile(edit, edit.group.member(member.memberId)!, namesDiffer || patternDiffers, owned);
+  }
+
+  /** Brings the group epoch and the target assignment up to date. `isChanged`: the members want something else. */
+  updateTarget(edit: GroupEdit, isChanged: boolean): void {
+    this.raiseEpoch(edit, isChanged);
+    this.assign(edit);
   }
 
   /** Begins a new epoch of the group if its members want something else, or the topics that they want have changed. */

@@ -120,6 +120,41 @@ describe('a member of the classic protocol in a consumer group', () => {
     expect(refused.get().error).toBe('INCONSISTENT_GROUP_PROTOCOL');
   });
 
+  /** With the policy `upgrade`: a classic member that has two of the four partitions, beside the member `new`. */
+  async function halfOwner(): Promise<{ old: string; kept: number[] }> {
+    m.h.consumerConfig = { ...m.h.consumerConfig, migrationPolicy: 'upgrade' };
+    const old = await classicMember();
+    await m.beat('new');
+    const kept = await partitionsOf(old, await rejoin(old, [0, 1, 2, 3]));
+    expect(await partitionsOf(old, await rejoin(old, kept))).toHaveLength(2);
+    return { old, kept };
+  }
+
+  test('gets the partitions of the last other member when that leaves', async () => {
+    const { old, kept } = await halfOwner();
+    await m.beat('new', { epoch: -1 });
+    expect(await m.h.heartbeat(old, 2)).toBe('REBALANCE_IN_PROGRESS');
+    const generationId = await rejoin(old, kept);
+    expect(await partitionsOf(old, generationId)).toEqual([0, 1, 2, 3]);
+    expect(await m.h.heartbeat(old, generationId)).toBe('NONE');
+  });
+
+  test('gets new partitions as the last member, when the assignment interval is over', async () => {
+    const { old, kept } = await halfOwner();
+    await m.beat('new', { epoch: -1 });
+    const generationId = await rejoin(old, kept);
+    await partitionsOf(old, generationId);
+    m.h.consumerConfig = {
+      ...m.h.consumerConfig,
+      assignmentIntervalMs: { value: 1_000, min: 0, max: 1_000 },
+    };
+    m.topic('t', 5);
+    expect(await m.h.heartbeat(old, generationId)).toBe('NONE');
+    await m.h.clock.pass(1_000);
+    expect(await m.h.heartbeat(old, generationId)).toBe('REBALANCE_IN_PROGRESS');
+    expect(await partitionsOf(old, await rejoin(old, [0, 1, 2, 3]))).toEqual([0, 1, 2, 3, 4]);
+  });
+
   test('leaves, and is removed when it does not join again in time', async () => {
     await m.beat('new');
     const { memberId } = await m.h.joinNew({ metadata: subscription(), rebalanceTimeoutMs: 8_000 });
