@@ -59,7 +59,7 @@ import { type GrownTopic, TopicArrivals } from './group/topic-arrivals.ts';
 import { coordinatorErrorOf } from './runtime/coordinator-errors.ts';
 import { coordinatorPartitionOf } from './runtime/coordinator-partition.ts';
 import { CoordinatorRuntime } from './runtime/coordinator-runtime.ts';
-import type { CoordinatorResult } from './runtime/coordinator-shard.ts';
+import type { OperationOutcome } from './runtime/coordinator-shard.ts';
 import type { PartitionReader, PartitionWriter } from './runtime/partition-writer.ts';
 import type { ShareStatePersister } from './share/share-state-persister.ts';
 
@@ -87,9 +87,9 @@ export type ListGroupsAnswer = Input<typeof ListGroupsResponse>;
  * The group coordinator of a broker: every group belongs to one partition of `__consumer_offsets`, and is served by
  * the leader of that partition.
  *
- * Methods that serve a request run their synchronous half in the call. They reject with `KafkaError` where the request
- * fails as a whole; besides the codes given with each, `NOT_COORDINATOR`, `COORDINATOR_LOAD_IN_PROGRESS` and
- * `COORDINATOR_NOT_AVAILABLE` send the client to look for the coordinator again.
+ * Requests that write to one partition take effect in the order of their calls. Methods reject with `KafkaError` where
+ * the request fails as a whole; besides the codes given with each, `NOT_COORDINATOR`, `COORDINATOR_LOAD_IN_PROGRESS`
+ * and `COORDINATOR_NOT_AVAILABLE` send the client to look for the coordinator again.
  */
 export class GroupCoordinator {
   /** The requests about share groups. */
@@ -491,7 +491,7 @@ export class GroupCoordinator {
 
   private write<T>(
     groupId: string,
-    operation: (shard: GroupCoordinatorShard) => CoordinatorResult<T, GroupRecord>,
+    operation: (shard: GroupCoordinatorShard) => OperationOutcome<T, GroupRecord>,
   ): Promise<T> {
     if (this.stopped) return Promise.reject(new KafkaError(Errors.COORDINATOR_NOT_AVAILABLE));
     return this.shards.write(this.partitionFor(groupId), operation);

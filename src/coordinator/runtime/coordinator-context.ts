@@ -3,21 +3,26 @@ import { type LeaderEpoch, min64, type Offset } from '../../base/int64.ts';
 import type { Logger } from '../../base/logger.ts';
 import { SnapshotRegistry } from '../../base/snapshot-registry.ts';
 import type { CompressionType } from '../../compression/compression-type.ts';
-import { Errors } from '../../protocol/errors.ts';
+import { Errors, KafkaError } from '../../protocol/errors.ts';
 import type { Runtime, Timer } from '../../runtime/runtime.ts';
 import type { TransactionMarker } from '../../record/transaction-marker.ts';
 import type { VerifiedTransaction } from './coordinator-batch.ts';
 import { coordinatorErrorCode, coordinatorErrorOf } from './coordinator-errors.ts';
 import { CoordinatorLog, type LogOwner } from './coordinator-log.ts';
-import type {
-  CoordinatorRecordSerde,
-  CoordinatorResult,
-  CoordinatorShard,
-  CoordinatorShardFactory,
-  SerializedRecord,
+import {
+  type CoordinatorRecordSerde,
+  type CoordinatorResult,
+  type CoordinatorShard,
+  type CoordinatorShardFactory,
+  emptyResult,
+  type OperationOutcome,
+  type SerializedRecord,
+  type Steps,
+  type TimerOperation,
 } from './coordinator-shard.ts';
-import { ShardTimers } from './coordinator-timer.ts';
+import { type DueOperation, ShardTimers } from './coordinator-timer.ts';
 import { type Completion, DeferredEvents } from './deferred-events.ts';
+import type { OperationTurns, Task } from './operation-turns.ts';
 import type { CoordinatorPartition, PartitionListener, PartitionWriter } from './partition-writer.ts';
 
 /**
@@ -45,10 +50,17 @@ export interface CoordinatorOptions<S extends CoordinatorShard<R>, R> {
    * of the event loop, which costs no time when there is little to do and gathers much when there is much.
    */
   readonly appendLingerMs: number;
-  /** How long a response waits for its records to be committed, ms. */
+  /** How long a request waits for its turn in the shard, and its response for the records to be committed, ms. */
   readonly writeTimeoutMs: number;
   readonly compression: CompressionType;
 }
+
+/** The options of a shard, with the turns that it shares with the other shards. */
+type ContextOptions<S extends CoordinatorShard<R>, R> = CoordinatorOptions<S, R> & {
+  readonly turns: OperationTurns;
+};
+
+type Complete<T> = (code: number | undefined, response?: T) => void;
 
 /** How long a timer's operation that failed waits for its next attempt, ms. */
 const TIMER_RETRY_MS = 500;
@@ -66,7 +78,7 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
   state: CoordinatorState = 'INITIAL';
   private readonly runtime: Runtime;
   private readonly logger: Logger;
-  private readonly options: CoordinatorOptions<S, R>;
+  private readonly options: ContextOptions<S, R>;
   private readonly onFailed: () => void;
   private readonly deferred = new DeferredEvents();
   private deadlineTimer: Timer | undefined;
@@ -81,7 +93,7 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
   constructor(
     runtime: Runtime,
     logger: Logger,
-    options: CoordinatorOptions<S, R>,
+    options: ContextOptions<S, R>,
     partition: number,
     epoch: LeaderEpoch,
     onFailed: () => void,
@@ -92,11 +104,7 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
     this.onFailed = onFailed;
     this.partition = { topic: options.topic, partition };
     this.epoch = epoch;
-    this.timers = new ShardTimers(runtime, (key, operation) => {
-      this.write(operation, code => {
-        if (code !== undefined) this.retryTimer(key, operation, code);
-      });
-    });
+    this.timers = new ShardTimers(runtime, (key, due) => this.runTimer(key, due));
     const { registry, timers: timer } = this;
     const leaderEpoch = () => this.epoch;
     this.shard = options.shardFactory({ runtime, logger, registry, timer, partition, leaderEpoch });
@@ -135,31 +143,100 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
 
   /**
    * Runs a write operation and calls `complete` once with its outcome. Operations take effect in the order of these
-   * calls. The operation itself runs before this returns, or not at all. With `transaction` its records are part of
+   * calls: in the call, or in a later turn if the coordinator is busy. With `transaction` its records are part of
    * that: the shard is told with each, and later how it has ended.
    */
   write<T>(
-    operation: (shard: S) => CoordinatorResult<T, R>,
-    complete: (code: number | undefined, response?: T) => void,
+    operation: (shard: S) => OperationOutcome<T, R>,
+    complete: Complete<T>,
     transaction?: VerifiedTransaction,
   ): void {
-    // Whatever comes of this operation, it may take nothing back that others have done.
-    const code = transaction && this.log.flush();
-    if (code !== undefined) {
-      complete(code);
-      return;
+    const { clock } = this.runtime;
+    const deadlineMs = clock.monotonicMs() + this.options.writeTimeoutMs;
+    const inTime = (shard: S): OperationOutcome<T, R> => {
+      // This bounds the queue of a shard that gets more requests than it can serve.
+      if (clock.monotonicMs() > deadlineMs) throw new KafkaError(Errors.REQUEST_TIMED_OUT);
+      return operation(shard);
+    };
+    this.submit(this.taskOf(inTime, complete, transaction), complete);
+  }
+
+  private runTimer(key: string, due: DueOperation<R>): void {
+    let operation: TimerOperation<R> | undefined;
+    const complete = (code: number | undefined): void => {
+      if (code !== undefined && operation !== undefined) this.retryTimer(key, operation, code);
+    };
+    const run = (): OperationOutcome<void, R> => {
+      operation = due();
+      return operation?.() ?? emptyResult();
+    };
+    this.submit(this.taskOf(run, complete), complete);
+  }
+
+  /** Runs `task` in its turn. Calls `refuse` instead if the shard has stopped by then. */
+  private submit(task: Task, refuse: (code: number) => void): void {
+    this.options.turns.submit(this, () => {
+      try {
+        if (this.state === 'ACTIVE') return task();
+        refuse(Errors.NOT_COORDINATOR);
+      } catch (error) {
+        this.onUnexpected('the records of an operation could not be appended', error);
+        refuse(Errors.UNKNOWN_SERVER_ERROR);
+      }
+      return true;
+    });
+  }
+
+  private taskOf<T>(
+    operation: (shard: S) => OperationOutcome<T, R>,
+    complete: Complete<T>,
+    transaction?: VerifiedTransaction,
+  ): Task {
+    let outcome: OperationOutcome<T, R> | undefined;
+    return () => {
+      let result: CoordinatorResult<T, R> | undefined;
+      let serialized: SerializedRecord[];
+      try {
+        // Whatever comes of this operation, it may take nothing back that others have done.
+        if (transaction !== undefined) this.flushOrThrow();
+        outcome ??= operation(this.shard);
+        result = 'records' in outcome ? outcome : this.takeSteps(outcome);
+        if (result === undefined) return false;
+        serialized = result.records.map(record => this.options.serde.serialize(record));
+      } catch (error) {
+        const code = coordinatorErrorOf(error);
+        if (code === Errors.UNKNOWN_SERVER_ERROR) this.onUnexpected('a write operation failed', error);
+        complete(code);
+        return true;
+      }
+      this.append(result, serialized, complete, transaction);
+      return true;
+    };
+  }
+
+  /** Returns the result of the steps, or `undefined` if the turn is over before it. */
+  private takeSteps<T>(steps: Steps<T>): T | undefined {
+    for (;;) {
+      const step = steps.next();
+      if (step.done === true) return step.value;
+      if (!this.options.turns.isOver) continue;
+      // A batch that failed during the pause would take back the state that the steps have read.
+      this.flushOrThrow();
+      return undefined;
     }
-    let result: CoordinatorResult<T, R>;
-    let serialized: SerializedRecord[];
-    try {
-      result = operation(this.shard);
-      serialized = result.records.map(record => this.options.serde.serialize(record));
-    } catch (error) {
-      const code = coordinatorErrorOf(error);
-      if (code === Errors.UNKNOWN_SERVER_ERROR) this.onUnexpected('a write operation failed', error);
-      complete(code);
-      return;
-    }
+  }
+
+  private flushOrThrow(): void {
+    const code = this.log.flush();
+    if (code !== undefined) throw new KafkaError(code);
+  }
+
+  private append<T>(
+    result: CoordinatorResult<T, R>,
+    serialized: readonly SerializedRecord[],
+    complete: Complete<T>,
+    transaction: VerifiedTransaction | undefined,
+  ): void {
     const done: Completion = code => {
       try {
         result.onCompleted?.(code);
@@ -189,7 +266,10 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
    * with the log's code where the marker is fenced, and then nothing has changed.
    */
   completeTransaction(marker: TransactionMarker, complete: Completion): void {
-    this.log.endTransaction(marker, complete);
+    this.submit(() => {
+      this.log.endTransaction(marker, complete);
+      return true;
+    }, complete);
   }
 
   onWritten(waiting: readonly Completion[]): void {
@@ -274,7 +354,7 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
     this.timers.cancelAll();
   }
 
-  private retryTimer(key: string, operation: () => CoordinatorResult<void, R>, code: number): void {
+  private retryTimer(key: string, operation: TimerOperation<R>, code: number): void {
     if (this.state !== 'ACTIVE' || this.timers.isScheduled(key)) return;
     this.logger.warn('the operation of a timer failed and is tried again', { key, code });
     this.timers.schedule(key, TIMER_RETRY_MS, operation);

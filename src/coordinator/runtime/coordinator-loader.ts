@@ -12,6 +12,8 @@ const READ_BYTES_MAX = 256 * 1024;
 const TURN_MS = 4;
 /** Records between two looks at the clock. */
 const RECORDS_PER_LOOK = 200;
+/** The clock is also read before each record with a value of this size, bytes. */
+const LARGE_VALUE_BYTES = 1024;
 /** Of one offset: that the log changes under so many reads in a row is not to be believed. */
 const EMPTY_READS_MAX = 10;
 
@@ -144,7 +146,7 @@ function* replayBatch<R>(
       next = add64(offset, 1);
       if (offset < fromOffset) continue;
       counts.records++;
-      if (counts.records % RECORDS_PER_LOOK === 0) yield;
+      if (counts.records % RECORDS_PER_LOOK === 0 || (value?.length ?? 0) >= LARGE_VALUE_BYTES) yield;
       if (isControlBatch) {
         const type = key !== null && key.length >= 4 ? key.readInt16BE(2) : -1;
         if (type === ControlRecordType.COMMIT || type === ControlRecordType.ABORT) {

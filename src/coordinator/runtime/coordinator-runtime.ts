@@ -7,7 +7,8 @@ import type { Runtime } from '../../runtime/runtime.ts';
 import { coordinatorErrorOf } from './coordinator-errors.ts';
 import { CoordinatorContext, type CoordinatorOptions } from './coordinator-context.ts';
 import { LoadTurns, loadShard } from './coordinator-loader.ts';
-import type { CoordinatorResult, CoordinatorShard } from './coordinator-shard.ts';
+import type { CoordinatorResult, CoordinatorShard, OperationOutcome } from './coordinator-shard.ts';
+import { OperationTurns } from './operation-turns.ts';
 import type { ClientTransaction, PartitionReader } from './partition-writer.ts';
 
 export interface CoordinatorRuntimeOptions<S extends CoordinatorShard<R>, R>
@@ -23,10 +24,11 @@ const UNREADABLE_LINES_MAX = 20;
 /**
  * The shards of a coordinator, one for each partition of its topic that this broker leads.
  *
- * A write operation runs in the shard at once and gives records and a response. The records change the state at once,
- * go to the log with those of other operations as one batch, and the response is delivered when they are committed
- * (G4). If the append fails, the state goes back and the response is an error. A read operation sees the committed
- * state only. Nothing is answered before a shard has loaded, nor after it has been unloaded (G5).
+ * A write operation runs in the shard at once, or in a later turn if the coordinator is busy ({@link OperationTurns}),
+ * and gives records and a response. The records change the state at once, go to the log with those of other operations
+ * as one batch, and the response is delivered when they are committed (G4). If the append fails, the state goes back
+ * and the response is an error. A read operation sees the committed state only. Nothing is answered before a shard has
+ * loaded, nor after it has been unloaded (G5).
  */
 export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
   private readonly runtime: Runtime;
@@ -34,12 +36,14 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
   private readonly options: CoordinatorRuntimeOptions<S, R>;
   private readonly contexts = new Map<number, CoordinatorContext<S, R>>();
   private readonly turns: LoadTurns;
+  private readonly operationTurns: OperationTurns;
 
   constructor(runtime: Runtime, logger: Logger, options: CoordinatorRuntimeOptions<S, R>) {
     this.runtime = runtime;
     this.logger = logger;
     this.options = options;
     this.turns = new LoadTurns(runtime);
+    this.operationTurns = new OperationTurns(runtime);
   }
 
   /**
@@ -61,7 +65,7 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
     const context: CoordinatorContext<S, R> = new CoordinatorContext(
       this.runtime,
       this.logger,
-      this.options,
+      { ...this.options, turns: this.operationTurns },
       partition,
       epoch,
       onFailed,
@@ -156,7 +160,7 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
    * Runs a write operation. Rejects with `KafkaError`: the operation's own, or `NOT_COORDINATOR`,
    * `COORDINATOR_LOAD_IN_PROGRESS`, `COORDINATOR_NOT_AVAILABLE`, `UNKNOWN_SERVER_ERROR` of the shard.
    */
-  write<T>(partition: number, operation: (shard: S) => CoordinatorResult<T, R>): Promise<T> {
+  write<T>(partition: number, operation: (shard: S) => OperationOutcome<T, R>): Promise<T> {
     return new Promise((resolve, reject) => {
       this.active(partition).write(operation, completionOf(resolve, reject));
     });

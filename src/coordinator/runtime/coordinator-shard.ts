@@ -44,14 +44,23 @@ export interface CoordinatorResult<T, R> {
   readonly onCompleted?: (code?: number) => void;
 }
 
-export type TimerOperation<R> = () => CoordinatorResult<void, R>;
+/** A long computation that gives a `T`. It yields wherever the event loop may do other work: every millisecond or so. */
+export type Steps<T> = Generator<void, T, void>;
+
+/**
+ * What a write operation returns: its result, or the steps to it. Between two steps no other write operation of the
+ * shard runs, but the metadata and the clock may change. The steps are dropped if the shard is unloaded.
+ */
+export type OperationOutcome<T, R> = CoordinatorResult<T, R> | Steps<CoordinatorResult<T, R>>;
+
+export type TimerOperation<R> = () => OperationOutcome<void, R>;
 
 /** Timers of a shard, by key. Their operations run inside the shard, as write operations do. */
 export interface CoordinatorTimer<R> {
   /** Runs `operation` once after `delayMs`, instead of the one that `key` has scheduled. */
   schedule(key: string, delayMs: number, operation: TimerOperation<R>): void;
   /**
-   * Runs `operation` at once, instead of the one that `key` has scheduled: for what has come about outside of the shard.
+   * Runs `operation` without a delay, instead of the one that `key` has scheduled: for events outside of the shard.
    * Not to be called from inside an operation.
    */
   run(key: string, operation: TimerOperation<R>): void;

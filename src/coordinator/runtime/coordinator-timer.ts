@@ -12,17 +12,20 @@ interface Entry<R> {
   timer: Timer;
 }
 
+/** Returns the operation of a timer when its turn has come; `undefined` if it has been cancelled or put off since. */
+export type DueOperation<R> = () => TimerOperation<R> | undefined;
+
 /**
  * A {@link CoordinatorTimer} over the timers of a {@link Runtime}. Putting a timer off (every heartbeat does) only
  * moves its due time: the timer of the event loop stays, finds on firing that it is early, and goes on for the rest.
  */
 export class ShardTimers<R> implements CoordinatorTimer<R> {
   private readonly runtime: Runtime;
-  private readonly execute: (key: string, operation: TimerOperation<R>) => void;
+  private readonly execute: (key: string, due: DueOperation<R>) => void;
   private readonly entries = new Map<string, Entry<R>>();
 
-  /** `execute` runs a due operation. */
-  constructor(runtime: Runtime, execute: (key: string, operation: TimerOperation<R>) => void) {
+  /** `execute` runs a due operation, at once or after the operations that wait in the shard. */
+  constructor(runtime: Runtime, execute: (key: string, due: DueOperation<R>) => void) {
     this.runtime = runtime;
     this.execute = execute;
   }
@@ -45,7 +48,7 @@ export class ShardTimers<R> implements CoordinatorTimer<R> {
 
   run(key: string, operation: TimerOperation<R>): void {
     this.cancel(key);
-    this.execute(key, operation);
+    this.execute(key, () => operation);
   }
 
   cancel(key: string): void {
@@ -70,13 +73,19 @@ export class ShardTimers<R> implements CoordinatorTimer<R> {
 
   private fire(key: string): void {
     const entry = this.entries.get(key);
-    if (entry === undefined) return;
+    if (entry === undefined || this.armAgain(key, entry)) return;
+    this.execute(key, () => {
+      // A heartbeat that waited in front of this operation has put the session off.
+      if (this.entries.get(key) !== entry || this.armAgain(key, entry)) return undefined;
+      this.entries.delete(key);
+      return entry.operation;
+    });
+  }
+
+  /** Arms a timer that has fired before it is due. Returns false if it is due. */
+  private armAgain(key: string, entry: Entry<R>): boolean {
     const leftMs = entry.dueMs - this.runtime.clock.monotonicMs();
-    if (leftMs > 0) {
-      Object.assign(entry, this.arm(key, leftMs));
-      return;
-    }
-    this.entries.delete(key);
-    this.execute(key, entry.operation);
+    if (leftMs > 0) Object.assign(entry, this.arm(key, leftMs));
+    return leftMs > 0;
   }
 }

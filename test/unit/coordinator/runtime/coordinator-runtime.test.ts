@@ -479,3 +479,99 @@ function batchOf(key: string, value: string): Buffer {
   const record = { key: Buffer.from(key), value: Buffer.from(value), timestamp: 0 };
   return new RecordBatchBuilder().append(record).build();
 }
+
+describe('a busy coordinator', () => {
+  /** An operation that takes 5 ms. */
+  const slow = (h: Harness, ran: string[], name: string) => () => {
+    h.clock.nowMs += 5;
+    ran.push(name);
+    return { records: [[name, '1']] as Record[], response: undefined };
+  };
+
+  /** Writes `long` after six steps of 5 ms. */
+  const inSteps = (h: Harness): Pending<string> =>
+    outcomeOf(
+      h.runtime.write(0, function* () {
+        for (let i = 0; i < 6; i++) {
+          h.clock.nowMs += 5;
+          yield;
+        }
+        return { records: [['long', '1']] as Record[], response: 'ok' };
+      }),
+    );
+
+  it('spreads operations over turns, in their order in each shard, and lets the shards alternate', async () => {
+    const h = await Harness.active();
+    await Promise.all([h.runtime.load(1, 1), h.clock.settle()]);
+    const ran: string[] = [];
+    for (const name of 'abcdef') void h.runtime.write(0, slow(h, ran, name));
+    void h.runtime.write(1, slow(h, ran, 'X'));
+    expect(ran.join('')).toBe('ab');
+    h.clock.turnOnce();
+    expect(ran.join('')).toBe('abcX');
+    await h.clock.settle();
+    expect(ran.join('')).toBe('abcXdef');
+  });
+
+  it('spreads timers over turns, and skips one that is put off or cancelled while it waits', async () => {
+    const h = await Harness.active();
+    const { timer } = h.shards[0]!.context;
+    const ran: string[] = [];
+    const fired = vi.spyOn(h.clock.timers, 'after');
+    for (const name of 'abcde') timer.schedule(name, 100, slow(h, ran, name));
+    const callbacks = fired.mock.calls.map(([, callback]) => callback);
+    // All five fire in one turn.
+    h.clock.die();
+    h.clock.nowMs += 100;
+    for (const callback of callbacks) callback();
+    expect(ran.join('')).toBe('ab');
+    timer.schedule('c', 1_000, slow(h, ran, 'C'));
+    timer.cancel('d');
+    await h.clock.settle();
+    expect(ran.join('')).toBe('abe');
+    await h.clock.pass(1_000);
+    expect(ran.join('')).toBe('abeC');
+  });
+
+  it('pauses an operation between its steps, and starts no other one of the shard meanwhile', async () => {
+    const h = await Harness.active();
+    const long = inSteps(h);
+    const next = h.write([['long', '2']]);
+    expect(h.clock.nowMs).toBe(10);
+    h.clock.turnOnce();
+    expect([h.clock.nowMs, h.now('long')]).toEqual([20, undefined]);
+    await h.clock.settle();
+    expect([long.get(), next.get(), h.get('long')]).toEqual(['ok', 'ok', '2']);
+  });
+
+  it('drops the steps of an operation if the state that they have read is taken back', async () => {
+    const h = await Harness.active();
+    const before = h.write([['a', '1']]);
+    h.partitions.failWith = Errors.NOT_ENOUGH_REPLICAS;
+    const long = inSteps(h);
+    h.clock.turnOnce();
+    h.partitions.failWith = undefined;
+    await h.clock.settle();
+    const failed = `error ${Errors.COORDINATOR_NOT_AVAILABLE}`;
+    expect([before.get(), long.get(), h.now('long')]).toEqual([failed, failed, undefined]);
+  });
+
+  it('refuses paused and waiting operations when the shard is unloaded', async () => {
+    const h = await Harness.active();
+    const outcomes = [inSteps(h), h.write([['a', '1']])];
+    h.runtime.unload(0);
+    await h.clock.settle();
+    for (const outcome of outcomes) expect(outcome.get()).toBe(`error ${Errors.NOT_COORDINATOR}`);
+    expect(h.partitions.records()).toEqual([]);
+  });
+
+  it('refuses a request that has waited for its turn longer than the write timeout', async () => {
+    const h = await Harness.active();
+    const long = inSteps(h);
+    const late = h.write([['a', '1']]);
+    h.clock.nowMs += 5_000;
+    await h.clock.settle();
+    expect([long.get(), late.get()]).toEqual(['ok', `error ${Errors.COORDINATOR_NOT_AVAILABLE}`]);
+    expect(h.now('a')).toBeUndefined();
+  });
+});
