@@ -1,3 +1,5 @@
+import { invariant } from './assert.ts';
+
 /** The smallest buffers that are worth keeping: an allocation of less is cheap. */
 const MIN_BYTES = 2048;
 /** Larger buffers are rare, and would fill the pool. */
@@ -9,9 +11,12 @@ const SPARE_MS = 1_000;
 /** What {@link MemoryPool.overwritesFreed} writes. */
 const NONSENSE = 0xa5;
 
+/** The `uses` of memory that is back in the pool. */
+const FREE = -1;
+
 /** Memory that a {@link MemoryPool} has given out. Buffers of other origin have no `uses`. */
 interface Counted extends ArrayBuffer {
-  /** How many have taken or retained it and not released it. */
+  /** The number of references that are not released; {@link FREE} when the last one was. */
   uses?: number;
   whole?: Buffer;
 }
@@ -24,11 +29,8 @@ interface Shelf {
 }
 
 /**
- * Keeps buffers that nobody uses any more for the next who needs one, which saves their allocation and collection.
- *
- * Who takes a buffer has one use of its memory. Who keeps a view for longer than the one before him retains it. When
- * the last use is released, the memory serves others. To release nothing is safe: the garbage collector gets it then.
- * To release it while somebody reads it is not.
+ * Keeps buffers for reuse, which saves their allocation and collection. A buffer comes back when the last
+ * {@link MemoryReference} to it is released.
  */
 class MemoryPool {
   /** Makes it show at once that somebody reads memory that was released; for tests. */
@@ -42,8 +44,9 @@ class MemoryPool {
     return this.keptBytes;
   }
 
-  take(size: number): Buffer {
-    if (size < MIN_BYTES || size > MAX_BYTES) return Buffer.allocUnsafeSlow(size);
+  /** Returns the first reference to `size` bytes with any content. */
+  take(size: number): MemoryReference {
+    if (size < MIN_BYTES || size > MAX_BYTES) return new MemoryReference(Buffer.allocUnsafeSlow(size));
     const bytes = roundedUp(size);
     const shelf = this.shelves.get(bytes);
     let whole = shelf?.free.pop();
@@ -54,12 +57,13 @@ class MemoryPool {
       this.keptBytes -= bytes;
       if (shelf!.free.length < shelf!.spare) shelf!.spare = shelf!.free.length;
     }
-    (whole.buffer as Counted).uses = 1;
-    return size === bytes ? whole : whole.subarray(0, size);
+    (whole.buffer as Counted).uses = 0;
+    return new MemoryReference(size === bytes ? whole : whole.subarray(0, size));
   }
 
-  /** `whole` has no use any more. */
+  /** For {@link MemoryReference}: takes back a buffer after its last reference was released. */
   put(whole: Buffer): void {
+    (whole.buffer as Counted).uses = FREE;
     if (this.overwritesFreed) whole.fill(NONSENSE);
     if (this.keptBytes + whole.length > FREE_BYTES_MAX) return;
     this.keptBytes += whole.length;
@@ -95,14 +99,38 @@ function roundedUp(size: number): number {
 /** The memory of frames, and of records that were read from disk, of the whole process. */
 export const memoryPool = new MemoryPool();
 
-/** Adds a use of the memory behind `view`, if it is of {@link memoryPool}. */
-export function retainMemory(view: Buffer): void {
-  const memory = view.buffer as Counted;
-  if (memory.uses !== undefined) memory.uses++;
-}
+/**
+ * One user's hold on memory. The pool reuses a buffer only after every reference to it is released, and a user can
+ * release no reference but its own. So each user that reads the bytes later than the current call makes a reference.
+ *
+ * | mistake                                         | result                                                     |
+ * |-------------------------------------------------|------------------------------------------------------------|
+ * | a second release, or `bytes` after the release  | `InvariantError`; the other users keep the memory          |
+ * | a new reference to memory that is in the pool   | `InvariantError`                                           |
+ * | no release                                      | the memory is never reused: the garbage collector frees it |
+ */
+export class MemoryReference {
+  private view: Buffer | undefined;
 
-/** Ends a use of the memory behind `view`, if it is of {@link memoryPool}. */
-export function releaseMemory(view: Buffer): void {
-  const memory = view.buffer as Counted;
-  if (memory.uses !== undefined && --memory.uses === 0) memoryPool.put(memory.whole!);
+  /** `view` is any buffer. If its memory is the pool's, another reference must hold it during this call. */
+  constructor(view: Buffer) {
+    const memory = view.buffer as Counted;
+    if (memory.uses !== undefined) {
+      invariant(memory.uses !== FREE, 'memory', 'memory is referenced after its last release');
+      memory.uses++;
+    }
+    this.view = view;
+  }
+
+  /** The bytes. They and all views of them are valid until {@link release}. */
+  get bytes(): Buffer {
+    invariant(this.view !== undefined, 'memory', 'a reference is used after its release');
+    return this.view;
+  }
+
+  release(): void {
+    const memory = this.bytes.buffer as Counted;
+    this.view = undefined;
+    if (memory.uses !== undefined && --memory.uses === 0) memoryPool.put(memory.whole!);
+  }
 }

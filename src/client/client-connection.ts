@@ -1,5 +1,6 @@
 import { ByteReader } from '../base/byte-reader.ts';
 import { ByteWriter } from '../base/byte-writer.ts';
+import type { MemoryReference } from '../base/counted-memory.ts';
 import type { Logger } from '../base/logger.ts';
 import type { HostAndPort } from '../config/listeners.ts';
 import { ApiKeys } from '../protocol/api-keys.ts';
@@ -41,6 +42,8 @@ export interface PendingRequest {
   body(version: number): unknown;
   /** Monotonic, ms. */
   readonly deadlineMs: number;
+  /** See `SendOptions.onFrame`. */
+  readonly onFrame?: ((frame: MemoryReference) => void) | undefined;
   resolve(answer: unknown): void;
   reject(error: unknown): void;
 }
@@ -317,7 +320,7 @@ export class ClientConnection {
     this.decoder.push(chunk);
     try {
       while (!this.isClosed()) {
-        const frame = this.decoder.next();
+        const frame = this.decoder.nextReference();
         if (frame === undefined) return;
         this.onFrame(frame);
       }
@@ -333,7 +336,8 @@ export class ClientConnection {
     return this.state === 'closed';
   }
 
-  private onFrame(frame: Buffer): void {
+  private onFrame(memory: MemoryReference): void {
+    const frame = memory.bytes;
     const oldest = this.inFlight[this.head];
     if (oldest === undefined) throw new Error('an answer came to no request');
     const reader = new ByteReader(frame);
@@ -362,6 +366,7 @@ export class ClientConnection {
       this.inFlight.splice(0, this.head);
       this.head = 0;
     }
+    pending.onFrame?.(memory);
     pending.resolve(answer);
   }
 

@@ -1,3 +1,4 @@
+import type { MemoryReference } from '../base/counted-memory.ts';
 import type { Logger } from '../base/logger.ts';
 import type { HostAndPort } from '../config/listeners.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
@@ -21,6 +22,8 @@ export interface SendOptions {
   readonly minVersion?: number;
   /** Where a later version means something that the caller does not do. The last stable one if left out. */
   readonly maxVersion?: number;
+  /** Gets the frame of the answer before the answer resolves. The caller releases it when it has read the answer. */
+  readonly onFrame?: (frame: MemoryReference) => void;
 }
 
 export type NetworkClientOptions = ClientConnectionOptions;
@@ -60,7 +63,7 @@ export class NetworkClient {
     to: HostAndPort,
     api: Api<Req, Res>,
     body: Input<Req> | ((version: number) => Input<Req>),
-    { timeoutMs, minVersion, maxVersion }: SendOptions,
+    { timeoutMs, minVersion, maxVersion, onFrame }: SendOptions,
   ): Promise<Infer<Res>> {
     return new Promise<Infer<Res>>((resolve, reject) => {
       if (this.closed) {
@@ -76,6 +79,7 @@ export class NetworkClient {
         maxVersion: Math.min(maxVersion ?? lastStable, request.maxVersion),
         body: typeof body === 'function' ? body : () => body,
         deadlineMs: this.runtime.clock.monotonicMs() + timeoutMs,
+        onFrame,
         resolve: resolve as (answer: unknown) => void,
         reject,
       });

@@ -1,4 +1,4 @@
-import { memoryPool, releaseMemory } from '../base/counted-memory.ts';
+import { MemoryReference, memoryPool } from '../base/counted-memory.ts';
 
 /** A frame whose length is negative or above the limit. Nothing after it can be read: the connection has to close. */
 export class FrameError extends Error {
@@ -26,15 +26,13 @@ const POOLED_MAX_BYTES = 2048;
  * Cuts a byte stream into frames: a 4-byte big-endian length, then that many bytes. It knows no socket: chunks of any
  * size go in by {@link push}, frames come out by {@link next}, at the pace of whoever asks.
  *
- * Who takes a frame has one use of its memory (`counted-memory.ts`).
- *
  * Every byte is copied once, into the memory of its frame, so that the memory it was received into can serve the next
  * read. What the decoder holds grows with the bytes that have arrived, never with the length that a frame declares.
  */
 export class FrameDecoder {
   private limitBytes: number;
   /** Whole frames that have not been given out, from `head` on. */
-  private frames: Buffer[] = [];
+  private frames: MemoryReference[] = [];
   private head = 0;
   private available = 0;
   /** The first bytes of a length that has not come whole. */
@@ -42,7 +40,7 @@ export class FrameDecoder {
   private lengthFilled = 0;
   /** The length of the frame that has begun; -1 between frames. */
   private frameBytes = -1;
-  private partial: Buffer | undefined;
+  private partial: MemoryReference | undefined;
   private partialFilled = 0;
   private error: FrameError | undefined;
 
@@ -81,6 +79,11 @@ export class FrameDecoder {
    * length that is not allowed; the decoder is of no use after that.
    */
   next(): Buffer | undefined {
+    return this.nextReference()?.bytes;
+  }
+
+  /** As {@link next}, for a caller that releases the frame, so that its memory serves later frames. */
+  nextReference(): MemoryReference | undefined {
     const frame = this.frames[this.head];
     if (frame === undefined) {
       if (this.error !== undefined) throw this.error;
@@ -91,7 +94,7 @@ export class FrameDecoder {
       this.frames = [];
       this.head = 0;
     }
-    this.available -= frame.length;
+    this.available -= frame.bytes.length;
     return frame;
   }
 
@@ -120,9 +123,9 @@ export class FrameDecoder {
     const wanted = this.frameBytes - this.partialFilled;
     const size = Math.min(wanted, chunk.length - at);
     const target = this.room(this.partialFilled + size);
-    chunk.copy(target, this.partialFilled, at, at + size);
+    chunk.copy(target.bytes, this.partialFilled, at, at + size);
     if (size === wanted) {
-      this.frames.push(target.length === this.frameBytes ? target : target.subarray(0, this.frameBytes));
+      this.frames.push(target);
       this.partial = undefined;
       this.partialFilled = 0;
       this.frameBytes = -1;
@@ -132,17 +135,17 @@ export class FrameDecoder {
     return at + size;
   }
 
-  /** Memory of the present frame with room for its first `size` bytes, and those it has. */
-  private room(size: number): Buffer {
+  /** Memory that holds the received bytes of the present frame, with room for `size` and at most the whole frame. */
+  private room(size: number): MemoryReference {
     const { partial, frameBytes } = this;
-    if (partial !== undefined && partial.length >= size) return partial;
+    if (partial !== undefined && partial.bytes.length >= size) return partial;
     if (size === frameBytes && partial === undefined) {
-      return size < POOLED_MAX_BYTES ? Buffer.allocUnsafe(size) : memoryPool.take(size);
+      return size < POOLED_MAX_BYTES ? new MemoryReference(Buffer.allocUnsafe(size)) : memoryPool.take(size);
     }
     const larger = memoryPool.take(Math.min(frameBytes, Math.max(PARTIAL_MIN_BYTES, size * 2)));
     if (partial !== undefined) {
-      partial.copy(larger, 0, 0, this.partialFilled);
-      releaseMemory(partial);
+      partial.bytes.copy(larger.bytes, 0, 0, this.partialFilled);
+      partial.release();
     }
     this.partial = larger;
     return larger;

@@ -1,7 +1,7 @@
 import type { Timer, Timers } from '../runtime/runtime.ts';
 import type { FetchParams } from './fetch-params.ts';
 import type { FetchContext } from './fetch-session.ts';
-import type { TargetRead } from './fetch-target.ts';
+import { releaseRead, type TargetRead } from './fetch-target.ts';
 
 /** One read of everything that a fetch asks for and that is due. */
 export interface FetchRead {
@@ -68,6 +68,7 @@ export class DelayedFetch {
       if (this.isDone || this.isLoading) return;
       const read = this.steps.read();
       if (read.mustAnswer || read.sizeInBytes >= this.minBytes) this.finish(read);
+      else read.reads.forEach(releaseRead);
     });
   }
 
@@ -100,8 +101,8 @@ export class DelayedFetch {
     this.hasProgress = false;
     const loaded = await this.steps.load(read, () => this.isDone);
     this.isLoading = false;
-    if (this.isDone) return;
-    if (loaded.sizeInBytes > 0 || loaded.mustAnswer || this.isExpired) this.complete(loaded);
+    if (this.isDone) loaded.reads.forEach(releaseRead);
+    else if (loaded.sizeInBytes > 0 || loaded.mustAnswer || this.isExpired) this.complete(loaded);
     else if (this.hasProgress) this.lookSoon();
   }
 

@@ -1,9 +1,9 @@
-import { type FetchDataInfo, LoadedSlice } from '../log/read/fetch-data-info.ts';
+import { type FetchDataInfo, type FetchIsolation, LoadedSlice } from '../log/read/fetch-data-info.ts';
 import { Errors, errorCodeOf } from '../protocol/errors.ts';
 import type { Timers } from '../runtime/runtime.ts';
 import type { FetchRead } from './delayed-fetch.ts';
 import type { FetchPartitionResult } from './fetch-params.ts';
-import type { FetchTarget, TargetRead } from './fetch-target.ts';
+import { type FetchTarget, releaseRead, type TargetRead } from './fetch-target.ts';
 
 /** How long an answer waits for the disk when it can leave partitions out, ms. */
 const PATIENCE_MS = 100;
@@ -14,6 +14,7 @@ export interface FetchLoaderOptions {
   readonly timers: Timers;
   /** Partitions may be left out of the answer, and their targets are those of the next fetch. */
   readonly isSession: boolean;
+  readonly isolation: FetchIsolation;
   /** Of the whole answer. */
   readonly maxBytes: number;
   /** What the fetch asks for and what may have records. */
@@ -42,7 +43,7 @@ export async function loadFetch(first: FetchRead, options: FetchLoaderOptions): 
   let sizeInBytes = 0;
   let mustAnswer = false;
   for (let pass = first; ; ) {
-    const loads = pass.reads.map(read => loadTarget(read, isSession));
+    const loads = pass.reads.map(read => loadTarget(read, options));
     const mayBeLate = isSession && pass.isCold;
     const loaded = mayBeLate ? await inTime(loads, timers) : await Promise.all(loads);
     const isFirst = sizeInBytes === 0;
@@ -51,11 +52,12 @@ export async function loadFetch(first: FetchRead, options: FetchLoaderOptions): 
       if (read === undefined) {
         const { target } = pass.reads[index]!;
         settled.add(target);
+        void Promise.resolve(loads[index]!).then(releaseRead);
         keepLate(target, timers);
         continue;
       }
       const { target, result } = read;
-      target.pendingLoad = undefined;
+      target.setPendingLoad(undefined);
       answer.set(target, read);
       sizeInBytes += result.data?.sizeInBytes ?? 0;
       mustAnswer ||= result.errorCode !== Errors.NONE;
@@ -109,41 +111,59 @@ function keepLate(target: FetchTarget, timers: Timers): void {
   void late.read.then(() => {
     if (target.pendingLoad !== late) return;
     timers.after(KEEP_LATE_MS, () => {
-      if (target.pendingLoad === late) target.pendingLoad = undefined;
+      if (target.pendingLoad === late) target.setPendingLoad(undefined);
     });
     // Else the session does not fetch the partition any more.
     if (target.partition !== undefined) target.onPartitionProgress('logEnd');
   });
 }
 
-function loadTarget(read: TargetRead, isSession: boolean): TargetRead | Promise<TargetRead> {
+/** Returns `read` with its records in memory, in slices that belong to the caller alone. */
+function loadTarget(
+  read: TargetRead,
+  { isSession, isolation }: FetchLoaderOptions,
+): TargetRead | Promise<TargetRead> {
   const { target, result } = read;
   const { data } = result;
-  const { partition, pendingLoad } = target;
+  const { partition } = target;
   if (data === undefined || isInMemory(data)) return read;
   if (!isSession || partition === undefined) return loadFrom(read, data);
   const fetchOffset = data.fetchOffset.offset;
   const { leaderEpoch } = partition;
-  if (pendingLoad?.fetchOffset !== fetchOffset || pendingLoad.leaderEpoch !== leaderEpoch) {
-    const load = loadFrom(read, data);
-    target.pendingLoad = { fetchOffset, leaderEpoch, read: load, isLate: false };
-    return load;
+  let load = target.pendingLoad;
+  if (load?.fetchOffset !== fetchOffset || load.leaderEpoch !== leaderEpoch || load.isolation !== isolation) {
+    load = { fetchOffset, leaderEpoch, isolation, read: loadFrom(read, data), isLate: false };
+    target.setPendingLoad(load);
   }
   const { highWatermark, lastStableOffset, logStartOffset } = result;
-  return pendingLoad.read.then(loaded => {
-    return { target, result: { ...loaded.result, highWatermark, lastStableOffset, logStartOffset } };
+  return load.read.then(({ result: loaded }) => {
+    const own =
+      loaded.data &&
+      withRecords(
+        loaded.data,
+        loaded.data.slices.map(slice => slice.load() as Buffer),
+      );
+    return { target, result: { ...loaded, data: own, highWatermark, lastStableOffset, logStartOffset } };
   });
 }
 
-async function loadFrom({ target, result }: TargetRead, data: FetchDataInfo): Promise<TargetRead> {
+/** Returns `read` with its records in memory, and releases `read`. */
+async function loadFrom(read: TargetRead, data: FetchDataInfo): Promise<TargetRead> {
+  const { target, result } = read;
   try {
     const records = await Promise.all(data.slices.map(slice => slice.load()));
-    const slices = records.filter(each => each.length > 0).map(each => new LoadedSlice(each));
-    const sizeInBytes = slices.reduce((size, slice) => size + slice.sizeInBytes, 0);
-    return { target, result: { ...result, data: { ...data, slices, sizeInBytes } } };
+    return { target, result: { ...result, data: withRecords(data, records) } };
   } catch (error) {
     return { target, result: { ...result, errorCode: errorCodeOf(error), data: undefined } };
+  } finally {
+    releaseRead(read);
   }
+}
+
+/** Returns `data` with new slices, each with its own reference to the memory of `records`. */
+function withRecords(data: FetchDataInfo, records: readonly Buffer[]): FetchDataInfo {
+  const slices = records.filter(each => each.length > 0).map(each => new LoadedSlice(each));
+  return { ...data, slices, sizeInBytes: slices.reduce((size, slice) => size + slice.sizeInBytes, 0) };
 }
 
 /** A read is served from memory as a whole, or from disk. */

@@ -116,6 +116,7 @@ export class FetchReader {
     return loadFetch(read, {
       timers: this.timers,
       isSession: !context.isFull,
+      isolation: params.isolation,
       maxBytes: params.maxBytes,
       due: () => context.due(),
       readMore: (targets, sizeInBytes) => this.readAll(params, context, targets, sizeInBytes),

@@ -1,4 +1,5 @@
 import type { Int64, LeaderEpoch, Offset } from '../base/int64.ts';
+import type { FetchIsolation } from '../log/read/fetch-data-info.ts';
 import { Errors } from '../protocol/errors.ts';
 import type { FetchPartition, FetchPartitionResult } from './fetch-params.ts';
 import type { Partition } from './partition.ts';
@@ -10,10 +11,14 @@ export interface FetchTargetOwner {
   onTargetProgress(target: FetchTarget, progress: PartitionProgress): void;
 }
 
-/** Records of a target that are on their way from the disk. */
+/**
+ * Records of a target that are on their way from the disk. Several fetches of a session may wait for them: the slices
+ * of `read` belong to the target, and each fetch makes slices of its own.
+ */
 export interface PendingLoad {
   readonly fetchOffset: Offset;
   readonly leaderEpoch: LeaderEpoch;
+  readonly isolation: FetchIsolation;
   /** Never rejects: a failure is in the result. */
   readonly read: Promise<TargetRead>;
   /** An answer has gone without it. */
@@ -29,8 +34,7 @@ export class FetchTarget implements PartitionWatcher {
   owner: FetchTargetOwner;
   /** The request at hand names it, and its follower's state has not been updated yet. */
   isNamed = true;
-  /** In a session: the read from disk that is under way, or that came too late for an answer. */
-  pendingLoad: PendingLoad | undefined;
+  private load: PendingLoad | undefined;
   private highWatermark: Int64 = -1;
   private logStartOffset: Int64 = -1;
   private watched: Partition | undefined;
@@ -45,9 +49,21 @@ export class FetchTarget implements PartitionWatcher {
     return this.watched;
   }
 
+  /** In a session: the read from disk that is under way, or that came too late for an answer. */
+  get pendingLoad(): PendingLoad | undefined {
+    return this.load;
+  }
+
+  /** Replaces the pending load. The former one is released after the fetches that wait for it have made their slices. */
+  setPendingLoad(load: PendingLoad | undefined): void {
+    void this.load?.read.then(releaseRead);
+    this.load = load;
+  }
+
   /** Tells the owner of progress of `partition` from now on, or no more. */
   watch(partition: Partition | undefined): void {
     if (partition === this.watched) return;
+    this.setPendingLoad(undefined);
     this.watched?.unwatch(this);
     this.watched = partition;
     partition?.watch(this, this.owner.isFollower);
@@ -82,8 +98,13 @@ export class FetchTarget implements PartitionWatcher {
   }
 }
 
-/** What was read of a target. */
+/** What was read of a target. Its owner sends the records or drops them, and then calls {@link releaseRead}. */
 export interface TargetRead {
   readonly target: FetchTarget;
   readonly result: FetchPartitionResult;
+}
+
+/** Lets the pool reuse the memory of the records in `read`. */
+export function releaseRead({ result }: TargetRead): void {
+  if (result.data !== undefined) for (const slice of result.data.slices) slice.release();
 }

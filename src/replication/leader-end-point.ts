@@ -1,3 +1,4 @@
+import type { MemoryReference } from '../base/counted-memory.ts';
 import type { HostAndPort, NetworkClient } from '../client/network-client.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import { FetchRequest, FetchResponse } from '../protocol/messages/01-fetch.ts';
@@ -7,8 +8,14 @@ import type { Infer, Input } from '../protocol/schema.ts';
 /** A broker as its followers see it. All methods reject with `KafkaError` when no answer comes. */
 export interface LeaderEndPoint {
   readonly brokerId: number;
-  /** `body` gets the version of Fetch that both sides speak. The records of the answer are views of its frame. */
-  fetch(body: (version: number) => Input<typeof FetchRequest>): Promise<Infer<typeof FetchResponse>>;
+  /**
+   * `body` gets the version of Fetch that both sides speak. The records of the answer are views of the frame that
+   * `onFrame` gets.
+   */
+  fetch(
+    body: (version: number) => Input<typeof FetchRequest>,
+    onFrame: (frame: MemoryReference) => void,
+  ): Promise<Infer<typeof FetchResponse>>;
   listOffsets(body: Input<typeof ListOffsetsRequest>): Promise<Infer<typeof ListOffsetsResponse>>;
   /** What is under way is rejected. */
   close(): void;
@@ -40,8 +47,11 @@ export class RemoteLeaderEndPoint implements LeaderEndPoint {
     this.timeoutMs = timeoutMs;
   }
 
-  async fetch(body: (version: number) => Input<typeof FetchRequest>): Promise<Infer<typeof FetchResponse>> {
-    return this.client.send(this.addressOrThrow(), FETCH, body, { timeoutMs: this.timeoutMs() });
+  async fetch(
+    body: (version: number) => Input<typeof FetchRequest>,
+    onFrame: (frame: MemoryReference) => void,
+  ): Promise<Infer<typeof FetchResponse>> {
+    return this.client.send(this.addressOrThrow(), FETCH, body, { timeoutMs: this.timeoutMs(), onFrame });
   }
 
   async listOffsets(body: Input<typeof ListOffsetsRequest>): Promise<Infer<typeof ListOffsetsResponse>> {

@@ -1,4 +1,4 @@
-import { releaseMemory } from '../base/counted-memory.ts';
+import type { MemoryReference } from '../base/counted-memory.ts';
 import type { BrokerEpoch, Offset } from '../base/int64.ts';
 import { LimitedLogger, type Logger } from '../base/logger.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
@@ -184,18 +184,26 @@ export class ReplicaFetcher {
     }
     const body = this.nextRequest();
     this.isBusy = true;
+    const inVersion = (version: number): Input<typeof FetchRequest> => {
+      if (version < FIRST_VERSION_OF_DIVERGENCE) {
+        throw new KafkaError(Errors.UNSUPPORTED_VERSION, `broker ${this.endPoint.brokerId} is too old`);
+      }
+      const { brokerId, brokerEpoch } = this.options;
+      return version >= FIRST_VERSION_OF_REPLICA_STATE
+        ? { ...body, replicaState: { replicaId: brokerId, replicaEpoch: brokerEpoch() } }
+        : { ...body, replicaId: brokerId };
+    };
+    let frame: MemoryReference | undefined;
     this.endPoint
-      .fetch(version => {
-        if (version < FIRST_VERSION_OF_DIVERGENCE) {
-          throw new KafkaError(Errors.UNSUPPORTED_VERSION, `broker ${this.endPoint.brokerId} is too old`);
-        }
-        const { brokerId, brokerEpoch } = this.options;
-        return version >= FIRST_VERSION_OF_REPLICA_STATE
-          ? { ...body, replicaState: { replicaId: brokerId, replicaEpoch: brokerEpoch() } }
-          : { ...body, replicaId: brokerId };
+      .fetch(inVersion, received => {
+        frame = received;
       })
       .then(
-        response => this.onResponse(response),
+        response => {
+          this.onResponse(response);
+          // Each append has its own reference to the records that it has taken from the frame.
+          frame?.release();
+        },
         error => this.onFailure(error),
       );
   }
@@ -325,7 +333,6 @@ export class ReplicaFetcher {
     }
     round.end();
     if (round.appending.size > 0) this.leaveSlowOnes(round);
-    releaseFrameOf(response);
   }
 
   /** Partitions whose append takes long are left out until it is written: those on other disks do not wait for them. */
@@ -660,17 +667,6 @@ const EXPECTED_ERRORS: ReadonlySet<number> = new Set([
   Errors.INCONSISTENT_TOPIC_ID,
   Errors.OFFSET_NOT_AVAILABLE,
 ]);
-
-/** All records of an answer are in the memory of its frame. What was appended of them has a use of its own. */
-function releaseFrameOf({ responses }: Infer<typeof FetchResponse>): void {
-  for (const { partitions } of responses) {
-    for (const { records } of partitions) {
-      if (records === null || records.length === 0) continue;
-      releaseMemory(records);
-      return;
-    }
-  }
-}
 
 /** What one answer has set going: the next request is sent when all of it is done. */
 class Round {

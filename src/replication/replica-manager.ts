@@ -21,7 +21,7 @@ import { type AppendCallback, DelayedProduce } from './delayed-produce.ts';
 import type { FetchParams } from './fetch-params.ts';
 import { FetchReader } from './fetch-reader.ts';
 import { type FetchContext, FetchSessions } from './fetch-session.ts';
-import type { TargetRead } from './fetch-target.ts';
+import { releaseRead, type TargetRead } from './fetch-target.ts';
 import { Partition } from './partition.ts';
 import type { IsrOwner, PartitionContext } from './partition-context.ts';
 import { ReplicaAlterLogDirsManager } from './replica-alter-log-dirs.ts';
@@ -425,6 +425,7 @@ export class ReplicaManager {
     };
     const delayed = new DelayedFetch(this.runtime.timers, context, params, steps, complete);
     if (isEnough) delayed.finish(first);
+    else first.reads.forEach(releaseRead);
     return () => delayed.cancel();
   }
 

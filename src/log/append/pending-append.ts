@@ -1,4 +1,4 @@
-import { releaseMemory, retainMemory } from '../../base/counted-memory.ts';
+import { MemoryReference } from '../../base/counted-memory.ts';
 import { add64, type LeaderEpoch, type Offset, sub64, type Timestamp } from '../../base/int64.ts';
 import type { KafkaError } from '../../protocol/errors.ts';
 import { NO_TIMESTAMP } from '../../record/record.ts';
@@ -35,9 +35,8 @@ export class PendingAppend implements LogAppendInfo {
   readonly segment: LogSegment | undefined;
   readonly position: number;
   readonly validBytes: number;
-  /** The bytes to write. Released as soon as the append is settled. */
-  records: Buffer | undefined;
 
+  private memory: MemoryReference | undefined;
   private outcome: 'waiting' | 'done' | KafkaError = 'waiting';
   private callback: WrittenCallback | undefined;
   private moreCallbacks: WrittenCallback[] | undefined;
@@ -62,8 +61,12 @@ export class PendingAppend implements LogAppendInfo {
     this.segment = fields.segment;
     this.position = fields.position;
     this.validBytes = fields.validBytes;
-    this.records = fields.records;
-    if (fields.records !== undefined) retainMemory(fields.records);
+    this.memory = fields.records === undefined ? undefined : new MemoryReference(fields.records);
+  }
+
+  /** The batches to write; `undefined` if there are none, and once the append is settled. */
+  get records(): Buffer | undefined {
+    return this.memory?.bytes;
   }
 
   /** An append of batches that `segment` has staged at `position`. */
@@ -142,8 +145,8 @@ export class PendingAppend implements LogAppendInfo {
   settle(error?: KafkaError): void {
     if (this.outcome !== 'waiting') return;
     this.outcome = error ?? 'done';
-    if (this.records !== undefined) releaseMemory(this.records);
-    this.records = undefined;
+    this.memory?.release();
+    this.memory = undefined;
     const { callback, moreCallbacks } = this;
     this.callback = undefined;
     this.moreCallbacks = undefined;

@@ -1,5 +1,5 @@
 import { MalformedError } from '../../base/byte-reader.ts';
-import { memoryPool } from '../../base/counted-memory.ts';
+import { MemoryReference, memoryPool } from '../../base/counted-memory.ts';
 import type { Offset } from '../../base/int64.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import {
@@ -25,6 +25,16 @@ const INDEX_SLACK_BYTES = 8 * 1024;
 export interface ReadHint {
   readonly segment: LogSegment;
   readonly position: number;
+}
+
+/** One call of {@link DiskReader.load}. */
+interface DiskRead {
+  readonly startOffset: Offset;
+  readonly maxBytes: number;
+  readonly maxOffset: Offset;
+  readonly minOneMessage: boolean;
+  /** The memory that the call has read into. It is released when the call ends. */
+  readonly buffers: MemoryReference[];
 }
 
 /**
@@ -68,17 +78,31 @@ export class DiskReader {
     maxOffset: Offset,
     minOneMessage: boolean,
     staysInSegment: boolean,
+  ): Promise<MemoryReference> {
+    const read: DiskRead = { startOffset, maxBytes, maxOffset, minOneMessage, buffers: [] };
+    try {
+      return new MemoryReference(await this.loadAcross(firstSegment, firstPosition, read, staysInSegment));
+    } finally {
+      for (const memory of read.buffers) memory.release();
+    }
+  }
+
+  private async loadAcross(
+    firstSegment: LogSegment,
+    firstPosition: number,
+    read: DiskRead,
+    staysInSegment: boolean,
   ): Promise<Buffer> {
     let segment = firstSegment;
     let position = firstPosition;
     for (;;) {
-      const records = await this.loadFrom(segment, position, startOffset, maxBytes, maxOffset, minOneMessage);
+      const records = await this.loadFrom(segment, position, read);
       if (records !== undefined) return records;
       // After a compaction the next segment is not the one that followed when the read was planned.
       if (segment.replaced) return EMPTY;
       if (staysInSegment) {
         // Without the hint the next plan uses the index, and finds that this segment does not hold the offset.
-        this.hints.delete(startOffset);
+        this.hints.delete(read.startOffset);
         return EMPTY;
       }
       const next = this.segments.higher(segment.baseOffset);
@@ -95,11 +119,9 @@ export class DiskReader {
   private async loadFrom(
     segment: LogSegment,
     firstPosition: number,
-    startOffset: Offset,
-    maxBytes: number,
-    maxOffset: Offset,
-    minOneMessage: boolean,
+    read: DiskRead,
   ): Promise<Buffer | undefined> {
+    const { startOffset, maxBytes, maxOffset, minOneMessage } = read;
     let position = firstPosition;
     const hint = this.hints.get(startOffset);
     const isHinted = hint?.segment === segment && hint.position === firstPosition;
@@ -114,7 +136,9 @@ export class DiskReader {
       if (size <= 0) return undefined;
       if (segment.replaced) return EMPTY;
       const { truncations } = segment;
-      const bytes = await this.readBytes(segment, position, size);
+      const memory = memoryPool.take(size);
+      read.buffers.push(memory);
+      const bytes = await this.readBytes(segment, position, memory.bytes);
       if (segment.truncations !== truncations) return EMPTY;
       let from: number | undefined;
       let to = 0;
@@ -267,10 +291,10 @@ export class DiskReader {
     );
   }
 
-  private async readBytes(segment: LogSegment, position: number, size: number): Promise<Buffer> {
+  private async readBytes(segment: LogSegment, position: number, target: Buffer): Promise<Buffer> {
     if (this.directory.isOffline)
       throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `${this.directory.path} is offline`);
-    const target = memoryPool.take(size);
+    const size = target.length;
     try {
       const handle = segment.log.pin();
       try {

@@ -1,4 +1,4 @@
-import { releaseMemory } from '../../base/counted-memory.ts';
+import { MemoryReference } from '../../base/counted-memory.ts';
 import type { Offset, ProducerId } from '../../base/int64.ts';
 
 /**
@@ -22,23 +22,21 @@ export interface FetchSlice {
    */
   load(): Buffer | Promise<Buffer>;
   /**
-   * Says that nobody reads the batches any more, so that their memory can be used again. Who does not know leaves the
-   * memory to the garbage collector.
+   * Lets the pool reuse the memory of the batches. The owner of the slice calls it at most once, after its last read of
+   * what {@link load} returned. A second reader makes a {@link LoadedSlice} of its own. Without the call the garbage
+   * collector frees the memory.
    */
   release(): void;
 }
 
-/** Batches in memory. The slice has a use of that memory (`counted-memory.ts`). */
+/** Batches in memory. The slice has its own reference to that memory. */
 export class LoadedSlice implements FetchSlice {
-  private readonly records: Buffer;
-  private isReleased = false;
+  readonly sizeInBytes: number;
+  private readonly records: MemoryReference;
 
   constructor(records: Buffer) {
-    this.records = records;
-  }
-
-  get sizeInBytes(): number {
-    return this.records.length;
+    this.sizeInBytes = records.length;
+    this.records = new MemoryReference(records);
   }
 
   get isLoaded(): boolean {
@@ -46,13 +44,11 @@ export class LoadedSlice implements FetchSlice {
   }
 
   load(): Buffer {
-    return this.records;
+    return this.records.bytes;
   }
 
   release(): void {
-    if (this.isReleased) return;
-    this.isReleased = true;
-    releaseMemory(this.records);
+    this.records.release();
   }
 }
 

@@ -1,4 +1,4 @@
-import { retainMemory } from '../../base/counted-memory.ts';
+import type { MemoryReference } from '../../base/counted-memory.ts';
 import { min64, type Offset } from '../../base/int64.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { RecordBatch } from '../../record/record-batch.ts';
@@ -104,7 +104,6 @@ export class LogReader {
         end = cutAt(records, from, maxBytes - taken, maxOffset, minOneMessage && taken === 0);
       }
       if (end > from) {
-        retainMemory(records);
         slices.push(
           new LoadedSlice(from === 0 && end === records.length ? records : records.subarray(from, end)),
         );
@@ -219,9 +218,10 @@ export class LogReader {
 /** Batches that are still on disk. */
 class ColdSlice implements FetchSlice {
   readonly sizeInBytes: number;
-  private readonly read: () => Promise<Buffer>;
+  private readonly read: () => Promise<MemoryReference>;
+  private loaded: MemoryReference | undefined;
 
-  constructor(sizeInBytes: number, read: () => Promise<Buffer>) {
+  constructor(sizeInBytes: number, read: () => Promise<MemoryReference>) {
     this.sizeInBytes = sizeInBytes;
     this.read = read;
   }
@@ -230,11 +230,14 @@ class ColdSlice implements FetchSlice {
     return false;
   }
 
-  load(): Promise<Buffer> {
-    return this.read();
+  async load(): Promise<Buffer> {
+    this.loaded = await this.read();
+    return this.loaded.bytes;
   }
 
-  release(): void {}
+  release(): void {
+    this.loaded?.release();
+  }
 }
 
 /** The position in `records` of the first batch whose last offset is >= `offset`. */

@@ -1,4 +1,4 @@
-import { releaseMemory, retainMemory } from '../../base/counted-memory.ts';
+import { MemoryReference } from '../../base/counted-memory.ts';
 import type { Offset } from '../../base/int64.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 
@@ -17,7 +17,9 @@ export interface TailEntry {
   readonly nextOffset: Offset;
   readonly segment: LogSegment;
   readonly position: number;
-  records: Buffer;
+  readonly records: Buffer;
+  /** The cache's reference to the memory of `records`. */
+  readonly memory: MemoryReference;
   readonly owner: TailCacheOfLog;
   /** The neighbours in the list of all entries, ordered by age. */
   older: TailEntry | undefined;
@@ -54,18 +56,18 @@ export class TailCache {
     return new TailCacheOfLog(this, this.maxBytesPerLog);
   }
 
-  /** For {@link TailCacheOfLog}: adds an entry, and drops the oldest ones if the limit is exceeded. */
-  hold(entry: TailEntry): void {
-    const { records } = entry;
+  /** For {@link TailCacheOfLog}: returns `records`, or a copy if they would keep much other memory alive. */
+  cacheable(records: Buffer): Buffer {
     const pinsMuch =
       records.length * COPY_IF_PINNED_TIMES < records.buffer.byteLength && !this.pinned.has(records.buffer);
-    if (pinsMuch || isOfPool(records)) {
-      const copy = Buffer.allocUnsafeSlow(records.length);
-      records.copy(copy);
-      entry.records = copy;
-    } else {
-      retainMemory(records);
-    }
+    if (!pinsMuch && !isOfPool(records)) return records;
+    const copy = Buffer.allocUnsafeSlow(records.length);
+    records.copy(copy);
+    return copy;
+  }
+
+  /** For {@link TailCacheOfLog}: adds an entry, and drops the oldest ones if the limit is exceeded. */
+  hold(entry: TailEntry): void {
     const memory = entry.records.buffer;
     const uses = this.pinned.get(memory) ?? 0;
     if (uses === 0) this.pinnedBytes += memory.byteLength;
@@ -88,7 +90,7 @@ export class TailCache {
     } else {
       this.pinned.set(memory, uses - 1);
     }
-    releaseMemory(entry.records);
+    entry.memory.release();
     const { older, newer } = entry;
     if (older === undefined) this.oldest = newer;
     else older.newer = newer;
@@ -132,12 +134,14 @@ export class TailCacheOfLog {
       return;
     }
     this.unread++;
+    const cached = this.cache.cacheable(records);
     const entry: TailEntry = {
       baseOffset,
       nextOffset,
       segment,
       position,
-      records,
+      records: cached,
+      memory: new MemoryReference(cached),
       owner: this,
       older: undefined,
       newer: undefined,

@@ -17,7 +17,7 @@ import {
   NO_SESSION,
   type RequestedPartition,
 } from '../../replication/fetch-session.ts';
-import type { TargetRead } from '../../replication/fetch-target.ts';
+import { releaseRead, type TargetRead } from '../../replication/fetch-target.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import { type Answer, defineHandler } from './handler.ts';
 import type { RequestContext } from '../network/request-context.ts';
@@ -123,14 +123,13 @@ function serve(
     const cancel = broker.replicaManager.fetch(params, session, reads => {
       const throttleTimeMs = throttleOf(context, params, session, reads, broker);
       if (throttleTimeMs > 0) {
+        reads.forEach(releaseRead);
         resolve({ throttleTimeMs, sessionId: session.withhold() });
         return;
       }
       const { sessionId, included } = session.finish(reads);
       const answers = included.map(read => answerOf(context, read));
-      context.onSent?.(() => {
-        for (const { result } of included) for (const slice of result.data?.slices ?? []) slice.release();
-      });
+      context.onSent?.(() => reads.forEach(releaseRead));
       resolve(responseOf(context, sessionId, answers, broker));
     });
     if (cancel !== undefined) {

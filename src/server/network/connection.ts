@@ -341,8 +341,9 @@ export class Connection implements Peer {
 
   private decodeNext(nowMs: number): { request: RoutedRequest; frameBytes: number } | undefined {
     try {
-      const frame = this.decoder.next();
-      if (frame === undefined) return undefined;
+      const memory = this.decoder.nextReference();
+      if (memory === undefined) return undefined;
+      const frame = memory.bytes;
       this.frameBegunMs = nowMs;
       const { authenticator } = this;
       const request =
@@ -350,6 +351,7 @@ export class Connection implements Peer {
           ? this.owner.router.decode(frame, this, nowMs)
           : this.authenticate(authenticator, frame, nowMs);
       request.context.arrivedMs = this.arrivedMs;
+      request.context.frameMemory = memory;
       if (this.role === 'unknown' && !this.identify(request)) return undefined;
       return { request, frameBytes: frame.length };
     } catch (error) {

@@ -1,4 +1,4 @@
-import { releaseMemory } from '../../base/counted-memory.ts';
+import type { MemoryReference } from '../../base/counted-memory.ts';
 import type { LimitedLogger } from '../../base/logger.ts';
 import type { HostAndPort } from '../../config/listeners.ts';
 import { ApiKeys } from '../../protocol/api-keys.ts';
@@ -307,6 +307,8 @@ export class RoutedContext implements RequestContext, RequestTimes {
   private closeCallback: (() => void) | undefined;
   /** See `RequestContext.onSent`. */
   sentCallback: (() => void) | undefined;
+  /** The connection's reference to the memory of {@link frame}. */
+  frameMemory: MemoryReference | undefined;
   private isFrameFree = false;
   private throttledForMs = 0;
 
@@ -362,8 +364,7 @@ export class RoutedContext implements RequestContext, RequestTimes {
 
   /** Called when the request is answered. */
   answered(): void {
-    if (this.isFrameFree) releaseMemory(this.frame);
-    this.isFrameFree = false;
+    if (this.isFrameFree) this.frameMemory?.release();
   }
 
   onDisconnect(callback: () => void): () => void {

@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { memoryPool, releaseMemory, retainMemory } from '../../../src/base/counted-memory.ts';
+import { InvariantError } from '../../../src/base/assert.ts';
+import { MemoryReference, memoryPool } from '../../../src/base/counted-memory.ts';
 
 const KIB = 1024;
 
@@ -12,26 +13,43 @@ describe('memory that is used again', () => {
 
   test('serves the next buffer of a similar size when its last use is released', () => {
     const first = memoryPool.take(16 * KIB);
-    const view = first.subarray(100, 200);
-    retainMemory(view);
-    releaseMemory(first);
-    expect(memoryPool.take(16 * KIB).buffer).not.toBe(first.buffer);
-    releaseMemory(view);
-    const next = memoryPool.take(15 * KIB);
+    const memory = first.bytes.buffer;
+    const second = new MemoryReference(first.bytes.subarray(100, 200));
+    first.release();
+    expect(memoryPool.take(16 * KIB).bytes.buffer).not.toBe(memory);
+    second.release();
+    const next = memoryPool.take(15 * KIB).bytes;
     expect(next).toHaveLength(15 * KIB);
-    expect(next.buffer).toBe(first.buffer);
+    expect(next.buffer).toBe(memory);
+  });
+
+  test('stays with its other users when one releases twice, which throws', () => {
+    const first = memoryPool.take(16 * KIB);
+    const second = new MemoryReference(first.bytes.fill(1));
+    first.release();
+    expect(() => first.release()).toThrow(InvariantError);
+    expect(() => first.bytes).toThrow(InvariantError);
+    expect(memoryPool.freeBytes).toBe(0);
+    expect(second.bytes.every(byte => byte === 1)).toBe(true);
+  });
+
+  test('cannot be referenced once it is back in the pool', () => {
+    const only = memoryPool.take(16 * KIB);
+    const { bytes } = only;
+    only.release();
+    expect(() => new MemoryReference(bytes)).toThrow(InvariantError);
   });
 
   test('is overwritten in tests, so that a reader who came too late notices', () => {
-    const memory = memoryPool.take(4 * KIB).fill(1);
-    const late = memory.subarray(0, 4);
-    releaseMemory(memory);
+    const memory = memoryPool.take(4 * KIB);
+    const late = memory.bytes.fill(1).subarray(0, 4);
+    memory.release();
     expect([...late]).toEqual([0xa5, 0xa5, 0xa5, 0xa5]);
   });
 
   test('is at most a quarter larger than asked for', () => {
     for (const size of [2048, 2049, 3000, 16_384, 16_385, 70_000, 1_048_576 + 8192, 4 * KIB * KIB]) {
-      const memory = memoryPool.take(size);
+      const memory = memoryPool.take(size).bytes;
       expect(memory).toHaveLength(size);
       expect(memory.buffer.byteLength).toBeGreaterThanOrEqual(size);
       expect(memory.buffer.byteLength).toBeLessThanOrEqual(size * 1.25);
@@ -41,12 +59,10 @@ describe('memory that is used again', () => {
   test('leaves buffers of other origin alone', () => {
     for (const other of [
       Buffer.alloc(8 * KIB, 1),
-      memoryPool.take(100).fill(1),
-      memoryPool.take(5 * KIB * KIB).fill(1),
+      memoryPool.take(100).bytes.fill(1),
+      memoryPool.take(5 * KIB * KIB).bytes.fill(1),
     ]) {
-      retainMemory(other);
-      releaseMemory(other);
-      releaseMemory(other);
+      new MemoryReference(other).release();
       expect(other.every(byte => byte === 1)).toBe(true);
     }
     expect(memoryPool.freeBytes).toBe(0);
@@ -54,11 +70,11 @@ describe('memory that is used again', () => {
 
   test('is given back when it was not needed for a while', () => {
     const taken = Array.from({ length: 4 }, () => memoryPool.take(64 * KIB));
-    for (const memory of taken) releaseMemory(memory);
+    for (const memory of taken) memory.release();
     expect(memoryPool.freeBytes).toBe(4 * 64 * KIB);
     memoryPool.trim();
     const again = memoryPool.take(64 * KIB);
-    releaseMemory(again);
+    again.release();
     memoryPool.trim();
     expect(memoryPool.freeBytes).toBe(64 * KIB);
     memoryPool.trim();
@@ -66,7 +82,7 @@ describe('memory that is used again', () => {
   });
 
   test('is still there when several servers of a process look at the same time', () => {
-    releaseMemory(memoryPool.take(64 * KIB));
+    memoryPool.take(64 * KIB).release();
     for (const nowMs of [10_000, 10_000, 10_001, 10_999]) memoryPool.trimSometimes(nowMs);
     expect(memoryPool.freeBytes).toBe(64 * KIB);
     memoryPool.trimSometimes(11_000);
@@ -75,7 +91,7 @@ describe('memory that is used again', () => {
 
   test('is kept only up to a limit', () => {
     const taken = Array.from({ length: 40 }, () => memoryPool.take(1024 * KIB));
-    for (const memory of taken) releaseMemory(memory);
+    for (const memory of taken) memory.release();
     expect(memoryPool.freeBytes).toBe(16 * 1024 * KIB);
   });
 });

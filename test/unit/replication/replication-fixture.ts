@@ -105,6 +105,8 @@ export class TestBroker {
   quotas!: QuotaManagers;
   /** What the controller was told of where its replicas are. */
   readonly assigned: Uuid[] = [];
+  /** For each answer of {@link fetch}, the function that reports it as sent. */
+  readonly unsent: (() => void)[] = [];
   logManager!: LogManager;
   replicaManager!: ReplicaManager;
   private readonly cluster: TestCluster;
@@ -190,6 +192,7 @@ export class TestBroker {
       principal: 'User:ANONYMOUS',
       clientId: 'consumer',
       onClose: onClose ?? (() => {}),
+      onSent: (callback: () => void) => this.unsent.push(callback),
     } as unknown as RequestContext;
     const request = overTheWire(FetchRequest, version, body);
     const answer = await fetchHandler.handle(context, request, this.services);
