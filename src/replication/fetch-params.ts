@@ -33,6 +33,7 @@ export interface FetchParams {
 export interface FetchPartition {
   /** Undefined where a topic id names no topic of this cluster. */
   readonly topic: string | undefined;
+  /** `ZERO_UUID` in a fetch by name, which reads whichever topic has the name. */
   readonly topicId: Uuid;
   readonly partition: number;
   /** -1 if the client does not say. */

@@ -1,5 +1,6 @@
 import type { Offset } from '../base/int64.ts';
 import type { Logger } from '../base/logger.ts';
+import { ZERO_UUID } from '../base/uuid.ts';
 import type { FetchDataInfo, FetchIsolation } from '../log/read/fetch-data-info.ts';
 import { type TopicPartition, topicPartitionKey } from '../log/topic-partition.ts';
 import type { UnifiedLog } from '../log/unified-log.ts';
@@ -137,6 +138,10 @@ export class FetchReader {
     const topicPartition = { topic: wanted.topic, partition: wanted.partition };
     try {
       const partition = this.options.partition(topicPartition);
+      // The topic may have been deleted and created again since its id was resolved: in a session, or during a wait.
+      if (wanted.topicId !== ZERO_UUID && wanted.topicId !== partition.topicId) {
+        return failedFetch(Errors.INCONSISTENT_TOPIC_ID);
+      }
       target.watch(partition);
       const maxBytes = Math.max(0, Math.min(wanted.maxBytes, bytesLeft));
       return params.replicaId === CONSUMER

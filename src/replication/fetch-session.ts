@@ -1,5 +1,5 @@
 import type { LeaderEpoch, Offset } from '../base/int64.ts';
-import { type Uuid, ZERO_UUID } from '../base/uuid.ts';
+import type { Uuid } from '../base/uuid.ts';
 import { Errors } from '../protocol/errors.ts';
 import type { Clock, Random } from '../runtime/runtime.ts';
 import { CONSUMER, type FetchPartition } from './fetch-params.ts';
@@ -43,7 +43,6 @@ export interface RequestedPartition {
 /** What {@link FetchSessions} knows of the topics of the cluster. */
 export interface TopicNames {
   nameOf(topicId: Uuid): string | undefined;
-  idOf(topic: string): Uuid | undefined;
 }
 
 export interface FetchSessionRequest {
@@ -137,21 +136,21 @@ class FetchSession implements FetchTargetOwner, FetchSource, FetchContext {
     for (const forgotten of request.forgotten) this.forget(keyOf(forgotten, this.usesTopicIds));
     for (const requested of request.partitions) {
       const key = keyOf(requested, this.usesTopicIds);
-      const wanted = resolve(requested, this.usesTopicIds, names);
       const known = this.targets.get(key);
+      const wanted = resolve(requested, this.usesTopicIds, names);
       if (known === undefined) {
         this.add(key, new FetchTarget(wanted, this));
       } else {
-        known.wanted = wanted;
+        // A topic id keeps the name that it once had, as in Apache Kafka: the read then reports what became of the name.
+        known.wanted = wanted.topic === undefined ? { ...wanted, topic: known.wanted.topic } : wanted;
         known.isNamed = true;
         this.dueTargets.add(known);
       }
     }
-    // A topic may have been deleted and made again since the last look.
+    // This broker may have learned of a topic since the last request.
     for (const target of this.dueTargets) {
-      if (target.isNamed) continue;
-      const { topic, topicId } = target.wanted;
-      target.wanted = resolve({ ...target.wanted, topic: topic ?? '', topicId }, this.usesTopicIds, names);
+      const { wanted } = target;
+      if (wanted.topic === undefined) target.wanted = { ...wanted, topic: names.nameOf(wanted.topicId) };
     }
   }
 
@@ -395,9 +394,7 @@ function refused(errorCode: number): FetchContext {
   };
 }
 
-/** Names are looked up at each request: a topic of a session may have been deleted and made again. */
+/** Adds the name of the topic to a partition that is requested by topic id. */
 function resolve(wanted: RequestedPartition, usesTopicIds: boolean, names: TopicNames): FetchPartition {
-  const topic = usesTopicIds ? names.nameOf(wanted.topicId) : wanted.topic;
-  const topicId = usesTopicIds ? wanted.topicId : (names.idOf(wanted.topic) ?? ZERO_UUID);
-  return { ...wanted, topic, topicId };
+  return usesTopicIds ? { ...wanted, topic: names.nameOf(wanted.topicId) } : wanted;
 }

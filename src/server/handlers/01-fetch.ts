@@ -178,7 +178,7 @@ function openSession(context: RequestContext, request: FetchRequest, broker: Bro
         indexes.map(partition => ({ topic, topicId, partition })),
       ),
     },
-    { nameOf: id => topics.topicById(id)?.name, idOf: name => topics.topic(name)?.id },
+    { nameOf: id => topics.topicById(id)?.name },
   );
 }
 

@@ -13,7 +13,6 @@ import type { Clock, Random } from '../../../src/runtime/runtime.ts';
 const TOPIC_ID = 'BBBBBBBBBBBBBBBBBBBBBA';
 const names = {
   nameOf: (id: string) => (id === TOPIC_ID ? 't' : undefined),
-  idOf: (name: string) => (name === 't' ? TOPIC_ID : undefined),
 };
 
 class ManualClock implements Clock {
@@ -81,7 +80,7 @@ describe('fetch sessions', () => {
     const { sessions: all } = sessions();
     const context = all.open(request(0, -1, [wanted(0)]), names);
     expect(context.due().map(target => target.wanted)).toMatchObject([
-      { topic: 't', topicId: TOPIC_ID, partition: 0 },
+      { topic: 't', topicId: ZERO_UUID, partition: 0 },
     ]);
     expect(answer(context, [result(5)])).toEqual({ sessionId: 0, told: [0] });
     expect(all.size).toBe(0);

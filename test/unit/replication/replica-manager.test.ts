@@ -141,7 +141,7 @@ describe('the replica manager', () => {
   ): { results?: readonly FetchPartitionResult[] } {
     const outcome: { results?: readonly FetchPartitionResult[] } = {};
     const { fetchSessions } = replicaManager;
-    const names = { nameOf: () => 't', idOf: () => TOPIC_ID };
+    const names = { nameOf: () => 't' };
     const request = {
       sessionId: 0,
       sessionEpoch: -1,
