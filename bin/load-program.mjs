@@ -6,8 +6,11 @@
  * Each command has its own cache, because a cache takes time in proportion to its size. A cache is written when the
  * command has ended without an error or the server has been running for a moment, and again when a file was missing in
  * it. Its name has V8's version tag, which stands for the version, the flags and the processor. It is kept beside the
- * program, where whoever could change it could change the program too; if that directory cannot be written, in the user's
- * own directory for caches. If neither can be written, the program runs without a cache.
+ * program; if that directory cannot be written or is not trusted, in the user's own directory for caches. If neither can
+ * be used, the program runs without a cache.
+ *
+ * A cache is code that runs with the user's rights. The file and its directory must both belong to the user or to root,
+ * must not be writable by anybody else, and must not be symbolic links.
  *
  *   cache: CRC-32 of all that follows (4 bytes) | length of the index (4 bytes) | index | code of each file
  *   index: JSON, { name of a file: [CRC-32 of its source, length of its code] }
@@ -132,17 +135,35 @@ function userDirectory() {
   }
 }
 
-/** Whether nobody else can put a file there, except who can change the program. */
-function isSafe(directory) {
+/** Whether only the user and root can change a file or a directory. Windows has no such owners and modes. */
+function isTrusted({ uid, mode }) {
   if (process.platform === 'win32') return true;
-  const { uid, mode } = fs.statSync(directory);
-  return (mode & 0o002) === 0 && (directory !== userDirectory() || uid === process.geteuid());
+  return (mode & 0o022) === 0 && (uid === 0 || uid === process.geteuid());
+}
+
+function isTrustedDirectory(directory) {
+  const stat = fs.lstatSync(directory, { throwIfNoEntry: false });
+  return stat?.isDirectory() === true && isTrusted(stat);
+}
+
+/** Checks the open file, so that it cannot be exchanged between the check and the read. */
+function readTrustedFile(path) {
+  // Without O_NONBLOCK, opening a named pipe would wait for a writer.
+  const { O_RDONLY, O_NOFOLLOW, O_NONBLOCK } = fs.constants;
+  const fd = fs.openSync(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
+  try {
+    const stat = fs.fstatSync(fd);
+    return stat.isFile() && isTrusted(stat) ? fs.readFileSync(fd) : undefined;
+  } finally {
+    fs.closeSync(fd);
+  }
 }
 
 function readCache(directory, name) {
   try {
-    const bytes = fs.readFileSync(join(directory, name));
-    return isSafe(directory) && crc32(bytes.subarray(4)) === bytes.readUInt32LE(0)
+    if (!isTrustedDirectory(directory)) return undefined;
+    const bytes = readTrustedFile(join(directory, name));
+    return bytes !== undefined && crc32(bytes.subarray(4)) === bytes.readUInt32LE(0)
       ? decodeCache(bytes)
       : undefined;
   } catch {
@@ -184,8 +205,8 @@ function writeCache(directory, name, bytes) {
   const unfinished = join(directory, `${name}.${process.pid}`);
   try {
     if (directory === userDirectory()) fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
-    if (!isSafe(directory)) return false;
-    fs.writeFileSync(unfinished, bytes);
+    if (!isTrustedDirectory(directory)) return false;
+    fs.writeFileSync(unfinished, bytes, { flag: 'wx', mode: 0o644 });
     fs.renameSync(unfinished, join(directory, name));
     removeOldest(directory);
     return true;

@@ -1,12 +1,15 @@
 import {
   chmodSync,
+  chownSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -142,6 +145,56 @@ test('where others could write a cache, none is read or written: it is in the di
   chmodSync(join(home, 'odradek'), 0o777);
   expect(await run()).toEqual(COMPILED);
   expect(await run()).toEqual(COMPILED);
+});
+
+/** Each spoils the cache `file` in `directory`, or the directory. Only root can give a file away. */
+const UNTRUSTED: Record<string, (directory: string, file: string) => void> = {
+  'in a directory that a group can write': directory => chmodSync(directory, 0o775),
+  'that a group can write': (_, file) => chmodSync(file, 0o664),
+  'that is a link': (_, file) => {
+    renameSync(file, join(root, 'elsewhere'));
+    symlinkSync(join(root, 'elsewhere'), file);
+  },
+  ...(process.geteuid?.() === 0 && {
+    'of another user': (_, file) => chownSync(file, 4711, 4711),
+    'in a directory of another user': directory => chownSync(directory, 4711, 4711),
+  }),
+};
+
+test.each(Object.keys(UNTRUSTED))('a cache %s is not used', async kind => {
+  await run();
+  UNTRUSTED[kind]!(program, join(program, caches(program)[0]!));
+  expect(await run()).toEqual(COMPILED);
+  expect(await run()).toEqual(CACHED);
+});
+
+test('a directory for caches that is a link is neither read nor written', async () => {
+  chmodSync(program, 0o777);
+  await run();
+  renameSync(join(home, 'odradek'), join(root, 'elsewhere'));
+  symlinkSync(join(root, 'elsewhere'), join(home, 'odradek'));
+  expect(await run()).toEqual(COMPILED);
+  await run('listen');
+  expect(caches(join(root, 'elsewhere'))).toHaveLength(1);
+});
+
+test.each([0o755, 0o777])(
+  'a named pipe in place of a cache does not hold up the start (mode %i)',
+  async mode => {
+    await run();
+    const path = join(program, caches(program)[0]!);
+    rmSync(path);
+    await runCommand('mkfifo', [path], { timeoutMs: 60_000 });
+    chmodSync(program, mode);
+    expect(await run()).toEqual(COMPILED);
+  },
+);
+
+test('a cache that is written under a generous umask is used', async () => {
+  writeFileSync(join(program, 'part.cjs'), "exports.speak = () => (process.umask(0), console.log('one'));\n");
+  await run();
+  expect(statSync(join(program, caches(program)[0]!)).mode & 0o777).toBe(0o644);
+  expect(await run()).toEqual(CACHED);
 });
 
 test('without any place for a cache a program runs as well', async () => {
