@@ -1,11 +1,15 @@
 import { createRequire } from 'node:module';
 import { hostname } from 'node:os';
 import { NodeRuntime } from '../runtime/node/node-runtime.ts';
+import { StandardOutput } from '../runtime/node/standard-output.ts';
 import { isSystemError } from '../runtime/system-error.ts';
 import { runQuickly } from './command/nouns.ts';
+import { processStreams } from './records/process-streams.ts';
 import { type ToolContext, ToolError } from './tool-context.ts';
 
 /* The `odradek` command as a program. What is imported here is loaded by every command. */
+
+const output = new StandardOutput();
 
 const context: ToolContext = {
   runtime: new NodeRuntime(),
@@ -13,23 +17,42 @@ const context: ToolContext = {
   hostName: hostname(),
   environment: process.env,
   terminal: process.stdout.isTTY === true,
-  print: line => process.stdout.write(`${line}\n`),
+  print: line => void output.write(`${line}\n`),
   complain: line => process.stderr.write(`${line}\n`),
+  streams: processStreams(output),
 };
 
-// What was printed must be gone before the process is.
+/** Ends the process when all output is written. A command whose result could not be printed has failed. */
 const exit = (exitCode: number): void => {
   process.exitCode = exitCode;
-  process.stdout.write('', () => process.stderr.write('', () => process.exit()));
+  void output.write('').then(() => {
+    const { failure } = output;
+    if (failure !== undefined && !runsNodes(process.argv.slice(2))) {
+      process.exitCode = exitCode || 1;
+      // A reader such as `head` closes its pipe on purpose.
+      if (failure.code !== 'EPIPE')
+        context.complain(`cannot write to the standard output: ${failure.message}`);
+    }
+    process.stderr.write('', () => process.exit());
+  });
 };
+
+/** Without a command a broker is started, with options for that if there are any. */
+function startsHere([first]: readonly string[]): boolean {
+  return first === undefined || /^(-[pd]|--(port|data-dir|memory))\b/.test(first);
+}
+
+/** Whether the command runs nodes. Its output is then a log, and not its result. */
+function runsNodes(args: readonly string[]): boolean {
+  return startsHere(args) || /^(server|cluster|host) start$/.test(args.slice(0, 2).join(' '));
+}
 
 async function run(args: readonly string[]): Promise<void> {
   if (args[0]?.startsWith('kafka-') === true) {
     const { runNamedTool } = await import('./kafka/tools.ts');
     return exit(await runNamedTool(context, args));
   }
-  // Without a command a broker is started, with options for that if there are any.
-  if (args.length === 0 || /^(-[pd]|--(port|data-dir|memory))\b/.test(args[0]!)) {
+  if (startsHere(args)) {
     const { runHere } = await import('./start-here.ts');
     return await runHere(context, args, exit);
   }

@@ -24,9 +24,9 @@ export interface ToolStreams {
   readonly input: AsyncIterable<Buffer>;
   /** Whether somebody types the input. */
   readonly isTyped: boolean;
-  /** Writes to the standard output. Resolves to false if nobody reads it any more. */
+  /** Writes to the standard output. Resolves to false if that fails: the disk is full, or the reader has gone. */
   write(bytes: Buffer): Promise<boolean>;
-  /** Calls `action` when the user wants the command to end (Ctrl-C), in place of ending it. */
+  /** Calls `action` in place of ending the command: at Ctrl-C, and when the standard output has failed. */
   onInterrupt(action: () => void): void;
 }
 

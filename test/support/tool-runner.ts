@@ -8,7 +8,7 @@ import type { CommandResult } from './run-command.ts';
 /** Runs a command of `odradek`, or one of Kafka's tools by its name, in this process. Arguments must be right. */
 export async function runTool(
   words: readonly string[],
-  { input = '', ...more }: Partial<ToolContext> & { readonly input?: string } = {},
+  { input = '', ...more }: Partial<ToolContext> & { readonly input?: string | Buffer } = {},
 ): Promise<CommandResult> {
   let stdout = '';
   let stderr = '';
@@ -25,7 +25,7 @@ export async function runTool(
       stderr += `${line}\n`;
     },
     streams: {
-      input: Readable.from(input === '' ? [] : [Buffer.from(input)]),
+      input: Readable.from(input.length === 0 ? [] : [Buffer.from(input)]),
       isTyped: false,
       write: async bytes => {
         stdout += bytes.toString('utf8');

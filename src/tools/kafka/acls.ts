@@ -12,7 +12,8 @@ import { operationNamed, operationNames, OPERATIONS_OF, RESOURCE_OPTIONS } from 
 import { ANY_ACL, type AclFilter, createAcls, deleteAcls, listAcls } from '../admin/acls.ts';
 import type { ClusterClient } from '../admin/cluster-client.ts';
 import { withClient } from '../admin/with-cluster.ts';
-import { linesOf, streamsOf } from '../records/process-streams.ts';
+import { linesOf } from '../records/input-lines.ts';
+import { streamsOf } from '../records/process-streams.ts';
 import type { ToolContext } from '../tool-context.ts';
 import { NODE_OPTIONS, nodeConnectionOf } from './common-options.ts';
 import { kafkaTool } from './kafka-tool.ts';
@@ -273,7 +274,7 @@ async function remove(
 }
 
 async function* answersOf(context: ToolContext): AsyncGenerator<string, void, undefined> {
-  for await (const lines of linesOf(streamsOf(context).input)) yield* lines;
+  for await (const lines of linesOf(streamsOf(context).input)) yield* lines.map(String);
 }
 
 async function list(context: ToolContext, client: ClusterClient, options: Options): Promise<void> {

@@ -5,11 +5,17 @@ import { withClient } from '../admin/with-cluster.ts';
 import { consumeInGroup, type ConsumeOptions, consumePartitions } from '../records/consume.ts';
 import { EARLIEST, LATEST } from '../records/list-offsets.ts';
 import { PartitionWatch } from '../records/partition-watch.ts';
-import { streamsOf } from '../records/process-streams.ts';
+import { outputFailure, streamsOf } from '../records/process-streams.ts';
 import { type Position, positionsAt } from '../records/record-reader.ts';
 import { TopicLeaders } from '../records/topic-leaders.ts';
-import type { ToolContext } from '../tool-context.ts';
-import { CONSUMER_OUTPUT_OPTIONS, formatterOf, propertiesIn, refuseBoth } from './console-options.ts';
+import { type ToolContext, ToolError } from '../tool-context.ts';
+import {
+  CONSUMER_OUTPUT_OPTIONS,
+  formatterOf,
+  OUTPUT_FAILED,
+  propertiesIn,
+  refuseBoth,
+} from './console-options.ts';
 import { exceptionName, kafkaTool, reasonOf } from './kafka-tool.ts';
 import type { MessageFormatter } from './message-formatter.ts';
 import { type ParsedOptions, UsageError } from './option-parser.ts';
@@ -98,6 +104,10 @@ export const consoleConsumerTool = kafkaTool({
     streams.onInterrupt(() => {
       isOver = true;
     });
+    const write = async (bytes: Buffer): Promise<void> => {
+      if (await streams.write(bytes)) return;
+      throw group === undefined ? new ToolError(OUTPUT_FAILED) : outputFailure(group);
+    };
     const consumeOptions: ConsumeOptions = {
       reset,
       onlyCommitted:
@@ -119,10 +129,7 @@ export const consoleConsumerTool = kafkaTool({
           }
         } finally {
           // The records before one that cannot be printed are printed.
-          if (!(await streams.write(Buffer.concat(printed)))) {
-            context.complain('Unable to write to standard out, closing consumer.');
-            isOver = true;
-          }
+          await write(Buffer.concat(printed));
         }
         lastMs = clock.monotonicMs();
         return wanted.length;

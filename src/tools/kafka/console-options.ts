@@ -2,6 +2,9 @@ import type { ToolContext } from '../tool-context.ts';
 import { type MessageFormatter, messageFormatter } from './message-formatter.ts';
 import { type ParsedOptions, UsageError } from './option-parser.ts';
 
+/** The words of Kafka's console consumers for an output that fails. */
+export const OUTPUT_FAILED = 'Unable to write to standard out, closing consumer.';
+
 /** An option that has an old name and a new one is given by one of them; the old one gets a warning. */
 export function refuseBoth<Name extends string>(
   context: ToolContext,

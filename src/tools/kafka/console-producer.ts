@@ -4,11 +4,12 @@ import { parseHostAndPort } from '../../config/listeners.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import type { RecordInput } from '../../record/record.ts';
 import { withClient } from '../admin/with-cluster.ts';
-import { linesOf, streamsOf } from '../records/process-streams.ts';
+import { linesOf } from '../records/input-lines.ts';
+import { streamsOf } from '../records/process-streams.ts';
 import { RecordProducer } from '../records/record-producer.ts';
 import type { ToolContext } from '../tool-context.ts';
 import { refuseBoth } from './console-options.ts';
-import { exceptionName, kafkaTool, reasonOf } from './kafka-tool.ts';
+import { exceptionText, kafkaTool } from './kafka-tool.ts';
 import { LineError, LineMessageReader } from './line-message-reader.ts';
 import { type ParsedOptions, UsageError } from './option-parser.ts';
 
@@ -71,7 +72,11 @@ export const consoleProducerTool = kafkaTool({
         properties,
       };
       await withClient(context, connection, async client => {
-        const producer = new RecordProducer(client, options.value('topic')!, {
+        const topic = options.value('topic')!;
+        const producer = new RecordProducer(client, topic, {
+          onRefused: options.has('sync')
+            ? undefined
+            : (...refused) => context.complain(refusalText(topic, ...refused)),
           compression,
           acks: acks === '0' || acks === '1' ? 1 : -1,
         });
@@ -92,7 +97,7 @@ export const consoleProducerTool = kafkaTool({
       return 0;
     } catch (error) {
       if (error instanceof KafkaError) {
-        context.complain(`ERROR ${exceptionName(error.code)}: ${reasonOf(error)}`);
+        context.complain(`ERROR ${exceptionText(error)}`);
         return 1;
       }
       if (!(error instanceof LineError)) throw error;
@@ -101,6 +106,13 @@ export const consoleProducerTool = kafkaTool({
     }
   },
 });
+
+/** Kafka's tool logs a record that is refused, goes on, and ends with the exit code 0. */
+function refusalText(topic: string, { key, value }: RecordInput, error: KafkaError): string {
+  const size = (bytes: Buffer | null): string => (bytes === null ? 'null' : `${bytes.length} bytes`);
+  const record = `key: ${size(key)}, value: ${size(value)}`;
+  return `ERROR Error when sending message to topic ${topic} with ${record} with error: ${exceptionText(error)}`;
+}
 
 function checkOptions(context: ToolContext, options: Options): void {
   options.require('topic');

@@ -2,8 +2,14 @@ import { KafkaError } from '../../protocol/errors.ts';
 import { withClient } from '../admin/with-cluster.ts';
 import { streamsOf } from '../records/process-streams.ts';
 import { AcknowledgeType, ShareConsumer, type SharedRecord } from '../records/share-consumer.ts';
-import type { ToolContext } from '../tool-context.ts';
-import { CONSUMER_OUTPUT_OPTIONS, formatterOf, propertiesIn, refuseBoth } from './console-options.ts';
+import { type ToolContext, ToolError } from '../tool-context.ts';
+import {
+  CONSUMER_OUTPUT_OPTIONS,
+  formatterOf,
+  OUTPUT_FAILED,
+  propertiesIn,
+  refuseBoth,
+} from './console-options.ts';
 import { exceptionName, kafkaTool, reasonOf } from './kafka-tool.ts';
 import { type ParsedOptions, UsageError } from './option-parser.ts';
 
@@ -84,8 +90,9 @@ export const consoleShareConsumerTool = kafkaTool({
       taken += records.length;
       lastMs = clock.monotonicMs();
       if (!(await streams.write(Buffer.concat(printed)))) {
-        context.complain('Unable to write to standard out, closing consumer.');
-        isOver = true;
+        // Closing releases the records, so that the group gets them again.
+        await consumer.close();
+        throw new ToolError(OUTPUT_FAILED);
       }
       if (done.length > 0) await consumer.acknowledge(done, acknowledgement(options));
       if (bad.length > 0) await consumer.acknowledge(bad, AcknowledgeType.REJECT);

@@ -1,4 +1,5 @@
 import type { RecordHeader, RecordInput } from '../../record/record.ts';
+import { cutBytes, splitBytes } from '../records/input-lines.ts';
 
 /** A line that does not fit what the properties say of lines. */
 export class LineError extends Error {}
@@ -38,19 +39,18 @@ export class LineMessageReader {
   }
 
   /** Throws {@link LineError} unless `ignore.error` is true. */
-  read(line: string, timestamp: number): RecordInput {
+  read(line: Buffer, timestamp: number): RecordInput {
     this.lineNumber++;
     let rest = line;
-    const take = (property: string, separator: string, what: string): string | undefined => {
+    const take = (property: string, separator: string, what: string): Buffer | undefined => {
       if (!this.isTrue(property)) return undefined;
-      const at = rest.indexOf(separator);
-      if (at < 0) {
+      const halves = cutBytes(rest, separator);
+      if (halves === undefined) {
         if (this.isTrue('ignore.error')) return undefined;
         throw new LineError(`No ${what} found on line number ${this.lineNumber}: '${line}'`);
       }
-      const part = rest.slice(0, at);
-      rest = rest.slice(at + separator.length);
-      return part;
+      rest = halves[1];
+      return halves[0];
     };
     const headers = take('parse.headers', this.headersDelimiter, 'headers delimiter');
     const key = take('parse.key', this.keySeparator, 'key separator');
@@ -58,31 +58,35 @@ export class LineMessageReader {
       timestamp,
       key: this.bytesOf(key),
       value: this.bytesOf(rest),
-      headers: headers === undefined || headers === this.nullMarker ? [] : this.headersOf(headers),
+      headers: headers === undefined || this.isNull(headers) ? [] : this.headersOf(headers),
     };
   }
 
-  private headersOf(text: string): RecordHeader[] {
-    return text.split(this.headersSeparator).map(pair => {
-      const at = pair.indexOf(this.headerKeySeparator);
-      if (at < 0) {
-        if (this.isTrue('ignore.error')) return { key: pair, value: null };
+  private headersOf(bytes: Buffer): RecordHeader[] {
+    return splitBytes(bytes, this.headersSeparator).map(pair => {
+      const halves = cutBytes(pair, this.headerKeySeparator);
+      if (halves === undefined) {
+        if (this.isTrue('ignore.error')) return { key: pair.toString(), value: null };
         throw new LineError(
           `No header key separator found in pair '${pair}' on line number ${this.lineNumber}`,
         );
       }
-      const key = pair.slice(0, at);
+      const key = halves[0].toString();
       if (key === this.nullMarker) {
         throw new LineError(
           `Header keys should not be equal to the null marker '${key}' as they can't be null`,
         );
       }
-      return { key, value: this.bytesOf(pair.slice(at + this.headerKeySeparator.length)) };
+      return { key, value: this.bytesOf(halves[1]) };
     });
   }
 
-  private bytesOf(text: string | undefined): Buffer | null {
-    return text === undefined || text === this.nullMarker ? null : Buffer.from(text);
+  private bytesOf(bytes: Buffer | undefined): Buffer | null {
+    return bytes === undefined || this.isNull(bytes) ? null : bytes;
+  }
+
+  private isNull(bytes: Buffer): boolean {
+    return this.nullMarker !== undefined && bytes.equals(Buffer.from(this.nullMarker));
   }
 
   private isTrue(property: string): boolean {

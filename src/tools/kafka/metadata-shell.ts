@@ -3,7 +3,8 @@ import { MalformedError } from '../../base/byte-reader.ts';
 import { metadataTree } from '../metadata-shell/metadata-tree.ts';
 import { readMetadata } from '../metadata-shell/read-metadata.ts';
 import { runShellCommand, type ShellState } from '../metadata-shell/shell-commands.ts';
-import { linesOf, streamsOf } from '../records/process-streams.ts';
+import { linesOf } from '../records/input-lines.ts';
+import { streamsOf } from '../records/process-streams.ts';
 import { type ToolContext, ToolError } from '../tool-context.ts';
 import { kafkaTool } from './kafka-tool.ts';
 
@@ -55,7 +56,7 @@ async function talk(context: ToolContext, state: ShellState): Promise<void> {
   context.print('[ Kafka Metadata Shell ]');
   await prompt();
   for await (const lines of linesOf(streams.input)) {
-    for (const line of lines) {
+    for (const line of lines.map(String)) {
       const words = line.split(/\s+/).filter(Boolean);
       if (words[0] === 'exit' || words[0] === 'quit') return;
       if (words.length > 0) {

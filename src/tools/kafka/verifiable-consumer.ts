@@ -2,11 +2,11 @@ import { withClient } from '../admin/with-cluster.ts';
 import { consumeInGroup } from '../records/consume.ts';
 import type { ReadRecord } from '../records/fetched-records.ts';
 import { EARLIEST, LATEST } from '../records/list-offsets.ts';
-import { streamsOf } from '../records/process-streams.ts';
+import { outputFailure, streamsOf } from '../records/process-streams.ts';
 import { partitionKey } from '../records/topic-leaders.ts';
-import { ToolError } from '../tool-context.ts';
+import { type ToolContext, ToolError } from '../tool-context.ts';
 import { kafkaCommand, type PlainTool } from './command-tool.ts';
-import { eventPrinter, VERIFIABLE_OPTIONS, verifiableConnection } from './verifiable-events.ts';
+import { eventLine, eventPrinter, VERIFIABLE_OPTIONS, verifiableConnection } from './verifiable-events.ts';
 
 const NO_EFFECT = 'Taken, without effect.';
 
@@ -43,7 +43,9 @@ export const verifiableConsumerTool: PlainTool = {
       }
       let taken = 0;
       let isOver = false;
-      streamsOf(context).onInterrupt(() => {
+      const group = options.value('group-id')!;
+      const streams = streamsOf(context);
+      streams.onInterrupt(() => {
         print('shutdown_requested');
         isOver = true;
       });
@@ -51,7 +53,7 @@ export const verifiableConsumerTool: PlainTool = {
       const connection = verifiableConnection(context, options, 'consumer.config', oldFile);
       print('startup_complete');
       await withClient(context, connection, client =>
-        consumeInGroup(client, options.value('group-id')!, [options.value('topic')!], {
+        consumeInGroup(client, group, [options.value('topic')!], {
           reset: reset === 'latest' ? LATEST : EARLIEST,
           commitPeriodMs: options.has('enable-autocommit') ? 5000 : 0,
           sessionTimeoutMs: options.integer('session-timeout'),
@@ -61,13 +63,8 @@ export const verifiableConsumerTool: PlainTool = {
             const wanted = records.slice(0, limit - taken);
             if (wanted.length === 0) return 0;
             taken += wanted.length;
-            if (options.has('verbose')) {
-              for (const { topic, partition, key, value, offset } of wanted) {
-                const texts = { key: key?.toString() ?? null, value: value?.toString() ?? null };
-                print('record_data', { ...texts, topic, partition, offset: Number(offset) });
-              }
-            }
-            print('records_consumed', { count: wanted.length, partitions: summaryOf(wanted) });
+            const events = recordEvents(context, wanted, options.has('verbose'));
+            if (!(await streams.write(Buffer.from(`${events.join('\n')}\n`)))) throw outputFailure(group);
             return wanted.length;
           },
           onAssigned: partitions => print('partitions_assigned', { partitions }),
@@ -90,6 +87,15 @@ export const verifiableConsumerTool: PlainTool = {
     },
   }),
 };
+
+function recordEvents(context: ToolContext, records: readonly ReadRecord[], isVerbose: boolean): string[] {
+  const data = (isVerbose ? records : []).map(({ topic, partition, key, value, offset }) => {
+    const texts = { key: key?.toString() ?? null, value: value?.toString() ?? null };
+    return eventLine(context, 'record_data', { ...texts, topic, partition, offset: Number(offset) });
+  });
+  const summary = { count: records.length, partitions: summaryOf(records) };
+  return [...data, eventLine(context, 'records_consumed', summary)];
+}
 
 interface PartitionSummary {
   readonly topic: string;

@@ -8,12 +8,15 @@ export const VERIFIABLE_OPTIONS = {
   'command-config': { argument: 'file', describe: 'A properties file for the client.' },
 } as const;
 
-/** Prints events as lines of JSON, as the verifiable tools of Apache Kafka do. */
-export function eventPrinter(
-  context: ToolContext,
-): (name: string, fields?: Readonly<Record<string, unknown>>) => void {
-  return (name, fields = {}) =>
-    context.print(JSON.stringify({ timestamp: context.runtime.clock.wallMs(), name, ...fields }));
+type EventFields = Readonly<Record<string, unknown>>;
+
+/** An event as a line of JSON, as the verifiable tools of Apache Kafka print it. */
+export function eventLine(context: ToolContext, name: string, fields: EventFields = {}): string {
+  return JSON.stringify({ timestamp: context.runtime.clock.wallMs(), name, ...fields });
+}
+
+export function eventPrinter(context: ToolContext): (name: string, fields?: EventFields) => void {
+  return (name, fields) => context.print(eventLine(context, name, fields));
 }
 
 /** Where the tool connects to. `old` is the former name of `--command-config`, with its value. */

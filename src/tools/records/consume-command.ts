@@ -6,7 +6,7 @@ import { ToolError } from '../tool-context.ts';
 import { consumeInGroup, type ConsumeOptions, consumePartitions } from './consume.ts';
 import { EARLIEST, LATEST } from './list-offsets.ts';
 import { PartitionWatch } from './partition-watch.ts';
-import { streamsOf } from './process-streams.ts';
+import { outputFailure, streamsOf } from './process-streams.ts';
 import { jsonLine, recordFormat } from './record-lines.ts';
 import { type Position, positionsAt } from './record-reader.ts';
 import { partitionKey, type TopicPartition } from './topic-leaders.ts';
@@ -58,6 +58,7 @@ export const consumeCommand = command({
       ? (record: Parameters<typeof jsonLine>[0]) => Buffer.from(`${jsonLine(record)}\n`)
       : recordFormat(args.format);
     const streams = streamsOf(context);
+    let exitCode = 0;
     let taken = 0;
     let isOver = false;
     streams.onInterrupt(() => {
@@ -70,8 +71,10 @@ export const consumeCommand = command({
         const wanted = records.slice(0, limit - taken);
         if (wanted.length === 0) return 0;
         taken += wanted.length;
-        if (!(await streams.write(Buffer.concat(wanted.map(format))))) isOver = true;
-        return wanted.length;
+        if (await streams.write(Buffer.concat(wanted.map(format)))) return wanted.length;
+        if (group !== undefined) throw outputFailure(group);
+        exitCode = 1;
+        return 0;
       },
     };
     await withCluster(context, args, async client => {
@@ -98,7 +101,7 @@ export const consumeCommand = command({
         watch: follows ? watch : undefined,
       });
     });
-    return 0;
+    return exitCode;
   },
 });
 

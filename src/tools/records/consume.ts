@@ -12,7 +12,10 @@ import { partitionKey, type TopicPartition } from './topic-leaders.ts';
 
 /** How records are taken from a cluster until somebody has enough. */
 export interface ConsumeOptions extends ReaderOptions {
-  /** Called with the records of one answer, in order. Resolves to how many were taken; fewer than all end it. */
+  /**
+   * Called with the records of one answer, in order. Resolves to how many were taken; fewer than all end it. If it
+   * rejects, nothing more is committed: a pipe whose reader has gone may have dropped earlier records too.
+   */
   readonly take: (records: readonly ReadRecord[]) => Promise<number>;
   /** Called before each look for records: whether to end now. */
   readonly isOver: () => boolean;
@@ -69,12 +72,18 @@ export async function consumeInGroup(
   await prepareCodecs();
   const member = new GroupMember(client, group, options);
   let isEnough = false;
-  while (!isEnough && !options.isOver()) {
-    const partitions = await member.join(options.watch?.topics ?? topics);
-    options.onAssigned?.(partitions);
-    const positions = await startOf(client, group, partitions, options.reset ?? LATEST);
-    isEnough = await consumeGeneration(client, group, member, positions, options);
-    options.onRevoked?.(partitions);
+  try {
+    while (!isEnough && !options.isOver()) {
+      const partitions = await member.join(options.watch?.topics ?? topics);
+      options.onAssigned?.(partitions);
+      const positions = await startOf(client, group, partitions, options.reset ?? LATEST);
+      isEnough = await consumeGeneration(client, group, member, positions, options);
+      options.onRevoked?.(partitions);
+    }
+  } catch (error) {
+    // The tool has failed, not the cluster: the group need not wait for the end of this member's session.
+    if (!(error instanceof KafkaError)) await member.leave().catch(ignoreRefusal);
+    throw error;
   }
   await member.leave();
 }
@@ -131,11 +140,13 @@ async function consumeGeneration(
   } catch (error) {
     if (!isRebalance(error)) throw error;
     // The group still takes the offsets of the generation that ends; after that, another member reads again from there.
-    await commit().catch((failure: unknown) => {
-      if (!(failure instanceof KafkaError)) throw failure;
-    });
+    await commit().catch(ignoreRefusal);
     return false;
   }
+}
+
+function ignoreRefusal(error: unknown): void {
+  if (!(error instanceof KafkaError)) throw error;
 }
 
 /** Where partitions go on after the last of `records`. */

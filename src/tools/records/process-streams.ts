@@ -1,46 +1,31 @@
-import type { ToolContext, ToolStreams } from '../tool-context.ts';
+import { StandardOutput } from '../../runtime/node/standard-output.ts';
+import { type ToolContext, ToolError, type ToolStreams } from '../tool-context.ts';
 
 /** The standard streams of this process, unless the context has others. */
 export function streamsOf({ streams }: ToolContext): ToolStreams {
-  if (streams !== undefined) return streams;
-  const { stdin, stdout } = process;
-  let isOpen = true;
-  // As when the output goes into `head`.
-  stdout.on('error', () => {
-    isOpen = false;
-  });
+  return streams ?? processStreams(new StandardOutput());
+}
+
+/** The standard streams of this process. The input is opened when it is first used. */
+export function processStreams(output: StandardOutput): ToolStreams {
   return {
-    input: stdin,
-    isTyped: stdin.isTTY === true,
-    write: bytes =>
-      new Promise(resolve => {
-        stdout.write(bytes, error => resolve(isOpen && error == null));
-      }),
+    get input() {
+      return process.stdin;
+    },
+    get isTyped() {
+      return process.stdin.isTTY === true;
+    },
+    write: bytes => output.write(bytes),
     onInterrupt(action) {
       for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, action);
+      output.onFailure(action);
     },
   };
 }
 
-/** Lines without their ends, as many at a time as have come. A last one without an end counts. */
-export async function* linesOf(input: AsyncIterable<Buffer>): AsyncGenerator<string[], void, undefined> {
-  let rest: Buffer[] = [];
-  for await (const chunk of input) {
-    const end = chunk.lastIndexOf(NEWLINE);
-    if (end < 0) {
-      rest.push(chunk);
-      continue;
-    }
-    const text = Buffer.concat([...rest, chunk.subarray(0, end)]).toString('utf8');
-    rest = [chunk.subarray(end + 1)];
-    yield text.split('\n').map(withoutReturn);
-  }
-  const last = Buffer.concat(rest);
-  if (last.length > 0) yield [withoutReturn(last.toString('utf8'))];
-}
-
-const NEWLINE = 0x0a;
-
-function withoutReturn(line: string): string {
-  return line.endsWith('\r') ? line.slice(0, -1) : line;
+/** The error of a member of `group` that could not print its records, and so does not commit them. */
+export function outputFailure(group: string): ToolError {
+  return new ToolError(
+    `The output has failed. Group ${group} stays at its last commit, and gets the later records again.`,
+  );
 }

@@ -1,11 +1,17 @@
 import { prepareCodecs } from '../../compression/codecs.ts';
 import { compressionTypeOf } from '../../compression/compression-type.ts';
+import { utf16MarkOf } from '../../config/text-encoding.ts';
 import { ADMIN_OPTIONS, withCluster } from '../admin/with-cluster.ts';
 import { command } from '../command/command.ts';
 import { keyValues } from '../command/key-values.ts';
-import { linesOf, streamsOf } from './process-streams.ts';
+import type { ToolContext } from '../tool-context.ts';
+import { asUtf8, linesOf } from './input-lines.ts';
+import { streamsOf } from './process-streams.ts';
 import { recordOfJson, recordOfLine } from './record-lines.ts';
 import { RecordProducer, type RoutedRecord } from './record-producer.ts';
+
+const UTF16_WARNING =
+  'Warning: the input looks like UTF-16, and its bytes are written as they are. To write text, convert it with: iconv -f UTF-16 -t UTF-8';
 
 export const produceCommand = command({
   usage: 'produce <topic> [values..]',
@@ -41,38 +47,78 @@ export const produceCommand = command({
     json: { type: 'boolean', default: false, describe: "Lines are JSON, as those of 'consume --json'" },
   },
   async run(context, args) {
-    const { runtime } = context;
+    const { clock } = context.runtime;
     const headers = Array.from(keyValues('--header', args.header), ([key, value]) => ({
       key,
       value: Buffer.from(value),
     }));
     let lineNumber = 0;
-    const recordOf = (line: string): RoutedRecord => {
-      lineNumber++;
-      const nowMs = runtime.clock.wallMs();
+    const recordsOf = (line: Buffer): RoutedRecord[] => {
+      if (++lineNumber === 1 && utf16MarkOf(line) !== undefined) context.complain(UTF16_WARNING);
+      if (args.json && line.length === 0) return [];
       const record: RoutedRecord = args.json
-        ? recordOfJson(line, lineNumber, nowMs)
-        : recordOfLine(line, args.keySeparator, nowMs);
-      return {
-        ...record,
-        key: record.key ?? (args.key === undefined ? null : Buffer.from(args.key)),
-        partition: record.partition ?? args.partition,
-        headers: [...(record.headers ?? []), ...headers],
-      };
+        ? recordOfJson(line, lineNumber, clock.wallMs())
+        : recordOfLine(line, args.keySeparator, clock.wallMs());
+      return [
+        {
+          ...record,
+          key: record.key ?? (args.key === undefined ? null : Buffer.from(args.key)),
+          headers: [...(record.headers ?? []), ...headers],
+        },
+      ];
     };
     await prepareCodecs();
     await withCluster(context, args, async client => {
       const compression = compressionTypeOf(args.compression)!;
       const producer = new RecordProducer(client, args.topic, { compression });
-      const values = args.values ?? [];
-      if (values.length > 0) {
-        await producer.send(values.map(recordOf));
-        return;
+      const route = router(context, args.topic, args.partition);
+      for await (const lines of inputOf(context, args.values ?? [], args.json)) {
+        const records: RoutedRecord[] = [];
+        try {
+          for (const line of lines) records.push(...recordsOf(line));
+        } finally {
+          // The lines before a wrong one are written.
+          if (records.length > 0) {
+            const count = await producer.partitionCount();
+            await producer.send(records.map(record => ({ ...record, partition: route(record, count) })));
+          }
+        }
       }
-      const { input, isTyped } = streamsOf(context);
-      if (isTyped) context.complain('Each line is a record; Ctrl-D ends.');
-      for await (const lines of linesOf(input)) await producer.send(lines.map(recordOf));
     });
     return 0;
   },
 });
+
+function inputOf(
+  context: ToolContext,
+  values: readonly string[],
+  isJson: boolean,
+): Iterable<Buffer[]> | AsyncIterable<Buffer[]> {
+  if (values.length > 0) return [values.map(value => Buffer.from(value))];
+  const { input, isTyped } = streamsOf(context);
+  if (isTyped) context.complain('Each line is a record; Ctrl-D ends.');
+  return linesOf(isJson ? asUtf8(input) : input);
+}
+
+/**
+ * Chooses the partition of a record in a topic with `count` partitions; `undefined` leaves the choice to the producer.
+ * Records from a partition that the topic lacks keep their order: by their key, or without a key in one partition.
+ */
+function router(
+  context: ToolContext,
+  topic: string,
+  chosen: number | undefined,
+): (record: RoutedRecord, count: number) => number | undefined {
+  let hasWarned = false;
+  return ({ key, partition }, count) => {
+    if (chosen !== undefined || partition === undefined || partition < count) return chosen ?? partition;
+    if (!hasWarned) {
+      context.complain(
+        `Warning: ${topic} has ${count} partition${count === 1 ? '' : 's'}, and the input names partition ${partition}. ` +
+          'Such records go to the partitions that exist. To keep the numbers, create the topic with enough partitions first.',
+      );
+    }
+    hasWarned = true;
+    return key === null ? partition % count : undefined;
+  };
+}

@@ -1,6 +1,8 @@
+import { isUtf8 } from 'node:buffer';
 import type { RecordHeader, RecordInput } from '../../record/record.ts';
 import { ToolError } from '../tool-context.ts';
 import type { ReadRecord } from './fetched-records.ts';
+import { cutBytes } from './input-lines.ts';
 import type { RoutedRecord } from './record-producer.ts';
 
 /** Bytes in JSON: a string if they are UTF-8, otherwise `{"base64": "..."}`. */
@@ -34,11 +36,14 @@ export function jsonLine({ topic, partition, offset, timestamp, key, value, head
 }
 
 /** Reads a line of {@link jsonLine}. Only `value` is needed; `topic` and `offset` do not count. Throws {@link ToolError}. */
-export function recordOfJson(line: string, lineNumber: number, nowMs: number): RoutedRecord {
+export function recordOfJson(line: Buffer | string, lineNumber: number, nowMs: number): RoutedRecord {
   const wrong = (what: string): ToolError => new ToolError(`line ${lineNumber} of the input: ${what}`);
+  if (typeof line !== 'string' && !isUtf8(line)) {
+    throw wrong('it is not UTF-8: write other bytes as {"base64": "..."}');
+  }
   let fields: Record<string, unknown>;
   try {
-    fields = JSON.parse(line);
+    fields = JSON.parse(line.toString());
   } catch (error) {
     throw wrong(`it is no JSON: ${(error as Error).message}`);
   }
@@ -78,7 +83,13 @@ const TOKENS: Readonly<Record<string, (record: ReadRecord) => string | Buffer>> 
   T: ({ timestamp }) => String(timestamp),
   k: ({ key }) => key ?? 'null',
   v: ({ value }) => value ?? 'null',
-  h: ({ headers }) => headers.map(({ key, value }) => `${key}=${value ?? 'null'}`).join(','),
+  h: ({ headers }) =>
+    Buffer.concat(
+      headers.flatMap(({ key, value }, index) => [
+        Buffer.from(`${index === 0 ? '' : ','}${key}=`),
+        value ?? Buffer.from('null'),
+      ]),
+    ),
   '%': () => '%',
 };
 
@@ -106,11 +117,7 @@ export function recordFormat(format: string): (record: ReadRecord) => Buffer {
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', t: '\t', 0: '\0', '\\': '\\' };
 
 /** A line as a record: its value, with the key before `separator` if there is one. */
-export function recordOfLine(line: string, separator: string | undefined, nowMs: number): RecordInput {
-  const at = separator === undefined ? -1 : line.indexOf(separator);
-  return {
-    timestamp: nowMs,
-    key: at < 0 ? null : Buffer.from(line.slice(0, at)),
-    value: Buffer.from(at < 0 ? line : line.slice(at + separator!.length)),
-  };
+export function recordOfLine(line: Buffer, separator: string | undefined, nowMs: number): RecordInput {
+  const [key, value] = (separator === undefined ? undefined : cutBytes(line, separator)) ?? [null, line];
+  return { timestamp: nowMs, key, value };
 }

@@ -14,7 +14,7 @@ import {
   type RecordInput,
 } from '../../record/record.ts';
 import { RecordBatchBuilder } from '../../record/record-batch-builder.ts';
-import { type ClusterClient, failOn, topLevel } from '../admin/cluster-client.ts';
+import { type ClusterClient, failOn, RefusedError, topLevel } from '../admin/cluster-client.ts';
 import { partitionForKey } from './partitioner.ts';
 import type { ProducerIdentity, ProducerTransaction } from './producer-transaction.ts';
 import { TopicLeaders, type TopicPartition } from './topic-leaders.ts';
@@ -27,6 +27,8 @@ export interface ProducerOptions {
   readonly timeoutMs?: number;
   /** Given: records are written in its transactions, which the caller commits. */
   readonly transaction?: ProducerTransaction | undefined;
+  /** Given: called for each record that is refused for its size or content. The others are still written. */
+  readonly onRefused?: ((record: RecordInput, error: KafkaError) => void) | undefined;
 }
 
 /** Where a record goes: to a partition of the caller's, or to that of its key. */
@@ -52,6 +54,16 @@ const PATIENCE_MS = 30_000;
 const LAST_VERSION_WITH_NAMES = 12;
 /** From 12 on the broker adds partitions to a transaction, and expects a new epoch for each (KIP-890). */
 const LAST_VERSION_OF_ADDED = 11;
+/** Just below the default of `socket.request.max.bytes`: a broker answers a larger request by closing the connection. */
+const REQUEST_MAX_BYTES = 100 * 1024 * 1024 - 1024;
+
+const TOO_LARGE: ReadonlySet<number> = new Set([Errors.MESSAGE_TOO_LARGE, Errors.RECORD_LIST_TOO_LARGE]);
+/** Errors for which one record of a batch can be the cause. */
+const OF_ONE_RECORD: ReadonlySet<number> = new Set([
+  ...TOO_LARGE,
+  Errors.INVALID_RECORD,
+  Errors.INVALID_TIMESTAMP,
+]);
 
 /**
  * Writes records to one topic, in their order, and each once: the producer is idempotent where the cluster lets it be.
@@ -73,6 +85,12 @@ export class RecordProducer {
     this.options = options;
     this.leaders = new TopicLeaders(client, [topic], { mayCreate: true });
     this.turn = client.runtime.random.bytes(4).readUInt32BE();
+  }
+
+  /** The number of partitions of the topic, which is created if the brokers do so on demand. */
+  async partitionCount(): Promise<number> {
+    if (this.identity === undefined) await this.start();
+    return this.leaders.partitions.length;
   }
 
   /** Resolves when all records are written, to where they are. Rejects with `KafkaError`; some may be written then. */
@@ -144,7 +162,13 @@ export class RecordProducer {
         this.sequences.set(partition, incrementSequence(this.sequences.get(partition) ?? 0, records.length));
         return [{ ...batch, firstOffset: error instanceof KafkaError ? -1 : error }];
       }
-      if (error.code === Errors.MESSAGE_TOO_LARGE && records.length > 1) {
+      const { onRefused } = this.options;
+      const isSkippable = onRefused !== undefined && OF_ONE_RECORD.has(error.code);
+      if (isSkippable && records.length === 1) {
+        onRefused(records[0]!, error);
+        return [];
+      }
+      if ((isSkippable || TOO_LARGE.has(error.code)) && records.length > 1) {
         const middle = records.length >> 1;
         const before = await this.sendBatch({ ...batch, records: records.slice(0, middle) });
         return [...before, ...(await this.sendBatch({ ...batch, records: records.slice(middle) }))];
@@ -176,6 +200,13 @@ export class RecordProducer {
     const leader = this.leaders.leaderOf(batch);
     if (leader === undefined) return this.leaders.whyNone(batch);
     const what = `write to ${batch.topic}-${batch.partition}`;
+    if (bytes.length > REQUEST_MAX_BYTES) {
+      return new RefusedError(
+        Errors.MESSAGE_TOO_LARGE,
+        what,
+        `${bytes.length} bytes do not fit into a request`,
+      );
+    }
     const { acks = -1, transaction } = this.options;
     try {
       const { responses } = await this.client.send(
