@@ -32,29 +32,46 @@ const PROVIDER_CLASSES: ReadonlyMap<string, ProviderKind> = new Map([
 /** `${provider:path:key}` or `${provider:key}`. */
 const REFERENCE = /\$\{([^}:]*):(?:([^}]*):)?([^}]*)\}/g;
 
+const BUILT_IN_PROVIDERS: readonly string[] = ['env', 'file', 'directory'];
+
+/** Whether the text contains something of the form of a reference. */
+export function hasReference(text: string): boolean {
+  return text.search(REFERENCE) >= 0;
+}
+
 /**
  * Replaces references to values that stand elsewhere, as Apache Kafka's config providers do: `${env:NAME}`,
  * `${file:PATH:KEY}` for a key of a properties file, `${directory:PATH:FILE}` for the content of a file. These three
  * need no `config.providers`; others may be named there, with one of Apache Kafka's classes. `${file:PATH}` is the
  * content of the file.
+ *
+ * Values that are set while the cluster runs come from clients. They may use only the providers that `config.providers`
+ * names in the node's file: the right to alter configurations is no right to read every file of the machine.
  */
 export class ConfigReferences {
   private readonly machine: ConfigMachine;
   private readonly workingDirectory: string;
   private readonly providers = new Map<string, Provider | { readonly unknownClass: string }>();
+  private readonly forbidden: readonly string[];
 
-  /** `textOf` gives the text of a key of the configuration. */
-  constructor(machine: ConfigMachine, workingDirectory: string, textOf: (key: string) => string | undefined) {
+  /** `textOf` gives the text of a key of the node's file. `origin` is the origin of the values to resolve. */
+  constructor(
+    machine: ConfigMachine,
+    workingDirectory: string,
+    textOf: (key: string) => string | undefined,
+    origin: 'file' | 'dynamic' = 'file',
+  ) {
     this.machine = machine;
     this.workingDirectory = workingDirectory;
     const named = (textOf('config.providers') ?? '').split(',').map(name => name.trim());
-    for (const name of new Set(['env', 'file', 'directory', ...named.filter(each => each !== '')])) {
+    this.forbidden = origin === 'file' ? [] : BUILT_IN_PROVIDERS.filter(name => !named.includes(name));
+    for (const name of new Set([...BUILT_IN_PROVIDERS, ...named.filter(each => each !== '')])) {
       const className = textOf(`config.providers.${name}.class`);
       const kind =
         className === undefined
           ? (name as ProviderKind)
           : PROVIDER_CLASSES.get(className.slice(className.lastIndexOf('.') + 1));
-      if (kind === undefined || !['env', 'file', 'directory'].includes(kind)) {
+      if (kind === undefined || !BUILT_IN_PROVIDERS.includes(kind)) {
         this.providers.set(name, { unknownClass: className ?? '(none)' });
         continue;
       }
@@ -96,6 +113,9 @@ export class ConfigReferences {
     path: string | undefined,
     key: string,
   ): string {
+    if (this.forbidden.includes(name)) {
+      throw new Error(`config.providers in the file of this node does not name ${name}`);
+    }
     if ('unknownClass' in provider) {
       const classes = [...PROVIDER_CLASSES.keys()].join(', ');
       throw new Error(`config.providers.${name}.class is ${provider.unknownClass}; it can be ${classes}`);

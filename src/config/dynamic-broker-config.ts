@@ -1,6 +1,7 @@
 import { checkKafkaConfig } from './config-checks.ts';
 import { isSensitiveBrokerKey } from './broker-keys.ts';
 import { DYNAMIC_BROKER_KEYS } from './dynamic-broker-keys.ts';
+import { BAD_REFERENCED_VALUE, type DynamicValue } from './dynamic-values.ts';
 import type { KafkaConfig } from './kafka-config.ts';
 import type { LogConfig } from './log-config.ts';
 import { logConfigOf } from './topic-config.ts';
@@ -50,24 +51,39 @@ export class DynamicBrokerConfig {
   }
 
   /**
-   * Takes what is set now: `forAll` brokers, and for this one. Gives what that changes. What is set was checked then;
-   * values of a cluster that checks less, and contradict each other, change nothing: throws RangeError.
+   * Applies the values that are set now: `forAll` brokers, and for this one. Returns the changed keys. A value that
+   * cannot be read or contradicts others is left out, and `current.unreadable` names it. All other values apply.
    */
   update(forAll: ReadonlyMap<string, string>, forThis: ReadonlyMap<string, string>): ChangedKey[] {
     const before = this.config;
-    const config = this.staticConfig.withDynamic(forAll, forThis);
+    const config = withConsistentValues(this.staticConfig, this.staticConfig.readDynamic(forAll, forThis));
     const changes = changedKeys(before, config);
-    if (changes.length > 0) {
-      const problem = newProblem(before, config);
-      if (problem !== undefined) throw new RangeError(problem);
-    }
-    // Also where only the source of a value is another: DescribeConfigs shows it.
+    // Without a changed key, the source of a value or the unreadable keys may still differ.
     this.config = config;
-    if (changes.length === 0) return changes;
     this.logDefaults = undefined;
-    for (const listener of this.listeners) listener(config, before);
+    if (changes.length > 0) for (const listener of this.listeners) listener(config, before);
     return changes;
   }
+}
+
+/** Returns `file` with as many of `values` as do not contradict it or each other. */
+function withConsistentValues(file: KafkaConfig, values: readonly DynamicValue[]): KafkaConfig {
+  const all = file.withValues(values);
+  if (values.length === 0 || newProblem(file, all) === undefined) return all;
+  // Add the values one by one, the strongest first. A value may need one that comes later, so try the rest again.
+  const rest = new Map<DynamicValue, string>(values.toReversed().map(value => [value, '']));
+  for (let size = Number.POSITIVE_INFINITY; rest.size < size; ) {
+    size = rest.size;
+    for (const value of rest.keys()) {
+      const problem = newProblem(
+        file,
+        file.withValues(values.filter(each => each === value || !rest.has(each))),
+      );
+      if (problem === undefined) rest.delete(value);
+      else rest.set(value, value.reference === undefined ? problem : BAD_REFERENCED_VALUE);
+    }
+  }
+  return file.withValues(values.map(value => ({ ...value, problem: value.problem ?? rest.get(value) })));
 }
 
 /** What is wrong in `after` that is not in `before`: values that are each right, and contradict each other. */
@@ -84,8 +100,8 @@ export function newProblem(before: KafkaConfig, after: KafkaConfig): string | un
 function changedKeys(before: KafkaConfig, after: KafkaConfig): ChangedKey[] {
   const changes: ChangedKey[] = [];
   for (const name of new Set([...before.names(), ...after.names()])) {
-    const [from, to] = [before.text(name), after.text(name)];
-    if (from === to) continue;
+    if (before.text(name) === after.text(name)) continue;
+    const [from, to] = [before.shownText(name), after.shownText(name)];
     const isSensitive = !DYNAMIC_BROKER_KEYS.has(name) && isSensitiveBrokerKey(name);
     changes.push(isSensitive ? { name, from: null, to: null } : { name, from, to });
   }

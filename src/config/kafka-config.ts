@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { BROKER_KEYS, brokerKeyFallbacks } from './broker-keys.ts';
-import { parseConfigValue } from './config-value.ts';
-import { isKeyWithoutEffect, runningBrokerKey } from './dynamic-broker-keys.ts';
+import { type ConfigMachine, ConfigReferences } from './config-references.ts';
+import { type DynamicValue, readDynamicValues } from './dynamic-values.ts';
 import type { KeyDefinition } from './key-definition.ts';
 import type { ConfigValue } from './validators.ts';
 import {
@@ -31,6 +31,8 @@ export interface ConfigEntry {
   readonly text: string | null;
   readonly value: ConfigValue;
   readonly source: ConfigSource;
+  /** The stored text of a dynamic value that contains a reference. It is shown in place of {@link text}. */
+  readonly reference?: string | undefined;
   /** The weaker one that it hides. */
   readonly below?: ConfigEntry | undefined;
 }
@@ -41,6 +43,8 @@ export interface ConfigSurroundings {
   readonly workingDirectory: string;
   /** Advertised where a listener has no host. */
   readonly hostName: string;
+  /** The files and variables that references in values lead to. Without it they are not followed. */
+  readonly machine?: ConfigMachine;
 }
 
 /**
@@ -82,10 +86,17 @@ export class KafkaConfig {
   readonly metricsListener: HostAndPort | undefined;
   /** Limits by address that stand in for `max.connections.per.ip`. */
   readonly maxConnectionsPerIpOverrides: ReadonlyMap<string, number>;
+  /** The keys whose strongest dynamic value cannot be used, each with the reason. They have their next weaker value. */
+  readonly unreadable: ReadonlyMap<string, string>;
 
   /** `entries` holds every known key that has a default or a value. Throws if derived values do not parse. */
-  constructor(entries: ReadonlyMap<string, ConfigEntry>, surroundings: ConfigSurroundings) {
+  constructor(
+    entries: ReadonlyMap<string, ConfigEntry>,
+    surroundings: ConfigSurroundings,
+    unreadable: ReadonlyMap<string, string> = new Map(),
+  ) {
     this.entries = entries;
+    this.unreadable = unreadable;
     this.surroundings = surroundings;
     const absolute = (directory: string): string => resolve(surroundings.workingDirectory, directory);
 
@@ -217,6 +228,11 @@ export class KafkaConfig {
     return this.entries.get(name)?.text ?? null;
   }
 
+  /** As {@link text}, for clients and the log: a dynamic value keeps its references. */
+  shownText(name: string): string | null {
+    return this.entries.get(name)?.reference ?? this.text(name);
+  }
+
   source(name: string): ConfigSource {
     return this.entries.get(name)?.source ?? { kind: 'default' };
   }
@@ -240,22 +256,37 @@ export class KafkaConfig {
   }
 
   /**
-   * This configuration with values that were set while the cluster runs: `forAll` brokers, and stronger `forThis`.
-   * Values that do not parse, and those of keys that a running broker does not change, are left out: they were checked
-   * when they were set.
+   * This configuration of a file with the values that were set while the cluster runs: `forAll` brokers, and stronger
+   * `forThis`. The values are not checked against each other.
    */
   withDynamic(forAll: ReadonlyMap<string, string>, forThis: ReadonlyMap<string, string>): KafkaConfig {
+    return this.withValues(this.readDynamic(forAll, forThis));
+  }
+
+  /** Resolves and parses dynamic values, with the providers that this configuration of a file allows. Weakest first. */
+  readDynamic(forAll: ReadonlyMap<string, string>, forThis: ReadonlyMap<string, string>): DynamicValue[] {
+    const { machine, workingDirectory } = this.surroundings;
+    const textOf = (name: string): string | undefined => this.text(name) ?? undefined;
+    const references = machine && new ConfigReferences(machine, workingDirectory, textOf, 'dynamic');
+    return [
+      ...readDynamicValues(forAll, 'dynamic-default', references),
+      ...readDynamicValues(forThis, 'dynamic-broker', references),
+    ];
+  }
+
+  /** This configuration with `values`, which are ordered weakest first. A value with a problem is left out. */
+  withValues(values: readonly DynamicValue[]): KafkaConfig {
     const entries = new Map(this.entries);
-    const add = (values: ReadonlyMap<string, string>, kind: 'dynamic-default' | 'dynamic-broker'): void => {
-      for (const [name, text] of values) {
-        const value = runningValue(name, text);
-        if (value === undefined) continue;
-        entries.set(name, { text, value, source: { kind }, below: entries.get(name) });
+    const unreadable = new Map<string, string>();
+    for (const { name, kind, text, value, reference, problem } of values) {
+      if (problem !== undefined) {
+        unreadable.set(name, problem);
+        continue;
       }
-    };
-    add(forAll, 'dynamic-default');
-    add(forThis, 'dynamic-broker');
-    return new KafkaConfig(entries, this.surroundings);
+      unreadable.delete(name);
+      entries.set(name, { text, value, reference, source: { kind }, below: entries.get(name) });
+    }
+    return new KafkaConfig(entries, this.surroundings, unreadable);
   }
 
   private required(name: string, ...types: KeyDefinition['type'][]): Exclude<ConfigValue, null> {
@@ -271,14 +302,6 @@ export class KafkaConfig {
       throw new TypeError(`'${name}' is of type ${key.type}, not ${types.join(' or ')}`);
     return this.entries.get(name)?.value ?? null;
   }
-}
-
-/** The value of a key of a running broker; `undefined` where there is none, or no such key. */
-function runningValue(name: string, text: string): ConfigValue | undefined {
-  const key = runningBrokerKey(name);
-  if (key === undefined) return isKeyWithoutEffect(name) ? text : undefined;
-  const parsed = parseConfigValue(key, text);
-  return parsed.ok ? parsed.value : undefined;
 }
 
 /** The protocols of listeners. Listeners of controllers need no entry while the map is not given. */

@@ -53,6 +53,16 @@ export interface LogConfig {
    * all writes of one turn share an fsync.
    */
   readonly durability: 'page-cache' | 'fsync';
+  /**
+   * The topic keys whose stored value cannot be read. While there is one, the log is not compacted, and
+   * {@link retentionMs} and {@link retentionBytes} are -1. An unreadable `cleanup.policy` is empty.
+   */
+  readonly unreadableKeys: readonly string[];
+}
+
+/** Whether the cleaner may compact a log with this configuration. */
+export function allowsCompaction({ cleanupPolicy, unreadableKeys, remoteStorageEnable }: LogConfig): boolean {
+  return cleanupPolicy.has('compact') && unreadableKeys.length === 0 && !remoteStorageEnable;
 }
 
 /** `producer`: as the producer sent it. */

@@ -41,7 +41,7 @@ export function useMisreadDirectories(
       if (directory === directories[index]) continue;
       const message =
         `the data is in '${directory}', which is how Apache Kafka reads '${directories[index]}'; that directory is ` +
-        'used. Rename it to be rid of this warning';
+        'used. To be rid of this warning, stop the node and rename the directory';
       warnings.push({ key, source: entry.source, message });
     }
   }

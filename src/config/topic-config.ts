@@ -3,6 +3,7 @@ import { parseConfigValue } from './config-value.ts';
 import type { KafkaConfig } from './kafka-config.ts';
 import type { ConfigValue } from './validators.ts';
 import type { LogCompressionType, LogConfig } from './log-config.ts';
+import { parseStoredValue } from './stored-value.ts';
 import { TOPIC_KEYS, type TopicKeyDefinition } from './topic-keys.ts';
 
 /**
@@ -23,15 +24,23 @@ export function validateTopicConfig(name: string, value: string | null): string 
 
 /**
  * What is wrong with the whole configuration of a topic: the first wrong value, or values that contradict each other
- * (with what the broker adds).
+ * (with what the broker adds). Values that are the same in `stored` are not checked: Apache Kafka may have stored them,
+ * and they must not prevent a change of another key.
  */
 export function validateTopicConfigs(
   configs: ReadonlyMap<string, string>,
   broker?: KafkaConfig,
+  stored: ReadonlyMap<string, string> = new Map(),
 ): string | undefined {
   for (const [name, value] of configs) {
-    const problem = validateTopicConfig(name, value);
+    const problem = stored.get(name) === value ? undefined : validateTopicConfig(name, value);
     if (problem !== undefined) return problem;
+  }
+  if (isTieredTopic(stored) && !isTieredTopic(configs) && !isTrue(configs, 'remote.log.delete.on.disable')) {
+    return (
+      'remote.storage.enable must stay true: without it the records in the remote storage are lost. To give them up, ' +
+      'set remote.log.delete.on.disable=true in the same request'
+    );
   }
   const values = broker === undefined ? undefined : logConfigOf(broker, configs);
   const lag = (name: string): number => Number(configs.get(name) ?? TOPIC_KEYS.get(name)!.defaultText);
@@ -57,35 +66,76 @@ export function topicDefaultText(broker: KafkaConfig, key: TopicKeyDefinition): 
   return key.defaultText ?? null;
 }
 
+/** Whether a topic with these values of its own has records in tiered storage, which this version cannot reach. */
+export function isTieredTopic(own: ReadonlyMap<string, string>): boolean {
+  return isTrue(own, 'remote.storage.enable');
+}
+
+function isTrue(values: ReadonlyMap<string, string>, name: string): boolean {
+  return values.get(name)?.trim().toLowerCase() === 'true';
+}
+
+/** The broker keys that decide which records are deleted, each with the topic key that it is the default of. */
+export const DELETION_BROKER_KEYS: ReadonlyMap<string, string> = new Map(
+  ['cleanup.policy', 'delete.retention.ms', 'min.compaction.lag.ms', 'retention.bytes', 'retention.ms'].map(
+    name => [TOPIC_KEYS.get(name)!.brokerKey!, name],
+  ),
+);
+
 /**
- * The configuration of a log: `overrides` are the topic's own values, the broker gives the rest. Values that do not
- * parse are passed over: they were checked when they were set.
+ * The keys of a topic whose value cannot be read, each with the reason: any of its `own` values, and the inherited ones
+ * among {@link DELETION_BROKER_KEYS}. Keys that Apache Kafka 4 has removed are ignored, as it ignores them.
+ */
+export function unreadableTopicKeys(
+  broker: KafkaConfig,
+  own: ReadonlyMap<string, string>,
+): Map<string, string> {
+  const unreadable = new Map<string, string>();
+  for (const [name, text] of own) {
+    const key = TOPIC_KEYS.get(name);
+    const parsed = key && parseStoredValue(key, text);
+    if (parsed?.ok === false) unreadable.set(name, `${JSON.stringify(text)} ${parsed.problem}`);
+  }
+  for (const [brokerKey, reason] of broker.unreadable) {
+    const name = DELETION_BROKER_KEYS.get(brokerKey);
+    if (name !== undefined && !own.has(name)) unreadable.set(name, `the broker's ${brokerKey}: ${reason}`);
+  }
+  return unreadable;
+}
+
+/**
+ * The configuration of a log: `overrides` are the topic's own values, the broker gives the rest. The broker's value
+ * also replaces one that cannot be read, but then no record is deleted: see {@link LogConfig.unreadableKeys}.
  */
 export function logConfigOf(broker: KafkaConfig, overrides: ReadonlyMap<string, string>): LogConfig {
   const value = (name: string): ConfigValue => {
     const key = TOPIC_KEYS.get(name)!;
     const given = overrides.get(name);
     if (given !== undefined) {
-      const parsed = parseConfigValue(key, given);
+      const parsed = parseStoredValue(key, given);
       if (parsed.ok) return parsed.value;
     }
-    const parsed = parseConfigValue(key, topicDefaultText(broker, key));
+    const parsed = parseStoredValue(key, topicDefaultText(broker, key));
     // A broker's value may be outside the topic's limits (log.flush.interval.ms has none): it counts nevertheless.
     return parsed.ok ? parsed.value : Number(topicDefaultText(broker, key));
   };
+  const unreadableKeys = [...unreadableTopicKeys(broker, overrides).keys()];
+  const remoteStorageEnable = isTieredTopic(overrides);
+  const keepsAll = unreadableKeys.length > 0 || remoteStorageEnable;
+  const policy = unreadableKeys.includes('cleanup.policy') ? [] : value('cleanup.policy');
   const number = (name: string): number => value(name) as number;
   return {
     segmentBytes: (value('internal.segment.bytes') as number | null) ?? number('segment.bytes'),
     segmentMs: number('segment.ms'),
     segmentJitterMs: number('segment.jitter.ms'),
     maxIndexSize: number('segment.index.bytes'),
-    flushMessages: number('flush.messages'),
+    flushMessages: Math.max(1, number('flush.messages')),
     flushMs: number('flush.ms'),
-    retentionBytes: number('retention.bytes'),
-    retentionMs: number('retention.ms'),
+    retentionBytes: keepsAll ? -1 : number('retention.bytes'),
+    retentionMs: keepsAll ? -1 : Math.max(-1, number('retention.ms')),
     localRetentionBytes: number('local.retention.bytes'),
     localRetentionMs: number('local.retention.ms'),
-    remoteStorageEnable: value('remote.storage.enable') as boolean,
+    remoteStorageEnable,
     maxMessageBytes: number('max.message.bytes'),
     maxDecompressedMessageBytes: number('max.decompressed.message.bytes'),
     indexIntervalBytes: number('index.interval.bytes'),
@@ -94,7 +144,7 @@ export function logConfigOf(broker: KafkaConfig, overrides: ReadonlyMap<string, 
     minCompactionLagMs: number('min.compaction.lag.ms'),
     maxCompactionLagMs: number('max.compaction.lag.ms'),
     minCleanableDirtyRatio: number('min.cleanable.dirty.ratio'),
-    cleanupPolicy: new Set(value('cleanup.policy') as ('delete' | 'compact')[]),
+    cleanupPolicy: new Set(policy as ('delete' | 'compact')[]),
     uncleanLeaderElection: value('unclean.leader.election.enable') as boolean,
     minInsyncReplicas: number('min.insync.replicas'),
     compressionType: value('compression.type') as LogCompressionType,
@@ -110,6 +160,7 @@ export function logConfigOf(broker: KafkaConfig, overrides: ReadonlyMap<string, 
       'follower.replication.throttled.replicas',
     ) as readonly string[],
     durability: broker.string('log.durability') as 'page-cache' | 'fsync',
+    unreadableKeys,
   };
 }
 
@@ -154,4 +205,5 @@ const DEFAULT_LOG_CONFIG: LogConfig = {
   leaderReplicationThrottledReplicas: [],
   followerReplicationThrottledReplicas: [],
   durability: 'page-cache',
+  unreadableKeys: [],
 };

@@ -44,15 +44,23 @@ export function oneOfIgnoringCase(...allowed: readonly string[]): Validator {
   };
 }
 
-/** For a LIST: each element is one of `allowed`, none twice, and at least one unless `emptyAllowed`. */
-export function someOf(allowed: readonly string[], emptyAllowed = false): Validator {
+/** For a LIST: each element is one of `allowed`, none twice, and at least one. */
+export function someOf(allowed: readonly string[]): Validator {
   return {
-    allowed: `${emptyAllowed ? 'any' : 'at least one'} of ${allowed.join(', ')}`,
+    allowed: `at least one of ${allowed.join(', ')}`,
     accepts: value => {
       const elements = value as readonly string[];
-      if (elements.length === 0 && !emptyAllowed) return false;
+      if (elements.length === 0) return false;
       return new Set(elements).size === elements.length && elements.every(each => allowed.includes(each));
     },
+  };
+}
+
+/** For a LIST: each element is one of `allowed`. Elements may repeat, and there may be none. */
+export function anyOf(...allowed: readonly string[]): Validator {
+  return {
+    allowed: `any of ${allowed.join(', ')}`,
+    accepts: value => (value as readonly string[]).every(each => allowed.includes(each)),
   };
 }
 

@@ -1,7 +1,14 @@
 import { recognizeBrokerKey } from '../config/broker-keys.ts';
 import { cordonedProblem } from '../config/config-checks.ts';
+import { hasReference } from '../config/config-references.ts';
 import { newProblem } from '../config/dynamic-broker-config.ts';
-import { brokerKey, READ_AT_START, runningBrokerKey } from '../config/dynamic-broker-keys.ts';
+import {
+  brokerKey,
+  DYNAMIC_BROKER_KEYS,
+  READ_AT_START,
+  runningBrokerKey,
+} from '../config/dynamic-broker-keys.ts';
+import { BAD_REFERENCED_VALUE } from '../config/dynamic-values.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { KeyDefinition } from '../config/key-definition.ts';
 import { valueProblem } from './value-problem.ts';
@@ -66,9 +73,17 @@ export function brokerConfigProblem(change: BrokerConfigChange): string | undefi
   for (const name of change.changed) {
     const value = change.values.get(name);
     if (value === undefined) continue;
-    const problem = keyProblem(name, change.brokerName) ?? valueProblemOf(name, value);
+    const problem = keyProblem(name, change.brokerName) ?? valueProblemOf(name, value, change);
     if (problem !== undefined) return problem;
   }
+  // Another broker resolves references in its own files, so its values are not known here.
+  if (!change.isLocalBroker && [...change.values.values()].some(hasReference)) return undefined;
+  const problem = relationProblem(change);
+  const referring = [...change.changed].find(name => hasReference(change.values.get(name) ?? ''));
+  return problem === undefined || referring === undefined ? problem : `${referring}: ${BAD_REFERENCED_VALUE}`;
+}
+
+function relationProblem(change: BrokerConfigChange): string | undefined {
   return (
     threadsProblem(change) ??
     cordoningProblem(change) ??
@@ -118,11 +133,20 @@ function unknownKeyProblem(name: string, brokerName: string): string | undefined
   return undefined;
 }
 
-function valueProblemOf(name: string, value: string): string | undefined {
+function valueProblemOf(
+  name: string,
+  given: string,
+  { after, isLocalBroker }: BrokerConfigChange,
+): string | undefined {
   const key: KeyDefinition | undefined = brokerKey(name) ?? runningBrokerKey(name);
   if (key === undefined) return undefined;
+  // As in Kafka, the rates of throttles are plain numbers.
+  const isReference = hasReference(given) && !DYNAMIC_BROKER_KEYS.has(name);
+  if (isReference && !isLocalBroker) return undefined;
+  if (isReference && after.unreadable.has(name)) return `${name}: ${after.unreadable.get(name)}`;
+  const value = isReference ? (after.text(name) ?? given) : given;
   const problem = valueProblem(key, value, name);
-  if (problem !== undefined) return problem;
+  if (problem !== undefined) return isReference ? `${name}: ${BAD_REFERENCED_VALUE}` : problem;
   if (key.status.kind === 'refused' && value !== key.defaultText) return `${name}: ${key.status.reason}`;
   if ((key.type === 'CLASS' || name === 'metric.reporters') && value.trim() !== '') {
     return `${name}: classes for the Java virtual machine cannot be loaded`;

@@ -8,7 +8,13 @@ import {
 import { brokerKey, runningBrokerKey } from '../config/dynamic-broker-keys.ts';
 import type { ConfigSource, KafkaConfig } from '../config/kafka-config.ts';
 import type { KeyDefinition, KeyType } from '../config/key-definition.ts';
-import { topicDefaultText } from '../config/topic-config.ts';
+import { NOT_APPLIED_NOTE } from '../config/stored-value.ts';
+import {
+  DELETION_BROKER_KEYS,
+  isTieredTopic,
+  topicDefaultText,
+  unreadableTopicKeys,
+} from '../config/topic-config.ts';
 import { TOPIC_KEYS } from '../config/topic-keys.ts';
 import { CLIENT_METRICS_KEYS, GROUP_RESOURCE_KEYS } from './resource-keys.ts';
 
@@ -78,12 +84,29 @@ export function describeTopicConfigs(
         : [{ name: key.name, value, source: ConfigSourceCode.DYNAMIC_TOPIC_CONFIG }, ...inherited];
     described.push(entry(key, value ?? topicDefaultText(broker, key), synonyms, false));
   }
-  return described;
+  const notes = new Map<string, string>();
+  for (const [name, reason] of unreadableTopicKeys(broker, own))
+    notes.set(name, `${reason}. The topic is ${SUSPENDED}`);
+  if (isTieredTopic(own)) {
+    notes.set('remote.storage.enable', 'this version has no tiered storage, and does not serve the topic');
+  }
+  return withNotes(described, notes);
+}
+
+const SUSPENDED = 'neither expired nor compacted';
+
+/** Starts the documentation of each key in `notes` with the reason why its stored value is not in use. */
+function withNotes(described: DescribedConfig[], notes: ReadonlyMap<string, string>): DescribedConfig[] {
+  return described.map(config => {
+    const note = notes.get(config.name);
+    if (note === undefined) return config;
+    return { ...config, documentation: `${NOT_APPLIED_NOTE}${note}.\n${config.documentation ?? ''}` };
+  });
 }
 
 /** All keys of a broker. `config` has its dynamic values. */
 export function describeBrokerConfigs(config: KafkaConfig): DescribedConfig[] {
-  const names = new Set([...BROKER_KEYS.keys(), ...config.names()]);
+  const names = new Set([...BROKER_KEYS.keys(), ...config.names(), ...config.unreadable.keys()]);
   const described: DescribedConfig[] = [];
   for (const name of names) {
     const key = brokerKey(name);
@@ -93,12 +116,19 @@ export function describeBrokerConfigs(config: KafkaConfig): DescribedConfig[] {
       described.push(entry(key, shownText(config, name), synonyms, key.updateMode === 'read-only'));
     } else if (recognizeBrokerKey(name).kind === 'listener') {
       const listenerKey = { ...runningBrokerKey(name)!, name };
-      described.push(entry(listenerKey, config.text(name), synonyms, false));
+      described.push(entry(listenerKey, config.shownText(name), synonyms, false));
     } else {
       described.push(unknownEntry(name, config.text(name), synonyms));
     }
   }
-  return described;
+  const notes = new Map<string, string>();
+  for (const [name, reason] of config.unreadable) {
+    notes.set(
+      name,
+      DELETION_BROKER_KEYS.has(name) ? `${reason}. Topics that depend on it are ${SUSPENDED}` : reason,
+    );
+  }
+  return withNotes(described, notes);
 }
 
 /** What was set for all brokers, and nothing else. */
@@ -149,8 +179,8 @@ function brokerSynonyms(broker: KafkaConfig, name: string): DescribedSynonym[] {
   const names = ofAll === undefined ? brokerKeyFallbacks(name).map(({ key }) => key) : [name, ofAll];
   const synonyms: DescribedSynonym[] = [];
   for (const key of names) {
-    for (const { text, source } of broker.layers(key)) {
-      if (text !== null) synonyms.push({ name: key, value: text, source: sourceCode(source) });
+    for (const { text, reference, source } of broker.layers(key)) {
+      if (text !== null) synonyms.push({ name: key, value: reference ?? text, source: sourceCode(source) });
     }
   }
   if (name === 'broker.id' && !broker.isSet(name)) {
@@ -171,7 +201,7 @@ function shownText(config: KafkaConfig, name: string): string | null {
   const isHidden =
     (config.source(name).kind === 'file' || config.source(name).kind === 'override') &&
     brokerKeysOfOneThing(name).some(other => config.source(other).kind.startsWith('dynamic'));
-  return isHidden ? (brokerKey(name)?.defaultText ?? null) : config.text(name);
+  return isHidden ? (brokerKey(name)?.defaultText ?? null) : config.shownText(name);
 }
 
 function entry(

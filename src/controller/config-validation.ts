@@ -71,16 +71,17 @@ export function validateBrokerConfigs(change: BrokerConfigChange): void {
 
 /**
  * Throws unless the resource, which is no broker, may have `values`: INVALID_CONFIG for topics and groups,
- * what {@link validateClientMetrics} throws for client metrics.
+ * what {@link validateClientMetrics} throws for client metrics. `stored` are the values that it has now.
  */
 export function validateConfigs(
   resource: ConfigResource,
   values: ReadonlyMap<string, string>,
   config: KafkaConfig,
+  stored: ReadonlyMap<string, string>,
 ): void {
   switch (resource.type) {
     case ConfigResourceType.TOPIC:
-      fail(Errors.INVALID_CONFIG, validateTopicConfigs(values, config));
+      fail(Errors.INVALID_CONFIG, validateTopicConfigs(values, config, stored));
       break;
     case ConfigResourceType.GROUP:
       fail(

@@ -111,7 +111,7 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
       }
       this.checkMinInsyncReplicas(image, resource, values, changed);
     } else {
-      validateConfigs(resource, values, this.brokerConfig(image));
+      validateConfigs(resource, values, this.brokerConfig(image), old);
     }
     // A topic that is created without configurations is no change of any, as in Kafka.
     if (alterations.length > 0 || !isNewTopic(resource.name)) {

@@ -331,7 +331,9 @@ class LogLoader {
     yield* replaySteps(producers, this.segments, first.baseOffset);
 
     let expected: Offset = first.baseOffset;
-    let gaps = this.options.isCompacted === true || config.cleanupPolicy.has('compact');
+    const mayBeCompacted =
+      config.cleanupPolicy.has('compact') || config.unreadableKeys.includes('cleanup.policy');
+    let gaps = this.options.isCompacted === true || mayBeCompacted;
     let cut = false;
     for (const segment of unflushed) {
       // Recently appended records have no gaps, unless they were copied from a compacted log. A gap between two

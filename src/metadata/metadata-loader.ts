@@ -26,6 +26,7 @@ export class MetadataLoader implements RaftListener {
   private caughtUp = false;
   private source: LoaderManifest['source'] = 'log';
   private leaderAndEpoch: LeaderAndEpoch | undefined;
+  private readonly readWaits = new Set<{ readonly endOffset: () => Offset; readonly resolve: () => void }>();
 
   constructor(logger: Logger, log: MetadataLogState) {
     this.logger = logger.child('metadata-loader');
@@ -56,7 +57,10 @@ export class MetadataLoader implements RaftListener {
     if (this.leaderAndEpoch !== undefined) publisher.onControllerChange?.(this.leaderAndEpoch);
   }
 
-  /** Resolves when {@link image} is what the quorum has committed, or when the loader shuts down before. */
+  /**
+   * Resolves with the first image, or when the loader shuts down before. The image may be old: without a leader, the
+   * high watermark is the end of the local snapshot.
+   */
   whenCaughtUp(): Promise<void> {
     return new Promise(resolve => {
       const publisher: MetadataPublisher = {
@@ -69,6 +73,25 @@ export class MetadataLoader implements RaftListener {
       };
       this.addPublisher(publisher);
     });
+  }
+
+  /**
+   * Resolves when all records below `endOffset()` are committed and published, or when the loader shuts down before.
+   * The offset may decrease while the caller waits.
+   */
+  whenRead(endOffset: () => Offset): Promise<void> {
+    return new Promise(resolve => {
+      this.readWaits.add({ endOffset, resolve });
+      this.endReadWaits();
+    });
+  }
+
+  private endReadWaits(): void {
+    for (const wait of this.readWaits) {
+      if (!this.caughtUp || add64(this.batchLoader.lastReadOffset, 1) < wait.endOffset()) continue;
+      this.readWaits.delete(wait);
+      wait.resolve();
+    }
   }
 
   removePublisher(publisher: MetadataPublisher): void {
@@ -102,9 +125,16 @@ export class MetadataLoader implements RaftListener {
 
   beginShutdown(): void {
     for (const publisher of this.publishers.splice(0)) publisher.close?.();
+    for (const { resolve } of this.readWaits) resolve();
+    this.readWaits.clear();
   }
 
   private maybePublish(): void {
+    this.publishIfDue();
+    this.endReadWaits();
+  }
+
+  private publishIfDue(): void {
     const { lastReadOffset, lastContainedOffset } = this.batchLoader;
     if (!this.caughtUp) {
       const highWatermark = this.log.highWatermark();

@@ -350,7 +350,10 @@ export class Partition implements LogOffsetsListener {
    */
   deleteRecordsOnLeader(offset: Offset): Offset {
     const log = this.leaderLog();
-    const { cleanupPolicy } = log.config;
+    const { cleanupPolicy, unreadableKeys } = log.config;
+    if (unreadableKeys.includes('cleanup.policy')) {
+      throw new KafkaError(Errors.POLICY_VIOLATION, `the cleanup.policy of ${this.name} cannot be read`);
+    }
     if (cleanupPolicy.has('compact') && !cleanupPolicy.has('delete')) {
       throw new KafkaError(
         Errors.POLICY_VIOLATION,

@@ -467,6 +467,11 @@ export class ReplicaManager {
         if (partition !== undefined) this.removePartition(topic!, partition);
         continue;
       }
+      if (config.remoteStorageEnable && partition?.log !== undefined) {
+        // Tiered storage was switched on. The replica that takes its place is offline: see openLog.
+        this.closePartition(partition);
+        partition = undefined;
+      }
       // Images share what has not changed.
       if (partition?.registration === registration && partition.log !== undefined) continue;
       topic ??= { id: image.id, name: image.name, partitions: new Map(), traffic: new TopicTraffic() };
@@ -522,6 +527,12 @@ export class ReplicaManager {
   ): UnifiedLog {
     const { logManager } = this;
     const { topicPartition, topicId } = partition;
+    if (config.remoteStorageEnable) {
+      throw new KafkaError(
+        Errors.KAFKA_STORAGE_ERROR,
+        'its topic needs tiered storage, which this version lacks',
+      );
+    }
     const assigned = registration.directories[registration.replicas.indexOf(this.options.brokerId)];
     const logDir = logManager.onlineLogDirs.find(path => logManager.directoryIdOf(path) === assigned);
     const isNamed = assigned !== undefined && !isNoDirectory(assigned);
@@ -586,10 +597,14 @@ export class ReplicaManager {
   private removePartition(topic: HostedTopic, partition: Partition): void {
     topic.partitions.delete(partition.topicPartition.partition);
     if (topic.partitions.size === 0) this.topics.delete(topic.name);
+    this.closePartition(partition);
+    this.logManager.asyncDelete(partition.topicPartition);
+  }
+
+  private closePartition(partition: Partition): void {
     this.fetchers.remove(partition);
     this.moves.cancel(partition);
     partition.close();
-    this.logManager.asyncDelete(partition.topicPartition);
   }
 
   /** The log directory `logDir` has failed: its partitions answer KAFKA_STORAGE_ERROR from now on. */

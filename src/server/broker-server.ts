@@ -1,4 +1,5 @@
 import type { CauseJournal } from '../base/cause-journal.ts';
+import { min64 } from '../base/int64.ts';
 import { LimitedLogger, type Logger } from '../base/logger.ts';
 import { NetworkClient } from '../client/network-client.ts';
 import { SaslLogin } from '../client/sasl-login.ts';
@@ -193,8 +194,10 @@ export class BrokerServer {
     const { logManager } = this;
     // Load the codecs while the logs are loaded. Only the coordinators need them, which start later.
     const codecsReady = prepareCodecs();
-    // Each log needs the configuration of its topic, so read the metadata first.
-    await shared.loader.whenCaughtUp();
+    // Recovery depends on the configuration of each topic, and the last snapshot may be older than the logs. Wait until
+    // the quorum has committed or truncated every record of the local metadata log.
+    const knownEnd = shared.raft.logEndOffset();
+    await shared.loader.whenRead(() => min64(knownEnd, shared.raft.logEndOffset()));
     if (this.stopping) return;
     this.metadata = () => shared.loader.image();
     applyDynamicConfig(this.logger, this.dynamicConfig, this.identity.nodeId, this.metadata());
@@ -219,7 +222,7 @@ export class BrokerServer {
     });
     if (this.stopping) return;
     services.replicaManager.startup();
-    this.logManager.startCleaner();
+    this.logManager.startCleanup();
     await parts.bootstrapListeners.open(this.staticConfig.bootstrapListeners);
     socketServer.serve();
     metrics?.start();

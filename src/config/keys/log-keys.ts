@@ -1,4 +1,4 @@
-import { atLeast, between, betweenOr, oneOf, someOf } from '../validators.ts';
+import { anyOf, atLeast, between, betweenOr, oneOf } from '../validators.ts';
 import {
   boolean,
   DOUBLE_MAX,
@@ -105,7 +105,7 @@ export const LOG_KEYS: readonly KeyDefinition[] = [
     'What happens to old records: delete removes them, compact keeps the last one of each key. Both may be given, or ' +
       'none to keep everything.',
     {
-      check: someOf(['compact', 'delete'], true),
+      check: anyOf('compact', 'delete'),
     },
   ),
   long(

@@ -1,6 +1,15 @@
 import { atLeast, between, nonEmpty } from '../validators.ts';
-import { boolean, double, int, type KeyDefinition, LONG_MAX, long, string } from '../key-definition.ts';
-import { NO_TIERED_STORAGE, REFUSED_TIERED_STORAGE } from './statuses.ts';
+import {
+  boolean,
+  double,
+  int,
+  type KeyDefinition,
+  LONG_MAX,
+  long,
+  noEffect,
+  string,
+} from '../key-definition.ts';
+import { NO_TIERED_STORAGE } from './statuses.ts';
 
 const POSITIVE = { check: atLeast(1), ...NO_TIERED_STORAGE };
 const INNER = { internal: true, ...POSITIVE };
@@ -12,7 +21,12 @@ export const REMOTE_STORAGE_KEYS: readonly KeyDefinition[] = [
     false,
     'MEDIUM',
     'Whether old segments may go to tiered storage.',
-    REFUSED_TIERED_STORAGE,
+    {
+      status: noEffect(
+        'this version has no tiered storage. Topics with remote.storage.enable=true are not served, and their logs ' +
+          'are left unchanged. Keep this value: Apache Kafka needs it to serve them',
+      ),
+    },
   ),
   string('remote.log.storage.manager.class.name', null, 'MEDIUM', 'The class that stores segments.', {
     check: nonEmpty,

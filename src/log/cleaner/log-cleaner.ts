@@ -1,4 +1,5 @@
 import type { Logger } from '../../base/logger.ts';
+import { allowsCompaction } from '../../config/log-config.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import type { UnifiedLog } from '../unified-log.ts';
@@ -104,7 +105,7 @@ export class LogCleaner {
     let highestRatio = -1;
     let seen = 0;
     for (const log of [...this.logs.all]) {
-      if (!log.config.cleanupPolicy.has('compact') || !this.isCandidate(log)) continue;
+      if (!allowsCompaction(log.config) || !this.isCandidate(log)) continue;
       if (++seen % LOGS_PER_TURN === 0) await new Promise<void>(resolve => timers.soon(resolve));
       if (!this.isWanted(log)) continue;
       const range = this.rangeOf(log);
@@ -141,7 +142,7 @@ export class LogCleaner {
 
   private start(log: UnifiedLog): void {
     // Check the range again, since the log may have changed while others were checked.
-    const range = this.isWanted(log) ? this.rangeOf(log) : undefined;
+    const range = this.isWanted(log) && allowsCompaction(log.config) ? this.rangeOf(log) : undefined;
     if (range === undefined || range.cleanableBytes === 0) return;
     let isNoted: Promise<void> | undefined;
     if (log.cleanerCheckpoint === undefined) {

@@ -6,6 +6,7 @@ import type { UnifiedLog } from '../unified-log.ts';
 import type { LastOfProducer } from './batch-filter.ts';
 import { type CleanableRange, groupSegments } from './cleanable-log.ts';
 import { type CleanedTransactionsState, NO_TRANSACTIONS, withAborted } from './cleaned-transactions.ts';
+import { allowsCompaction, type LogConfig } from '../../config/log-config.ts';
 import type { CleanerConfig } from './cleaner-config.ts';
 import type {
   CleanerStep,
@@ -92,6 +93,8 @@ export class LogCleaning {
   private readonly log: UnifiedLog;
   private readonly range: CleanableRange;
   private readonly life: number;
+  /** The configuration of the log when {@link range} was chosen. */
+  private readonly startConfig: LogConfig;
   private readonly bufferBytes: number;
   private bytesBefore = 0;
   private bytesAfter = 0;
@@ -105,6 +108,7 @@ export class LogCleaning {
     this.log = log;
     this.range = range;
     this.life = log.life;
+    this.startConfig = log.config;
     this.bufferBytes = Math.max(BUFFER_BYTES_MIN, Math.min(share, BUFFER_BYTES_MAX));
   }
 
@@ -133,6 +137,12 @@ export class LogCleaning {
     const { log } = this;
     if (log.isOffline || log.life !== this.life || !this.tools.isWanted(log))
       throw new CleaningAbortedError('the log was changed or closed while it was compacted');
+    const { config } = log;
+    const keepsMore =
+      config.minCompactionLagMs > this.startConfig.minCompactionLagMs ||
+      config.deleteRetentionMs > this.startConfig.deleteRetentionMs;
+    if (keepsMore || !allowsCompaction(config))
+      throw new CleaningAbortedError('the configuration of the log was changed to keep more records');
   }
 
   /** Runs one step in a worker, then waits if the rate limit requires it. */

@@ -50,6 +50,7 @@ export class OffsetCheckpointFile {
   private readonly file: ReplacedFile;
   private written: string | undefined;
   private keys = new Set<string>();
+  private readonly kept = new Map<string, PartitionOffset>();
 
   constructor(disk: Disk, path: string) {
     this.disk = disk;
@@ -80,6 +81,11 @@ export class OffsetCheckpointFile {
     return offsets;
   }
 
+  /** Adds this entry to every later write. For a partition whose log is not loaded. */
+  keep(entry: PartitionOffset): void {
+    this.kept.set(topicPartitionKey(entry.topicPartition), entry);
+  }
+
   /** Whether the file had any entry when it was last read or written. */
   get isWritten(): boolean {
     return this.keys.size > 0;
@@ -96,7 +102,7 @@ export class OffsetCheckpointFile {
    */
   write(offsetsNow: () => Iterable<PartitionOffset>, onWritten: () => void = () => {}): Promise<void> {
     return this.file.replace(() => {
-      const { content, text, keys } = formatOffsets(offsetsNow());
+      const { content, text, keys } = formatOffsets([...offsetsNow(), ...this.kept.values()]);
       if (text === this.written) {
         onWritten();
         return undefined;

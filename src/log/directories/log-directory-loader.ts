@@ -1,5 +1,6 @@
 import { min64 } from '../../base/int64.ts';
 import type { LogConfig } from '../../config/log-config.ts';
+import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { OldMessageFormatError } from '../segment/batch-scanner.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogEnvironment } from '../log-environment.ts';
@@ -16,7 +17,7 @@ const FLUSHES_AT_ONCE = 8;
 /** Receives what {@link loadLogDirectory} finds in a log directory. */
 export interface LoadedLogs {
   onLog(log: UnifiedLog): void;
-  /** Called for a partition that cannot be served, because its records have an unsupported format. */
+  /** Called for a partition that cannot be served, because it needs tiered storage or has an unsupported format. */
   onRefused(topicPartition: TopicPartition, error: Error): void;
   /** Called for the directory of a deleted partition, which still has to be removed. */
   onDeleted(path: string): void;
@@ -32,10 +33,8 @@ export async function loadLogDirectory(
   const { disk, logger, runtime } = environment;
   const startedMs = runtime.clock.monotonicMs();
   await directory.removeCleanShutdownMarker();
-  const recoveryPoints = directory.readRecoveryPoints();
-  const logStartOffsets = directory.readLogStartOffsets();
-  const highWatermarks = directory.readHighWatermarks();
-  const cleanerOffsets = directory.readCleanerOffsets();
+  const offsets = directory.readOffsets();
+  const { recoveryPoints, logStartOffsets, highWatermarks, cleanerOffsets } = offsets;
   const unsynced: UnifiedLog[] = [];
   let loaded = 0;
   for (const entry of disk.readDirectorySync(directory.path)) {
@@ -67,8 +66,11 @@ export async function loadLogDirectory(
       logStartOffset: logStartOffsets.get(key) ?? 0,
       isCompacted: cleanerOffsets.has(key),
     };
-    const content = await loadUnlessOld(environment, options, found);
-    if (content === undefined) continue;
+    const content = await loadIfSupported(environment, options, found);
+    if (content === undefined) {
+      directory.preserve(topicPartition, offsets);
+      continue;
+    }
     const log = new UnifiedLog(environment, directory.state, content);
     log.checkpointedRecoveryPoint = options.recoveryPoint;
     log.updateHighWatermark(highWatermarks.get(key) ?? 0);
@@ -91,13 +93,22 @@ export async function loadLogDirectory(
 }
 
 /**
- * Loads a log. Returns `undefined` if it has messages of format v0 or v1, so that the other logs can still be served.
+ * Loads a log. Returns `undefined` if it needs tiered storage or has messages of format v0 or v1, so that the other
+ * logs can still be served.
  */
-async function loadUnlessOld(
+async function loadIfSupported(
   environment: LogEnvironment,
   options: LoadOptions,
   found: LoadedLogs,
 ): Promise<LoadedLog | undefined> {
+  if (options.config.remoteStorageEnable) {
+    // Loading would cut the leader epochs to the local segments and raise the log start offset. Apache Kafka would then
+    // delete the remote segments.
+    const reason =
+      'its topic had remote.storage.enable=true when this broker started; the next start looks again';
+    found.onRefused(options.topicPartition, new KafkaError(Errors.KAFKA_STORAGE_ERROR, reason));
+    return undefined;
+  }
   try {
     return await loadLogInTurns(environment, options);
   } catch (error) {

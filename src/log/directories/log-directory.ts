@@ -14,8 +14,17 @@ import {
   RECOVERY_POINT_CHECKPOINT,
 } from '../log-file-names.ts';
 import { ReplacedFile } from './replaced-file.ts';
-import type { TopicPartition } from '../topic-partition.ts';
+import { type TopicPartition, topicPartitionKey } from '../topic-partition.ts';
 import type { UnifiedLog } from '../unified-log.ts';
+
+/** The entries of the four checkpoints of a log directory, by {@link topicPartitionKey}. */
+export interface CheckpointedOffsets {
+  readonly recoveryPoints: ReadonlyMap<string, Offset>;
+  readonly logStartOffsets: ReadonlyMap<string, Offset>;
+  readonly highWatermarks: ReadonlyMap<string, Offset>;
+  /** The offset up to which each log was compacted. */
+  readonly cleanerOffsets: ReadonlyMap<string, Offset>;
+}
 
 /** One of `log.dirs`: its lock, its checkpoints and its clean-shutdown marker. */
 export class LogDirectory {
@@ -37,6 +46,7 @@ export class LogDirectory {
   private readonly highWatermarks: OffsetCheckpointFile;
   private readonly cleanerOffsets: OffsetCheckpointFile;
   private lock: DiskLock | undefined;
+  private hasUnrecoveredLog = false;
 
   constructor(
     disk: Disk,
@@ -100,21 +110,25 @@ export class LogDirectory {
     }
   }
 
-  readRecoveryPoints(): Map<string, Offset> {
-    return this.readCheckpoint(this.recoveryPoints);
+  readOffsets(): CheckpointedOffsets {
+    return {
+      recoveryPoints: this.readCheckpoint(this.recoveryPoints),
+      logStartOffsets: this.readCheckpoint(this.logStartOffsets),
+      highWatermarks: this.readCheckpoint(this.highWatermarks),
+      cleanerOffsets: this.readCheckpoint(this.cleanerOffsets),
+    };
   }
 
-  readLogStartOffsets(): Map<string, Offset> {
-    return this.readCheckpoint(this.logStartOffsets);
-  }
-
-  readHighWatermarks(): Map<string, Offset> {
-    return this.readCheckpoint(this.highWatermarks);
-  }
-
-  /** The offset up to which each log was compacted. */
-  readCleanerOffsets(): Map<string, Offset> {
-    return this.readCheckpoint(this.cleanerOffsets);
+  /**
+   * Preserves the state of a partition whose log is not loaded, for a later process that can load it: its entries in
+   * `offsets` stay in the checkpoints, and a recovery that it needs stays due.
+   */
+  preserve(topicPartition: TopicPartition, offsets: CheckpointedOffsets): void {
+    if (!this.hadCleanShutdown) this.hasUnrecoveredLog = true;
+    for (const kind of Object.keys(offsets) as (keyof CheckpointedOffsets)[]) {
+      const offset = offsets[kind].get(topicPartitionKey(topicPartition));
+      if (offset !== undefined) this[kind].keep({ topicPartition, offset });
+    }
   }
 
   // The methods below take `logsNow`, which returns the logs when the checkpoint is written, possibly later than the
@@ -178,7 +192,9 @@ export class LogDirectory {
     );
   }
 
+  /** Writes nothing if a log still needs recovery: see {@link preserve}. */
   writeCleanShutdownMarker(brokerEpoch: BrokerEpoch): Promise<void> {
+    if (this.hasUnrecoveredLog) return Promise.resolve();
     const content = Buffer.from(`{"version":0,"brokerEpoch":${brokerEpoch}}`);
     const marker = new ReplacedFile(this.disk, `${this.path}/${CLEAN_SHUTDOWN_FILE}`);
     return marker.replace(() => ({ content, onReplaced() {} }));

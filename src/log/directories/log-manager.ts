@@ -105,8 +105,10 @@ export class LogManager {
   private readonly disk: DirectoryLanes;
   private readonly directories: LogDirectories;
   private readonly registry = new LogRegistry();
-  /** Partitions whose log has an unsupported message format, with the error. No new log may be created for them. */
+  /** Partitions whose log was not loaded, with the error. No new log may be created for them. */
   private readonly refused = new Map<string, Error>();
+  /** Logs that {@link updateAllConfigs} has not reached yet. */
+  private readonly outdated = new Set<UnifiedLog>();
   private readonly scheduler: Scheduler;
   private readonly cleaner: LogCleaner | undefined;
   private started = false;
@@ -170,7 +172,7 @@ export class LogManager {
         return registry.current;
       },
       mayBeCleaned: (log: UnifiedLog) =>
-        registry.get(log.topicPartition) === log && registry.get(log.topicPartition, true) === undefined,
+        this.mayLoseRecords(log) && registry.get(log.topicPartition, true) === undefined,
       writeCheckpoint: (logDir: string) => this.checkpointOf('writeCleanerOffsets', logDir),
     };
     return new LogCleaner(this.environment, logs, config);
@@ -190,7 +192,7 @@ export class LogManager {
     this.directories.lock(this.options.unreadable);
   }
 
-  /** Loads all logs, recovers them if necessary, and starts the periodic tasks. */
+  /** Loads all logs, recovers them if necessary, and starts the periodic tasks that delete no records. */
   async startup(): Promise<void> {
     this.lockDirectories();
     for (const directory of this.directories.online) {
@@ -216,9 +218,11 @@ export class LogManager {
   }
 
   /**
-   * Starts compaction. Call it when all logs have the configuration of their topics, since compaction cannot be undone.
+   * Starts retention and compaction. Neither can be undone, so call it only when the broker has registered and has
+   * applied the metadata up to its registration.
    */
-  startCleaner(): void {
+  startCleanup(): void {
+    this.scheduler.every(this.options.retentionCheckMs ?? 300_000, () => void this.cleanupLogs());
     this.cleaner?.startup();
   }
 
@@ -380,6 +384,7 @@ export class LogManager {
   /** Gives every log the current configuration of its topic, in several turns of the event loop if there are many. */
   updateAllConfigs(): void {
     const logs = [...this.registry.all()];
+    for (const log of logs) this.outdated.add(log);
     const next = (): void => {
       // Cache the configurations for one turn only, since they may change before the next one.
       const configs = new Map<string, LogConfig>();
@@ -388,10 +393,18 @@ export class LogManager {
         const config = configs.get(topic) ?? this.configOf(topic);
         configs.set(topic, config);
         log.updateConfig(config);
+        this.outdated.delete(log);
       }
       if (logs.length > 0 && !this.stopped) this.runtime.timers.soon(next);
     };
     next();
+  }
+
+  /** Whether retention and compaction may work on the log. Brings its configuration up to date first. */
+  private mayLoseRecords(log: UnifiedLog): boolean {
+    if (this.getLog(log.topicPartition) !== log) return false;
+    if (this.outdated.delete(log)) log.updateConfig(this.configOf(log.topicPartition.topic));
+    return !log.config.remoteStorageEnable;
   }
 
   updateTopicConfig(topic: string, config: LogConfig): void {
@@ -448,7 +461,6 @@ export class LogManager {
     scheduler.every(options.highWatermarkCheckpointMs ?? 5_000, () => {
       void directories.checkpoint('writeHighWatermarks');
     });
-    scheduler.every(options.retentionCheckMs ?? 300_000, () => void this.cleanupLogs());
     scheduler.every(options.producerIdExpirationCheckMs ?? 600_000, () => {
       const nowMs = this.runtime.clock.wallMs();
       for (const log of this.registry.current) log.producerState.removeExpiredProducers(nowMs);
@@ -488,7 +500,7 @@ export class LogManager {
     for (const log of [...this.registry.current]) {
       if (this.stopped) break;
       if (++seen % LOGS_PER_TURN === 0) await new Promise<void>(resolve => this.runtime.timers.soon(resolve));
-      if (log.isOffline || this.getLog(log.topicPartition) !== log) continue;
+      if (log.isOffline || !this.mayLoseRecords(log)) continue;
       // Skip a log that is being compacted: deleting segments now would waste that work. The next check deletes them.
       if (this.cleaner?.isCleaning(log) === true) continue;
       try {

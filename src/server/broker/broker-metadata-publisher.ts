@@ -1,5 +1,6 @@
 import type { Logger } from '../../base/logger.ts';
 import type { DynamicBrokerConfig } from '../../config/dynamic-broker-config.ts';
+import { isTieredTopic, unreadableTopicKeys } from '../../config/topic-config.ts';
 import type { GroupCoordinator } from '../../coordinator/group-coordinator.ts';
 import type { GrownTopic } from '../../coordinator/group/topic-arrivals.ts';
 import type { ShareCoordinator } from '../../coordinator/share-coordinator.ts';
@@ -48,11 +49,13 @@ export class BrokerMetadataPublisher implements MetadataPublisher {
     this.isFirst = false;
     if (isFirst) this.updateAllConfigs(image);
     else this.updateConfigs(delta, image);
+    const switched = this.checkTopicConfigs(delta, image);
     if (delta.topics !== undefined) {
       this.updateReplicas(delta.topics, image);
       this.updateCoordinators(delta.topics, image);
       if (!isFirst) this.tellOfGrownTopics(delta.topics, image);
     }
+    if (switched.length > 0 && !isFirst) this.targets.replicaManager.applyTopics(switched, []);
     if (delta.cluster !== undefined) this.targets.replicaManager.onBrokersChanged();
   }
 
@@ -86,6 +89,38 @@ export class BrokerMetadataPublisher implements MetadataPublisher {
       const config = this.dynamicConfig.logConfig(image.configs.topic(name));
       if (isTopic) this.targets.logManager.updateTopicConfig(name, config);
     }
+  }
+
+  /**
+   * Warns of changed topic configurations that this broker cannot apply. Returns the topics whose tiered storage was
+   * switched on or off: their replicas have to be closed or opened.
+   */
+  private checkTopicConfigs(delta: MetadataDelta, image: MetadataImage): TopicImage[] {
+    const switched: TopicImage[] = [];
+    for (const { resource } of delta.configs?.changes.values() ?? []) {
+      const topic =
+        resource.type === ConfigResourceType.TOPIC ? image.topics.topic(resource.name) : undefined;
+      if (topic === undefined) continue;
+      const own = image.configs.topic(topic.name);
+      for (const [key, reason] of unreadableTopicKeys(this.dynamicConfig.current, own)) {
+        // An inherited value gets one warning for all topics.
+        if (!own.has(key)) continue;
+        this.logger.warn(
+          'a configuration value cannot be read: the topic is neither expired nor compacted until the value is set ' +
+            "again with 'odradek config set topic'",
+          { topic: topic.name, key, reason },
+        );
+      }
+      if (isTieredTopic(own) === isTieredTopic(delta.image.configs.topic(topic.name))) continue;
+      switched.push(topic);
+      if (!isTieredTopic(own)) continue;
+      this.logger.warn(
+        'a topic has remote.storage.enable=true, and this version has no tiered storage: this broker does not lead or ' +
+          'follow it, and leaves its logs unchanged. Keep the value, and serve the topic with Apache Kafka',
+        { topic: topic.name },
+      );
+    }
+    return switched;
   }
 
   /** Updates the broker's configuration, which includes the defaults for all topics. */

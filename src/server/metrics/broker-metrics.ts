@@ -2,6 +2,7 @@ import type { TlsSettings } from '../../runtime/runtime.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import type { SocketServer } from '../network/socket-server.ts';
 import { CatchUpWatch } from './catch-up-watch.ts';
+import { configMetrics } from './config-metrics.ts';
 import { diskMetrics } from './disk-metrics.ts';
 import { GroupLag } from './group-lag.ts';
 import { groupMetrics } from './group-metrics.ts';
@@ -36,6 +37,7 @@ export class BrokerMetrics {
     registry.add(shareGroupMetrics(shareCoordinator, this.groupLag, broker.metadata));
     registry.add(transactionMetrics(runtime.clock, transactionCoordinator));
     registry.add(quotaMetrics(quotas));
+    registry.add(configMetrics(broker));
     registry.add(diskMetrics(runtime, logManager));
     registry.add(page => broker.clientTelemetry.write(page));
   }

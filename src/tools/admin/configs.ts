@@ -65,7 +65,11 @@ export async function describeConfigs(
   client: ClusterClient,
   type: ConfigType,
   names: readonly string[],
-  { from, synonyms = false }: { from?: HostAndPort | undefined; synonyms?: boolean } = {},
+  {
+    from,
+    synonyms = false,
+    documentation = false,
+  }: { from?: HostAndPort | undefined; synonyms?: boolean; documentation?: boolean } = {},
 ): Promise<Map<string, readonly ConfigEntry[]>> {
   if (names.length === 0) return new Map();
   const { results } = await client.askAt(
@@ -79,7 +83,7 @@ export async function describeConfigs(
         configurationKeys: null,
       })),
       includeSynonyms: synonyms,
-      includeDocumentation: false,
+      includeDocumentation: documentation,
     },
     () => undefined,
   );

@@ -1,3 +1,4 @@
+import { NOT_APPLIED_NOTE } from '../../config/stored-value.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import type { ClusterClient } from '../admin/cluster-client.ts';
 import { type ConfigEntry, ConfigType, describeConfigs } from '../admin/configs.ts';
@@ -17,7 +18,10 @@ const SOURCES: ReadonlyMap<number, string> = new Map([
 
 /** Why a key has its value: in a topic, or on each broker. */
 export async function whyConfig(client: ClusterClient, key: string, topic?: string): Promise<Explanation> {
-  const entries = topic === undefined ? await ofBrokers(client, key) : await ofTopic(client, key, topic);
+  const owners = topic === undefined ? await ofBrokers(client) : await ofTopic(client, topic);
+  const entries = owners.map(
+    ([owner, configs]) => [owner, configs.find(({ name }) => name === key)] as const,
+  );
   const known = entries.filter(([, entry]) => entry !== undefined) as (readonly [string, ConfigEntry])[];
   if (known.length === 0) {
     const hint =
@@ -26,7 +30,9 @@ export async function whyConfig(client: ClusterClient, key: string, topic?: stri
         : "'odradek topic describe' shows what is set.";
     throw new ToolError(`${key}: there is no such key. ${hint}`);
   }
-  const answers = known.flatMap(([owner, entry]) => ladderOf(owner, entry));
+  // One value that is not applied can suspend the cleanup of a whole topic, so it concerns the other keys too.
+  const notes = owners.flatMap(([owner, configs]) => notesOf(owner, configs));
+  const answers = [...known.flatMap(([owner, entry]) => ladderOf(owner, entry)), ...notes];
   const isDifferent = new Set(known.map(([, { value }]) => value)).size > 1;
   const names = new Set(
     known.flatMap(([, { name, synonyms }]) => [name, ...synonyms.map(each => each.name)]),
@@ -40,24 +46,34 @@ export async function whyConfig(client: ClusterClient, key: string, topic?: stri
   };
 }
 
-async function ofTopic(
-  client: ClusterClient,
-  key: string,
-  topic: string,
-): Promise<[string, ConfigEntry | undefined][]> {
-  const configs = await describeConfigs(client, ConfigType.topic, [topic], { synonyms: true });
-  return [[`topic ${topic}`, configs.get(topic)?.find(({ name }) => name === key)]];
+/** A topic or a broker, in words, with all its keys. */
+type Owner = readonly [name: string, configs: readonly ConfigEntry[]];
+
+const DETAILS = { synonyms: true, documentation: true };
+
+async function ofTopic(client: ClusterClient, topic: string): Promise<Owner[]> {
+  const configs = await describeConfigs(client, ConfigType.topic, [topic], DETAILS);
+  return [[`topic ${topic}`, configs.get(topic) ?? []]];
 }
 
-async function ofBrokers(client: ClusterClient, key: string): Promise<[string, ConfigEntry | undefined][]> {
+async function ofBrokers(client: ClusterClient): Promise<Owner[]> {
   const brokers = [...(await client.brokers())].sort(([a], [b]) => a - b);
   return Promise.all(
-    brokers.map(async ([id, from]): Promise<[string, ConfigEntry | undefined]> => {
+    brokers.map(async ([id, from]): Promise<Owner> => {
       const name = String(id);
-      const configs = await describeConfigs(client, ConfigType.broker, [name], { from, synonyms: true });
-      return [`broker ${id}`, configs.get(name)?.find(each => each.name === key)];
+      const configs = await describeConfigs(client, ConfigType.broker, [name], { from, ...DETAILS });
+      return [`broker ${id}`, configs.get(name) ?? []];
     }),
   );
+}
+
+/** A sentence for each stored value that the broker does not use. */
+function notesOf(owner: string, configs: readonly ConfigEntry[]): string[] {
+  return configs.flatMap(({ name, documentation }) => {
+    if (documentation?.startsWith(NOT_APPLIED_NOTE) !== true) return [];
+    const [reason] = documentation.slice(NOT_APPLIED_NOTE.length).split('\n');
+    return [`The value of ${name} that is set for ${owner} is not applied: ${reason}`];
+  });
 }
 
 /** The value that counts, then those that it hides, the strongest first. */

@@ -267,7 +267,7 @@ describe('a wrong configuration', () => {
       'must be between -9223372036854775808 and 9223372036854775807 (LONG)',
     ],
     ['compression.type=brotli', 'must be one of uncompressed, zstd, lz4, snappy, gzip, producer'],
-    ['log.cleanup.policy=compact,compact', 'must be any of compact, delete'],
+    ['log.cleanup.policy=compact,archive', 'must be any of compact, delete'],
     ['log.cleaner.min.cleanable.ratio=2', 'must be 0 to 1'],
     ['compression.gzip.level=0', 'must be 1 to 9, or -1'],
     ['log.dirs=/a,/a', 'log.dirs: holds /a twice'],
@@ -329,10 +329,7 @@ describe('a wrong configuration', () => {
       'controller.quorum.auto.join.enable: can be true only for a controller',
     ],
     ['controller.quorum.bootstrap.servers=', 'must be given if controller.quorum.voters is not'],
-    [
-      'remote.log.storage.system.enable=true',
-      "'true' is refused: this version has no tiered storage; it must be false",
-    ],
+    ['queued.max.request.bytes=5', "'5' is refused: this version limits the requests of each connection"],
     [
       'authorizer.class.name=org.example.A',
       'must be org.apache.kafka.metadata.authorizer.StandardAuthorizer',
@@ -373,9 +370,9 @@ describe('a wrong configuration', () => {
   });
 
   test('is not found where the default of a refused key is repeated', () => {
-    expect(
-      problemsOf('remote.log.storage.system.enable=false\nsasl.mechanism.inter.broker.protocol=GSSAPI\n'),
-    ).toEqual([]);
+    expect(problemsOf('queued.max.request.bytes=-1\nsasl.mechanism.inter.broker.protocol=GSSAPI\n')).toEqual(
+      [],
+    );
     expect(
       problemsOf(
         'listeners=PLAINTEXT://0.0.0.0:9092,CONTROLLER://:9093\nadvertised.listeners=PLAINTEXT://a:9092\n',

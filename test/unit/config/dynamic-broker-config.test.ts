@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { DynamicBrokerConfig } from '../../../src/config/dynamic-broker-config.ts';
+import type { KafkaConfig } from '../../../src/config/kafka-config.ts';
 import { brokerConfig } from '../../support/broker-config.ts';
+import { MINIMAL_LINES, machineWith, readConfig } from './config-of-text.ts';
 
 const NONE: ReadonlyMap<string, string> = new Map();
 const set = (values: Record<string, string>): Map<string, string> => new Map(Object.entries(values));
@@ -95,12 +97,52 @@ describe('the configuration of a running broker', () => {
     expect(config.current.cordonedLogDirs).toEqual([]);
   });
 
-  test('stays as it was when what is set contradicts itself', () => {
+  test('leaves out only the value that contradicts the rest', () => {
     const config = new DynamicBrokerConfig(brokerConfig());
-    config.update(set({ 'log.retention.ms': '5000' }), NONE);
-    expect(() => config.update(set({ 'log.retention.ms': '0' }), NONE)).toThrow('log.retention.ms');
-    expect(() => config.update(set({ 'max.connections.per.ip': '0' }), NONE)).toThrow(RangeError);
-    expect(config.current.long('log.retention.ms')).toBe(5000);
+    config.update(set({ 'log.retention.ms': '5000', 'max.connections.per.ip': '0' }), NONE);
+    expect(config.logConfig(NONE)).toMatchObject({ retentionMs: 5000, unreadableKeys: [] });
+    expect(config.current.int('max.connections.per.ip')).toBe(2147483647);
+    expect([...config.current.unreadable.keys()]).toEqual(['max.connections.per.ip']);
+  });
+
+  test('keeps values that need each other beside a bad one, in any order', () => {
+    const pair = [
+      ['max.connections.per.ip', '0'],
+      ['max.connections.per.ip.overrides', '10.0.0.1:5'],
+    ] as const;
+    for (const values of [pair, pair.toReversed()]) {
+      const config = new DynamicBrokerConfig(brokerConfig());
+      config.update(new Map([...values, ['log.roll.ms', '0']]), NONE);
+      expect([...config.current.unreadable.keys()]).toEqual(['log.roll.ms']);
+      expect(config.logConfig(NONE).retentionMs).toBe(604_800_000);
+    }
+  });
+
+  test.each([
+    ['log.retention.ms', '0', 'retention.ms', '5'],
+    ['log.retention.bytes', '1G', 'retention.bytes', '5'],
+    ['log.cleanup.policy', 'archive', 'cleanup.policy', 'delete'],
+    ['log.cleaner.delete.retention.ms', '', 'delete.retention.ms', '5'],
+    ['log.cleaner.min.compaction.lag.ms', '1h', 'min.compaction.lag.ms', '5'],
+  ])('deletes nothing from the topics that inherit %s=%s', (key, value, topicKey, ownValue) => {
+    const config = new DynamicBrokerConfig(brokerConfig('log.retention.bytes=9\n'));
+    expect(config.logConfig(NONE).unreadableKeys).toEqual([]);
+    config.update(set({ [key]: value }), NONE);
+    expect(config.logConfig(NONE)).toMatchObject({
+      retentionMs: -1,
+      retentionBytes: -1,
+      unreadableKeys: [topicKey],
+    });
+    expect(config.logConfig(set({ [topicKey]: ownValue })).unreadableKeys).toEqual([]);
+    // A stronger value hides the bad one.
+    config.update(set({ [key]: value }), set({ [key]: ownValue }));
+    expect(config.logConfig(NONE).unreadableKeys).toEqual([]);
+  });
+
+  test('reads what Apache Kafka accepts for brokers', () => {
+    const config = new DynamicBrokerConfig(brokerConfig());
+    config.update(set({ 'log.retention.ms': '-2', 'log.segment.bytes': '1000' }), NONE);
+    expect(config.logConfig(NONE)).toMatchObject({ retentionMs: -1, segmentBytes: 1000, unreadableKeys: [] });
   });
 
   test('keeps a key for a part that there is not, and does not show a secret', () => {
@@ -113,4 +155,48 @@ describe('the configuration of a running broker', () => {
       { name: rate, from: null, to: '5' },
     ]);
   });
+});
+
+describe('a reference in a dynamic value', () => {
+  const JAAS = 'listener.name.plaintext.plain.sasl.jaas.config';
+  const LOGIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_a="hunter2";';
+  const machine = machineWith({ '/secrets/a': `jaas=${LOGIN}`, '/etc/b': `jaas=${LOGIN}` }, { JAAS: LOGIN });
+  const reference = (inner: string): string => `\${${inner}}`;
+
+  function resolved(lines: string, key: string, inner: string): KafkaConfig {
+    const config = new DynamicBrokerConfig(readConfig(MINIMAL_LINES + lines, machine).config!);
+    // Providers that are set in the same way count for nothing.
+    config.update(set({ 'config.providers': 'file,env' }), set({ [key]: reference(inner) }));
+    return config.current;
+  }
+
+  test.each([
+    ['config.providers=file', 'file:/secrets/a:jaas'],
+    ['config.providers=env', 'env:JAAS'],
+    ['config.providers=f\nconfig.providers.f.class=x.FileConfigProvider', 'f:/etc/b:jaas'],
+  ])('is resolved with %j', (lines, inner) => {
+    expect(resolved(lines, JAAS, inner).text(JAAS)).toBe(LOGIN);
+  });
+
+  test.each([
+    ['', 'file:/secrets/a:jaas', 'does not name file'],
+    ['config.providers=file', 'env:JAAS', 'does not name env'],
+    [
+      'config.providers=file\nconfig.providers.file.param.allowed.paths=/secrets',
+      'file:/secrets/../etc/b:jaas',
+      'leaves /etc/b out',
+    ],
+  ])('is not resolved with %j: %s', (lines, inner, reason) => {
+    const config = resolved(lines, JAAS, inner);
+    expect(config.text(JAAS)).toBeNull();
+    expect(config.unreadable.get(JAAS)).toContain(reason);
+  });
+
+  test.each(['max.connections', 'max.connections.per.ip.overrides'])(
+    'does not disclose a file through %s',
+    key => {
+      const reason = resolved('config.providers=file', key, 'file:/secrets/a:jaas').unreadable.get(key);
+      expect(reason).toBe('the reference leads to a value that this key cannot have');
+    },
+  );
 });

@@ -9,7 +9,7 @@ test('a directory that Apache Kafka has under another name, as it reads UTF-8 as
   expect(config?.metadataLogDir).toBe('/data/BÃ¼cher');
   expect(warningLines).toEqual([
     "f.properties:6: log.dirs: the data is in '/data/BÃ¼cher', which is how Apache Kafka reads '/data/Bücher'; that " +
-      'directory is used. Rename it to be rid of this warning',
+      'directory is used. To be rid of this warning, stop the node and rename the directory',
   ]);
 });
 

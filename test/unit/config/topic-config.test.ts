@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { allowsCompaction } from '../../../src/config/log-config.ts';
 import type { KafkaConfig } from '../../../src/config/kafka-config.ts';
 import {
   defaultLogConfig,
@@ -53,11 +54,42 @@ describe('the configuration of a log', () => {
   });
 });
 
+describe('a value that is stored for a topic', () => {
+  test.each([
+    ['cleanup.policy', 'compact,compact', { cleanupPolicy: new Set(['compact']) }],
+    ['cleanup.policy', ' delete , compact,delete', { cleanupPolicy: new Set(['compact', 'delete']) }],
+    ['segment.bytes', '14', { segmentBytes: 14 }],
+    ['segment.index.bytes', '0', { maxIndexSize: 0 }],
+    ['flush.messages', '0', { flushMessages: 1 }],
+    ['min.cleanable.dirty.ratio', '0.25d', { minCleanableDirtyRatio: 0.25 }],
+    ['leader.replication.throttled.replicas', ',0:1', { leaderReplicationThrottledReplicas: ['0:1'] }],
+    ['leader.replication.throttled.replicas', '*,0:1', { leaderReplicationThrottledReplicas: ['*'] }],
+    ['message.format.version', '2.8-IV1', { retentionMs: 604_800_000 }],
+  ])('is read as Apache Kafka reads it: %s=%s', (name, value, expected) => {
+    expect(logConfigOf(brokerConfig(), new Map([[name, value]]))).toMatchObject({
+      ...expected,
+      unreadableKeys: [],
+    });
+  });
+
+  test.each([
+    ['retention.ms', '1d'],
+    ['cleanup.policy', 'archive'],
+    ['segment.ms', ''],
+  ])('keeps all records if it cannot be read: %s=%s', (name, value) => {
+    const broker = brokerConfig('log.retention.bytes=9\nlog.cleanup.policy=compact,delete\n');
+    const config = logConfigOf(broker, new Map([[name, value]]));
+    expect(config).toMatchObject({ retentionMs: -1, retentionBytes: -1, unreadableKeys: [name] });
+    expect(allowsCompaction(config)).toBe(false);
+  });
+});
+
 describe('checking what a client sets on a topic', () => {
   test.each([
     ['retention.ms', '1000'],
     ['retention.ms', '-1'],
     ['cleanup.policy', 'compact'],
+    ['cleanup.policy', 'compact,compact'],
     ['cleanup.policy', ''],
     ['remote.storage.enable', 'false'],
     ['leader.replication.throttled.replicas', '*'],

@@ -43,6 +43,7 @@ export const LOG_CONFIG: LogConfig = {
   leaderReplicationThrottledReplicas: [],
   followerReplicationThrottledReplicas: [],
   durability: 'page-cache',
+  unreadableKeys: [],
 };
 
 export const TP = { topic: 'orders', partition: 0 };

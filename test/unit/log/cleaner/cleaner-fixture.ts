@@ -42,7 +42,7 @@ export async function openCompacted(
     { cleanerConfig: () => cleanerConfig, ...options },
     logger,
   );
-  opened.manager.startCleaner();
+  opened.manager.startCleanup();
   return opened;
 }
 

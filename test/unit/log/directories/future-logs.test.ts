@@ -90,7 +90,7 @@ describe('a log that moves to another log directory', () => {
         appendKeyed({ runtime, manager, log: to }, [[`k${i % 3}`, 'v'.repeat(100)]]);
     };
     fill(log);
-    manager.startCleaner();
+    manager.startCleanup();
     await runtime.pass(2_000);
     const compacted = await readKeyed(log);
     expect(compacted.length).toBeLessThan(40);

@@ -345,6 +345,7 @@ describe('LogManager', () => {
   it('does its periodic work: checkpoints, retention, expired producers', async () => {
     const runtime = new ManualRuntime();
     const manager = await openManager(runtime, { ...LOG_CONFIG, retentionMs: 1000, segmentBytes: 200 });
+    manager.startCleanup();
     const log = manager.getOrCreateLog(TP, ID);
     for (let i = 0; i < 4; i++) {
       log.appendAsLeader(
