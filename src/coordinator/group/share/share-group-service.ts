@@ -1,4 +1,4 @@
-import { type Int64, type Offset, sub64 } from '../../../base/int64.ts';
+import { type Int64, min64, type Offset, sub64 } from '../../../base/int64.ts';
 import type { Logger } from '../../../base/logger.ts';
 import { type Uuid, ZERO_UUID } from '../../../base/uuid.ts';
 import type { MetadataImage } from '../../../metadata/metadata-image.ts';
@@ -123,8 +123,9 @@ export class ShareGroupService {
   async alterOffsets(request: AlterShareGroupOffsetsRequest): Promise<readonly AlteredTopic[]> {
     const { groupId } = request;
     if (groupId === '') throw new KafkaError(Errors.INVALID_GROUP_ID);
+    const bounded = await this.withinLogs(request);
     const { topics, initialization } = await this.options.write(groupId, shard =>
-      shard.shareOffsets.alter(request),
+      shard.shareOffsets.alter(bounded),
     );
     if (initialization.topics.length === 0) return topics;
     const answer = await this.options.persister.initialize(initialization);
@@ -137,6 +138,27 @@ export class ShareGroupService {
         ...refusals.get(`${topic.topicId}:${partition.partitionIndex}`),
       })),
     }));
+  }
+
+  /**
+   * Lowers start offsets that lie beyond the end of their partition to that end, so that the group gets every record
+   * that is written after the reset. An offset stays as it is if the leader does not answer.
+   */
+  private async withinLogs(request: AlterShareGroupOffsetsRequest): Promise<AlterShareGroupOffsetsRequest> {
+    const ends = await this.options.endOffsets(
+      request.topics.flatMap(({ topicName, partitions }) =>
+        partitions.map(({ partitionIndex }) => ({ topic: topicName, partition: partitionIndex })),
+      ),
+    );
+    let at = 0;
+    const topics = request.topics.map(topic => ({
+      ...topic,
+      partitions: topic.partitions.map(each => {
+        const { errorCode, offset } = ends[at++]!;
+        return errorCode === Errors.NONE ? { ...each, startOffset: min64(each.startOffset, offset) } : each;
+      }),
+    }));
+    return { ...request, topics };
   }
 
   /** Rejects with `INVALID_GROUP_ID`, `GROUP_ID_NOT_FOUND`, `NON_EMPTY_GROUP`. */

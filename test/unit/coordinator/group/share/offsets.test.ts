@@ -23,6 +23,15 @@ test('the offsets of a group without members can be set, also before it exists',
   expect(await members.offsets()).toEqual({ 't-0': '4 6', 't-1': '0 10' });
 });
 
+test('an offset beyond the end of a partition is stored as that end, so that later records are not skipped', async () => {
+  const members = await ShareMembers.started();
+  members.consumers.topic('t', 1);
+  members.h.endOffset = 10;
+  expect(await members.alter({ 0: 1_000 })).toEqual(['NONE']);
+  members.h.endOffset = 15;
+  expect(await members.offsets()).toEqual({ 't-0': '10 5' });
+});
+
 test('an offset that the share coordinator refuses is not set', async () => {
   const members = await ShareMembers.started();
   members.consumers.topic('t', 1);
