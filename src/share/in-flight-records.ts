@@ -517,17 +517,20 @@ export class InFlightRecords {
     return changes.batches;
   }
 
-  /** Records were written to the dead-letter topic, or cannot be. Returns their new state, which has taken effect. */
-  archiveDeadLetters(first: number, last: number): StateBatch[] {
+  /** Archives records that need no dead letter any more. Returns their new state, which has taken effect. */
+  archiveDeadLetters(ranges: readonly { readonly first: number; readonly last: number }[]): StateBatch[] {
     const changes = new Changes();
-    if (last < this.start) return [];
-    for (let index = this.indexOf(Math.max(first, this.start)); index < this.runs.length; index++) {
-      const run = this.runs[index]!;
-      if (run.first > last) break;
-      if (run.state !== RecordState.ARCHIVING) continue;
-      this.completeCount += run.last - run.first + 1;
-      changes.add(run, RecordState.ARCHIVED, undefined);
-      this.setState(run, RecordState.ARCHIVED);
+    for (const { first, last } of ranges) {
+      if (last < this.start) continue;
+      for (let index = this.indexOf(Math.max(first, this.start)); index < this.runs.length; index++) {
+        if (this.runs[index]!.first > last) break;
+        if (this.runs[index]!.state !== RecordState.ARCHIVING || this.runs[index]!.last < first) continue;
+        index = this.isolate(index, first, last);
+        const run = this.runs[index]!;
+        this.completeCount += run.last - run.first + 1;
+        changes.add(run, RecordState.ARCHIVED, undefined);
+        this.setState(run, RecordState.ARCHIVED);
+      }
     }
     this.advanceStart();
     return changes.batches;

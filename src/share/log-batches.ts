@@ -3,7 +3,7 @@ import type { HashSecret } from '../log/cleaner/key-hash.ts';
 import type { AbortedTransaction, FetchDataInfo, FetchIsolation } from '../log/read/fetch-data-info.ts';
 import { batchesOf, type RecordBatch } from '../record/record-batch.ts';
 import type { Executor } from '../runtime/runtime.ts';
-import type { AcquiredRange, FetchedBatch } from './in-flight-records.ts';
+import type { FetchedBatch } from './in-flight-records.ts';
 import { readKeys } from './record-keys.ts';
 import type { ShareLog } from './share-log.ts';
 
@@ -115,32 +115,4 @@ class AbortedBatches {
     if (batch.isControlBatch) this.producers.delete(batch.producerId);
     return this.producers.has(batch.producerId);
   }
-}
-
-/** The bytes of the batches that hold some of the acquired records. Neighbours stay together. */
-export function bytesOfAcquired(
-  { batches, fetched }: LogBatches,
-  acquired: readonly AcquiredRange[],
-): Buffer[] {
-  const chunks: Buffer[] = [];
-  let at = 0;
-  let open: { readonly buffer: Buffer; readonly start: number; end: number } | undefined;
-  const close = (): void => {
-    if (open !== undefined) chunks.push(open.buffer.subarray(open.start, open.end));
-    open = undefined;
-  };
-  for (let index = 0; index < batches.length; index++) {
-    const batch = batches[index]!;
-    const { first, last } = fetched[index]!;
-    while (at < acquired.length && acquired[at]!.last < first) at++;
-    const isWanted = at < acquired.length && acquired[at]!.first <= last;
-    if (!isWanted) close();
-    else if (open?.buffer === batch.buffer && open.end === batch.position) open.end = batch.end;
-    else {
-      close();
-      open = { buffer: batch.buffer, start: batch.position, end: batch.end };
-    }
-  }
-  close();
-  return chunks;
 }

@@ -69,7 +69,8 @@ export function readKeysOfBatch({ batch, from, secret }: ReadKeysInput): FlatKey
   return flatKeys(new RecordBatch(bytes), from, secret);
 }
 
-function plainBytes(batch: RecordBatch): number {
+/** The size of a batch after decompression, as its headers declare it. */
+export function plainBytes(batch: RecordBatch): number {
   const codec = batch.compressionType;
   if (!batch.isCompressed || !isCompressionType(codec)) return batch.sizeInBytes;
   return outputBound(codec, batch.buffer.subarray(batch.position + RECORD_BATCH_OVERHEAD, batch.end));

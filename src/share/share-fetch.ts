@@ -1,7 +1,7 @@
 import type { Uuid } from '../base/uuid.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { Timer, Timers } from '../runtime/runtime.ts';
-import type { SharePartition, ShareRead, ShareRecords } from './share-partition.ts';
+import { type SharePartition, type ShareRead, type ShareRecords, STATE_REPLACED } from './share-partition.ts';
 
 /** What a ShareFetch request asks for as a whole. */
 export interface ShareFetchParams {
@@ -16,11 +16,12 @@ export interface ShareFetchParams {
   readonly batchSize: number;
 }
 
-/** A partition of a ShareFetch request: the share partition, or the reason why there is none. */
+/** A partition of a ShareFetch request. */
 export interface ShareFetchTarget {
   readonly topicId: Uuid;
   readonly partition: number;
-  readonly source: SharePartition | KafkaError;
+  /** Returns the share partition, or the reason why there is none. */
+  readonly open: () => SharePartition | KafkaError;
 }
 
 export interface ShareFetchResult extends Partial<ShareRecords> {
@@ -38,6 +39,8 @@ export class ShareFetch {
   private readonly params: ShareFetchParams;
   private readonly targets: readonly ShareFetchTarget[];
   private readonly onComplete: (results: readonly ShareFetchResult[]) => void;
+  /** The opened share partition of each target, by index. */
+  private readonly sources: (SharePartition | KafkaError)[] = [];
   private readonly stopWaiting: (() => void)[] = [];
   private timer: Timer | undefined;
   private isScheduled = false;
@@ -61,10 +64,12 @@ export class ShareFetch {
   }
 
   start(): void {
-    for (const { source } of this.targets) {
-      if (!(source instanceof KafkaError)) this.stopWaiting.push(source.awaitRecords(this.onRecords));
-    }
     void this.look();
+  }
+
+  /** Answers at once without records: the session of the member has ended. */
+  finish(): void {
+    this.complete([]);
   }
 
   /** Ends the fetch without an answer: the client is gone. */
@@ -114,8 +119,8 @@ export class ShareFetch {
     const { minBytes, maxRecords } = this.params;
     const maxBytes = Math.max(1, Math.floor(this.params.maxBytes / Math.max(1, this.targets.length)));
     const limits = { maxBytes, minBytes, maxRecords };
-    for (const target of this.targets) {
-      const { source } = target;
+    for (const [index, target] of this.targets.entries()) {
+      const source = this.sourceOf(index);
       try {
         if (source instanceof KafkaError) throw source;
         const read = source.read(limits, sizeInBytes === 0);
@@ -127,6 +132,15 @@ export class ShareFetch {
       }
     }
     return { reads, errors, sizeInBytes };
+  }
+
+  /** Opens the share partition of a target at the first look, and again after its offsets were reset. */
+  private sourceOf(index: number): SharePartition | KafkaError {
+    const known = this.sources[index];
+    if (known instanceof KafkaError || (known !== undefined && known.error !== STATE_REPLACED)) return known;
+    const source = (this.sources[index] = this.targets[index]!.open());
+    if (!(source instanceof KafkaError)) this.stopWaiting.push(source.awaitRecords(this.onRecords));
+    return source;
   }
 
   private async acquireAll(
@@ -153,7 +167,8 @@ export class ShareFetch {
         left -= records.count;
         results.push({ topicId: target.topicId, partition: target.partition, error: undefined, ...records });
       } catch (error) {
-        results.push(failed(target, error));
+        if (error === STATE_REPLACED) this.hasProgress = true;
+        else results.push(failed(target, error));
       }
     }
     return results;

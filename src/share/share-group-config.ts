@@ -18,7 +18,7 @@ export interface ShareGroupConfig {
   readonly ordersKeys: boolean;
   /** Empty if the group has none. */
   readonly deadLetterTopic: string;
-  /** Whether dead letters have the key, value and headers of their record. */
+  /** Whether dead letters have the key and value of their record. */
   readonly copiesDeadLetters: boolean;
 }
 

@@ -5,6 +5,7 @@ import { type ShareAcknowledgement, SharePartition, type ShareServices } from '.
 import {
   FINAL_EPOCH,
   INITIAL_EPOCH,
+  keyOf,
   type SharePartitionId,
   type ShareSession,
   ShareSessions,
@@ -55,6 +56,14 @@ export class SharePartitionManager {
     return count;
   }
 
+  /** The share partitions with dead letters that are not written yet. */
+  *waitingDeadLetters(): Generator<{ groupId: string; topic: string; count: number }> {
+    for (const partitions of this.groups.values()) {
+      for (const { groupId, partition, waitingDeadLetters: count } of partitions.values())
+        if (count > 0) yield { groupId, topic: partition.topic, count };
+    }
+  }
+
   // Sessions.
 
   /**
@@ -65,7 +74,7 @@ export class SharePartitionManager {
     const { groupId, memberId, epoch, partitions, forgotten } = request;
     if (epoch !== INITIAL_EPOCH) {
       const session = this.sessions.next(groupId, memberId, epoch);
-      if (epoch !== FINAL_EPOCH) session.update(partitions, forgotten);
+      if (epoch !== FINAL_EPOCH) this.updateSession(session, partitions, forgotten);
       return session;
     }
     if (request.hasAcknowledgements) {
@@ -77,9 +86,18 @@ export class SharePartitionManager {
     const session = this.sessions.begin(groupId, memberId, current =>
       request.onDisconnect(() => void this.endSession(current())),
     );
-    session.update(partitions, []);
+    this.updateSession(session, partitions, []);
     for (const partition of this.groups.get(groupId)?.values() ?? []) partition.setWanted(true);
     return session;
+  }
+
+  private updateSession(
+    session: ShareSession,
+    named: readonly SharePartitionId[],
+    forgotten: readonly SharePartitionId[],
+  ): void {
+    const loaded = this.groups.get(session.groupId);
+    for (const id of session.update(named, forgotten)) loaded?.get(keyOf(id))?.onMemberAdded();
   }
 
   /** The session of a ShareAcknowledge request. Throws as {@link openSession}. */
@@ -109,7 +127,8 @@ export class SharePartitionManager {
 
   /**
    * Fetches records for a member. `partitions` may have errors already. `onComplete` gets results for the partitions
-   * that have records or errors. Returns a function that ends the fetch without an answer.
+   * that have records or errors, and none if the member's session ends first. Returns a function that ends the fetch
+   * without an answer.
    */
   fetch(
     groupId: string,
@@ -117,18 +136,30 @@ export class SharePartitionManager {
     partitions: readonly ShareTopicPartition[],
     onComplete: (results: readonly ShareFetchResult[]) => void,
   ): () => void {
+    const session = this.sessions.find(groupId, params.memberId);
+    if (session === undefined) {
+      onComplete([]);
+      return () => {};
+    }
     const targets = partitions.map(each => ({
       topicId: each.topicId,
       partition: each.partition,
-      source: this.open(groupId, each),
+      open: () => this.open(groupId, each),
     }));
-    const fetch = new ShareFetch(this.options.runtime.timers, params, targets, onComplete);
+    const fetch = new ShareFetch(this.options.runtime.timers, params, targets, results => {
+      session.fetches.delete(fetch);
+      onComplete(results);
+    });
+    session.fetches.add(fetch);
     fetch.start();
-    return () => fetch.cancel();
+    return () => {
+      session.fetches.delete(fetch);
+      fetch.cancel();
+    };
   }
 
   private open(groupId: string, id: ShareTopicPartition): SharePartition | KafkaError {
-    const key = `${id.topicId}:${id.partition}`;
+    const key = keyOf(id);
     const known = this.groups.get(groupId)?.get(key);
     if (known !== undefined) return known;
     try {
@@ -159,7 +190,7 @@ export class SharePartitionManager {
     id: ShareTopicPartition,
     acknowledgements: readonly ShareAcknowledgement[],
   ): Promise<void> {
-    const partition = this.groups.get(groupId)?.get(`${id.topicId}:${id.partition}`);
+    const partition = this.groups.get(groupId)?.get(keyOf(id));
     if (partition === undefined) {
       // Throws if the partition has moved, so that the member learns where.
       this.options.logs.open(id).close();

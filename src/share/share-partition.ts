@@ -1,17 +1,21 @@
-import { add64, diff64, max64, type Offset, toInt64 } from '../base/int64.ts';
+import { add64, diff64, max64, type Offset } from '../base/int64.ts';
 import type { Logger } from '../base/logger.ts';
 import type { ShareStatePersister } from '../coordinator/share/share-state-persister.ts';
 import type { HashSecret } from '../log/cleaner/key-hash.ts';
 import type { FetchDataInfo } from '../log/read/fetch-data-info.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { Runtime, Timer } from '../runtime/runtime.ts';
+import { acquiredBytes } from './acquired-bytes.ts';
 import type { DeadLetterQueue } from './dead-letter-queue.ts';
+import { DeadLetterWriter } from './dead-letter-writer.ts';
 import { type AcquiredRange, InFlightRecords, type Transition } from './in-flight-records.ts';
-import { bytesOfAcquired, type LogBatches, readBatches } from './log-batches.ts';
-import { AcknowledgeType, RecordState, type StateBatch } from './record-state.ts';
+import { type LogBatches, readBatches } from './log-batches.ts';
+import { RecordSelector } from './record-selector.ts';
+import { AcknowledgeType, type StateBatch } from './record-state.ts';
 import type { ShareGroupConfig } from './share-group-config.ts';
 import type { ShareLog, ShareTopicPartition } from './share-log.ts';
-import { persisterError, ShareStateWriter } from './share-state-writer.ts';
+import { loadShareState } from './share-state-loader.ts';
+import { ShareStateWriter } from './share-state-writer.ts';
 
 /** What share partitions need of the broker. */
 export interface ShareServices {
@@ -77,8 +81,14 @@ const RECORD_BYTES = 100;
 /** Reads come a bit larger than the records wanted, which seldom end with a batch. */
 const SPARE_BYTES = 16_384;
 
-/** The pause before a coordinator that was not available is asked again, ms. */
-const LOAD_RETRY_MS = 200;
+/** A partition that is in use without acknowledgements compares its state with the stored one this often, ms. */
+const STATE_CHECK_MS = 10_000;
+
+/** The error of a partition that was closed because its stored state was replaced. It can be opened again at once. */
+export const STATE_REPLACED = new KafkaError(
+  Errors.NOT_LEADER_OR_FOLLOWER,
+  'the offsets of the share group were reset or deleted',
+);
 
 const NOTHING: ShareRecords = { records: [], acquired: [], count: 0 };
 
@@ -93,7 +103,7 @@ const FATAL: ReadonlySet<number> = new Set([
  * One partition of one share group, on the leader of the partition.
  *
  * ```text
- *           state is read           leader moved, group or topic gone, no member left
+ *           state is read           leader moved, state replaced or gone, no member left
  *  loading ───────────────► active ────────────────────────────────────────────────────► closed
  *     └──────────────────────── state cannot be read ──────────────────────────────────────▲
  * ```
@@ -111,6 +121,11 @@ export class SharePartition {
   private origin: Offset = 0;
   private records: InFlightRecords | undefined;
   private writer: ShareStateWriter | undefined;
+  private letters: DeadLetterWriter | undefined;
+  /** When the state was last loaded, stored or compared with the stored one; monotonic, ms. */
+  private checkedAtMs = 0;
+  /** The number of state checks that fetches wait for. */
+  private awaitedChecks = 0;
   private closeError: KafkaError | undefined;
   /** Callbacks of the fetches that wait, the oldest first. */
   private readonly waiting = new Set<() => void>();
@@ -149,99 +164,92 @@ export class SharePartition {
     return this.closeError;
   }
 
+  /** The number of dead letters that are not written yet. */
+  get waitingDeadLetters(): number {
+    return this.letters?.count ?? 0;
+  }
+
   // Loading.
 
   private async load(): Promise<void> {
     const { groupId, partition, services, log } = this;
-    const stored = await this.readState();
-    if (stored === undefined) return;
-    const isNew = stored.startOffset < 0;
-    const startOffset = isNew ? await this.resetOffset() : stored.startOffset;
+    const { runtime, logger, persister } = services;
+    const leaderEpoch = () => this.leaderEpoch;
+    const config = () => services.config(groupId);
+    const isWanted = () => !this.isUnwanted && this.closeError === undefined;
+    const source = { runtime, logger, persister, groupId, partition, log, config, leaderEpoch, isWanted };
+    const { stateEpoch, startOffset: origin, batches, isStored } = await loadShareState(source);
     if (this.closeError !== undefined) return;
-    const isLost = startOffset > log.logEndOffset;
-    if (isLost) {
-      const { topic, partition: index } = partition;
-      const fields = { group: groupId, topic, partition: index, startOffset: String(startOffset) };
-      services.logger.warn('a share group continues at the end of a log that has lost records', fields);
-    }
-    this.origin = isLost ? log.logEndOffset : startOffset;
-    const batches = isLost ? [] : stored.stateBatches.map(batch => this.stateBatchOf(batch));
+    this.origin = origin;
     const records = new InFlightRecords(0, batches, () => {
-      const config = services.config(groupId);
+      const { deliveryCountLimit, maxRecordLocks, deadLetterTopic, ordersKeys } = config();
       return {
-        maxDeliveryCount: config.deliveryCountLimit,
-        maxInFlight: config.maxRecordLocks,
-        hasDeadLetters: config.deadLetterTopic !== '',
-        ordersKeys: config.ordersKeys,
+        maxDeliveryCount: deliveryCountLimit,
+        maxInFlight: maxRecordLocks,
+        hasDeadLetters: deadLetterTopic !== '',
+        ordersKeys,
       };
     });
     const writer = new ShareStateWriter({
       groupId,
       partition,
-      persister: services.persister,
-      origin: this.origin,
-      stateEpoch: stored.stateEpoch,
-      leaderEpoch: () => this.leaderEpoch,
+      persister,
+      origin,
+      stateEpoch,
+      leaderEpoch,
       records,
+      loaded: isStored ? batches : [],
     });
-    // A group that begins at the latest offset must not begin later if it comes back before its first acknowledgement.
-    if (isNew) await storeStart(writer);
+    if (!isStored) await storeFirstState(writer, batches);
     if (this.closeError !== undefined) return;
     this.records = records;
     this.writer = writer;
-    this.sendDeadLetters(records.archiving());
+    this.checkedAtMs = runtime.clock.monotonicMs();
+    this.letters = new DeadLetterWriter({
+      runtime,
+      queue: services.deadLetters,
+      groupId,
+      source: partition,
+      log,
+      origin,
+      config,
+      onDone: done => {
+        writer.writeSettled(records.archiveDeadLetters(done), () => this.closeIfUnwanted());
+        this.wake();
+      },
+      onRetry: () => this.checkStateIfDue(),
+    });
+    this.letters.add(records.archiving());
     this.wake();
     this.closeIfUnwanted();
   }
 
-  /** The stored state; `undefined` if the partition was closed meanwhile. Fetches wait while there is no coordinator. */
-  private async readState() {
-    const { groupId, partition, services } = this;
-    const { topicId, partition: index } = partition;
-    for (;;) {
-      const { results } = await services.persister.read({
-        groupId,
-        topics: [{ topicId, partitions: [{ partition: index, leaderEpoch: this.leaderEpoch }] }],
-      });
-      if (this.closeError !== undefined) return undefined;
-      const stored = results[0]?.partitions[0];
-      if (stored === undefined) {
-        throw new KafkaError(Errors.UNKNOWN_SERVER_ERROR, 'the share coordinator sent no state');
-      }
-      const error = persisterError(stored);
-      if (error === undefined) return stored;
-      if (error.code !== Errors.COORDINATOR_NOT_AVAILABLE || this.isUnwanted) throw error;
-      await new Promise<void>(resolve => services.runtime.timers.after(LOAD_RETRY_MS, resolve));
-      if (this.closeError !== undefined) return undefined;
-    }
+  /**
+   * A member begins to fetch the partition. The group may have been empty and reset since the state was loaded, and
+   * nobody tells the leader of a reset. So fetches wait until the state is compared with the stored one.
+   */
+  onMemberAdded(): void {
+    if (this.writer === undefined) return;
+    this.awaitedChecks++;
+    void this.checkState().then(() => {
+      if (--this.awaitedChecks === 0) this.wake();
+    });
   }
 
-  private stateBatchOf(batch: {
-    readonly firstOffset: Offset;
-    readonly lastOffset: Offset;
-    readonly deliveryState: number;
-    readonly deliveryCount: number;
-  }): StateBatch {
-    const { firstOffset, lastOffset, deliveryState, deliveryCount } = batch;
-    const first = diff64(firstOffset, this.origin);
-    const last = diff64(lastOffset, this.origin);
-    const isKnown = Object.values<number>(RecordState).includes(deliveryState);
-    if (!isKnown || first < 0 || last < first) {
-      throw new KafkaError(Errors.UNKNOWN_SERVER_ERROR, 'the stored state of the share partition is damaged');
-    }
-    return { first, last, state: deliveryState as RecordState, deliveryCount };
+  /** Finds a reset for members that keep their sessions, and for dead letters that wait without any member. */
+  private checkStateIfDue(): void {
+    if (this.services.runtime.clock.monotonicMs() - this.checkedAtMs >= STATE_CHECK_MS)
+      void this.checkState();
   }
 
-  /** Where the group begins with the partition. */
-  private async resetOffset(): Promise<Offset> {
-    const { offsetReset, isolation } = this.services.config(this.groupId);
-    if (offsetReset.type === 'earliest') return this.log.logStartOffset;
-    if (offsetReset.type === 'by_duration') {
-      const since = toInt64(this.services.runtime.clock.wallMs() - offsetReset.durationMs);
-      const found = await this.log.offsetForTimestamp(since);
-      if (found !== undefined) return found;
-    }
-    return this.log.endOffset(isolation);
+  private async checkState(): Promise<void> {
+    const { runtime, logger } = this.services;
+    this.checkedAtMs = runtime.clock.monotonicMs();
+    if (!(await this.writer!.isReplaced()) || this.closeError !== undefined) return;
+    const { topic, partition } = this.partition;
+    const fields = { group: this.groupId, topic, partition, droppedDeadLetters: this.waitingDeadLetters };
+    logger.info('the offsets of a share group were reset or deleted; its state in memory is dropped', fields);
+    this.close(STATE_REPLACED);
   }
 
   // Fetching.
@@ -253,7 +261,8 @@ export class SharePartition {
   read(limits: ShareReadLimits, minOneMessage: boolean): ShareRead | undefined {
     if (this.closeError !== undefined) throw this.closeError;
     if (this.isReading) this.isMissed = true;
-    if (this.records === undefined || this.isReading) return undefined;
+    if (this.records === undefined || this.isReading || this.awaitedChecks > 0) return undefined;
+    this.checkStateIfDue();
     this.records.moveStart(diff64(this.log.logStartOffset, this.origin));
     const next = this.records.nextFetchOffset();
     if (next === undefined) return undefined;
@@ -285,7 +294,7 @@ export class SharePartition {
         executor: services.runtime.executor,
       });
       if (this.closeError !== undefined) throw this.closeError;
-      return wanted.isOver() ? NOTHING : this.take(read, batches, wanted, records);
+      return wanted.isOver() ? NOTHING : await this.take(read, batches, wanted, records);
     } finally {
       this.isReading = false;
       if (this.isMissed) this.wake(wanted.waiter);
@@ -294,13 +303,13 @@ export class SharePartition {
     }
   }
 
-  private take(
+  private async take(
     { offset }: ShareRead,
     batches: LogBatches,
     { memberId, maxRecords, isStrict, batchSize }: ShareAcquire,
     records: InFlightRecords,
-  ): ShareRecords | undefined {
-    const { recordLockDurationMs } = this.services.config(this.groupId);
+  ): Promise<ShareRecords | undefined> {
+    const { recordLockDurationMs, ordersKeys } = this.services.config(this.groupId);
     const lockedUntilMs = this.services.runtime.clock.monotonicMs() + recordLockDurationMs;
     const from = diff64(offset, this.origin);
     const { acquired, archived } = records.acquire({
@@ -315,7 +324,8 @@ export class SharePartition {
     if (archived.length > 0) this.writer?.writeSettled(archived);
     if (acquired.length === 0) return records.nextFetchOffset() === from ? NOTHING : undefined;
     this.watchLocks(lockedUntilMs);
-    const bytes = bytesOfAcquired(batches, acquired);
+    const selector = new RecordSelector(this.services.runtime.executor);
+    const bytes = await acquiredBytes(batches, acquired, ordersKeys, selector);
     const count = acquired.reduce((sum, { first, last }: AcquiredRange) => sum + last - first + 1, 0);
     this.recordBytes = bytes.reduce((sum, { length }) => sum + length, 0) / count;
     return {
@@ -332,7 +342,10 @@ export class SharePartition {
   /** Calls `callback` whenever there may be something to read, until the returned function is called. */
   awaitRecords(callback: () => void): () => void {
     this.waiting.add(callback);
-    return () => this.waiting.delete(callback);
+    return () => {
+      this.waiting.delete(callback);
+      this.closeIfUnwanted();
+    };
   }
 
   private wake(except?: () => void): void {
@@ -380,7 +393,8 @@ export class SharePartition {
       this.writer!.write(batches, error => {
         if (error === undefined) {
           records.commit(transition);
-          this.sendDeadLetters(batches);
+          this.checkedAtMs = this.services.runtime.clock.monotonicMs();
+          this.letters!.add(batches);
           resolve();
         } else {
           records.rollBack(transition);
@@ -413,33 +427,8 @@ export class SharePartition {
     this.watchLocks(records.nextDeadlineMs());
     if (changes.length === 0) return;
     // The change has effect even if it cannot be stored: the next leader hands the records out as well.
-    this.writer!.writeSettled(changes, () => this.sendDeadLetters(changes));
+    this.writer!.writeSettled(changes, () => this.letters!.add(changes));
     this.wake();
-  }
-
-  // Dead letters.
-
-  /** Writes what is to be archived to the dead-letter topic, then archives it, even if the write has failed. */
-  private sendDeadLetters(batches: readonly StateBatch[]): void {
-    for (const { first, last, state, deliveryCount, cause } of batches) {
-      if (state !== RecordState.ARCHIVING) continue;
-      const { groupId, partition, log, origin } = this;
-      const letters = {
-        groupId,
-        source: partition,
-        log,
-        firstOffset: add64(origin, first),
-        lastOffset: add64(origin, last),
-        deliveryCount,
-        cause: cause ?? 'rejected',
-      };
-      void this.services.deadLetters.send(letters, this.services.config(groupId)).then(() => {
-        if (this.closeError !== undefined || this.records === undefined) return;
-        const archived = this.records.archiveDeadLetters(first, last);
-        if (archived.length > 0) this.writer!.writeSettled(archived, () => this.closeIfUnwanted());
-        this.wake();
-      });
-    }
   }
 
   // The end.
@@ -463,7 +452,7 @@ export class SharePartition {
 
   private closeIfUnwanted(): void {
     const isBusy = this.writer?.isIdle === false || this.isReading || this.waiting.size > 0;
-    if (!this.isUnwanted || isBusy || this.records?.archiving().length !== 0) return;
+    if (!this.isUnwanted || isBusy || this.letters?.count !== 0) return;
     this.close(new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, 'the share partition was not in use'));
   }
 
@@ -473,16 +462,17 @@ export class SharePartition {
     this.closeError = error;
     this.lockTimer?.timer.cancel();
     this.lockTimer = undefined;
+    this.letters?.close();
     this.log.close();
     this.onClosed();
     this.wake();
   }
 }
 
-/** Stores the start offset alone. */
-function storeStart(writer: ShareStateWriter): Promise<void> {
+/** Stores the start offset with `batches`. */
+function storeFirstState(writer: ShareStateWriter, batches: readonly StateBatch[]): Promise<void> {
   return new Promise((resolve, reject) => {
-    writer.write([], error => (error === undefined ? resolve() : reject(error)));
+    writer.write(batches, error => (error === undefined ? resolve() : reject(error)));
   });
 }
 

@@ -19,6 +19,8 @@ export class ShareSession {
   readonly stopWatching: () => void;
   /** The epoch of the next request. */
   epoch = 1;
+  /** The fetches of the session that are not answered yet. */
+  readonly fetches = new Set<{ finish(): void }>();
   private readonly partitions = new Map<string, SharePartitionId>();
 
   constructor(groupId: string, memberId: string, stopWatching: () => void) {
@@ -34,16 +36,27 @@ export class ShareSession {
     return [...all.slice(first), ...all.slice(0, first)];
   }
 
-  update(added: readonly SharePartitionId[], forgotten: readonly SharePartitionId[]): void {
-    for (const { topicId, partition } of added) {
-      const key = keyOf({ topicId, partition });
-      if (!this.partitions.has(key)) this.partitions.set(key, { topicId, partition });
+  /** Returns the partitions of `named` that are new to the session. */
+  update(named: readonly SharePartitionId[], forgotten: readonly SharePartitionId[]): SharePartitionId[] {
+    const added: SharePartitionId[] = [];
+    for (const { topicId, partition } of named) {
+      const id = { topicId, partition };
+      if (this.partitions.has(keyOf(id))) continue;
+      this.partitions.set(keyOf(id), id);
+      added.push(id);
     }
     for (const each of forgotten) this.partitions.delete(keyOf(each));
+    return added;
+  }
+
+  /** Answers the fetches that wait, so that they acquire nothing for a member that has gone. */
+  finishFetches(): void {
+    for (const fetch of this.fetches) fetch.finish();
   }
 }
 
-function keyOf({ topicId, partition }: SharePartitionId): string {
+/** The key of a partition in maps. */
+export function keyOf({ topicId, partition }: SharePartitionId): string {
   return `${topicId}:${partition}`;
 }
 
@@ -66,9 +79,13 @@ export class ShareSessions {
     return this.groups.has(groupId);
   }
 
+  find(groupId: string, memberId: string): ShareSession | undefined {
+    return this.groups.get(groupId)?.get(memberId);
+  }
+
   /** Throws SHARE_SESSION_NOT_FOUND. */
   get(groupId: string, memberId: string): ShareSession {
-    const session = this.groups.get(groupId)?.get(memberId);
+    const session = this.find(groupId, memberId);
     if (session === undefined) {
       throw new KafkaError(Errors.SHARE_SESSION_NOT_FOUND, 'the member has no share session on this broker');
     }
@@ -81,7 +98,10 @@ export class ShareSessions {
    */
   next(groupId: string, memberId: string, epoch: number): ShareSession {
     const session = this.get(groupId, memberId);
-    if (epoch === FINAL_EPOCH) return session;
+    if (epoch === FINAL_EPOCH) {
+      session.finishFetches();
+      return session;
+    }
     if (session.epoch !== epoch) {
       throw new KafkaError(
         Errors.INVALID_SHARE_SESSION_EPOCH,
@@ -97,7 +117,7 @@ export class ShareSessions {
    * and returns one that stops watching. Throws SHARE_SESSION_LIMIT_REACHED.
    */
   begin(groupId: string, memberId: string, watch: (session: () => ShareSession) => () => void): ShareSession {
-    this.remove(this.groups.get(groupId)?.get(memberId));
+    this.remove(this.find(groupId, memberId));
     if (this.count >= this.max()) {
       throw new KafkaError(
         Errors.SHARE_SESSION_LIMIT_REACHED,
@@ -125,6 +145,7 @@ export class ShareSessions {
     if (members.size === 0) this.groups.delete(session.groupId);
     this.count--;
     session.stopWatching();
+    session.finishFetches();
     return true;
   }
 }

@@ -1,4 +1,4 @@
-import { add64, type Offset } from '../base/int64.ts';
+import { add64, max64, type Offset } from '../base/int64.ts';
 import type { ShareStatePersister } from '../coordinator/share/share-state-persister.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { InFlightRecords } from './in-flight-records.ts';
@@ -27,6 +27,8 @@ export interface ShareStateWriterOptions {
   readonly stateEpoch: number;
   readonly leaderEpoch: () => number;
   readonly records: InFlightRecords;
+  /** The batches that the share coordinator has already. */
+  readonly loaded: readonly StateBatch[];
 }
 
 /**
@@ -37,9 +39,17 @@ export class ShareStateWriter {
   private readonly options: ShareStateWriterOptions;
   private waiting: PendingWrite[] = [];
   private isWriting = false;
+  /** The start offset of the last request. */
+  private sentStart: Offset;
+  /** What the share coordinator has confirmed. `end`: the offset after the last record with a stored state. */
+  private confirmed: { readonly start: Offset; readonly end: Offset; readonly leaderEpoch: number };
 
   constructor(options: ShareStateWriterOptions) {
     this.options = options;
+    const { origin, loaded, leaderEpoch } = options;
+    this.sentStart = origin;
+    const end = add64(origin, (loaded.at(-1)?.last ?? -1) + 1);
+    this.confirmed = { start: origin, end, leaderEpoch: leaderEpoch() };
   }
 
   get isIdle(): boolean {
@@ -58,6 +68,27 @@ export class ShareStateWriter {
     this.writeNext();
   }
 
+  /**
+   * Whether the stored state is no longer this writer's: the group's offsets were reset or deleted. Two resets can have
+   * the same state epoch, so the offsets are compared, too. Returns false if the share coordinator does not answer.
+   */
+  async isReplaced(): Promise<boolean> {
+    const { groupId, persister, stateEpoch } = this.options;
+    const { topicId, partition } = this.options.partition;
+    // A read with a newer leader epoch would fence a write that is in flight.
+    const { start, end, leaderEpoch } = this.confirmed;
+    const { results } = await persister.read({
+      groupId,
+      topics: [{ topicId, partitions: [{ partition, leaderEpoch }] }],
+    });
+    const stored = results[0]?.partitions[0];
+    // INVALID_REQUEST: the coordinator has no state of the partition.
+    if (stored?.errorCode !== Errors.NONE) return stored?.errorCode === Errors.INVALID_REQUEST;
+    const { startOffset, stateBatches } = stored;
+    const isOwnStart = startOffset >= start && startOffset <= this.sentStart;
+    return stored.stateEpoch !== stateEpoch || !isOwnStart || endOf(startOffset, stateBatches) < end;
+  }
+
   private writeNext(): void {
     if (this.isWriting || this.waiting.length === 0) return;
     const settledAt = this.waiting.findIndex(({ isSettled }) => isSettled);
@@ -71,8 +102,10 @@ export class ShareStateWriter {
   }
 
   private async send(changes: readonly StateBatch[]): Promise<KafkaError | undefined> {
-    const { groupId, partition, persister, origin, stateEpoch, leaderEpoch, records } = this.options;
+    const { groupId, partition, persister, origin, stateEpoch, records } = this.options;
+    const leaderEpoch = this.options.leaderEpoch();
     const { startOffset, deliveryCompleteCount } = records;
+    const start = (this.sentStart = add64(origin, startOffset));
     const stateBatches = changes
       .filter(({ last }) => last >= startOffset)
       .map(({ first, last, state, deliveryCount }) => ({
@@ -90,8 +123,8 @@ export class ShareStateWriter {
             {
               partition: partition.partition,
               stateEpoch,
-              leaderEpoch: leaderEpoch(),
-              startOffset: add64(origin, startOffset),
+              leaderEpoch,
+              startOffset: start,
               deliveryCompleteCount,
               stateBatches,
             },
@@ -99,11 +132,16 @@ export class ShareStateWriter {
         },
       ],
     });
-    const result = results[0]?.partitions[0];
-    return result === undefined
-      ? new KafkaError(Errors.UNKNOWN_SERVER_ERROR, 'the share coordinator did not answer for the partition')
-      : persisterError(result);
+    const error = persisterError(results[0]?.partitions[0]);
+    if (error !== undefined) return error;
+    this.confirmed = { start, end: max64(this.confirmed.end, endOf(start, stateBatches)), leaderEpoch };
+    return undefined;
   }
+}
+
+/** The offset after the last record of `batches`, and at least `start`. */
+function endOf(start: Offset, batches: readonly { readonly lastOffset: Offset }[]): Offset {
+  return batches.reduce((end, { lastOffset }) => max64(end, add64(lastOffset, 1)), start);
 }
 
 const RETRIED_ELSEWHERE: ReadonlySet<number> = new Set([
@@ -115,13 +153,15 @@ const FENCED: ReadonlySet<number> = new Set([Errors.FENCED_LEADER_EPOCH, Errors.
 const TOLD: ReadonlySet<number> = new Set([Errors.GROUP_ID_NOT_FOUND, Errors.UNKNOWN_TOPIC_OR_PARTITION]);
 
 /** The error of a share coordinator as Kafka tells it to consumers; `undefined` for none. */
-export function persisterError({
-  errorCode,
-  errorMessage,
-}: {
-  readonly errorCode: number;
-  readonly errorMessage: string | null;
-}): KafkaError | undefined {
+export function persisterError(
+  result: { readonly errorCode: number; readonly errorMessage: string | null } | undefined,
+): KafkaError | undefined {
+  if (result === undefined)
+    return new KafkaError(
+      Errors.UNKNOWN_SERVER_ERROR,
+      'the share coordinator did not answer for the partition',
+    );
+  const { errorCode, errorMessage } = result;
   if (errorCode === Errors.NONE) return undefined;
   const message = errorMessage ?? undefined;
   if (RETRIED_ELSEWHERE.has(errorCode)) return new KafkaError(Errors.COORDINATOR_NOT_AVAILABLE, message);

@@ -1,6 +1,7 @@
 import { CLEANER_TASK, cleanLogStep } from '../../src/log/cleaner/cleaner-task.ts';
 import { SCAN_BATCH_TASK, scanBatch } from '../../src/log/append/large-batches.ts';
 import { READ_KEYS_TASK, readKeysOfBatch } from '../../src/share/record-keys.ts';
+import { SELECT_RECORDS_TASK, selectRecords } from '../../src/share/record-selector.ts';
 import type { Disk, ExecutorTask } from '../../src/runtime/runtime.ts';
 
 /** What the workers of a server know. */
@@ -8,6 +9,7 @@ const executorTasks = new Map<string, ExecutorTask>([
   [CLEANER_TASK, cleanLogStep],
   [SCAN_BATCH_TASK, scanBatch],
   [READ_KEYS_TASK, readKeysOfBatch],
+  [SELECT_RECORDS_TASK, selectRecords],
 ]);
 
 /** Runs a task as a worker does, which shares no memory but what is made for that; here and now. */

@@ -2,6 +2,7 @@ import { metricLabels } from '../../base/metric-page.ts';
 import type { MetricSource } from '../../base/metrics-registry.ts';
 import type { ShareCoordinator } from '../../coordinator/share-coordinator.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
+import type { SharePartitionManager } from '../../share/share-partition-manager.ts';
 import type { GroupLag } from './group-lag.ts';
 
 /** Clients choose the ids of groups: so many groups and topics are named. */
@@ -56,5 +57,23 @@ export function shareGroupMetrics(
       'For how long the first record that a share group has not done with has been there.',
     );
     for (const { labels, seconds } of all) page.add(seconds, labels);
+  };
+}
+
+/** The dead letters that this broker has not written yet, by group and source topic. */
+export function deadLetterMetrics(partitions: SharePartitionManager): MetricSource {
+  return function* write(page) {
+    const counts = new Map<string, number>();
+    for (const { groupId, topic, count } of partitions.waitingDeadLetters()) {
+      const labels = metricLabels({ sharegroup: groupId, topic });
+      if (counts.has(labels) || counts.size < SUMS_MAX) counts.set(labels, (counts.get(labels) ?? 0) + count);
+    }
+    yield;
+    page.open(
+      'odradek_sharegroup_dead_letters_waiting',
+      'gauge',
+      'Records of a topic that a share group has given up and that are not in its dead-letter topic yet.',
+    );
+    for (const [labels, count] of counts) page.add(count, labels);
   };
 }

@@ -41,6 +41,10 @@ class ReplicaShareLog implements ShareLog, PartitionWatcher {
     return this.partition.leaderLog().logEndOffset;
   }
 
+  get epochStartOffset(): Offset {
+    return this.partition.leaderEpochStartOffset ?? this.logEndOffset;
+  }
+
   endOffset(isolation: FetchIsolation): Offset {
     const log = this.partition.leaderLog();
     if (isolation === 'logEnd') return log.logEndOffset;

@@ -324,7 +324,7 @@ const pass =
 
 const writeDeadLetters: Step = world => {
   for (const { first, last } of world.real.archiving()) {
-    apply(world, world.real.archiveDeadLetters(first, last), (entry, state) => {
+    apply(world, world.real.archiveDeadLetters([{ first, last }]), (entry, state) => {
       same([entry.state, state], [RecordState.ARCHIVING, RecordState.ARCHIVED]);
       entry.state = state;
     });

@@ -29,8 +29,20 @@ export class MemoryPersister implements ShareStatePersister {
     for (const resolve of this.held.splice(0)) resolve();
   }
 
-  async initialize(): Promise<never> {
-    throw new Error('the leader of a partition does not initialize its state');
+  async initialize({ groupId, topics }: Parameters<ShareStatePersister['initialize']>[0]) {
+    const results = topics.map(({ topicId, partitions }) => ({
+      topicId,
+      partitions: partitions.map(({ partition, stateEpoch, startOffset }) => {
+        const state = { stateEpoch, leaderEpoch: 0, deliveryCompleteCount: 0, records: new Map() };
+        if (this.failure === Errors.NONE)
+          this.states.set(`${groupId}/${topicId}/${partition}`, {
+            ...state,
+            startOffset: Number(startOffset),
+          });
+        return { partition, errorCode: this.failure, errorMessage: null };
+      }),
+    }));
+    return { results };
   }
 
   async delete(): Promise<never> {
@@ -78,12 +90,14 @@ export class MemoryPersister implements ShareStatePersister {
         const key = `${groupId}/${topicId}/${partition}`;
         const known = this.states.get(key);
         if (known !== undefined && leaderEpoch < known.leaderEpoch) return answer(Errors.FENCED_LEADER_EPOCH);
+        if (known !== undefined && stateEpoch < known.stateEpoch) return answer(Errors.FENCED_STATE_EPOCH);
         const records = known?.records ?? new Map<number, readonly [number, number]>();
         for (const { firstOffset, lastOffset, deliveryState, deliveryCount } of request.stateBatches) {
           for (let offset = Number(firstOffset); offset <= Number(lastOffset); offset++)
             records.set(offset, [deliveryState, deliveryCount]);
         }
-        const startOffset = Number(request.startOffset);
+        // As in the share coordinator, a write never lowers the start offset.
+        const startOffset = Math.max(Number(request.startOffset), known?.startOffset ?? -1);
         const { deliveryCompleteCount } = request;
         this.states.set(key, { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount, records });
         return answer(Errors.NONE);

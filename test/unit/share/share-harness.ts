@@ -1,4 +1,4 @@
-import { silentLogger } from '../../../src/base/logger.ts';
+import { MemoryLogger } from '../../../src/base/logger.ts';
 import type { Offset } from '../../../src/base/int64.ts';
 import { LoadedSlice, type AbortedTransaction } from '../../../src/log/read/fetch-data-info.ts';
 import { Errors, KafkaError } from '../../../src/protocol/errors.ts';
@@ -39,6 +39,9 @@ export class TestLog implements ShareLogs {
   leaderEpoch: number | undefined = 3;
   startOffset = 0;
   endOffset = 0;
+  epochStartOffset = 0;
+  /** The error of reads. */
+  failure: KafkaError | undefined;
   /** The end for readers of committed transactions; `undefined`: all. */
   lastStableOffset: number | undefined;
   readonly batches: RecordBatch[] = [];
@@ -77,6 +80,15 @@ export class TestLog implements ShareLogs {
     this.add(marker);
   }
 
+  /** Loses the records from `offset` on, as after an unclean election, and begins a new leader epoch there. */
+  loseFrom(offset: number): void {
+    this.batches.splice(this.batches.findIndex(batch => batch.lastOffset >= offset));
+    this.endOffset = offset;
+    this.epochStartOffset = offset;
+    this.leaderEpoch! += 2;
+    this.tell('role');
+  }
+
   private add(bytes: Buffer): void {
     const batch = new RecordBatch(bytes);
     this.batches.push(batch);
@@ -98,10 +110,15 @@ export class TestLog implements ShareLogs {
       get logEndOffset() {
         return log.endOffset;
       },
+      get epochStartOffset() {
+        return log.epochStartOffset;
+      },
       endOffset: isolation =>
         isolation === 'txnCommitted' ? (log.lastStableOffset ?? log.endOffset) : log.endOffset,
       read(offset, maxBytes, isolation) {
         log.readCount++;
+        if (log.failure !== undefined) throw log.failure;
+        if (offset < log.startOffset) throw new KafkaError(Errors.OFFSET_OUT_OF_RANGE);
         const end = isolation === 'txnCommitted' ? (log.lastStableOffset ?? log.endOffset) : log.endOffset;
         const found: Buffer[] = [];
         let size = 0;
@@ -143,9 +160,12 @@ export class TestDeadLetters implements DeadLetterTopics {
   readonly records: {
     topic: string;
     partition: number;
+    key: string | null;
     value: string | null;
     headers: Record<string, string>;
   }[] = [];
+  /** Returns the error code of an append. */
+  errorOf: (batch: RecordBatch) => number = () => Errors.NONE;
 
   find(topic: string): DeadLetterTopic | undefined {
     return this.topics.get(topic);
@@ -158,11 +178,16 @@ export class TestDeadLetters implements DeadLetterTopics {
   }
 
   async append(topic: string, partition: number, records: Buffer): Promise<void> {
+    if (records.length > this.topics.get(topic)!.maxMessageBytes)
+      throw new KafkaError(Errors.MESSAGE_TOO_LARGE);
     for (const batch of batchesOf(records)) {
-      for (const { value, headers } of batch.records()) {
+      const code = this.errorOf(batch);
+      if (code !== Errors.NONE) throw new KafkaError(code);
+      for (const { key, value, headers } of batch.records()) {
         this.records.push({
           topic,
           partition,
+          key: key?.toString() ?? null,
           value: value?.toString() ?? null,
           headers: Object.fromEntries(headers.map(({ key, value: text }) => [key, String(text)])),
         });
@@ -174,6 +199,7 @@ export class TestDeadLetters implements DeadLetterTopics {
 /** Share groups of one partition, with a clock that the test moves. */
 export class ShareWorld {
   readonly runtime = new ManualRuntime();
+  readonly logger = new MemoryLogger();
   readonly log = new TestLog();
   readonly persister = new MemoryPersister();
   readonly deadLetters = new TestDeadLetters();
@@ -182,13 +208,13 @@ export class ShareWorld {
   readonly manager: SharePartitionManager;
 
   constructor() {
-    const { runtime, persister } = this;
+    const { runtime, logger, persister } = this;
     this.manager = new SharePartitionManager({
       runtime,
-      logger: silentLogger,
+      logger,
       persister,
       logs: this.log,
-      deadLetters: new DeadLetterQueue(runtime, silentLogger, this.deadLetters),
+      deadLetters: new DeadLetterQueue(runtime, logger, this.deadLetters),
       config: (): ShareGroupConfig => shareGroupConfig({ int: key => BROKER[key]! }, this.config, true),
       maxSessions: () => this.maxSessions,
       keySecret: [1, 2],

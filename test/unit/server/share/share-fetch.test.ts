@@ -163,3 +163,29 @@ it('a session is refused where its epoch is wrong, and a renewal that fetches', 
   expect(await cas.fetch(2, { isRenewAck: true })).toEqual([`error ${Errors.INVALID_REQUEST}`]);
   cas.client.close();
 });
+
+it('a reset takes effect while an old session lasts, and a start beyond the end skips nothing', async () => {
+  const { shareStatePersister, replicaManager } = broker.services;
+  const reset = (startOffset: number) =>
+    shareStatePersister.initialize({
+      groupId: GROUP,
+      topics: [{ topicId, partitions: [{ partition: 0, stateEpoch: 1, startOffset }] }],
+    });
+  const members = await Promise.all(['old', 'new', 'last'].map(memberId => Member.connect(memberId)));
+  const end = Number(replicaManager.partition('jobs', 0)!.leaderLog().logEndOffset);
+  await produce('a');
+  await reset(end);
+  expect(await members[0]!.fetch()).toEqual([`${end}-${end}:1`]);
+  expect(await members[0]!.acknowledge(AcknowledgeType.ACCEPT, end)).toBe(Errors.NONE);
+  await reset(end);
+  expect(await members[1]!.fetch()).toEqual([`${end}-${end}:1`]);
+  // As if the log had lost records before the current leader epoch, which began at offset 0.
+  await reset(1_000);
+  expect((await members[2]!.fetch())[0]).toMatch(/^0-/);
+  const { results } = await shareStatePersister.readSummary({
+    groupId: GROUP,
+    topics: [{ topicId, partitions: [{ partition: 0, leaderEpoch: 0 }] }],
+  });
+  expect(results[0]?.partitions[0]?.startOffset).toBe(0);
+  for (const { client } of members) client.close();
+});

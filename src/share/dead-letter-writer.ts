@@ -1,0 +1,267 @@
+import { add64, diff64, type Offset } from '../base/int64.ts';
+import type { LogFields } from '../base/logger.ts';
+import { Errors, errorName, KafkaError } from '../protocol/errors.ts';
+import type { Runtime, Timer } from '../runtime/runtime.ts';
+import { type DeadLetter, deadLetterBatch, readCopies } from './dead-letter-batch.ts';
+import type { DeadLetterQueue } from './dead-letter-queue.ts';
+import { RecordSelector } from './record-selector.ts';
+import { RecordState, type StateBatch } from './record-state.ts';
+import type { ShareGroupConfig } from './share-group-config.ts';
+import type { ShareLog, ShareTopicPartition } from './share-log.ts';
+
+/** The most letters in one batch. */
+const LETTERS_MAX = 1_000;
+/** The pause after the first failure, ms. It doubles with each further one. */
+const BACKOFF_MIN_MS = 100;
+const BACKOFF_MAX_MS = 10_000;
+
+/** Errors that a single letter can cause for its whole batch. */
+const LETTER_ERRORS: ReadonlySet<number> = new Set([
+  Errors.MESSAGE_TOO_LARGE,
+  Errors.RECORD_LIST_TOO_LARGE,
+  Errors.INVALID_RECORD,
+]);
+
+export interface DeadLetterWriterOptions {
+  readonly runtime: Runtime;
+  readonly queue: DeadLetterQueue;
+  readonly groupId: string;
+  readonly source: ShareTopicPartition;
+  readonly log: ShareLog;
+  /** The offset to which the offsets of {@link StateBatch} are relative. */
+  readonly origin: Offset;
+  readonly config: () => ShareGroupConfig;
+  /** Called with records that need no dead letter any more, so that they can be archived. */
+  readonly onDone: (records: readonly StateBatch[]) => void;
+  /** Called before each attempt that follows a pause. */
+  readonly onRetry: () => void;
+}
+
+/** Consecutive records that wait for their dead letters. */
+interface Pending extends StateBatch {
+  /** For one record whose copy exceeded `max.message.bytes`: the size of its batch, so that it is not read again. */
+  readonly neededBytes?: number;
+}
+
+/**
+ * Writes the dead letters of one share partition (KIP-1191), one batch at a time: one record for each offset, in the
+ * partition with the number of the source partition modulo the number of partitions.
+ *
+ * | failure                                             | result                                               |
+ * |-----------------------------------------------------|------------------------------------------------------|
+ * | the topic or the source log cannot be used now      | all letters wait and are tried again                 |
+ * | the topic refuses one letter, for its size or key   | that letter waits and is tried again; the others go  |
+ * | the log deletes a record while its letter waits     | the letter is dropped with a warning                 |
+ */
+export class DeadLetterWriter {
+  private readonly options: DeadLetterWriterOptions;
+  /** The records for the next batches. */
+  private ready: Pending[] = [];
+  /** Single records whose letters the topic has refused. They become ready after the pause. */
+  private refused: Pending[] = [];
+  private pendingCount = 0;
+  /** Halved when the topic refuses a batch, until the letter that causes it is alone. */
+  private lettersMax = LETTERS_MAX;
+  private backoffMs = BACKOFF_MIN_MS;
+  private retryTimer: Timer | undefined;
+  private state: 'idle' | 'writing' | 'paused' | 'closed' = 'idle';
+
+  constructor(options: DeadLetterWriterOptions) {
+    this.options = options;
+  }
+
+  /** The number of letters that are not written yet. */
+  get count(): number {
+    return this.pendingCount;
+  }
+
+  /** Queues letters for the ARCHIVING records among `batches`. */
+  add(batches: readonly StateBatch[]): void {
+    for (const batch of batches) {
+      if (batch.state !== RecordState.ARCHIVING) continue;
+      this.ready.push(batch);
+      this.pendingCount += batch.last - batch.first + 1;
+    }
+    if (this.state === 'idle' && this.ready.length > 0) void this.drain();
+  }
+
+  /** Stops writing. The next leader finds the records in the stored state. */
+  close(): void {
+    this.state = 'closed';
+    this.retryTimer?.cancel();
+  }
+
+  private get isClosed(): boolean {
+    return this.state === 'closed';
+  }
+
+  private async drain(): Promise<void> {
+    const { queue, groupId, runtime } = this.options;
+    this.state = 'writing';
+    let hasFailed = false;
+    try {
+      while (this.ready.length > 0 && !this.isClosed) {
+        await queue.inTurn(groupId, () => this.writeBatch());
+        // A batch that is set aside does no I/O. Let other work run before the next one.
+        await new Promise<void>(resolve => runtime.timers.soon(resolve));
+      }
+    } catch (error) {
+      hasFailed = true;
+      if (!this.isClosed) this.warnOfWait(reasonOf(error));
+    }
+    if (this.isClosed) return;
+    this.state = hasFailed ? 'paused' : 'idle';
+    this.lettersMax = LETTERS_MAX;
+    if (this.pendingCount === 0) this.backoffMs = BACKOFF_MIN_MS;
+    else this.retryTimer ??= runtime.timers.after(this.backoffMs, () => this.retry());
+  }
+
+  private retry(): void {
+    this.retryTimer = undefined;
+    this.backoffMs = Math.min(2 * this.backoffMs, BACKOFF_MAX_MS);
+    this.options.onRetry();
+    // A drain in progress sets the timer again when it ends.
+    if (this.state === 'writing') return;
+    this.ready = this.ready.concat(this.refused);
+    this.refused = [];
+    this.dropDeleted();
+    if (!this.isClosed) void this.drain();
+  }
+
+  /** Deleted records leave the window of records in flight, so nothing else bounds the number of their letters. */
+  private dropDeleted(): void {
+    const { log, origin } = this.options;
+    if (log.leaderEpoch === undefined) return;
+    const start = diff64(log.logStartOffset, origin);
+    const deleted = this.ready.filter(({ last }) => last < start);
+    if (deleted.length === 0) return;
+    this.ready = this.ready.filter(({ last }) => last >= start);
+    this.warn('dead letters are lost: the log deleted their records while they waited', {
+      count: countOf(deleted),
+      logStartOffset: String(log.logStartOffset),
+    });
+    this.finish(deleted);
+  }
+
+  private async writeBatch(): Promise<void> {
+    if (this.isClosed) return;
+    const { deadLetterTopic, copiesDeadLetters } = this.options.config();
+    if (deadLetterTopic === '') {
+      const all = this.ready.splice(0);
+      const message =
+        'records are archived without dead letters: the group has no dead-letter topic any more';
+      this.warn(message, { count: countOf(all) });
+      this.finish(all);
+      return;
+    }
+    const { queue, source } = this.options;
+    const { partitionCount, maxMessageBytes } = await queue.topic(deadLetterTopic);
+    const taken = this.take(copiesDeadLetters ? maxMessageBytes : Number.POSITIVE_INFINITY);
+    if (taken.length === 0) return;
+    try {
+      const { records, count, uncopied } = await this.build(taken, copiesDeadLetters, maxMessageBytes);
+      if (this.isClosed) return;
+      if (records.length > maxMessageBytes) {
+        this.refuseAsTooLarge({ ...taken.shift()!, neededBytes: records.length });
+        return;
+      }
+      const refusal = await refusalOf(
+        queue.append(deadLetterTopic, source.partition % partitionCount, records),
+      );
+      if (refusal === undefined) {
+        this.warnOfUncopied(uncopied);
+        this.finish(taken.splice(0, count));
+        this.lettersMax = Math.min(2 * this.lettersMax, LETTERS_MAX);
+      } else if (count > 1) this.lettersMax = count >> 1;
+      else this.refuse(taken.shift()!, reasonOf(refusal));
+    } finally {
+      this.ready = taken.concat(this.ready);
+    }
+  }
+
+  /** Takes the next records out of {@link ready}, singly and in order. Sets aside those known to exceed `maxBytes`. */
+  private take(maxBytes: number): Pending[] {
+    const { ready } = this;
+    ready.sort((a, b) => a.first - b.first);
+    const taken: Pending[] = [];
+    let at = 0;
+    while (at < ready.length && taken.length < this.lettersMax) {
+      const next = ready[at]!;
+      if ((next.neededBytes ?? 0) > maxBytes) this.refuseAsTooLarge(next);
+      else taken.push({ ...next, last: next.first });
+      if (next.first === next.last) at++;
+      else ready[at] = { ...next, first: next.first + 1 };
+    }
+    ready.splice(0, at);
+    return taken;
+  }
+
+  /** Builds a batch for the first `count` of `taken`. `uncopied`: its letters that lack the wanted copy. */
+  private async build(taken: readonly Pending[], hasCopies: boolean, maxBytes: number) {
+    const { runtime, groupId, source, log, origin } = this.options;
+    const letters = taken.map(({ first, deliveryCount, cause = 'rejected' }): DeadLetter => {
+      return { groupId, source, offset: add64(origin, first), deliveryCount, cause };
+    });
+    const offsets = letters.map(({ offset }) => offset);
+    const copies = hasCopies
+      ? await readCopies(log, offsets, new RecordSelector(runtime.executor))
+      : offsets.map(() => ({ key: null, value: null }));
+    const { records, count } = deadLetterBatch(letters, copies, maxBytes, runtime.clock.wallMs());
+    return { records, count, uncopied: offsets.slice(0, count).filter((_, at) => copies[at] === undefined) };
+  }
+
+  private finish(records: readonly Pending[]): void {
+    this.pendingCount -= countOf(records);
+    if (!this.isClosed) this.options.onDone(records);
+  }
+
+  private refuseAsTooLarge(record: Pending): void {
+    const reason =
+      `the letter is larger than the dead-letter topic allows; raise its max.message.bytes to ${record.neededBytes}, ` +
+      'or set errors.deadletterqueue.copy.record.enable=false for the group';
+    this.refuse(record, reason);
+  }
+
+  private refuse(record: Pending, reason: string): void {
+    this.refused.push(record);
+    this.warnOfWait(reason, { offset: String(add64(this.options.origin, record.first)) });
+  }
+
+  private warnOfWait(reason: string, fields: LogFields = {}): void {
+    const message =
+      'dead letters wait; once its records in flight reach their limit, the group gets no new ones';
+    this.warn(message, { reason, waiting: this.pendingCount, ...fields });
+  }
+
+  private warnOfUncopied(offsets: readonly Offset[]): void {
+    if (offsets.length === 0) return;
+    const message = 'dead letters were written without key and value: their records are gone or damaged';
+    this.warn(message, { count: offsets.length, offset: String(offsets[0]) });
+  }
+
+  private warn(message: string, fields: LogFields): void {
+    const { queue, groupId, source, config } = this.options;
+    const { topic, partition } = source;
+    const subject = { group: groupId, topic, partition, deadLetterTopic: config().deadLetterTopic };
+    queue.logger.warn(`${message} ${groupId}`, message, { ...subject, ...fields });
+  }
+}
+
+function countOf(records: readonly StateBatch[]): number {
+  return records.reduce((sum, { first, last }) => sum + last - first + 1, 0);
+}
+
+/** Resolves with the error of `append` if it is one of {@link LETTER_ERRORS}. Rejects with any other error. */
+async function refusalOf(append: Promise<void>): Promise<KafkaError | undefined> {
+  try {
+    await append;
+    return undefined;
+  } catch (error) {
+    if (error instanceof KafkaError && LETTER_ERRORS.has(error.code)) return error;
+    throw error;
+  }
+}
+
+function reasonOf(error: unknown): string {
+  return error instanceof KafkaError ? `${errorName(error.code)}: ${error.message}` : String(error);
+}
