@@ -4,15 +4,14 @@ import {
   clientKey,
   hashOf,
   hmac,
-  SALT_SEED_BYTES,
   SCRAM_ITERATIONS_MAX,
   SCRAM_ITERATIONS_MIN,
   type ScramKeys,
   type ScramMechanism,
   type ScramPassword,
-  scramText,
   serverKey,
 } from './scram-credential.ts';
+import type { ScramDecoys } from './scram-decoys.ts';
 import {
   type ClientFirstMessage,
   parseClientFinal,
@@ -41,6 +40,7 @@ export interface ScramServerOptions {
   readonly nonce: string;
   /** A secret of this node from which the credentials of unknown users are made up. */
   readonly decoySecret: Buffer;
+  readonly decoys: ScramDecoys;
 }
 
 /**
@@ -97,7 +97,10 @@ export class ScramServer implements SaslServer {
         'Authentication failed: Client requested an authorization id that is different from username',
       );
     }
-    const decoy = this.decoyFor(first.user);
+    const { decoys, decoySecret } = this.options;
+    const decoy = first.isToken
+      ? decoys.ofToken(decoySecret, first.user)
+      : decoys.ofUser(decoySecret, first.user);
     const token = first.isToken ? this.options.tokenOf(first.user, decoy.salt) : undefined;
     const known = first.isToken ? token?.keys : this.options.credentialOf(first.user);
     const keys = known ?? decoy;
@@ -125,13 +128,6 @@ export class ScramServer implements SaslServer {
     this.authenticated = token?.owner ?? first.user;
     this.authenticatedToken = token;
     return `v=${hmac(mechanism, keys.serverKey, signed).toString('base64')}`;
-  }
-
-  private decoyFor(user: string): ScramKeys {
-    const { mechanism } = this;
-    const seed = hmac(mechanism, this.options.decoySecret, user);
-    const salt = Buffer.from(scramText(seed.subarray(0, SALT_SEED_BYTES)), 'utf8');
-    return { salt, iterations: SCRAM_ITERATIONS_MIN, storedKey: seed, serverKey: seed };
   }
 }
 

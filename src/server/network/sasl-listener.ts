@@ -2,6 +2,7 @@ import { LimitedLogger } from '../../base/logger.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import type { EndPoint } from '../../config/listeners.ts';
 import { type SaslListenerConfig, saslListenerConfigOf } from '../../config/sasl-config.ts';
+import type { ScramImage } from '../../metadata/scram-image.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { OAuthBearerServer } from '../../security/oauth/oauth-bearer.ts';
 import type { TokenValidator } from '../../security/oauth/token-claims.ts';
@@ -9,7 +10,13 @@ import { createTokenValidator } from '../../security/oauth/token-validator.ts';
 import { PlainServer } from '../../security/sasl/plain.ts';
 import type { SaslServer } from '../../security/sasl/sasl-mechanism.ts';
 import { ScramServer } from '../../security/sasl/scram.ts';
-import { SALT_SEED_BYTES, scramMechanism, scramText } from '../../security/sasl/scram-credential.ts';
+import {
+  SALT_SEED_BYTES,
+  type ScramMechanism,
+  scramMechanism,
+  scramText,
+} from '../../security/sasl/scram-credential.ts';
+import { ScramDecoys } from '../../security/sasl/scram-decoys.ts';
 import type { NodeServices } from '../node-services.ts';
 import { DecoySecret } from './decoy-secret.ts';
 import { DelegationTokenCredentials } from './delegation-token-credentials.ts';
@@ -31,6 +38,10 @@ export class SaslListener {
   private readonly services: SaslServices;
   private readonly logger: LimitedLogger;
   private readonly decoySecret: DecoySecret;
+  private readonly decoys = new Map<
+    ScramMechanism,
+    { readonly users: ScramImage; readonly decoys: ScramDecoys }
+  >();
   private readonly failedLogins = new FailedLogins();
   private readonly delegationTokens: DelegationTokenCredentials;
   private readFrom: KafkaConfig | undefined;
@@ -98,7 +109,19 @@ export class SaslListener {
       tokenOf: (tokenId, salt) => this.delegationTokens.find(tokenId, mechanism, salt),
       nonce: scramText(this.runtime.random.bytes(SALT_SEED_BYTES)),
       decoySecret: this.decoySecret.current(),
+      decoys: this.decoysOf(mechanism),
     });
+  }
+
+  /** The decoys are made again only when the users have changed. */
+  private decoysOf(mechanism: ScramMechanism): ScramDecoys {
+    const users = this.services.metadata().scram;
+    const last = this.decoys.get(mechanism);
+    if (last?.users === users) return last.decoys;
+    const known = [...users.credentials.values()].filter(each => each.mechanism === mechanism.type);
+    const decoys = new ScramDecoys(mechanism, known);
+    this.decoys.set(mechanism, { users, decoys });
+    return decoys;
   }
 
   /** Counts a failed login, and logs it unless one of the same address was logged a moment ago. */

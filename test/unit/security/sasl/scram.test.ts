@@ -11,6 +11,7 @@ import {
   scramMechanism,
   scramText,
 } from '../../../../src/security/sasl/scram-credential.ts';
+import { ScramDecoys } from '../../../../src/security/sasl/scram-decoys.ts';
 
 const SHA_256 = scramMechanism('SCRAM-SHA-256')!;
 const SECRET = Buffer.alloc(32, 7);
@@ -31,6 +32,7 @@ function serverFor(
       id === 'token' ? { keys: known.get('token')!, owner: 'alice', expiresAtMs: 5 } : undefined,
     nonce,
     decoySecret: SECRET,
+    decoys: new ScramDecoys(mechanism, [...known.values()]),
   });
 }
 
@@ -110,7 +112,8 @@ describe('SCRAM', () => {
   });
 
   test('does not tell by the salt whether there is a token', () => {
-    const options = { credentialOf: () => undefined, nonce: 'server', decoySecret: SECRET };
+    const decoys = new ScramDecoys(SHA_256, []);
+    const options = { credentialOf: () => undefined, nonce: 'server', decoySecret: SECRET, decoys };
     const known = (_id: string, salt: Buffer) => {
       return { keys: keysOf(SHA_256, 'hmac', salt), owner: 'alice', expiresAtMs: 5 };
     };

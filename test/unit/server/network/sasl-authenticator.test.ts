@@ -286,6 +286,58 @@ describe('the salt that an unknown user is shown', () => {
   });
 });
 
+describe('the challenge for an unknown user', () => {
+  const challengeOf = (user: string, extension = ''): { salt: Buffer; iterations: number } => {
+    connect();
+    shakeHands('SCRAM-SHA-256');
+    authenticate(`n,,n=${user},r=nonce${extension}`);
+    const [, salt, iterations] = /,s=([^,]+),i=(\d+)/.exec(authenticated().authBytes.toString())!;
+    return { salt: Buffer.from(salt!, 'base64'), iterations: Number(iterations) };
+  };
+  const user = (name: string, iterations: number, salt: Buffer, mechanism = 1): MetadataRecord => {
+    const keys = { storedKey: Buffer.alloc(32), serverKey: Buffer.alloc(32) };
+    return metadataRecord('UserScramCredentialRecord', { name, mechanism, iterations, salt, ...keys });
+  };
+  const SECRET = 'delegation.token.secret.key=secret';
+  const KAFKA_SALT = Buffer.from('1x8kq0z3m5v7b9n2c4d6f8g0hj');
+  const strangers = Array.from({ length: 100 }, (_, index) => `nobody-${index}`);
+
+  test('has the iterations and the form of salt of known users, in their proportions', () => {
+    const ofJava = ['a', 'b', 'c'].map(name => user(name, 8192, KAFKA_SALT));
+    const ofOtherMechanism = user('e', 5000, KAFKA_SALT, 2);
+    open(SECRET, 1, imageOf(...ofJava, user('d', 16_384, Buffer.alloc(64, 200)), ofOtherMechanism));
+    const forms = strangers.map(name => {
+      const { salt, iterations } = challengeOf(name);
+      return `${iterations} ${/^[0-9a-z]{22,26}$/.test(salt.toString()) ? 'text' : salt.length}`;
+    });
+    expect(new Set(forms)).toEqual(new Set(['8192 text', '16384 64']));
+    expect(forms.filter(form => form === '8192 text').length).toBeGreaterThan(60);
+  });
+
+  test('seldom changes when a user is added, and then changes as with a new password', () => {
+    const users = strangers.slice(0, 20).map((_, at) => user(`u${at}`, at < 10 ? 4096 : 8192, KAFKA_SALT));
+    open(SECRET, 1, imageOf(...users));
+    const before = strangers.map(name => challengeOf(name));
+    open(SECRET, 2, imageOf(user('new', 16_384, KAFKA_SALT), ...users.toReversed()));
+    const changed = strangers
+      .map((name, index) => [before[index]!, challengeOf(name)] as const)
+      .filter(([old, now]) => old.iterations !== now.iterations);
+    expect(changed.length).toBeGreaterThan(0);
+    expect(changed.length).toBeLessThan(20);
+    expect(changed.filter(([old, now]) => old.salt.equals(now.salt))).toEqual([]);
+  });
+
+  test('differs from the challenge for a token of that name, as that of a known user does', () => {
+    open(SECRET, 1, imageOf(user('alice', 4096, KAFKA_SALT)));
+    expect(challengeOf('nobody').salt).not.toEqual(challengeOf('nobody', ',tokenauth=true').salt);
+  });
+
+  test('has the iterations of tokens if the client asks for a token', () => {
+    open(SECRET, 1, imageOf(user('alice', 8192, KAFKA_SALT)));
+    expect(challengeOf('nobody', ',tokenauth=true').iterations).toBe(4096);
+  });
+});
+
 describe('the answer to a failed login', () => {
   /** The time until a wrong password is answered, in ms. */
   const delayOf = async (address: string): Promise<number> => {
