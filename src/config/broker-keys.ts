@@ -90,7 +90,8 @@ export type RecognizedKey =
   | { readonly kind: 'known'; readonly definition: KeyDefinition }
   /** Of one listener; the definition is that of the key for all. */
   | { readonly kind: 'listener'; readonly definition: KeyDefinition }
-  | { readonly kind: 'other'; readonly status: KeyStatus }
+  /** `definition`: the key for all listeners, if this one is for one listener and has the same status. */
+  | { readonly kind: 'other'; readonly status: KeyStatus; readonly definition?: KeyDefinition }
   | { readonly kind: 'unknown'; readonly nearest: string | undefined };
 
 /** Finds out what the key of that name is, for files, overrides and requests alike. */
@@ -117,7 +118,7 @@ function recognizeListenerKey(rest: string, name: string): RecognizedKey {
       ? KEYS_OF_LISTENERS.has(rest) || OAUTHBEARER_KEYS.has(rest)
       : KEYS_OF_MECHANISMS.has(ofMechanism);
   if (isRead) return { kind: 'listener', definition: plain };
-  if (plain.status.kind !== 'supported') return { kind: 'other', status: plain.status };
+  if (plain.status.kind !== 'supported') return { kind: 'other', status: plain.status, definition: plain };
   return { kind: 'other', status: refused('this version has no values for a single listener') };
 }
 

@@ -1,4 +1,4 @@
-import { BROKER_KEYS, recognizeBrokerKey } from './broker-keys.ts';
+import { BROKER_KEYS, isSensitiveBrokerKey, recognizeBrokerKey } from './broker-keys.ts';
 import { checkKafkaConfig } from './config-checks.ts';
 import { type ConfigMessage, formatConfigMessage } from './config-message.ts';
 import { type ConfigMachine, ConfigReferences } from './config-references.ts';
@@ -13,7 +13,9 @@ import {
 import type { KeyDefinition } from './key-definition.ts';
 import { parseEndPoint, parseHostAndPort, parseProtocolMap, parseQuorumVoter } from './listeners.ts';
 import { useMisreadDirectories } from './misread-directories.ts';
-import type { PropertiesFile } from './properties-file.ts';
+import type { PropertiesFile, PropertyEntry } from './properties-file.ts';
+import { withoutSecrets } from './secret-text.ts';
+import { unreadListenerKeys } from './unread-listener-keys.ts';
 import { valueHabit } from './value-habits.ts';
 import { linesForZookeeperFile } from './zookeeper-file.ts';
 
@@ -94,19 +96,44 @@ export function inspectKafkaConfig(input: ConfigInput): ConfigReport {
   checkForms(entries, problems);
   // Relations between keys are only worth looking at when each of them is right.
   const config = problems.length === 0 ? new KafkaConfig(entries, input) : undefined;
-  if (config !== undefined) problems.push(...checkKafkaConfig(config));
-  problems.sort(byPlace);
+  if (config !== undefined) {
+    problems.push(...checkKafkaConfig(config));
+    for (const { key, reason } of unreadListenerKeys(config)) {
+      warnings.push({ key, source: config.source(key), message: `has no effect: ${reason}` });
+    }
+  }
   return {
     config: problems.length === 0 ? config : undefined,
-    problems,
-    warnings: warnings.sort(byPlace),
+    problems: forDisplay(problems),
+    warnings: forDisplay(warnings),
     entries,
   };
+}
+
+function forDisplay(messages: readonly ConfigMessage[]): ConfigMessage[] {
+  return messages.map(each => ({ ...each, message: withoutSecrets(each.message) })).sort(byPlace);
 }
 
 interface Given {
   readonly text: string;
   readonly source: ConfigSource;
+}
+
+const STRAY_TEXT =
+  'this line is not key=value with a known key. It is not shown, because it may be part of a secret. If it continues ' +
+  'the line before, end that line with a backslash';
+/* Warnings about secret values, which quote no part of them. */
+const LOST_BACKSLASH = 'a backslash in the value is dropped: write \\\\ to keep it';
+const UNKNOWN_REFERENCE =
+  'a part of the value looks like a reference, names no provider, and is taken as it is';
+
+/** Whether a line is no setting, such as a password or base64 on a line of its own. Its key must not be shown. */
+function isStrayText({ key, value, lacksEqualsSign }: PropertyEntry): boolean {
+  const isName = /^([\w-]{1,32}|[\w-]+(\.[\w-]+)+)$/.test(key);
+  // Base64 ends with up to two equals signs.
+  if (isName && !lacksEqualsSign && /^[^=]/.test(value)) return false;
+  const recognized = recognizeBrokerKey(key);
+  return recognized.kind === 'unknown' && recognized.nearest === undefined;
 }
 
 /** The strongest value given for each key. */
@@ -121,11 +148,18 @@ function gather(
     for (const { line, message } of file.problems) {
       problems.push({ key: '', source: { kind: 'file', file: file.name, line }, message });
     }
+    const strays = new Set(file.entries.filter(isStrayText).map(({ line }) => line));
     for (const { line, key, message } of file.warnings) {
-      warnings.push({ key, source: { kind: 'file', file: file.name, line }, message });
+      if (key !== '' && strays.has(line)) continue;
+      const shown = key !== '' && isSensitiveBrokerKey(key) ? LOST_BACKSLASH : message;
+      warnings.push({ key, source: { kind: 'file', file: file.name, line }, message: shown });
     }
     for (const { key, value, line } of file.entries) {
       const source: ConfigSource = { kind: 'file', file: file.name, line };
+      if (strays.has(line)) {
+        if (!strays.has(line - 1)) problems.push({ key: '', source, message: STRAY_TEXT });
+        continue;
+      }
       const before = given.get(key);
       if (before !== undefined) {
         const message = `stands in line ${(before.source as { line: number }).line} too; this one counts`;
@@ -156,7 +190,13 @@ function followReferences(
       given.delete(key);
       continue;
     }
-    if (resolved.warning !== undefined) warnings.push({ key, source, message: resolved.warning });
+    if (resolved.warning !== undefined) {
+      warnings.push({
+        key,
+        source,
+        message: isSensitiveBrokerKey(key) ? UNKNOWN_REFERENCE : resolved.warning,
+      });
+    }
     given.set(key, { text: resolved.text.trim(), source });
   }
 }
@@ -182,23 +222,30 @@ function givenEntry(
     return { text, value: null, source };
   }
   if (habit !== undefined) warnings.push({ key: key.name, source, message: habit });
-  const changed = !sameValue(parsed.value, defaultEntry(key)?.value ?? null);
   const { status } = key;
-  if (changed && status.kind === 'refused') {
-    const kept =
-      key.defaultText == null || key.defaultText === ''
-        ? 'it must not be given'
-        : `it must be ${key.defaultText}`;
-    problems.push({
-      key: key.name,
-      source,
-      message: `${shownValue(key, text)} is refused: ${status.reason}; ${kept}`,
-    });
+  if (status.kind === 'refused' && !isDefault(key, text)) {
+    problems.push({ key: key.name, source, message: refusalOf(key, text, status.reason) });
   }
-  if (changed && status.kind === 'no-effect') {
+  if (status.kind === 'no-effect' && !isDefault(key, text)) {
     warnings.push({ key: key.name, source, message: `has no effect: ${status.reason}` });
   }
   return { text, value: parsed.value, source, below: defaultEntry(key) };
+}
+
+function isDefault(key: KeyDefinition, text: string): boolean {
+  const given = parseConfigValue(key, asWritten(key, text));
+  const standard = parseConfigValue(key, key.defaultText == null ? null : asWritten(key, key.defaultText));
+  return given.ok && standard.ok && sameValue(given.value, standard.value);
+}
+
+/** Apache Kafka prints the default of a CLASS key as `class <name>`. A file has the name alone. */
+function asWritten(key: KeyDefinition, text: string): string {
+  return key.type === 'CLASS' ? text.replace(/^class /, '') : text;
+}
+
+function refusalOf(key: KeyDefinition, text: string, reason: string): string {
+  const allowed = key.defaultText ? `it must be ${asWritten(key, key.defaultText)}` : 'it must not be given';
+  return `${shownValue(key, text)} is refused: ${reason}; ${allowed}`;
 }
 
 /** Judges a key that has no definition. */
@@ -221,9 +268,13 @@ function judgeOther(
     const hint = recognized.nearest === undefined ? '' : `; the nearest known one is ${recognized.nearest}`;
     problems.push({ key: name, source, message: `is not a known key${hint}` });
   } else if (recognized.kind === 'other') {
-    const { status } = recognized;
-    if (status.kind === 'refused')
+    const { status, definition } = recognized;
+    if (status.kind === 'refused' && definition === undefined) {
       problems.push({ key: name, source, message: `is refused: ${status.reason}` });
+    }
+    if (status.kind === 'refused' && definition !== undefined && !isDefault(definition, text)) {
+      problems.push({ key: name, source, message: refusalOf(definition, text, status.reason) });
+    }
     if (status.kind === 'no-effect')
       warnings.push({ key: name, source, message: `has no effect: ${status.reason}` });
   }

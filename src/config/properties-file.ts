@@ -7,6 +7,8 @@ export interface PropertyEntry {
   readonly value: string;
   /** From 1: where the key stands. */
   readonly line: number;
+  /** No `=` follows the key. Java allows that, but such a line is often the rest of the value before it. */
+  readonly lacksEqualsSign?: true;
 }
 
 export interface PropertiesFile {
@@ -20,9 +22,16 @@ export interface PropertiesFile {
   readonly warnings: readonly { readonly line: number; readonly key: string; readonly message: string }[];
 }
 
+/** A value that opens a block of PEM and does not close it. */
+const UNCLOSED_PEM = /-----BEGIN (?![\s\S]*-----END )/;
+const BROKEN_PEM =
+  'this line is PEM text outside of a value: end the line of the key, and each line of the PEM text but the last, ' +
+  'with a backslash';
+
 /**
  * Parses Java's properties syntax: `#` and `!` comments, `=`, `:` or blanks between key and value, lines that go on
- * after a backslash, and escapes. The file may be in UTF-8, UTF-16 or, as Java reads it, Latin-1.
+ * after a backslash, and escapes. The file may be in UTF-8, UTF-16 or, as Java reads it, Latin-1. Lines of
+ * PEM text that lack the backslashes are one problem and no entries: their keys would be parts of a private key.
  */
 export function parsePropertiesFile(name: string, bytes: Uint8Array): PropertiesFile {
   const { text, doubtfulAt } = decodeText(bytes);
@@ -34,13 +43,23 @@ export function parsePropertiesFile(name: string, bytes: Uint8Array): Properties
     const message = 'the file is not in UTF-8 here, and is read as Latin-1';
     warnings.push({ line: lineCounter(text)(doubtfulAt), key: '', message });
   }
+  let isInPem = false;
+  let isPemReported = false;
   for (const node of parseLines(text, true)) {
     if (node.type !== 'PAIR') continue;
     const { key, value, range } = node as Required<Pair>;
     const line = lineOf(range[0]);
     const source = text.slice(range[0], range[range.length - 1]);
+    if (/^-----(BEGIN|END)$/.test(key) || (isInPem && !key.includes('.'))) {
+      if (!isPemReported) problems.push({ line, message: BROKEN_PEM });
+      isPemReported = true;
+      isInPem = !source.includes('-----END ');
+      continue;
+    }
+    isInPem = UNCLOSED_PEM.test(value);
+    isPemReported = false;
     if (/(?<!\\)(\\\\)*\\u(?![0-9a-fA-F]{4})/.test(source)) {
-      problems.push({ line, message: `'${key}': \\u must be followed by four hexadecimal digits` });
+      problems.push({ line, message: '\\u must be followed by four hexadecimal digits' });
     }
     const [lost] = /(?<!\\)(?:\\\\)*\\[^\\tnrfu:=#! \t\r\n]/.exec(source) ?? [];
     if (lost !== undefined) {
@@ -48,7 +67,8 @@ export function parsePropertiesFile(name: string, bytes: Uint8Array): Properties
       warnings.push({ line, key, message });
     }
     if (key === '') problems.push({ line, message: 'a value without a key' });
-    else entries.push({ key, value, line });
+    else if (text.slice(range[1], range[2]).includes('=')) entries.push({ key, value, line });
+    else entries.push({ key, value, line, lacksEqualsSign: true });
   }
   return { name, entries, problems, warnings };
 }

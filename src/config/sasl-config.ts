@@ -79,6 +79,13 @@ export function saslListenerConfigOf(config: KafkaConfig, listenerName: string):
 /** Reports what is wrong with the SASL configuration of a listener of this node. */
 export function checkSaslListener(config: KafkaConfig, listenerName: string, report: Report): void {
   const { key, mechanisms } = enabledMechanisms(config, listenerName);
+  if (mechanisms.length === 0) {
+    const own = listenerKey(listenerName, 'sasl.enabled.mechanisms');
+    report(
+      key,
+      `is empty, so nobody can log in at the listener ${listenerName}: name its mechanisms in ${own}`,
+    );
+  }
   for (const mechanism of mechanisms) {
     const problem = mechanismProblem(mechanism);
     if (problem !== undefined) {
@@ -229,7 +236,7 @@ function enabledMechanisms(
   if (own === null) {
     return { key: 'sasl.enabled.mechanisms', mechanisms: config.list('sasl.enabled.mechanisms') };
   }
-  return { key, mechanisms: own.split(',').map(each => each.trim()) };
+  return { key, mechanisms: own === '' ? [] : own.split(',').map(each => each.trim()) };
 }
 
 /** Why a mechanism cannot be used; `undefined` if it can. */

@@ -107,7 +107,8 @@ export const SECURITY_KEYS: readonly KeyDefinition[] = [
     'ssl.cipher.suites',
     '',
     'MEDIUM',
-    "The cipher suites that are allowed, by Java's names. Empty: all that are safe.",
+    "The cipher suites that are allowed, by Java's names. Empty: all that are safe. A version of TLS without a " +
+      'suite in the list is not spoken. Unknown names are a warning.',
     { check: distinct() },
   ),
   string('ssl.provider', null, 'MEDIUM', 'The security provider for TLS.', TLS_OF_NODE),
@@ -122,13 +123,13 @@ export const SECURITY_KEYS: readonly KeyDefinition[] = [
     'ssl.keystore.type',
     'JKS',
     'MEDIUM',
-    'The format of the key store: JKS, PKCS12 or PEM. The file itself tells which of them it is.',
+    'The format of the key store: JKS, JCEKS, PKCS12 or PEM. The file itself tells which of them it is.',
   ),
   string(
     'ssl.keystore.location',
     null,
     'MEDIUM',
-    'The file with the private key and the certificate of this node: PEM, PKCS12 or JKS. It is read again when it changes.',
+    'The file with the private key and the certificate of this node: PEM, PKCS12, JKS or JCEKS. It is read again when it changes.',
   ),
   password('ssl.keystore.password', null, 'MEDIUM', 'The password of the key store.'),
   password(
@@ -153,13 +154,13 @@ export const SECURITY_KEYS: readonly KeyDefinition[] = [
     'ssl.truststore.type',
     'JKS',
     'MEDIUM',
-    'The format of the trust store: JKS, PKCS12 or PEM. The file itself tells which of them it is.',
+    'The format of the trust store: JKS, JCEKS, PKCS12 or PEM. The file itself tells which of them it is.',
   ),
   string(
     'ssl.truststore.location',
     null,
     'MEDIUM',
-    'The file with the certificates that are trusted, themselves and what they have issued: PEM, PKCS12 or JKS. Without ' +
+    'The file with the certificates that are trusted, themselves and what they have issued: PEM, PKCS12, JKS or JCEKS. Without ' +
       'one, the public authorities are trusted. It is read again when it changes.',
   ),
   password('ssl.truststore.password', null, 'MEDIUM', 'The password of the trust store.'),
@@ -212,7 +213,7 @@ export const SECURITY_KEYS: readonly KeyDefinition[] = [
     'GSSAPI',
     'MEDIUM',
     'The SASL mechanisms of listeners: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER. GSSAPI is refused.',
-    { check: distinct(false) },
+    { check: distinct() },
   ),
   string(
     'sasl.mechanism.inter.broker.protocol',

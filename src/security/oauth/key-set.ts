@@ -1,5 +1,6 @@
 import { createLocalJWKSet, type CompactVerifyGetKey, type JSONWebKeySet } from 'jose';
 import type { Logger } from '../../base/logger.ts';
+import { withoutSecrets } from '../../config/secret-text.ts';
 import type { Runtime, Timer } from '../../runtime/runtime.ts';
 import { askServer, type Endpoint, pathOf, readSmallFile } from './endpoint.ts';
 
@@ -61,7 +62,7 @@ export class KeySet {
     if (this.path !== undefined && this.modifiedMs(this.path) !== this.fileModifiedMs) await this.look();
     if (this.known === undefined) await this.looking;
     if (this.known === undefined) {
-      throw new Error(`the keys at ${this.options.url} cannot be read: ${this.lastProblem}`);
+      throw new Error(`the keys at ${withoutSecrets(this.options.url)} cannot be read: ${this.lastProblem}`);
     }
     return this.known;
   }
@@ -91,7 +92,8 @@ export class KeySet {
   /** Never rejects. */
   private async read(): Promise<void> {
     this.timer?.cancel();
-    const { url, refreshMs, retryBackoffMs, retryBackoffMaxMs } = this.options;
+    const { refreshMs, retryBackoffMs, retryBackoffMaxMs } = this.options;
+    const url = withoutSecrets(this.options.url);
     let nextMs = Math.max(refreshMs, REFRESH_MIN_MS);
     try {
       const keys = createLocalJWKSet(parseKeySet(await this.load()));

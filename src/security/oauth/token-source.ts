@@ -1,4 +1,5 @@
 import type { TokenLogin, TokenOrigin } from '../../config/oauth-config.ts';
+import { withoutSecrets } from '../../config/secret-text.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { SaslError } from '../sasl/sasl-mechanism.ts';
 import { assertionOf } from './assertion.ts';
@@ -82,7 +83,7 @@ export class TokenSource {
       this.nextAttemptMs = Number.NEGATIVE_INFINITY;
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      this.problem = origin.kind === 'unsecured' ? reason : `${origin.url}: ${reason}`;
+      this.problem = origin.kind === 'unsecured' ? reason : `${withoutSecrets(origin.url)}: ${reason}`;
       if (origin.kind !== 'server') return;
       const { retryBackoffMs, retryBackoffMaxMs } = origin;
       const backoffMs = Math.min(retryBackoffMs * 2 ** Math.min(this.failures++, 30), retryBackoffMaxMs);

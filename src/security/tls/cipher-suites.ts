@@ -1,3 +1,5 @@
+import type { TlsVersion } from '../../runtime/runtime.ts';
+
 /** Java's names of the suites of TLS 1.2 that are safe, and those of OpenSSL. The suites of TLS 1.3 have one name. */
 const SUITES: ReadonlyMap<string, string> = new Map(
   `
@@ -40,4 +42,9 @@ const SUITES: ReadonlyMap<string, string> = new Map(
 /** OpenSSL's name for a cipher suite that is given by Java's; `undefined` if it is not known or not safe. */
 export function openSslSuite(javaName: string): string | undefined {
   return SUITES.get(javaName);
+}
+
+/** The version of TLS that has a suite, given by OpenSSL's name. No suite belongs to both versions. */
+export function versionOfSuite(openSslName: string): TlsVersion {
+  return openSslName.startsWith('TLS_') ? 'TLSv1.3' : 'TLSv1.2';
 }

@@ -1,9 +1,10 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { LISTENER_TLS_KEYS } from '../../config/broker-keys.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
+import { hasKeyMaterial, withoutSecrets } from '../../config/secret-text.ts';
 import type { TlsSettings, TlsVersion } from '../../runtime/runtime.ts';
 import { validityOf } from './certificate.ts';
-import { openSslSuite } from './cipher-suites.ts';
+import { openSslSuite, versionOfSuite } from './cipher-suites.ts';
 import { subjectName } from './distinguished-name.ts';
 import { pemOf, readPem } from './pem.ts';
 import { MappingRulesError, PrincipalMapping } from './principal-mapping.ts';
@@ -15,6 +16,8 @@ export interface ListenerTls {
   readonly settings: TlsSettings;
   /** The certificate of this node; `undefined` if the listener has no key store. */
   readonly certificate: OwnCertificate | undefined;
+  /** Sentences about settings that are ignored. */
+  readonly warnings: readonly string[];
 }
 
 export interface OwnCertificate {
@@ -105,7 +108,8 @@ export function readListenerTls(input: ListenerTlsInput, readFile: (path: string
         'ssl.keystore.certificate.chain',
     );
   }
-  const versions = stores.versions();
+  const suites = stores.cipherSuites();
+  const versions = stores.versions(suites);
   stores.checkPrincipals();
   return {
     settings: {
@@ -117,18 +121,19 @@ export function readListenerTls(input: ListenerTlsInput, readFile: (path: string
         .join(''),
       minVersion: versions[0]!,
       maxVersion: versions.at(-1)!,
-      cipherSuites: stores.cipherSuites(),
+      cipherSuites: suites?.join(':'),
       clientAuthentication: stores.clientAuthentication(),
       checksServerName: stores.checksServerName(),
     },
     certificate: key?.certificate,
+    warnings: stores.warnings,
   };
 }
 
 /** The TLS configuration cannot be used. The message names the listener, the file and the reason. */
 export class TlsProblem extends Error {
   constructor(owner: string, problem: string) {
-    super(`${owner} ${problem}`);
+    super(withoutSecrets(`${owner} ${problem}`));
     this.name = 'TlsProblem';
   }
 }
@@ -140,6 +145,7 @@ interface FoundStore {
 }
 
 class ListenerStores {
+  readonly warnings: string[] = [];
   private readonly input: ListenerTlsInput;
   private readonly readFile: (path: string) => Buffer;
 
@@ -190,22 +196,34 @@ class ListenerStores {
     return trusted;
   }
 
-  versions(): TlsVersion[] {
+  /** Returns the enabled versions that have one of `suites`. Node would use its default suites for the others. */
+  versions(suites: readonly string[] | undefined): TlsVersion[] {
     const enabled = this.list('ssl.enabled.protocols');
     const versions = VERSIONS.filter(version => enabled.length === 0 || enabled.includes(version));
-    if (versions.length > 0) return versions;
+    if (versions.length === 0) {
+      throw this.problem(
+        `has no version of TLS to speak: ssl.enabled.protocols is ${enabled.join(',')}, and ${VERSIONS.join(' and ')} are served`,
+      );
+    }
+    const usable = versions.filter(
+      version => suites?.some(suite => versionOfSuite(suite) === version) ?? true,
+    );
+    if (usable.length > 0) return usable;
     throw this.problem(
-      `has no version of TLS to speak: ssl.enabled.protocols is ${enabled.join(',')}, and ${VERSIONS.join(' and ')} are served`,
+      `has no suite for ${versions.join()} in ssl.cipher.suites: add one, or change ssl.enabled.protocols`,
     );
   }
 
-  cipherSuites(): string | undefined {
-    const suites = this.list('ssl.cipher.suites').map(name => {
-      const suite = openSslSuite(name);
-      if (suite !== undefined) return suite;
-      throw this.problem(`cannot use ${name} of ssl.cipher.suites: it is unknown, or no longer safe`);
-    });
-    return suites.length === 0 ? undefined : suites.join(':');
+  /** Returns OpenSSL's names of the allowed suites, or `undefined` if all safe suites are allowed. */
+  cipherSuites(): string[] | undefined {
+    const names = this.list('ssl.cipher.suites');
+    if (names.length === 0) return undefined;
+    const suites = names.flatMap(name => openSslSuite(name) ?? []);
+    const unknown = names.filter(name => openSslSuite(name) === undefined).join(', ');
+    const reason = `${unknown} of ssl.cipher.suites: unknown, or no longer safe`;
+    if (suites.length === 0) throw this.problem(`cannot use ${reason}. No other suite is allowed`);
+    if (unknown !== '') this.warnings.push(withoutSecrets(`${this.input.owner} ignores ${reason}`));
+    return suites;
   }
 
   clientAuthentication(): TlsSettings['clientAuthentication'] {
@@ -251,6 +269,11 @@ class ListenerStores {
     const path = this.text(keys.location);
     if (path !== undefined && inline !== undefined) {
       throw this.problem(`has both ${keys.location} and ${keys.inline}: leave one of them out`);
+    }
+    if (path !== undefined && hasKeyMaterial(path)) {
+      throw this.problem(
+        `has a private key in ${keys.location}, which must be the path of a file: save the key in a file, and give its path`,
+      );
     }
     const type = this.text(keys.type);
     if (type !== undefined && !STORE_TYPES.has(type.toUpperCase())) {

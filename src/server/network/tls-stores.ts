@@ -1,16 +1,15 @@
 import type { Logger } from '../../base/logger.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
-import type { EndPoint } from '../../config/listeners.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import type { Runtime, Timer, TlsSettings } from '../../runtime/runtime.ts';
 import { subjectName } from '../../security/tls/distinguished-name.ts';
 import {
   type ListenerTls,
-  type ListenerTlsInput,
   type OwnCertificate,
   tlsFilesOf,
   tlsValuesOf,
 } from '../../security/tls/listener-tls.ts';
+import { tlsInputOf, tlsListenersOf } from '../../security/tls/node-listeners.ts';
 import { PrincipalMapping } from '../../security/tls/principal-mapping.ts';
 import { READ_TLS_TASK, type ReadTls } from '../../security/tls/read-tls-task.ts';
 
@@ -124,7 +123,7 @@ export class TlsStores {
       const values = tlsValuesOf(config, name);
       if (isSame(values, current)) continue;
       try {
-        const { tls } = await this.read(config, name, values);
+        const { tls } = await this.read(config, name);
         refuseOtherNames(values, loaded?.tls.certificate, tls.certificate);
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error;
@@ -209,7 +208,7 @@ export class TlsStores {
       const { name, config, values, loaded: before } = listener;
       listener.readFiles = this.versionsOf(values);
       try {
-        listener.loaded = await this.read(config, name, values);
+        listener.loaded = await this.read(config, name);
       } catch (error) {
         listener.problem = error;
         const reason = error instanceof Error ? error.message : String(error);
@@ -233,21 +232,9 @@ export class TlsStores {
     });
   }
 
-  private async read(
-    config: KafkaConfig,
-    listenerName: string,
-    values: ReadonlyMap<string, string>,
-  ): Promise<Loaded> {
+  private async read(config: KafkaConfig, listenerName: string): Promise<Loaded> {
     const { executor, network, clock } = this.runtime;
-    const isThis = (endPoint: EndPoint): boolean => endPoint.listenerName === listenerName;
-    const advertised = [...config.advertisedListeners, ...config.advertisedControllerListeners];
-    const input: ListenerTlsInput = {
-      owner: `the listener ${listenerName}`,
-      isServer: config.listeners.some(isThis),
-      host: config.advertisesDialledAddress ? undefined : advertised.find(isThis)?.host,
-      values,
-      nowMs: clock.wallMs(),
-    };
+    const input = tlsInputOf(config, listenerName, clock.wallMs());
     const read = (await executor.run(READ_TLS_TASK, input)) as ReadTls;
     if ('problem' in read) throw new KafkaError(Errors.INVALID_CONFIG, read.problem);
     const { tls } = read;
@@ -267,6 +254,9 @@ export class TlsStores {
         `the listener ${listenerName} cannot use ${from}: ${reason}`,
       );
     }
+    for (const reason of tls.warnings) {
+      this.logger.warn('a TLS setting is ignored', { listener: listenerName, reason });
+    }
     if (tls.certificate?.isForHost === false) {
       this.logger.warn(
         'a certificate is not for the host that its listener advertises: clients that check names refuse it',
@@ -280,7 +270,7 @@ export class TlsStores {
         { listener: listenerName },
       );
     }
-    const rules = values.get('ssl.principal.mapping.rules') ?? 'DEFAULT';
+    const rules = input.values.get('ssl.principal.mapping.rules') ?? 'DEFAULT';
     return { tls, principals: new PrincipalMapping(rules) };
   }
 
@@ -335,13 +325,6 @@ function refuseOtherNames(
   if (missing.length > 0 && values.get('ssl.allow.san.changes') !== 'true') {
     refuse(`lacks names of the one before: ${missing.join(', ')}`, 'ssl.allow.san.changes');
   }
-}
-
-/** Returns the names of the listeners with TLS that a node has or connects to. */
-function tlsListenersOf(config: KafkaConfig): string[] {
-  const names = new Set(config.listeners.map(({ listenerName }) => listenerName));
-  for (const name of config.controllerListenerNames.slice(0, 1)) names.add(name);
-  return [...names].filter(name => config.protocolOf(name)?.endsWith('SSL'));
 }
 
 function isSame(a: ReadonlyMap<string, string>, b: ReadonlyMap<string, string>): boolean {

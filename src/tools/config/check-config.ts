@@ -1,9 +1,17 @@
-import { BROKER_KEYS, isSensitiveBrokerKey, recognizeBrokerKey } from '../../config/broker-keys.ts';
+import {
+  BROKER_KEYS,
+  isSensitiveBrokerKey,
+  type RecognizedKey,
+  recognizeBrokerKey,
+} from '../../config/broker-keys.ts';
 import { type ConfigReport, inspectKafkaConfig } from '../../config/config-loader.ts';
-import { formatConfigMessage, formatSource } from '../../config/config-message.ts';
-import type { KeyStatus } from '../../config/key-definition.ts';
+import { type ConfigMessage, formatConfigMessage, formatSource } from '../../config/config-message.ts';
+import { type KeyStatus, noEffect } from '../../config/key-definition.ts';
+import { HIDDEN, withoutSecrets } from '../../config/secret-text.ts';
+import { unreadListenerKeys } from '../../config/unread-listener-keys.ts';
 import { configInput } from '../configuration-files.ts';
 import type { ToolContext } from '../tool-context.ts';
+import { checkTls } from './check-tls.ts';
 
 /** One key of a configuration, as `odradek config check` shows it. */
 interface ConfigRow {
@@ -25,35 +33,72 @@ export interface CheckOptions {
 }
 
 /** `odradek config check FILE`: what the broker makes of a configuration. Gives the exit code. */
-export function checkConfig(context: ToolContext, file: string, options: CheckOptions): number {
-  const report = inspectKafkaConfig(configInput(context, file, options.override));
+export async function checkConfig(
+  context: ToolContext,
+  file: string,
+  options: CheckOptions,
+): Promise<number> {
+  const report = await inspect(context, file, options.override);
   if (options.json) context.print(JSON.stringify(reportAsJson(report), null, 2));
   else printReport(context, report, options.all);
   return report.problems.length === 0 ? 0 : 1;
 }
 
-function rowsOf(report: ConfigReport): ConfigRow[] {
+/**
+ * The report of a start, with the problems of TLS stores. A misspelt listener name is an error here: it can leave a
+ * listener without its protection. A node starts with it, as Apache Kafka does.
+ */
+async function inspect(
+  context: ToolContext,
+  file: string,
+  overrides: readonly string[],
+): Promise<ConfigReport> {
+  const report = inspectKafkaConfig(configInput(context, file, overrides));
+  if (report.config === undefined) return report;
+  const misspelt = unreadListenerKeys(report.config).filter(({ isMisspelt }) => isMisspelt);
+  const isError = ({ key, message }: ConfigMessage): boolean =>
+    misspelt.some(each => each.key === key && message.endsWith(each.reason));
+  const tls = await checkTls(context.runtime, report.config);
+  const general = (message: string): ConfigMessage => ({ key: '', source: { kind: 'default' }, message });
+  return {
+    ...report,
+    problems: [...report.warnings.filter(isError), ...tls.problems.map(general)],
+    warnings: [...report.warnings.filter(each => !isError(each)), ...tls.warnings.map(general)],
+  };
+}
+
+function rowsOf({ entries, config }: ConfigReport): ConfigRow[] {
+  const unread = config === undefined ? [] : unreadListenerKeys(config);
   const rows: ConfigRow[] = [];
-  for (const [key, entry] of report.entries) {
-    const definition = BROKER_KEYS.get(key);
-    if (definition?.internal === true && entry.source.kind === 'default') continue;
+  for (const [key, { text, source }] of entries) {
+    if (BROKER_KEYS.get(key)?.internal === true && source.kind === 'default') continue;
     const recognized = recognizeBrokerKey(key);
-    const status =
-      recognized.kind === 'unknown'
-        ? undefined
-        : recognized.kind === 'other'
-          ? recognized.status
-          : recognized.definition.status;
+    const reason = unread.find(each => each.key === key)?.reason;
+    const status = reason === undefined ? statusOf(recognized) : noEffect(reason);
     rows.push({
       key,
-      value: entry.text !== null && isSensitiveBrokerKey(key) ? '(hidden)' : entry.text,
-      source: formatSource(entry.source),
+      value: text === null ? null : isSensitiveBrokerKey(key) ? HIDDEN : withoutSecrets(text),
+      source: formatSource(source),
       status: status?.kind ?? 'unknown',
       reason: status === undefined || status.kind === 'supported' ? undefined : status.reason,
-      documentation: definition?.documentation,
+      documentation: recognized.kind === 'unknown' ? undefined : recognized.definition?.documentation,
     });
   }
   return rows;
+}
+
+function statusOf(recognized: RecognizedKey): KeyStatus | undefined {
+  switch (recognized.kind) {
+    case 'known':
+      return recognized.definition.status;
+    // `sasl.jaas.config` is read for a listener, although the key for all listeners has no effect.
+    case 'listener':
+      return { kind: 'supported' };
+    case 'other':
+      return recognized.status;
+    case 'unknown':
+      return undefined;
+  }
 }
 
 function reportAsJson(report: ConfigReport): unknown {

@@ -4,6 +4,7 @@ import type { ConfigReport } from '../../config/config-loader.ts';
 import { formatConfigMessage, formatSource } from '../../config/config-message.ts';
 import { parseConfigValue } from '../../config/config-value.ts';
 import type { ConfigEntry } from '../../config/kafka-config.ts';
+import { HIDDEN, withoutSecrets } from '../../config/secret-text.ts';
 import type { AdminClient, BrokerConfigEntry, BrokerConfigLayer } from '../admin/admin-client.ts';
 import { textTable } from '../text-table.ts';
 import { type ToolContext, ToolError } from '../tool-context.ts';
@@ -33,7 +34,6 @@ interface DiffRow {
   readonly note: string;
 }
 
-const HIDDEN = '(hidden)';
 const VALUE_WIDTH_MAX = 36;
 
 /** `odradek config diff`: a file beside the broker that was started with it, and what was set for it since then. */
@@ -98,9 +98,10 @@ function rowOf(key: string, report: ConfigReport, entry: BrokerConfigEntry | und
   const changed = isSensitive
     ? (inFile !== null) !== (started !== undefined)
     : !sameValue(key, inFile, started?.value ?? null);
-  const shown = (value: string | null): string | null => (value !== null && isSensitive ? HIDDEN : value);
+  const shown = (value: string | null): string | null =>
+    value === null ? null : isSensitive ? HIDDEN : withoutSecrets(value);
   const textOf = (layer: BrokerConfigLayer | undefined): string | null =>
-    layer !== undefined && isSensitive ? HIDDEN : (layer?.value ?? null);
+    layer !== undefined && isSensitive ? HIDDEN : shown(layer?.value ?? null);
   return {
     key,
     file: shown(inFile),

@@ -13,8 +13,8 @@ test.each([
       'keys, and then log in as any user. Use https:',
   ],
   [
-    'listener.name.c.oauthbearer.sasl.oauthbearer.token.endpoint.url=http://login.example.com/token',
-    'listener.name.c.oauthbearer.sasl.oauthbearer.token.endpoint.url: is not encrypted: between this node and the ' +
+    'listener.name.controller.oauthbearer.sasl.oauthbearer.token.endpoint.url=http://login.example.com/token',
+    'listener.name.controller.oauthbearer.sasl.oauthbearer.token.endpoint.url: is not encrypted: between this node and the ' +
       'server, others can read the credentials and the tokens of this node. Use https:',
   ],
   ['log.dirs=C:\\temp', 'log.dirs: \\t is a control character in the path: write \\\\ or /'],

@@ -312,6 +312,36 @@ describe('a broker whose listeners have TLS', () => {
   });
 });
 
+describe('ssl.cipher.suites', () => {
+  /** Returns the version and suite of a handshake, or `refused`. */
+  function negotiated(options: tls.ConnectionOptions): Promise<string> {
+    const port = broker!.portOf('SSL');
+    const socket = tls.connect({ host: '127.0.0.1', port, ca: authority.certificate, ...options });
+    return new Promise<string>(resolve => {
+      socket.on('secureConnect', () => resolve(`${socket.getProtocol()} ${socket.getCipher().standardName}`));
+      socket.on('error', () => resolve('refused'));
+    }).finally(() => socket.destroy());
+  }
+
+  test('without a suite of TLS 1.3 turns that version off', async () => {
+    const suite = 'TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384';
+    await start({ 'ssl.cipher.suites': suite });
+    expect(await negotiated({})).toBe(`TLSv1.2 ${suite}`);
+    expect(await negotiated({ minVersion: 'TLSv1.3' })).toBe('refused');
+  });
+
+  test('allows only its suites of TLS 1.3, and unknown names are a warning', async () => {
+    await start({ 'ssl.cipher.suites': 'TLS_EMPTY_RENEGOTIATION_INFO_SCSV,TLS_AES_128_GCM_SHA256' });
+    expect(await negotiated({})).toBe('TLSv1.3 TLS_AES_128_GCM_SHA256');
+    expect(await negotiated({ ciphers: 'TLS_AES_256_GCM_SHA384' })).toBe('refused');
+    expect(await negotiated({ maxVersion: 'TLSv1.2' })).toBe('refused');
+    expect(logger.entries.find(({ message }) => message === 'a TLS setting is ignored')).toMatchObject({
+      level: 'warn',
+      fields: { reason: expect.stringContaining('TLS_EMPTY_RENEGOTIATION_INFO_SCSV') },
+    });
+  });
+});
+
 describe('a broker does not start', () => {
   const elsewhere = authority.issue({ subject: [['CN', 'other']] });
   const day = 86_400_000;
@@ -344,6 +374,16 @@ describe('a broker does not start', () => {
       'with a cipher suite that nobody knows',
       () => ({ 'ssl.cipher.suites': 'TLS_FAST' }),
       /cannot use TLS_FAST of ssl\.cipher\.suites/,
+    ],
+    [
+      'without a cipher suite for its version of TLS',
+      () => ({ 'ssl.enabled.protocols': 'TLSv1.3', 'ssl.cipher.suites': 'TLS_RSA_WITH_AES_128_CBC_SHA' }),
+      /has no suite for TLSv1\.3 in ssl\.cipher\.suites/,
+    ],
+    [
+      'with a private key in place of its path',
+      () => ({ 'ssl.keystore.location': own.privateKey }),
+      /^[^-]*has a private key in ssl\.keystore\.location[^-]*$/,
     ],
     ['with rules that are none', () => ({ 'ssl.principal.mapping.rules': 'RULE:a' }), /'RULE:a' is no rule/],
     ['with only old versions', () => ({ 'ssl.enabled.protocols': 'TLSv1.1' }), /no version of TLS to speak/],
