@@ -20,7 +20,7 @@ class TlsServer {
   private readonly handshakes = new Map<string, Handshake>();
   private readonly settings: TlsSettings;
 
-  constructor(settings: TlsSettings) {
+  constructor(settings: TlsSettings, context: tls.SecureContext) {
     this.settings = settings;
     this.server = tls.createServer({
       ...contextOptions(settings),
@@ -30,6 +30,8 @@ class TlsServer {
       // The caller of `handshake` has its own deadline.
       handshakeTimeout: 0,
     });
+    // `tls.Server` makes its own context and drops `allowPartialTrustChain`. No option gives it a finished context.
+    Object.assign(this.server, { _sharedCreds: context });
     this.server.on('secureConnection', socket => this.secured(socket));
     this.server.on('tlsClientError', (error, socket) => this.failed(error, socket));
   }
@@ -144,7 +146,7 @@ export class NodeTls {
       const current = settings();
       let server = this.servers.get(current);
       if (server === undefined) {
-        server = new TlsServer(current);
+        server = new TlsServer(current, this.contextOf(current));
         this.servers.set(current, server);
       }
       return server.secure(socket);
@@ -216,6 +218,8 @@ export function contextOptions(settings: TlsSettings): tls.SecureContextOptions 
     ...(cipherSuites === undefined ? {} : { ciphers: cipherSuites }),
     minVersion: settings.minVersion,
     maxVersion: settings.maxVersion,
+    // Without parameters, OpenSSL never chooses a suite with DHE.
+    ...(/(^|:)DHE-/.test(cipherSuites ?? '') ? { dhparam: 'auto' } : {}),
     // As in Java, a certificate in the trust store need not be self-signed.
     allowPartialTrustChain: true,
     secureOptions: constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_CIPHER_SERVER_PREFERENCE,

@@ -4,6 +4,13 @@ import { DerTag, DerValue } from './der.ts';
 const EXPLICIT_VERSION = 0xa0;
 /** The only type of a time with two digits for the year. */
 const UTC_TIME = 0x17;
+const EXPLICIT_EXTENSIONS = 0xa3;
+const BASIC_CONSTRAINTS = '2.5.29.19';
+/** The bits with which OpenSSL lets a certificate issue others: keyCertSign of keyUsage, and Netscape's types of CA. */
+const ISSUER_BITS: ReadonlyMap<string, number> = new Map([
+  ['2.5.29.15', 0x04],
+  ['2.16.840.1.113730.1.1', 0x07],
+]);
 const DAY_MS = 86_400_000;
 
 /** When a certificate is valid, ms since the epoch, both inclusive. */
@@ -22,6 +29,27 @@ export function certificateFields(certificate: Buffer): readonly DerValue[] {
 export function validityOf(certificate: Buffer): Validity {
   const [from, until] = certificateFields(certificate)[2]!.expect(DerTag.SEQUENCE).children();
   return { fromMs: timeMs(from!), untilMs: timeMs(until!) };
+}
+
+/**
+ * Whether a certificate that an authority has issued lacks basic constraints, and has another extension that lets it
+ * issue certificates. If it is in a trust store, OpenSSL trusts what it issues and Java does not. Throws `DerError`.
+ */
+export function isUndeclaredAuthority(certificate: Buffer): boolean {
+  const fields = certificateFields(certificate);
+  if (fields[1]!.encoded.equals(fields[3]!.encoded)) return false;
+  const extensions =
+    fields
+      .find(({ tag }) => tag === EXPLICIT_EXTENSIONS)
+      ?.child(0)
+      .children() ?? [];
+  const values = new Map(extensions.map(each => [each.child(0).objectIdentifier(), each.children().at(-1)!]));
+  if (values.has(BASIC_CONSTRAINTS)) return false;
+  return [...ISSUER_BITS].some(([id, bits]) => {
+    const value = values.get(id);
+    // The first byte of a BIT STRING counts its unused bits.
+    return value !== undefined && ((DerValue.parse(value.content).content[1] ?? 0) & bits) !== 0;
+  });
 }
 
 /** `YYMMDDHHMMSSZ` or `YYYYMMDDHHMMSSZ`. */

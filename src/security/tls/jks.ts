@@ -1,21 +1,25 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { DerTag, DerValue } from './der.ts';
-import { type StoreContents, type StoredKey, StoreError, type StorePasswords } from './store-contents.ts';
+import { decryptPbe } from './password-encryption.ts';
+import { type LockedContents, type LockedKey, StoreError, type StorePasswords } from './store-contents.ts';
 
-const MAGIC = 0xfeedfeed;
+const JKS_MAGIC = 0xfeedfeed;
+const JCEKS_MAGIC = 0xcececece;
 const PRIVATE_KEY_ENTRY = 1;
 const TRUSTED_CERTIFICATE_ENTRY = 2;
+/** Only in JCEKS. It is a serialized Java object without a length, so the entries behind it cannot be found. */
+const SECRET_KEY_ENTRY = 3;
 const SHA1_BYTES = 20;
-/** The algorithm that Java protects the keys of this format with. */
+/** The algorithm that Java protects the keys of JKS with. */
 const JAVA_KEY_PROTECTOR = '1.3.6.1.4.1.42.2.17.1.1';
 
-/** Whether a store is in Java's own format, JKS. */
+/** Whether a store is in one of Java's own formats, JKS and JCEKS. */
 export function isJks(content: Buffer): boolean {
-  return content.length >= 4 && content.readUInt32BE(0) === MAGIC;
+  return content.length >= 4 && [JKS_MAGIC, JCEKS_MAGIC].includes(content.readUInt32BE(0));
 }
 
 /**
- * Reads a Java key store.
+ * Reads a Java key store. JKS and JCEKS have the same layout, and differ in the encryption of keys.
  *
  * ```text
  *  magic 4 ─ version 4 ─ count 4 ─ entries ─ SHA-1 over password, a constant, and all before
@@ -26,7 +30,7 @@ export function isJks(content: Buffer): boolean {
  *
  * Without a password the trusted certificates are read unchecked, as Java does. Throws {@link StoreError}.
  */
-export function readJks(content: Buffer, passwords: StorePasswords): StoreContents {
+export function readJks(content: Buffer, passwords: StorePasswords): LockedContents {
   const end = content.length - SHA1_BYTES;
   if (passwords.store !== undefined) checkIntegrity(content, end, passwords.store);
   const reader = new JksReader(content.subarray(0, end));
@@ -38,7 +42,7 @@ export function readJks(content: Buffer, passwords: StorePasswords): StoreConten
     if (version === 2) reader.text();
     return reader.bytes(reader.uint32());
   };
-  const keys: StoredKey[] = [];
+  const keys: LockedKey[] = [];
   const trusted: Buffer[] = [];
   for (let count = reader.uint32(); count > 0; count--) {
     const kind = reader.uint32();
@@ -51,9 +55,12 @@ export function readJks(content: Buffer, passwords: StorePasswords): StoreConten
       const certificates: Buffer[] = [];
       for (let left = reader.uint32(); left > 0; left--) certificates.push(certificate());
       const password = passwords.key ?? passwords.store;
-      if (password === undefined)
-        throw new StoreError('holds a private key, and no password is given for it');
-      keys.push({ alias, privateKey: decryptKey(encrypted, password, alias), certificates });
+      keys.push({ alias, certificates, decrypt: () => decryptKey(encrypted, password, alias) });
+    } else if (kind === SECRET_KEY_ENTRY) {
+      throw new StoreError(
+        `holds the secret key '${alias}', which is not supported. Use a copy of the store without it: ` +
+          `keytool -delete -alias '${alias}' -storetype JCEKS -keystore COPY`,
+      );
     } else {
       throw new StoreError(`holds an entry of kind ${kind}, which is not known`);
     }
@@ -73,14 +80,22 @@ function checkIntegrity(content: Buffer, end: number, password: string): void {
   }
 }
 
-/** Java's protection: the key is combined with SHA-1 digests, each over the password and the one before. */
-function decryptKey(encrypted: Buffer, password: string, alias: string): Buffer {
+function decryptKey(encrypted: Buffer, password: string | undefined, alias: string): Buffer {
+  if (password === undefined) throw new StoreError('holds a private key, and no password is given for it');
   const info = DerValue.parse(encrypted);
-  const algorithm = info.child(0).child(0).objectIdentifier();
-  if (algorithm !== JAVA_KEY_PROTECTOR) {
-    throw new StoreError(`protects the key '${alias}' with ${algorithm}, which is not known`);
-  }
+  const algorithm = info.child(0);
   const data = info.child(1, DerTag.OCTET_STRING).content;
+  const isOfJks = algorithm.child(0).objectIdentifier() === JAVA_KEY_PROTECTOR;
+  const key = isOfJks ? unprotect(data, password) : decryptPbe(algorithm, password, data);
+  if (key?.[0] === DerTag.SEQUENCE) return key;
+  throw new StoreError(`does not give the key '${alias}': its password is another one (ssl.key.password)`);
+}
+
+/**
+ * The protection of JKS: the key is combined with SHA-1 digests, each over the password and the one before. Returns
+ * `undefined` for a wrong password.
+ */
+function unprotect(data: Buffer, password: string): Buffer | undefined {
   const secret = passwordBytes(password);
   const sha1 = (bytes: Uint8Array): Buffer => createHash('sha1').update(secret).update(bytes).digest();
   const key = Buffer.from(data.subarray(SHA1_BYTES, Math.max(SHA1_BYTES, data.length - SHA1_BYTES)));
@@ -90,10 +105,7 @@ function decryptKey(encrypted: Buffer, password: string, alias: string): Buffer 
     const length = Math.min(SHA1_BYTES, key.length - at);
     for (let index = 0; index < length; index++) key[at + index]! ^= digest[index]!;
   }
-  if (!sha1(key).equals(data.subarray(-SHA1_BYTES))) {
-    throw new StoreError(`does not give the key '${alias}': its password is another one (ssl.key.password)`);
-  }
-  return key;
+  return sha1(key).equals(data.subarray(-SHA1_BYTES)) ? key : undefined;
 }
 
 function passwordBytes(password: string): Buffer {

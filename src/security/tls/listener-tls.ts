@@ -3,13 +3,14 @@ import { LISTENER_TLS_KEYS } from '../../config/broker-keys.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import { hasKeyMaterial, withoutSecrets } from '../../config/secret-text.ts';
 import type { TlsSettings, TlsVersion } from '../../runtime/runtime.ts';
-import { validityOf } from './certificate.ts';
+import { isUndeclaredAuthority, validityOf } from './certificate.ts';
 import { openSslSuite, versionOfSuite } from './cipher-suites.ts';
+import { DerError } from './der.ts';
 import { subjectName } from './distinguished-name.ts';
-import { pemOf, readPem } from './pem.ts';
+import { isPem, pemOf } from './pem.ts';
 import { MappingRulesError, PrincipalMapping } from './principal-mapping.ts';
-import { readStore } from './read-store.ts';
-import { type StoreContents, type StoredKey, StoreError } from './store-contents.ts';
+import { readStore, readTrustStore } from './read-store.ts';
+import { type StoredKey, StoreError } from './store-contents.ts';
 
 /** The TLS settings of one listener and its certificate. It can be cloned, because a worker creates it. */
 export interface ListenerTls {
@@ -73,7 +74,7 @@ const TRUST_STORE: StoreKeys = {
 };
 /** The keys whose values are paths. */
 export const TLS_FILE_KEYS: readonly string[] = [KEY_STORE.location, TRUST_STORE.location];
-const STORE_TYPES: ReadonlySet<string> = new Set(['JKS', 'PKCS12', 'PEM']);
+const STORE_TYPES: ReadonlySet<string> = new Set(['JKS', 'JCEKS', 'PKCS12', 'PEM']);
 
 /** Returns the values of the keys `ssl.*` for a listener: its own ones, and otherwise those for all listeners. */
 export function tlsValuesOf(config: KafkaConfig, listenerName: string): Map<string, string> {
@@ -138,9 +139,10 @@ export class TlsProblem extends Error {
   }
 }
 
-/** The contents of a store, with its name for messages. */
+/** The bytes of a store, with its name for messages. */
 interface FoundStore {
-  readonly contents: StoreContents;
+  readonly content: Buffer;
+  readonly password: string | undefined;
   readonly origin: string;
 }
 
@@ -167,9 +169,11 @@ class ListenerStores {
       );
     }
     const inline = inlineKey === undefined ? undefined : `${inlineKey}\n${inlineChain}`;
-    const store = this.store(KEY_STORE, inline, this.text('ssl.key.password'));
+    const store = this.store(KEY_STORE, inline);
     if (store === undefined) return undefined;
-    const { contents, origin } = store;
+    const { content, password, origin } = store;
+    const passwords = { store: password, key: this.text('ssl.key.password') };
+    const contents = this.reading(origin, () => readStore(content, passwords));
     const key = contents.keys[0];
     if (key === undefined) throw this.problem(`needs a private key, but ${origin} contains none`);
     if (contents.keys.length > 1) {
@@ -183,17 +187,24 @@ class ListenerStores {
 
   /** Returns the trusted certificates, or `undefined` if the listener has no trust store. */
   trustStore(): readonly Buffer[] | undefined {
-    const inline = this.text('ssl.truststore.certificates');
-    const store = this.store(TRUST_STORE, inline, undefined);
+    const store = this.store(TRUST_STORE, this.text(TRUST_STORE.inline));
     if (store === undefined) return undefined;
-    const { contents, origin } = store;
-    const trusted = [
-      ...contents.trusted,
-      ...contents.keys.flatMap(({ certificates }) => certificates.slice(0, 1)),
-    ];
-    if (trusted.length === 0) throw this.problem(`needs a trusted certificate, but ${origin} contains none`);
-    for (const certificate of trusted) this.parsed(certificate, origin);
-    return trusted;
+    const { content, password, origin } = store;
+    const certificates = this.reading(origin, () => readTrustStore(content, password));
+    if (certificates.length === 0)
+      throw this.problem(`needs a trusted certificate, but ${origin} contains none`);
+    for (const certificate of certificates) this.parsed(certificate, origin);
+    const ignored = this.input.isServer
+      ? this.reading(origin, () => certificates.filter(isUndeclaredAuthority))
+      : [];
+    if (ignored.length === 0) return certificates;
+    const reason =
+      `does not trust ${ignored.map(subjectName).join(' and ')} in ${origin}: it may sign certificates, and has no ` +
+      'basic constraints. Issue it again with basicConstraints CA:true or CA:false';
+    if (ignored.length === certificates.length)
+      throw this.problem(`needs a trusted certificate, and ${reason}`);
+    this.warnings.push(`${this.input.owner} ${reason}`);
+    return certificates.filter(certificate => !ignored.includes(certificate));
   }
 
   /** Returns the enabled versions that have one of `suites`. Node would use its default suites for the others. */
@@ -261,11 +272,7 @@ class ListenerStores {
       .filter(each => each !== '');
   }
 
-  private store(
-    keys: StoreKeys,
-    inline: string | undefined,
-    keyPassword: string | undefined,
-  ): FoundStore | undefined {
+  private store(keys: StoreKeys, inline: string | undefined): FoundStore | undefined {
     const path = this.text(keys.location);
     if (path !== undefined && inline !== undefined) {
       throw this.problem(`has both ${keys.location} and ${keys.inline}: leave one of them out`);
@@ -280,19 +287,26 @@ class ListenerStores {
       throw this.problem(`has ${keys.type}=${type}: it is one of ${[...STORE_TYPES].join(', ')}`);
     }
     if (inline !== undefined) {
-      const origin = `the value of ${keys.inline}`;
-      return { contents: this.reading(origin, () => readPem(inline, keyPassword)), origin };
+      const content = Buffer.from(inline);
+      if (!isPem(content))
+        throw this.problem(`needs PEM text in ${keys.inline}, from -----BEGIN to -----END`);
+      return { content, password: undefined, origin: `the value of ${keys.inline}` };
     }
     if (path === undefined) return undefined;
     const origin = `${path} (${keys.location})`;
-    const passwords = { store: this.text(keys.password), key: keyPassword };
-    return { contents: this.reading(origin, () => readStore(this.file(path), passwords)), origin };
+    return {
+      content: this.reading(origin, () => this.file(path)),
+      password: this.text(keys.password),
+      origin,
+    };
   }
 
   private reading<T>(origin: string, read: () => T): T {
     try {
       return read();
     } catch (error) {
+      if (error instanceof DerError)
+        throw this.problem(`cannot use ${origin}: a certificate in it is damaged`);
       if (!(error instanceof StoreError)) throw error;
       throw this.problem(`cannot use ${origin}: it ${error.message}`);
     }

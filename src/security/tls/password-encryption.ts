@@ -1,6 +1,7 @@
 import { createDecipheriv, createHash, pbkdf2Sync } from 'node:crypto';
 import { DerTag, type DerValue } from './der.ts';
 import { decryptRc2 } from './rc2.ts';
+import { decryptRc4 } from './rc4.ts';
 import { StoreError } from './store-contents.ts';
 
 /** What a key of {@link deriveKey} is for; the numbers are those of RFC 7292, appendix B.3. */
@@ -15,6 +16,8 @@ interface Salt {
 const ITERATIONS_MAX = 5_000_000;
 const PBES2 = '1.2.840.113549.1.5.13';
 const PBKDF2 = '1.2.840.113549.1.5.12';
+/** Java's PBEWithMD5AndTripleDES, which protects the keys of JCEKS stores. */
+const JCEKS_SCHEME = '1.3.6.1.4.1.42.2.19.1';
 
 const DIGESTS: ReadonlyMap<string, string> = new Map([
   ['1.3.14.3.2.26', 'sha1'],
@@ -43,11 +46,21 @@ const CIPHERS: ReadonlyMap<string, { readonly name: string; readonly keyBytes: n
 /** The older schemes of PKCS12, all with SHA-1. */
 const PKCS12_SCHEMES: ReadonlyMap<
   string,
-  { readonly name: 'des-ede3-cbc' | 'rc2'; readonly keyBytes: number }
+  { readonly name: 'des-ede3-cbc' | 'rc2' | 'rc4'; readonly keyBytes: number }
 > = new Map([
+  ['1.2.840.113549.1.12.1.1', { name: 'rc4', keyBytes: 16 }],
+  ['1.2.840.113549.1.12.1.2', { name: 'rc4', keyBytes: 5 }],
   ['1.2.840.113549.1.12.1.3', { name: 'des-ede3-cbc', keyBytes: 24 }],
   ['1.2.840.113549.1.12.1.5', { name: 'rc2', keyBytes: 16 }],
   ['1.2.840.113549.1.12.1.6', { name: 'rc2', keyBytes: 5 }],
+]);
+
+/** The schemes of PBES1 (RFC 8018, section 6.1). MD5 with DES was the default of `openssl pkcs8` before 1.1. */
+const PBES1_SCHEMES: ReadonlyMap<string, { readonly hash: string; readonly name: 'des' | 'rc2' }> = new Map([
+  ['1.2.840.113549.1.5.3', { hash: 'md5', name: 'des' }],
+  ['1.2.840.113549.1.5.6', { hash: 'md5', name: 'rc2' }],
+  ['1.2.840.113549.1.5.10', { hash: 'sha1', name: 'des' }],
+  ['1.2.840.113549.1.5.11', { hash: 'sha1', name: 'rc2' }],
 ]);
 
 /** The name of a digest for `node:crypto`; `undefined` if it is not known. */
@@ -56,24 +69,54 @@ export function digestName(objectIdentifier: string): string | undefined {
 }
 
 /**
- * Decrypts `data` with a password, by an `AlgorithmIdentifier` of PKCS#5 (PBES2) or PKCS12. Returns `undefined` if the
+ * Decrypts `data` with a password, by an `AlgorithmIdentifier` of PKCS#5, PKCS12 or JCEKS. Returns `undefined` if the
  * password is another one, as far as padding shows. Throws {@link StoreError} for an algorithm that is not known.
  */
 export function decryptPbe(algorithm: DerValue, password: string, data: Buffer): Buffer | undefined {
   const scheme = algorithm.child(0).objectIdentifier();
   const parameters = algorithm.child(1);
   if (scheme === PBES2) return decryptPbes2(parameters, password, data);
+  if (scheme === JCEKS_SCHEME) return decryptJceks(saltOf(parameters), password, data);
+  const pbes1 = PBES1_SCHEMES.get(scheme);
+  if (pbes1 !== undefined) {
+    const { salt, iterations } = saltOf(parameters);
+    let digest = Buffer.concat([Buffer.from(password, 'utf8'), salt]);
+    for (let round = 0; round < iterations; round++) digest = createHash(pbes1.hash).update(digest).digest();
+    const [key, iv] = [digest.subarray(0, 8), digest.subarray(8, 16)];
+    if (pbes1.name === 'rc2') return decryptRc2(key, 64, iv, data);
+    // OpenSSL 3 lacks DES. Triple DES with three equal keys is the same cipher.
+    return decipher('des-ede3-cbc', Buffer.concat([key, key, key]), iv, data);
+  }
   const cipher = PKCS12_SCHEMES.get(scheme);
   if (cipher === undefined) throw new StoreError(`is encrypted with ${scheme}, which is not supported`);
-  const salt = {
-    salt: parameters.child(0, DerTag.OCTET_STRING).content,
-    iterations: parameters.child(1).integer(),
-  };
+  const salt = saltOf(parameters);
   const key = deriveKey('sha1', KeyPurpose.ENCRYPTION, cipher.keyBytes, password, salt);
+  if (cipher.name === 'rc4') return decryptRc4(key, data);
   const iv = deriveKey('sha1', KeyPurpose.IV, 8, password, salt);
   return cipher.name === 'rc2'
     ? decryptRc2(key, cipher.keyBytes * 8, iv, data)
     : decipher(cipher.name, key, iv, data);
+}
+
+function saltOf(parameters: DerValue): Salt {
+  return {
+    salt: parameters.child(0, DerTag.OCTET_STRING).content,
+    iterations: checkedIterations(parameters.child(1).integer()),
+  };
+}
+
+/** Each half of the salt is hashed with the password again and again. The two digests are the key and the IV. */
+function decryptJceks({ salt, iterations }: Salt, password: string, data: Buffer): Buffer | undefined {
+  const secret = Buffer.from(password, 'latin1');
+  const digests = [salt.subarray(0, 4), salt.subarray(4)].map(half => {
+    let digest = half;
+    for (let round = 0; round < iterations; round++) {
+      digest = createHash('md5').update(digest).update(secret).digest();
+    }
+    return digest;
+  });
+  const derived = Buffer.concat(digests);
+  return decipher('des-ede3-cbc', derived.subarray(0, 24), derived.subarray(24), data);
 }
 
 function decryptPbes2(parameters: DerValue, password: string, data: Buffer): Buffer | undefined {

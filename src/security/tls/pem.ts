@@ -1,4 +1,6 @@
 import { createPrivateKey, type KeyObject } from 'node:crypto';
+import { DerTag, DerValue } from './der.ts';
+import { decryptPbe } from './password-encryption.ts';
 import { type StoreContents, StoreError } from './store-contents.ts';
 
 /** A part between BEGIN and END. Values of a properties file may have lost their line breaks. */
@@ -8,6 +10,12 @@ const CERTIFICATE_LABELS: ReadonlySet<string> = new Set([
   'X509 CERTIFICATE',
   'TRUSTED CERTIFICATE',
 ]);
+
+const WRONG_PASSWORD =
+  'does not give its key: the password is another one (ssl.key.password), or the key is damaged';
+const OLD_ENCRYPTION =
+  'holds a key with an encryption that is not supported. Encrypt the key with AES, and put the result in place of the ' +
+  'old key: openssl pkcs8 -topk8 -provider legacy -provider default -in OLD_FILE -out NEW_KEY';
 
 /** Whether `content` holds anything in PEM. */
 export function isPem(content: Buffer): boolean {
@@ -19,16 +27,21 @@ export function isPem(content: Buffer): boolean {
  * to the key if there is one. Throws {@link StoreError}.
  */
 export function readPem(text: string, password: string | undefined): StoreContents {
-  const keys: KeyObject[] = [];
-  const certificates: Buffer[] = [];
-  for (const [, label, body] of text.matchAll(BLOCK)) {
-    if (CERTIFICATE_LABELS.has(label!)) certificates.push(Buffer.from(body!, 'base64'));
-    else if (label!.endsWith('PRIVATE KEY')) keys.push(readKey(label!, body!, password));
-  }
+  const keys = [...text.matchAll(BLOCK)]
+    .filter(([, label]) => label!.endsWith('PRIVATE KEY'))
+    .map(([, label, body]) => readKey(label!, body!, password));
+  const certificates = readPemCertificates(text);
   const [key] = keys;
   if (key === undefined) return { keys: [], trusted: certificates };
   const privateKey = key.export({ format: 'der', type: 'pkcs8' });
   return { keys: [{ alias: '', privateKey, certificates }], trusted: [] };
+}
+
+/** Returns the certificates of PEM text in their order, in DER. */
+export function readPemCertificates(text: string): Buffer[] {
+  return [...text.matchAll(BLOCK)]
+    .filter(([, label]) => CERTIFICATE_LABELS.has(label!))
+    .map(([, , body]) => Buffer.from(body!, 'base64'));
 }
 
 function readKey(label: string, body: string, password: string | undefined): KeyObject {
@@ -42,11 +55,27 @@ function readKey(label: string, body: string, password: string | undefined): Key
   try {
     return createPrivateKey({ key, format: 'pem', ...(isEncrypted ? { passphrase: password! } : {}) });
   } catch (error) {
-    throw new StoreError(
-      isEncrypted
-        ? 'does not give its key: the password is another one (ssl.key.password), or the key is damaged'
-        : `holds a key that cannot be read: ${error instanceof Error ? error.message : String(error)}`,
-    );
+    const { code, message } = error as { code?: string; message: string };
+    if (!isEncrypted) throw new StoreError(`holds a key that cannot be read: ${message}`);
+    if (code !== 'ERR_OSSL_EVP_UNSUPPORTED') throw new StoreError(WRONG_PASSWORD);
+    return decryptOldKey(Buffer.from(body, 'base64'), password!);
+  }
+}
+
+/** Decrypts PKCS#8 with a cipher that Java reads and OpenSSL 3 does not: DES, RC2 or RC4. */
+function decryptOldKey(encrypted: Buffer, password: string): KeyObject {
+  let key: Buffer | undefined;
+  try {
+    const info = DerValue.parse(encrypted);
+    key = decryptPbe(info.child(0), password, info.child(1, DerTag.OCTET_STRING).content);
+  } catch {
+    throw new StoreError(OLD_ENCRYPTION);
+  }
+  if (key === undefined) throw new StoreError(WRONG_PASSWORD);
+  try {
+    return createPrivateKey({ key, format: 'der', type: 'pkcs8' });
+  } catch {
+    throw new StoreError(WRONG_PASSWORD);
   }
 }
 

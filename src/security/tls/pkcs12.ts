@@ -1,7 +1,7 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { DerTag, DerValue } from './der.ts';
 import { decryptPbe, deriveKey, digestName, KeyPurpose } from './password-encryption.ts';
-import { type StoreContents, type StoredKey, StoreError, type StorePasswords } from './store-contents.ts';
+import { type LockedContents, type LockedKey, StoreError, type StorePasswords } from './store-contents.ts';
 import { issuedBy } from './certificate-chain.ts';
 
 const DATA = '1.2.840.113549.1.7.1';
@@ -9,6 +9,8 @@ const ENCRYPTED_DATA = '1.2.840.113549.1.7.6';
 const X509_CERTIFICATE = '1.2.840.113549.1.9.22.1';
 const FRIENDLY_NAME = '1.2.840.113549.1.9.20';
 const LOCAL_KEY_ID = '1.2.840.113549.1.9.21';
+/** The attribute with which keytool marks a trusted certificate. */
+const TRUSTED_KEY_USAGE = '2.16.840.1.113894.746875.1.1';
 const BAGS = '1.2.840.113549.1.12.10.1.';
 const KEY_BAG = `${BAGS}1`;
 const SHROUDED_KEY_BAG = `${BAGS}2`;
@@ -20,13 +22,14 @@ interface Bag {
   readonly friendlyName: string;
   /** The id that a key and its certificate have in common, in hexadecimal. */
   readonly localKeyId: string | undefined;
+  readonly isMarkedTrusted: boolean;
 }
 
 /**
  * Reads a PKCS12 store (RFC 7292). Node itself cannot read trust stores in this format, nor stores that are encrypted
  * with RC2, the default of most tools before 2021. Throws {@link StoreError}, `DerError`.
  */
-export function readPkcs12(content: Buffer, passwords: StorePasswords): StoreContents {
+export function readPkcs12(content: Buffer, passwords: StorePasswords): LockedContents {
   const password = passwords.store ?? '';
   const [, authSafe, mac] = DerValue.parse(content).expect(DerTag.SEQUENCE).children();
   if (authSafe === undefined || authSafe.child(0).objectIdentifier() !== DATA) {
@@ -43,11 +46,11 @@ export function readPkcs12(content: Buffer, passwords: StorePasswords): StoreCon
       const isX509 = bag.value.child(0).objectIdentifier() === X509_CERTIFICATE;
       return isX509 ? [{ ...bag, der: bag.value.child(1).child(0, DerTag.OCTET_STRING).content }] : [];
     });
-  const keys: StoredKey[] = [];
+  const keys: LockedKey[] = [];
   const used = new Set<Buffer>();
   for (const { kind, value, friendlyName: alias, localKeyId } of bags) {
     if (kind !== KEY_BAG && kind !== SHROUDED_KEY_BAG) continue;
-    const privateKey =
+    const decrypt = (): Buffer =>
       kind === KEY_BAG ? value.encoded : decryptKey(value, passwords.key ?? password, password, alias);
     const own = certificates.find(certificate => certificate.localKeyId === localKeyId) ?? certificates[0];
     const chain =
@@ -58,9 +61,11 @@ export function readPkcs12(content: Buffer, passwords: StorePasswords): StoreCon
             certificates.map(({ der }) => der),
           );
     for (const der of chain) used.add(der);
-    keys.push({ alias, privateKey, certificates: chain });
+    keys.push({ alias, certificates: chain, decrypt });
   }
-  return { keys, trusted: certificates.map(({ der }) => der).filter(der => !used.has(der)) };
+  // An issuer in the chain of a key is trusted only if it is marked, as in Java.
+  const trusted = certificates.filter(({ der, isMarkedTrusted }) => isMarkedTrusted || !used.has(der));
+  return { keys, trusted: trusted.map(({ der }) => der) };
 }
 
 /** `MacData`: DigestInfo, salt, iterations. */
@@ -104,6 +109,7 @@ function readBag(bag: DerValue): Bag {
   if (id === undefined || value === undefined) throw new StoreError('holds an entry without a value');
   let friendlyName = '';
   let localKeyId: string | undefined;
+  let isMarkedTrusted = false;
   for (const attribute of attributes?.children() ?? []) {
     const type = attribute.child(0).objectIdentifier();
     const content = attribute.child(1).children()[0]?.content;
@@ -112,8 +118,9 @@ function readBag(bag: DerValue): Bag {
       friendlyName = Buffer.from(content).swap16().toString('utf16le');
     }
     if (type === LOCAL_KEY_ID) localKeyId = content.toString('hex');
+    if (type === TRUSTED_KEY_USAGE) isMarkedTrusted = true;
   }
-  return { kind: id.objectIdentifier(), value: value.child(0), friendlyName, localKeyId };
+  return { kind: id.objectIdentifier(), value: value.child(0), friendlyName, localKeyId, isMarkedTrusted };
 }
 
 /** A key may have a password of its own; most tools give it that of the store. */

@@ -11,8 +11,19 @@ export interface StoredKey {
 /** The contents of a key store or trust store. */
 export interface StoreContents {
   readonly keys: readonly StoredKey[];
-  /** Certificates without a private key, X.509 in DER. */
+  /** The certificates that are entries of their own, X.509 in DER. */
   readonly trusted: readonly Buffer[];
+}
+
+/** The contents of a store before its private keys are decrypted. A trust store needs only the certificates. */
+export interface LockedContents {
+  readonly keys: readonly LockedKey[];
+  readonly trusted: readonly Buffer[];
+}
+
+export interface LockedKey extends Omit<StoredKey, 'privateKey'> {
+  /** Returns {@link StoredKey.privateKey}. Throws {@link StoreError}, `DerError`. */
+  decrypt(): Buffer;
 }
 
 /** A store cannot be read. The message is the rest of a sentence that names the store. */

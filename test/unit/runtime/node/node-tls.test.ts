@@ -216,7 +216,7 @@ describe('a listener with TLS', () => {
       [
         'of another authority',
         stranger,
-        /UNABLE_TO_VERIFY_LEAF_SIGNATURE\): add .* to ssl\.truststore\.location/,
+        /UNABLE_TO_GET_ISSUER_CERT_LOCALLY\): add .* to ssl\.truststore\.location/,
       ],
       ['that has expired', expired, /CERT_HAS_EXPIRED\): renew it/],
       ['that is not valid yet', future, /CERT_NOT_YET_VALID\): check the clocks/],

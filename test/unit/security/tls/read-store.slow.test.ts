@@ -14,6 +14,7 @@ function file(name: string): Buffer {
 
 describe.each([
   ['key.jks', { store: 'store-secret', key: 'key-secret' }, ['broker']],
+  ['key.jceks', { store: 'store-secret', key: 'key-secret' }, ['broker']],
   ['java.p12', RIGHT, ['broker']],
   ['java-before-2021.p12', RIGHT, ['broker']],
   ['openssl.p12', RIGHT, ['broker', 'Authority']],
@@ -79,6 +80,33 @@ test('PEM without line breaks, as in a properties file, is read', () => {
   const line = file('encrypted.pem').toString().replaceAll('\n', ' ');
   const { keys } = readStore(Buffer.from(line), { store: undefined, key: 'key-secret' });
   expect(keys[0]!.certificates).toHaveLength(2);
+});
+
+test('a JCEKS store with a secret key says how to remove that entry', () => {
+  expect(() => readStore(file('secret-key.jceks'), RIGHT)).toThrow(/secret key 'aes'.*keytool -delete/);
+});
+
+describe('a PEM key with an old encryption', () => {
+  const read = (name: string, key: string): Buffer | undefined =>
+    readStore(file(name), { store: undefined, key }).keys[0]?.privateKey;
+
+  test.each([
+    ...['md5-des', 'sha1-des', 'md5-rc2-64', 'sha1-rc2-64', 'sha1-rc2-40', 'sha1-rc2-128'],
+    ...['sha1-rc4-40', 'sha1-rc4-128', 'sha1-2des', 'sha1-3des'],
+  ])('is read with its password only: %s', scheme => {
+    const name = `old-encryptions/pbe-${scheme}.pem`;
+    expect(read(name, 'key-secret')).toEqual(read('hierarchy/alice.pem', ''));
+    expect(() => read(name, 'wrong')).toThrow(/password is another one/);
+  });
+
+  test.each(['pbes2-des', 'traditional-des'])(
+    'that is not supported does not blame the password: %s',
+    name => {
+      expect(() => read(`old-encryptions/${name}.pem`, 'key-secret')).toThrow(
+        /^holds a key with an encryption that is not supported.*openssl pkcs8 -topk8/,
+      );
+    },
+  );
 });
 
 test('another file is no store', () => {
