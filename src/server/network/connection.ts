@@ -2,6 +2,7 @@ import type { LimitedLogger } from '../../base/logger.ts';
 import { ApiKeys } from '../../protocol/api-keys.ts';
 import { FrameDecoder, FrameError } from '../../protocol/frame-decoder.ts';
 import type { Runtime, Socket, Timer } from '../../runtime/runtime.ts';
+import type { ConnectionTurns } from './connection-turns.ts';
 import type { Outcome, Peer, RequestRouter, RoutedContext, RoutedRequest } from './request-router.ts';
 import { UnanswerableRequestError } from './request-codec.ts';
 import { SaslAuthenticator } from './sasl-authenticator.ts';
@@ -12,6 +13,8 @@ export interface ConnectionOwner {
   readonly router: RequestRouter;
   readonly logger: LimitedLogger;
   readonly options: ConnectionOptions;
+  /** Left out if the connection shares its turns with no others. */
+  readonly turns?: ConnectionTurns;
   /** Defined if clients must log in by SASL. */
   readonly sasl?: SaslListener | undefined;
   /** False while the broker starts: connections are accepted and wait until {@link Connection.serve} is called. */
@@ -235,7 +238,15 @@ export class Connection implements Peer {
     this.arrivedMs = now;
     if (!this.decoder.hasBegun) this.frameBegunMs = now;
     this.decoder.push(chunk);
-    this.pump();
+    const { turns } = this.owner;
+    // Nodes never wait for clients: a late heartbeat fences a broker.
+    if (turns?.isOver !== true || this.role === 'node') {
+      this.pump();
+    } else if (!this.pumpScheduled) {
+      this.pumpScheduled = true;
+      turns.wait(() => this.resumePump());
+      this.adjustReading();
+    }
   }
 
   private onDrain(): void {
@@ -271,6 +282,7 @@ export class Connection implements Peer {
     }
     this.flush();
     this.adjustReading();
+    this.owner.turns?.spend(this.runtime.clock.monotonicMs() - begunMs);
   }
 
   /** Starts all requests that may start now. Returns false if other connections must have their turn first. */
@@ -452,10 +464,12 @@ export class Connection implements Peer {
   private schedulePump(): void {
     if (this.pumpScheduled) return;
     this.pumpScheduled = true;
-    this.runtime.timers.soon(() => {
-      this.pumpScheduled = false;
-      this.pump();
-    });
+    this.runtime.timers.soon(() => this.resumePump());
+  }
+
+  private resumePump(): void {
+    this.pumpScheduled = false;
+    this.pump();
   }
 
   /** Writes the complete answers up to the first incomplete one. Returns the number of requests that ended. */

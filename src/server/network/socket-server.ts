@@ -5,6 +5,7 @@ import type { ListenOptions, Runtime, ServerSocket, Socket, Timer } from '../../
 import { Connection, type ConnectionOptions } from './connection.ts';
 import { ConnectionAcceptor } from './connection-acceptor.ts';
 import { type ConnectionLimitOptions, ConnectionLimits, type ExceededLimit } from './connection-limits.ts';
+import { ConnectionTurns } from './connection-turns.ts';
 import { type ListenerCounts, newListenerCounts } from './listener-counts.ts';
 import type { ListenerKind } from './request-context.ts';
 import { ConnectionRates, NO_RATE_LIMITS } from '../quotas/connection-rates.ts';
@@ -75,6 +76,7 @@ export class SocketServer {
   /** The port of its listener for each port of {@link listenToo}. */
   private readonly ownPorts = new Map<number, number>();
   private readonly handshakes: TlsHandshakes;
+  private readonly turns: ConnectionTurns;
   private readonly servers: ServerSocket[] = [];
   private readonly saslListeners: SaslListener[] = [];
   private sweepTimer: Timer | undefined;
@@ -91,6 +93,7 @@ export class SocketServer {
     this.options = options;
     this.limits = new ConnectionLimits(options);
     this.handshakes = new TlsHandshakes(runtime.timers, this.limitedLogger);
+    this.turns = new ConnectionTurns(runtime);
     this.rates = rates ?? unlimitedRates(runtime, this.limitedLogger);
   }
 
@@ -241,6 +244,7 @@ export class SocketServer {
         router,
         logger: this.limitedLogger,
         options: this.options,
+        turns: this.turns,
         sasl: endpoint.sasl,
         isServing: this.serving,
         onClosed: closed => {

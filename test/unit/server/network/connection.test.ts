@@ -11,6 +11,7 @@ import {
 } from '../../../../src/protocol/messages/18-api-versions.ts';
 import type { BrokerServices } from '../../../../src/server/broker-services.ts';
 import { Connection } from '../../../../src/server/network/connection.ts';
+import { ConnectionTurns } from '../../../../src/server/network/connection-turns.ts';
 import { defineHandler } from '../../../../src/server/handlers/handler.ts';
 import type { RequestContext } from '../../../../src/server/network/request-context.ts';
 import { HandlerTable } from '../../../../src/server/handlers/handler-table.ts';
@@ -82,9 +83,13 @@ beforeEach(() => {
   closed = false;
   onApiVersions = () => ({ errorCode: 0 });
   onProduce = () => undefined;
+  connection = open(socket);
+});
+
+function open(socket: FakeSocket, turns?: ConnectionTurns): Connection {
   const limited = new LimitedLogger(logger, () => runtime.nowMs, 10_000);
   const table = new HandlerTable([heartbeat, fetch, apiVersions, produce]);
-  connection = new Connection(
+  return new Connection(
     runtime,
     socket,
     {
@@ -100,12 +105,13 @@ beforeEach(() => {
       logger: limited,
       options: { maxFrameBytes: 5000, maxIdleMs: 60_000 },
       isServing: true,
+      ...(turns && { turns }),
       onClosed: () => {
         closed = true;
       },
     },
   );
-});
+}
 
 describe('the memory of a request', () => {
   test('is free when the request is answered, if its handler says that nothing refers to it', async () => {
@@ -232,6 +238,25 @@ describe('the order of a connection', () => {
     expect(calls).toBe(10);
     expect(socket.paused).toBe(false);
     expect(socket.writes.flatMap(correlationIds)).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
+  });
+
+  test('requests that many connections send at one moment start over several turns, in their order', () => {
+    onApiVersions = () => {
+      runtime.nowMs += 7;
+      return { errorCode: 0 };
+    };
+    const turns = new ConnectionTurns(runtime);
+    const sockets = Array.from({ length: 8 }, () => new FakeSocket());
+    const states = () => sockets.map(({ writes, paused }) => (paused ? '-' : writes.length)).join('');
+    for (const each of sockets) {
+      open(each, turns);
+      each.receive(requestFrame(ApiVersionsRequest, 0, {}, 1));
+    }
+    expect(states()).toBe('111-----');
+    runtime.turnOnce();
+    expect(states()).toBe('111111--');
+    runtime.turnOnce();
+    expect(states()).toBe('11111111');
   });
 });
 
