@@ -114,7 +114,10 @@ export class CoordinatorLog<R> {
         return;
       }
     }
-    if (!isDivisible && !fitsInBatch(serialized, maxBytes)) {
+    const fits =
+      fitsInBatch(serialized, maxBytes) ||
+      (isDivisible && serialized.every(record => fitsInBatch([record], maxBytes)));
+    if (!fits) {
       this.logger.error('the records of an operation do not fit into a batch', {
         ...this.options.partition,
         records: serialized.length,

@@ -480,6 +480,21 @@ function batchOf(key: string, value: string): Buffer {
   return new RecordBatchBuilder().append(record).build();
 }
 
+describe('records that may be written in parts', () => {
+  it('are refused as a whole if one of them fits into no batch', async () => {
+    const h = await Harness.active();
+    h.partitions.maxBytes = 200;
+    const records: Record[] = [
+      ['a', '1'],
+      ['b', 'x'.repeat(200)],
+    ];
+    const written = h.write(records, { atomic: false });
+    await h.clock.settle();
+    expect(written.get()).toBe(`error ${Errors.UNKNOWN_SERVER_ERROR}`);
+    expect(h.partitions.records()).toEqual([]);
+  });
+});
+
 describe('a busy coordinator', () => {
   /** An operation that takes 5 ms. */
   const slow = (h: Harness, ran: string[], name: string) => () => {
