@@ -51,11 +51,13 @@ import type { DescribedShareGroup } from './group/share/describe-share-group.ts'
 import type { ShareGroupConfig } from './group/share/share-group-config.ts';
 import { ShareGroupService, type ShareGroupServiceOptions } from './group/share/share-group-service.ts';
 import type { DescribedStreamsGroup } from './group/streams/describe-streams-group.ts';
+import { entriesOf } from './group/streams/endpoint-partitions.ts';
 import type { StreamsGroupConfig } from './group/streams/streams-group-config.ts';
 import type { StreamsHeartbeatResult } from './group/streams/streams-group-manager.ts';
 import { validateStreamsHeartbeat } from './group/streams/streams-heartbeat-validation.ts';
 import { validateDescription } from './group/streams/topology-description.ts';
 import { type GrownTopic, TopicArrivals } from './group/topic-arrivals.ts';
+import { AnswerTurns } from './runtime/answer-turns.ts';
 import { coordinatorErrorOf } from './runtime/coordinator-errors.ts';
 import { coordinatorPartitionOf } from './runtime/coordinator-partition.ts';
 import { CoordinatorRuntime } from './runtime/coordinator-runtime.ts';
@@ -98,6 +100,7 @@ export class GroupCoordinator {
   private readonly partitionCount: () => number | undefined;
   private readonly shards: CoordinatorRuntime<GroupCoordinatorShard, GroupRecord>;
   private readonly arrivals: TopicArrivals;
+  private readonly largeAnswers: AnswerTurns;
   private readonly consumerConfig: () => ConsumerGroupConfig;
   private readonly streamsConfig: () => StreamsGroupConfig;
   private newestTopicVersion: Offset | undefined;
@@ -118,6 +121,7 @@ export class GroupCoordinator {
       newestTopicVersion: () => (this.newestTopicVersion ??= metadata().highestOffset),
     };
     this.partitionCount = partitionCount;
+    this.largeAnswers = new AnswerTurns(runtime);
     this.shards = new CoordinatorRuntime(runtime, logger.child('group-coordinator'), {
       topic: InternalTopic.CONSUMER_OFFSETS,
       serde: groupRecordSerde,
@@ -275,7 +279,10 @@ export class GroupCoordinator {
     request: StreamsGroupHeartbeatRequest,
   ): Promise<StreamsHeartbeatResult> {
     validateStreamsHeartbeat(request);
-    return this.write(request.groupId, shard => shard.streamsHeartbeat(context, request));
+    const result = await this.write(request.groupId, shard => shard.streamsHeartbeat(context, request));
+    const endpoints = result.answer.partitionsByUserEndpoint;
+    if (endpoints) await this.largeAnswers.admit(entriesOf(endpoints));
+    return result;
   }
 
   // Groups

@@ -14,6 +14,7 @@ import type {
   CoordinatorResult,
   CoordinatorShard,
   CoordinatorShardContext,
+  OperationOutcome,
   RecordPosition,
 } from '../runtime/coordinator-shard.ts';
 import {
@@ -59,6 +60,7 @@ import {
 import type { PartitionCounts } from './topic-arrivals.ts';
 
 type Result<T = void> = CoordinatorResult<T, GroupRecord>;
+type Outcome<T = void> = OperationOutcome<T, GroupRecord>;
 
 export interface DeletedGroupResult {
   readonly groupId: string;
@@ -112,7 +114,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, Sha
 
   // Members
 
-  join(context: GroupRequestContext, request: JoinGroupRequest, respond: Respond<JoinGroupAnswer>): Result {
+  join(context: GroupRequestContext, request: JoinGroupRequest, respond: Respond<JoinGroupAnswer>): Outcome {
     const group = this.consumerGroup(request.groupId);
     return group === undefined
       ? this.classic.join(context, request, respond)
@@ -126,14 +128,14 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, Sha
       : this.classicMembers.sync(group, request, respond);
   }
 
-  heartbeat(request: HeartbeatRequest): Result<HeartbeatAnswer> {
+  heartbeat(request: HeartbeatRequest): Outcome<HeartbeatAnswer> {
     const group = this.consumerGroup(request.groupId);
     return group === undefined
       ? this.classic.heartbeat(request)
       : this.classicMembers.heartbeat(group, request);
   }
 
-  leave(request: LeaveGroupRequest): Result<LeaveGroupAnswer> {
+  leave(request: LeaveGroupRequest): Outcome<LeaveGroupAnswer> {
     const group = this.consumerGroup(request.groupId);
     return group === undefined ? this.classic.leave(request) : this.classicMembers.leave(group, request);
   }
@@ -147,14 +149,14 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, Sha
   consumerHeartbeat(
     context: ConsumerRequestContext,
     request: ConsumerGroupHeartbeatRequest,
-  ): Result<ConsumerGroupHeartbeatAnswer> {
+  ): Outcome<ConsumerGroupHeartbeatAnswer> {
     return this.consumer.heartbeat(context, request);
   }
 
   streamsHeartbeat(
     context: GroupRequestContext,
     request: StreamsGroupHeartbeatRequest,
-  ): Result<StreamsHeartbeatResult> {
+  ): Outcome<StreamsHeartbeatResult> {
     return this.streams.heartbeat(context, request);
   }
 

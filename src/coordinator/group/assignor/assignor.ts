@@ -1,4 +1,5 @@
 import type { Uuid } from '../../../base/uuid.ts';
+import type { Steps } from '../../runtime/coordinator-shard.ts';
 import type { Assignment } from '../consumer/assignment.ts';
 
 /** What an assignor knows of a member. */
@@ -33,4 +34,4 @@ export interface Racks {
  * Decides which member gets which partition: a pure function. Without racks it is the same as the assignor of that
  * name in Apache Kafka 4.4. A member that is missing in the result gets nothing.
  */
-export type Assignor = (input: AssignorInput) => ReadonlyMap<string, Assignment>;
+export type Assignor = (input: AssignorInput) => Steps<ReadonlyMap<string, Assignment>>;

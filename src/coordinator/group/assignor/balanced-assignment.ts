@@ -1,4 +1,5 @@
 import type { Uuid } from '../../../base/uuid.ts';
+import type { Steps } from '../../runtime/coordinator-shard.ts';
 import type { Assignment } from '../consumer/assignment.ts';
 import type { AssignorInput } from './assignor.ts';
 import { compareUuids } from './hash-order.ts';
@@ -25,29 +26,13 @@ export class BalancedAssignment {
 
   constructor(input: AssignorInput) {
     this.input = input;
-    const { members, partitionCounts } = input;
-    this.loads = members.map(() => 0);
-    members.forEach(({ topicIds }, index) => {
-      for (const topicId of topicIds) {
-        const subscribers = this.subscribers.get(topicId);
-        if (subscribers !== undefined) subscribers.push(index);
-        else this.subscribers.set(topicId, [index]);
-      }
-    });
-    for (const topicId of this.subscribers.keys()) {
-      this.owners.set(topicId, new Array<number>(partitionCounts.get(topicId)!).fill(NOBODY));
-    }
-    members.forEach(({ topicIds, assignment }, index) => {
-      for (const [topicId, partitions] of assignment) {
-        if (!topicIds.has(topicId)) continue;
-        for (const partition of partitions) this.give(topicId, partition, index);
-      }
-    });
+    this.loads = input.members.map(() => 0);
   }
 
-  assign(): Map<string, Assignment> {
-    this.assignFree();
-    this.balance();
+  *assign(): Steps<Map<string, Assignment>> {
+    yield* this.keepFormer();
+    yield* this.assignFree();
+    yield* this.balance();
     const result = this.input.members.map(() => new Map<Uuid, number[]>());
     for (const [topicId, owners] of this.owners) {
       owners.forEach((owner, partition) => {
@@ -55,8 +40,30 @@ export class BalancedAssignment {
         if (partitions === undefined) result[owner]!.set(topicId, [partition]);
         else partitions.push(partition);
       });
+      yield;
     }
     return new Map(this.input.members.map(({ memberId }, index) => [memberId, result[index]!]));
+  }
+
+  /** Finds the subscribers of each topic, and gives them the partitions that they had. */
+  private *keepFormer(): Steps<void> {
+    const { members, partitionCounts } = this.input;
+    for (const [index, { topicIds, assignment }] of members.entries()) {
+      for (const topicId of topicIds) {
+        const subscribers = this.subscribers.get(topicId);
+        if (subscribers !== undefined) {
+          subscribers.push(index);
+        } else {
+          this.subscribers.set(topicId, [index]);
+          this.owners.set(topicId, new Array<number>(partitionCounts.get(topicId)!).fill(NOBODY));
+        }
+      }
+      for (const [topicId, partitions] of assignment) {
+        if (!topicIds.has(topicId)) continue;
+        for (const partition of partitions) this.give(topicId, partition, index);
+      }
+      yield;
+    }
   }
 
   private give(topicId: Uuid, partition: number, member: number): void {
@@ -67,17 +74,18 @@ export class BalancedAssignment {
     this.loads[member]!++;
   }
 
-  private assignFree(): void {
+  private *assignFree(): Steps<void> {
     const withFree = [...this.owners.keys()].filter(topicId => this.owners.get(topicId)!.includes(NOBODY));
     for (const topicId of withFree.sort((a, b) => this.compareTopics(a, b))) {
       const balancer = new LoadBalancer(this.subscribers.get(topicId)!, this.loads);
       this.owners.get(topicId)!.forEach((owner, partition) => {
         if (owner === NOBODY) this.give(topicId, partition, balancer.nextLeastLoaded());
       });
+      yield;
     }
   }
 
-  private balance(): void {
+  private *balance(): Steps<void> {
     const topicIds = [...this.owners.keys()]
       .filter(topicId => this.subscribers.get(topicId)!.length > 1)
       .sort((a, b) => this.compareTopics(a, b));
@@ -87,6 +95,7 @@ export class BalancedAssignment {
       for (let i = 0; i < topicIds.length; i++) {
         if (i === last) return;
         if (this.balanceTopic(topicIds[i]!) || last === -1) last = i;
+        yield;
       }
     }
   }

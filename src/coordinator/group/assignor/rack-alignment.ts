@@ -1,4 +1,5 @@
 import type { Uuid } from '../../../base/uuid.ts';
+import type { Steps } from '../../runtime/coordinator-shard.ts';
 import type { Assignment } from '../consumer/assignment.ts';
 import type { AssignorInput, Racks } from './assignor.ts';
 import { type Lot, tradeLots } from './rack-trade.ts';
@@ -14,18 +15,19 @@ interface PartitionLot extends Lot {
 }
 
 /** For `uniform`: members trade single partitions; those of different topics only if all subscribe to the same. */
-export function alignPartitions(
+export function* alignPartitions(
   assignments: Assignments,
   { racks, isHomogeneous }: AssignorInput,
-): Assignments {
+): Steps<Assignments> {
   if (racks === undefined) return assignments;
   const owners = ownersOf(assignments);
-  const byTopic = Array.from(owners.keys(), topicId => lotsOf([topicId], owners, racks));
-  return traded(isHomogeneous ? [byTopic.flat()] : byTopic, racks);
+  const byTopic: PartitionLot[][] = [];
+  for (const topicId of owners.keys()) byTopic.push(yield* lotsOf([topicId], owners, racks));
+  return yield* traded(isHomogeneous ? [byTopic.flat()] : byTopic, racks);
 }
 
 /** For `range`: topics that are assigned alike stay so, because their partitions of one number are traded together. */
-export function alignRanges(assignments: Assignments, { racks }: AssignorInput): Assignments {
+export function* alignRanges(assignments: Assignments, { racks }: AssignorInput): Steps<Assignments> {
   if (racks === undefined) return assignments;
   const owners = ownersOf(assignments);
   const alike = new Map<string, Uuid[]>();
@@ -34,10 +36,9 @@ export function alignRanges(assignments: Assignments, { racks }: AssignorInput):
     if (!alike.has(key)) alike.set(key, []);
     alike.get(key)!.push(topicId);
   }
-  return traded(
-    Array.from(alike.values(), topicIds => lotsOf(topicIds, owners, racks)),
-    racks,
-  );
+  const lists: PartitionLot[][] = [];
+  for (const topicIds of alike.values()) lists.push(yield* lotsOf(topicIds, owners, racks));
+  return yield* traded(lists, racks);
 }
 
 function ownersOf(assignments: Assignments): Owners {
@@ -52,22 +53,24 @@ function ownersOf(assignments: Assignments): Owners {
   return owners;
 }
 
-function lotsOf(topicIds: readonly Uuid[], owners: Owners, racks: Racks): PartitionLot[] {
-  return owners.get(topicIds[0]!)!.map((owner, partition) => ({
-    topicIds,
-    partition,
-    owner,
-    racks: topicIds
+function* lotsOf(topicIds: readonly Uuid[], owners: Owners, racks: Racks): Steps<PartitionLot[]> {
+  const lots: PartitionLot[] = [];
+  for (const [partition, owner] of owners.get(topicIds[0]!)!.entries()) {
+    const near = topicIds
       .map(topicId => racks.ofReplicas(topicId, partition))
-      .reduce((common, next) => common.filter(rack => next.includes(rack))),
-  }));
+      .reduce((common, next) => common.filter(rack => next.includes(rack)));
+    lots.push({ topicIds, partition, owner, racks: near });
+    yield;
+  }
+  return lots;
 }
 
 /** The assignments after the lots of each list have been traded among their owners. */
-function traded(lists: readonly PartitionLot[][], racks: Racks): Assignments {
+function* traded(lists: readonly PartitionLot[][], racks: Racks): Steps<Assignments> {
   const assignments = new Map<string, Map<Uuid, number[]>>();
   for (const lots of lists) {
     tradeLots(lots, racks.ofMembers);
+    yield;
     for (const { owner, topicIds, partition } of lots) {
       const assignment = assignments.get(owner) ?? new Map<Uuid, number[]>();
       assignments.set(owner, assignment);

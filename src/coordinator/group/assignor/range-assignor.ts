@@ -1,4 +1,5 @@
 import type { Uuid } from '../../../base/uuid.ts';
+import type { Steps } from '../../runtime/coordinator-shard.ts';
 import type { Assignment } from '../consumer/assignment.ts';
 import type { AssignorInput, AssignorMember } from './assignor.ts';
 import { alignRanges } from './rack-alignment.ts';
@@ -8,11 +9,12 @@ import { alignRanges } from './rack-alignment.ts';
  * do not come out even. Topics with as many partitions as each other are so assigned alike, as joins need it. Static
  * members come first, by their instance ids, and so keep their partitions when they restart.
  */
-export function assignRanges(input: AssignorInput): ReadonlyMap<string, Assignment> {
+export function* assignRanges(input: AssignorInput): Steps<ReadonlyMap<string, Assignment>> {
   const { members, partitionCounts } = input;
   const subscribers = new Map<Uuid, number>();
   for (const { topicIds } of members) {
     for (const topicId of topicIds) subscribers.set(topicId, (subscribers.get(topicId) ?? 0) + 1);
+    yield;
   }
   /** Of each topic, how many members have had their row, and where the next one begins. */
   const progress = new Map<Uuid, { served: number; next: number }>();
@@ -32,8 +34,9 @@ export function assignRanges(input: AssignorInput): ReadonlyMap<string, Assignme
         );
     }
     assignments.set(memberId, assignment);
+    yield;
   }
-  return alignRanges(assignments, input);
+  return yield* alignRanges(assignments, input);
 }
 
 function compareMembers(a: AssignorMember, b: AssignorMember): number {

@@ -1,4 +1,5 @@
 import type { Uuid } from '../../../base/uuid.ts';
+import type { Steps } from '../../runtime/coordinator-shard.ts';
 import type { Assignment } from '../consumer/assignment.ts';
 import type { AssignorInput } from './assignor.ts';
 import { BalancedAssignment } from './balanced-assignment.ts';
@@ -9,14 +10,14 @@ import { alignPartitions } from './rack-alignment.ts';
  * The assignor `uniform`: every member gets as many partitions as every other, or one more; within that, members keep
  * what they have. Where not all subscribe to the same topics it comes as near to that as their subscriptions let it.
  */
-export function assignUniformly(input: AssignorInput): ReadonlyMap<string, Assignment> {
+export function* assignUniformly(input: AssignorInput): Steps<ReadonlyMap<string, Assignment>> {
   if (input.partitionCounts.size === 0) return new Map();
-  const balanced = input.isHomogeneous ? assignEvenly(input) : new BalancedAssignment(input).assign();
-  return alignPartitions(balanced, input);
+  const balanced = yield* input.isHomogeneous ? assignEvenly(input) : new BalancedAssignment(input).assign();
+  return yield* alignPartitions(balanced, input);
 }
 
 /** For members that all subscribe to the same topics. */
-function assignEvenly({ members, partitionCounts }: AssignorInput): Map<string, Assignment> {
+function* assignEvenly({ members, partitionCounts }: AssignorInput): Steps<Map<string, Assignment>> {
   const assigned = new Map<Uuid, Set<number>>();
   for (const { assignment } of members) {
     for (const [topicId, partitions] of assignment) {
@@ -24,6 +25,7 @@ function assignEvenly({ members, partitionCounts }: AssignorInput): Map<string, 
       for (const partition of partitions) known.add(partition);
       assigned.set(topicId, known);
     }
+    yield;
   }
   const free: { topicId: Uuid; partition: number }[] = [];
   let total = 0;
@@ -37,13 +39,15 @@ function assignEvenly({ members, partitionCounts }: AssignorInput): Map<string, 
   const quota = Math.floor(total / members.length);
   /** How many members may still have one partition more than the others. */
   let extras = total % members.length;
-  const kept = members.map(({ memberId, assignment }, index) => {
+  const kept: { memberId: string; keeps: Map<Uuid, Set<number>>; room: number }[] = [];
+  for (const [index, { memberId, assignment }] of members.entries()) {
     let room = quota + (extras > 0 ? 1 : 0);
     let hasExtra = extras > 0;
     const keeps = new Map<Uuid, Set<number>>();
     for (const topicId of hashOrder([...assignment.keys()], uuidHashCode)) {
       if (!partitionCounts.has(topicId)) continue;
-      const partitions = assignment.get(topicId)!;
+      // After a target that was written only in part, two members may have a partition: the first one keeps it.
+      const partitions = assignment.get(topicId)!.filter(id => assigned.get(topicId)!.delete(id));
       const inOrder = partitions.length <= room ? partitions : hashOrder(partitions, id => id, true);
       keeps.set(topicId, new Set(inOrder.slice(0, room)));
       for (const partition of inOrder.slice(room)) free.push({ topicId, partition });
@@ -55,8 +59,9 @@ function assignEvenly({ members, partitionCounts }: AssignorInput): Map<string, 
       hasExtra = false;
     }
     if (hasExtra) extras--;
-    return { memberId, keeps, room };
-  });
+    kept.push({ memberId, keeps, room });
+    yield;
+  }
   let next = 0;
   const result = new Map<string, Assignment>();
   for (const { memberId, keeps, room } of kept) {
@@ -67,6 +72,7 @@ function assignEvenly({ members, partitionCounts }: AssignorInput): Map<string, 
     }
     next += room;
     result.set(memberId, sorted(keeps));
+    yield;
   }
   return result;
 }

@@ -7,6 +7,7 @@ import {
   type CoordinatorResult,
   type CoordinatorShardContext,
   emptyResult,
+  type Steps,
 } from '../../runtime/coordinator-shard.ts';
 import type { GroupRequestContext, HeartbeatAnswer, LeaveGroupAnswer } from '../classic-group-manager.ts';
 import type { JoinGroupAnswer, Respond, SyncGroupAnswer } from '../classic-group-member.ts';
@@ -52,12 +53,12 @@ export class ClassicMembers {
   }
 
   /** Throws `KafkaError`: `INCONSISTENT_GROUP_PROTOCOL`, `GROUP_MAX_SIZE_REACHED`, `FENCED_INSTANCE_ID`, `UNKNOWN_MEMBER_ID`. */
-  join(
+  *join(
     group: ConsumerGroup,
     context: GroupRequestContext,
     request: JoinGroupRequest,
     respond: Respond<JoinGroupAnswer>,
-  ): Result {
+  ): Steps<Result> {
     const { groupId } = group;
     const { groupInstanceId, protocols, sessionTimeoutMs, rebalanceTimeoutMs } = request;
     if (this.surroundings.config().migrationPolicy === 'disabled') {
@@ -93,10 +94,15 @@ export class ClassicMembers {
       },
     };
     const owned = assignmentByIds(subscription.ownedPartitions, this.surroundings.metadata().topics);
-    const next = this.manager.update(edit, context, { former, member, owned: topicPartitionsOf(owned) });
+    const next = yield* this.manager.update(edit, context, {
+      former,
+      member,
+      owned: topicPartitionsOf(owned),
+    });
     const downgrade = this.manager.downgrade(edit.group, new Set());
     return {
       records: [...edit.records, ...(downgrade ?? [])],
+      atomic: downgrade !== undefined,
       response: undefined,
       onCompleted: code => {
         // Otherwise the error of the write is the answer.
@@ -150,10 +156,10 @@ export class ClassicMembers {
    * Computes the target assignment if one is due: the group may have no member of the consumer protocol whose heartbeat
    * does that. Throws `KafkaError` for what the member must do.
    */
-  heartbeat(before: ConsumerGroup, request: HeartbeatRequest): Result<HeartbeatAnswer> {
+  *heartbeat(before: ConsumerGroup, request: HeartbeatRequest): Steps<Result<HeartbeatAnswer>> {
     const member = classicMember(before, request);
     const edit = new GroupEdit(before);
-    this.manager.updateTarget(edit, false);
+    yield* this.manager.updateTarget(edit, false);
     const { group, records } = edit;
     this.manager.scheduleSession(group.groupId, member);
     const hasNextStep =
@@ -163,12 +169,13 @@ export class ClassicMembers {
     if (hasNextStep) this.awaitJoin(group.groupId, member);
     return {
       records,
+      atomic: false,
       response: { errorCode: hasNextStep ? Errors.REBALANCE_IN_PROGRESS : Errors.NONE },
     };
   }
 
   /** Members of either protocol may be removed so. */
-  leave(group: ConsumerGroup, request: LeaveGroupRequest): Result<LeaveGroupAnswer> {
+  *leave(group: ConsumerGroup, request: LeaveGroupRequest): Steps<Result<LeaveGroupAnswer>> {
     const leaving = new Map<string, ConsumerMember>();
     const members = request.members.map(({ memberId, groupInstanceId }) => {
       let errorCode: number = Errors.NONE;
@@ -185,7 +192,9 @@ export class ClassicMembers {
       return { memberId, groupInstanceId, errorCode };
     });
     const removal =
-      leaving.size === 0 ? emptyResult<GroupRecord>() : this.manager.remove(group, [...leaving.values()]);
+      leaving.size === 0
+        ? emptyResult<GroupRecord>()
+        : yield* this.manager.remove(group, [...leaving.values()]);
     return { ...removal, response: { members } };
   }
 

@@ -11,6 +11,7 @@ import {
   type CoordinatorResult,
   type CoordinatorShardContext,
   emptyResult,
+  type Steps,
 } from '../../runtime/coordinator-shard.ts';
 import type { ClassicGroup } from '../classic-group.ts';
 import type { GroupRequestContext } from '../classic-group-manager.ts';
@@ -32,6 +33,7 @@ import {
   ConsumerGroup,
   memberTombstone,
   patternTombstone,
+  type ResolvedPattern,
   targetTombstone,
 } from './consumer-group.ts';
 import { type ConsumerGroupConfig, type GroupTiming, timingOf } from './consumer-group-config.ts';
@@ -52,9 +54,9 @@ import { dynamicMember, knownMember, knownStaticMember, staticMember } from './m
 import { reconcile } from './member-reconciler.ts';
 import {
   CONSUMER_ASSIGNORS,
+  memberTargetRecords,
   preferredAssignor,
   targetRecord,
-  targetRecords,
   topicIdsOf,
 } from './target-assignment.ts';
 import { resolvePatterns, topicPattern } from './topic-patterns.ts';
@@ -154,12 +156,12 @@ export class ConsumerGroupManager {
    * Throws `KafkaError`: `GROUP_ID_NOT_FOUND`, `UNKNOWN_MEMBER_ID`, `FENCED_MEMBER_EPOCH`, `FENCED_INSTANCE_ID`,
    * `UNRELEASED_INSTANCE_ID`, `GROUP_MAX_SIZE_REACHED`, `INVALID_REGULAR_EXPRESSION`.
    */
-  heartbeat(
+  *heartbeat(
     context: ConsumerRequestContext,
     request: ConsumerGroupHeartbeatRequest,
-  ): Result<ConsumerGroupHeartbeatAnswer> {
+  ): Steps<Result<ConsumerGroupHeartbeatAnswer>> {
     const { groupId, memberEpoch, instanceId, topicPartitions: owned } = request;
-    if (memberEpoch === LEFT || memberEpoch === LEFT_FOR_A_WHILE) return this.leave(request);
+    if (memberEpoch === LEFT || memberEpoch === LEFT_FOR_A_WHILE) return yield* this.leave(request);
     const upgraded = this.groups.findClassic(groupId);
     const edit = this.open(groupId, memberEpoch === 0);
     const memberId = request.memberId === '' ? randomUuidString(this.context.runtime) : request.memberId;
@@ -182,7 +184,7 @@ export class ConsumerGroupManager {
       clientHost: context.clientHost,
       classic: null,
     };
-    const next = this.update(edit, context, { former, member, owned });
+    const next = yield* this.update(edit, context, { former, member, owned });
     this.scheduleSession(groupId, next);
     const isFullRequest =
       request.rebalanceTimeoutMs !== -1 &&
@@ -192,6 +194,8 @@ export class ConsumerGroupManager {
       memberEpoch === 0 || isFullRequest || !sameWithEpochs(former.assigned, next.assigned);
     return {
       records: edit.records,
+      // A target assignment may need several batches. A classic group must be replaced as a whole.
+      atomic: upgraded?.isEmpty === false,
       onCompleted: code => {
         if (code === undefined && upgraded !== undefined) this.takeOver(upgraded);
       },
@@ -260,7 +264,7 @@ export class ConsumerGroupManager {
   }
 
   /** Takes all steps of a heartbeat but those that are particular to its protocol. Returns the member after them. */
-  update(edit: GroupEdit, context: ConsumerRequestContext, subscriber: Subscriber): ConsumerMember {
+  *update(edit: GroupEdit, context: ConsumerRequestContext, subscriber: Subscriber): Steps<ConsumerMember> {
     const { former, member, owned } = subscriber;
     const { groupId, before } = edit;
     const { assignors } = this.surroundings.config();
@@ -286,22 +290,22 @@ export class ConsumerGroupManager {
     const assignorDiffers =
       former.serverAssignor !== member.serverAssignor &&
       preferredAssignor(before, assignors[0]!) !== preferredAssignor(edit.group, assignors[0]!);
-    this.updateTarget(edit, namesDiffer || patternCounts || assignorDiffers);
+    yield* this.updateTarget(edit, namesDiffer || patternCounts || assignorDiffers);
     return this.reconcile(edit, edit.group.member(member.memberId)!, namesDiffer || patternDiffers, owned);
   }
 
   /** Brings the group epoch and the target assignment up to date. `isChanged`: the members want something else. */
-  updateTarget(edit: GroupEdit, isChanged: boolean): void {
-    this.raiseEpoch(edit, isChanged);
-    this.assign(edit);
+  *updateTarget(edit: GroupEdit, isChanged: boolean): Steps<void> {
+    yield* this.raiseEpoch(edit, isChanged);
+    yield* this.assign(edit);
   }
 
   /** Begins a new epoch of the group if its members want something else, or the topics that they want have changed. */
-  private raiseEpoch(edit: GroupEdit, isChanged: boolean): void {
+  private *raiseEpoch(edit: GroupEdit, isChanged: boolean): Steps<void> {
     const { group, groupId } = edit;
     const image = this.surroundings.metadata();
     if (!isChanged && this.checked.get(group) === image.topics) return;
-    const metadataHash = this.hash.of(group.subscriptions.topics, image);
+    const metadataHash = yield* this.hash.ofList(group.subscriptions.topicsIn(image.topics), image.cluster);
     if (isChanged || metadataHash !== group.metadataHash) {
       edit.write({
         type: 'consumer-group',
@@ -315,26 +319,29 @@ export class ConsumerGroupManager {
   }
 
   /** Computes a target assignment for the epoch of the group, if there is none and the last one is old enough. */
-  private assign(edit: GroupEdit): void {
+  private *assign(edit: GroupEdit): Steps<void> {
     const { group, groupId } = edit;
     if (group.assignmentEpoch >= group.epoch) return;
-    const nowMs = this.context.runtime.clock.wallMs();
+    const { clock } = this.context.runtime;
     const intervalMs = this.timing(groupId, 'assignmentIntervalMs', 'consumer.assignment.interval.ms');
     const { topics } = this.surroundings.metadata();
-    if (elapsedMs(group.assignmentTimestampMs, nowMs) < Math.max(intervalMs, leastIntervalMs(group, topics)))
+    if (
+      elapsedMs(group.assignmentTimestampMs, clock.wallMs()) <
+      Math.max(intervalMs, leastIntervalMs(group, topics))
+    )
       return;
     const { assignors } = this.surroundings.config();
     const name = preferredAssignor(group, assignors[0]!);
     const assignor = CONSUMER_ASSIGNORS.get(name) ?? CONSUMER_ASSIGNORS.get(assignors[0]!)!;
-    const records = targetRecords(group, assignor, this.surroundings.metadata(), nowMs);
-    edit.write(...records);
+    const records = yield* memberTargetRecords(group, assignor, this.surroundings.metadata());
+    yield* edit.writeInSteps(records);
+    // The interval counts from the end, so that a long assignment is not followed by the next one at once.
+    edit.write(targetRecord(groupId, group.epoch, clock.wallMs()));
     logGroupCause(this.context.logger, groupId, 'a group has a new assignment', {
       epoch: group.epoch,
       assignor: name,
       members: group.size,
-      changedFor: records.flatMap(({ type, key }) =>
-        type === 'consumer-member-target' ? [key.memberId] : [],
-      ),
+      changedFor: records.map(({ key }) => key.memberId),
     });
   }
 
@@ -381,30 +388,32 @@ export class ConsumerGroupManager {
       resolved => {
         this.resolving.delete(groupId);
         if (!this.isActive) return;
-        timer.run(`consumer-patterns\0${groupId}`, () => {
-          const present = this.groups.find(groupId);
-          if (present?.type !== 'consumer') return emptyResult();
-          const edit = new GroupEdit(present);
-          let isChanged = false;
-          for (const [regularExpression, { topics, version, timestampMs }] of resolved) {
-            if (!present.subscriptions.patterns.has(regularExpression)) continue;
-            isChanged ||= !sameStrings(present.resolvedPattern(regularExpression)?.topics ?? [], topics);
-            edit.write({
-              type: 'consumer-pattern',
-              key: { groupId, regularExpression },
-              value: { topics: [...topics], version, timestamp: timestampMs },
-            });
-          }
-          this.raiseEpoch(edit, isChanged);
-          return { records: edit.records, response: undefined };
-        });
+        timer.run(`consumer-patterns\0${groupId}`, () => this.storePatterns(groupId, resolved));
       },
     );
   }
 
+  private *storePatterns(groupId: string, resolved: ReadonlyMap<string, ResolvedPattern>): Steps<Result> {
+    const group = this.groups.find(groupId);
+    if (group?.type !== 'consumer') return emptyResult();
+    const edit = new GroupEdit(group);
+    let isChanged = false;
+    for (const [regularExpression, { topics, version, timestampMs }] of resolved) {
+      if (!group.subscriptions.patterns.has(regularExpression)) continue;
+      isChanged ||= !sameStrings(group.resolvedPattern(regularExpression)?.topics ?? [], topics);
+      edit.write({
+        type: 'consumer-pattern',
+        key: { groupId, regularExpression },
+        value: { topics: [...topics], version, timestamp: timestampMs },
+      });
+    }
+    yield* this.raiseEpoch(edit, isChanged);
+    return { records: edit.records, response: undefined };
+  }
+
   // Leaving
 
-  private leave(request: ConsumerGroupHeartbeatRequest): Result<ConsumerGroupHeartbeatAnswer> {
+  private *leave(request: ConsumerGroupHeartbeatRequest): Steps<Result<ConsumerGroupHeartbeatAnswer>> {
     const { groupId, memberId, memberEpoch, instanceId } = request;
     const { group } = this.open(groupId, false);
     const member =
@@ -417,7 +426,7 @@ export class ConsumerGroupManager {
       return { records: [progressRecord(groupId, away)], response };
     }
     this.logLeaving(groupId, member);
-    return { ...this.remove(group, [member]), response };
+    return { ...(yield* this.remove(group, [member])), response };
   }
 
   private logLeaving(groupId: string, member: ConsumerMember, note?: string): void {
@@ -426,7 +435,7 @@ export class ConsumerGroupManager {
   }
 
   /** Removes members from a group, and with them what only they needed. */
-  remove(group: ConsumerGroup, members: readonly ConsumerMember[]): Result {
+  *remove(group: ConsumerGroup, members: readonly ConsumerMember[]): Steps<Result> {
     const { groupId } = group;
     const edit = new GroupEdit(group);
     for (const { memberId } of members) {
@@ -436,17 +445,17 @@ export class ConsumerGroupManager {
     const downgrade = this.downgrade(group, new Set(members.map(({ memberId }) => memberId)));
     if (downgrade !== undefined) return { records: downgrade, response: undefined };
     for (const { memberId } of members) {
-      edit.write(
+      yield* edit.writeInSteps([
         assignmentTombstone(groupId, memberId),
         targetTombstone(groupId, memberId),
         memberTombstone(groupId, memberId),
-      );
+      ]);
     }
     removeUnusedPatterns(
       edit,
       members.map(({ subscribedPattern }) => subscribedPattern),
     );
-    this.raiseEpoch(edit, true);
+    yield* this.raiseEpoch(edit, true);
     if (edit.group.isEmpty) edit.write(targetRecord(groupId, edit.group.epoch, 0));
     return { records: edit.records, response: undefined };
   }
@@ -478,7 +487,7 @@ export class ConsumerGroupManager {
     });
   }
 
-  expire(groupId: string, memberId: string, reason: string): Result {
+  *expire(groupId: string, memberId: string, reason: string): Steps<Result> {
     const group = this.groups.find(groupId);
     const member = group?.type === 'consumer' ? group.member(memberId) : undefined;
     if (group?.type !== 'consumer' || member === undefined) return emptyResult();
@@ -487,7 +496,7 @@ export class ConsumerGroupManager {
       reason,
       sessionTimeoutMs: this.timing(groupId, 'sessionTimeoutMs', 'consumer.session.timeout.ms'),
     });
-    return this.remove(group, [member]);
+    return yield* this.remove(group, [member]);
   }
 
   private timing(
@@ -507,7 +516,7 @@ export class ConsumerGroupManager {
  */
 function leastIntervalMs({ size, subscriptions }: ConsumerGroup, topics: MetadataImage['topics']): number {
   let total = size;
-  for (const name of subscriptions.topics) total += topics.topic(name)?.partitions.length ?? 0;
+  for (const { partitions } of subscriptions.topicsIn(topics)) total += partitions.length;
   return Math.floor(total / ASSIGNED_PER_MS);
 }
 

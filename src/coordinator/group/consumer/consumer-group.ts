@@ -13,6 +13,7 @@ import {
   withProgress,
 } from './consumer-member.ts';
 import { PartitionOwners } from './partition-owners.ts';
+import { Subscriptions } from './subscriptions.ts';
 
 /**
  * The states of a consumer group. They follow from its epochs:
@@ -35,16 +36,6 @@ export interface ResolvedPattern {
   readonly timestampMs: Int64;
 }
 
-/** Who subscribes to what. */
-export interface Subscriptions {
-  /** Every topic that a member has named, or that one of the patterns matches. */
-  readonly topics: ReadonlySet<string>;
-  /** Patterns of members, resolved or not, with the number of members that have them. */
-  readonly patterns: ReadonlyMap<string, number>;
-  /** Whether all members subscribe to the same topics. */
-  readonly isHomogeneous: boolean;
-}
-
 interface Fields {
   readonly epoch: number;
   readonly metadataHash: Int64;
@@ -57,8 +48,7 @@ interface Fields {
   readonly owners: PartitionOwners;
   readonly patterns: PersistentMap<string, ResolvedPattern>;
   readonly hasPartitionMetadata: boolean;
-  /** Computed when it is first asked for, and shared by all versions of the group that subscribe to the same. */
-  readonly subscriptions: { value?: Subscriptions };
+  readonly subscriptions: Subscriptions;
 }
 
 /** Kafka 4.3 and later begin so. */
@@ -96,7 +86,7 @@ export class ConsumerGroup {
   }
 
   static create(groupId: string): ConsumerGroup {
-    return new ConsumerGroup(groupId, { ...NEW_GROUP, subscriptions: {} });
+    return new ConsumerGroup(groupId, { ...NEW_GROUP, subscriptions: Subscriptions.empty() });
   }
 
   get epoch(): number {
@@ -184,30 +174,11 @@ export class ConsumerGroup {
   }
 
   get subscriptions(): Subscriptions {
-    return (this.fields.subscriptions.value ??= this.computeSubscriptions());
-  }
-
-  private computeSubscriptions(): Subscriptions {
-    const byName = new Map<string, number>();
-    const patterns = new Map<string, number>();
-    for (const { subscribedTopics, subscribedPattern } of this.members) {
-      for (const topic of subscribedTopics) byName.set(topic, (byName.get(topic) ?? 0) + 1);
-      if (subscribedPattern !== '')
-        patterns.set(subscribedPattern, (patterns.get(subscribedPattern) ?? 0) + 1);
-    }
-    const topics = new Set(byName.keys());
-    for (const { topics: matched } of this.fields.patterns.values())
-      for (const topic of matched) topics.add(topic);
-    const { size } = this;
-    const isHomogeneous =
-      patterns.size === 0
-        ? [...byName.values()].every(count => count === size) && topics.size === byName.size
-        : patterns.size === 1 && [...patterns.values()][0] === size && byName.size === 0;
-    return { topics, patterns, isHomogeneous };
+    return this.fields.subscriptions;
   }
 
   isSubscribedToTopic(topic: string): boolean {
-    return this.subscriptions.topics.has(topic);
+    return this.subscriptions.has(topic);
   }
 
   /** Whether a member waits for a partition that somebody else has not given up. */
@@ -273,7 +244,9 @@ export class ConsumerGroup {
         const { regularExpression } = record.key;
         const { value } = record;
         return this.change({
-          subscriptions: {},
+          subscriptions: this.subscriptions
+            .withTopics(patterns.get(regularExpression)?.topics ?? [], -1)
+            .withTopics(value?.topics ?? [], 1),
           patterns:
             value === null
               ? patterns.delete(regularExpression)
@@ -291,16 +264,21 @@ export class ConsumerGroup {
     return new ConsumerGroup(this.groupId, { ...this.fields, ...fields });
   }
 
-  private withMember(old: ConsumerMember | undefined, member: ConsumerMember): ConsumerGroup {
-    const { memberId, instanceId } = member;
-    const subscribesToSame =
-      old?.subscribedTopics === member.subscribedTopics && old.subscribedPattern === member.subscribedPattern;
+  private withMember(old: ConsumerMember | undefined, changed: ConsumerMember): ConsumerGroup {
+    const { memberId, instanceId, subscribedTopics, subscribedPattern } = changed;
+    let { subscriptions } = this;
+    let member = changed;
+    if (old?.subscribedTopics !== subscribedTopics || old.subscribedPattern !== subscribedPattern) {
+      subscriptions = subscriptions.withMember(changed, 1);
+      if (old !== undefined) subscriptions = subscriptions.withMember(old, -1);
+      member = { ...changed, subscribedTopics: subscriptions.shared(subscribedTopics) };
+    }
     return this.change({
       members: this.fields.members.set(memberId, member),
       owners: this.fields.owners.after(old, member),
       staticMembers:
         instanceId === null ? this.fields.staticMembers : this.fields.staticMembers.set(instanceId, memberId),
-      ...(subscribesToSame ? {} : { subscriptions: {} }),
+      subscriptions,
     });
   }
 
@@ -312,7 +290,7 @@ export class ConsumerGroup {
       members: this.fields.members.delete(memberId),
       owners: this.fields.owners.after(old, undefined),
       staticMembers: isReplaced ? staticMembers : staticMembers.delete(instanceId),
-      subscriptions: {},
+      subscriptions: this.subscriptions.withMember(old, -1),
     });
   }
 

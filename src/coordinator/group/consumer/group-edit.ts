@@ -1,3 +1,4 @@
+import type { Steps } from '../../runtime/coordinator-shard.ts';
 import type { GroupRecord } from '../group-records.ts';
 import type { ConsumerGroup } from './consumer-group.ts';
 
@@ -32,6 +33,14 @@ export class GroupEdit<G extends ValueGroup = ConsumerGroup> {
     for (const record of records) {
       this.records.push(record);
       this.present = this.present.with(record as never) as G;
+    }
+  }
+
+  /** {@link write} for many records. */
+  *writeInSteps(records: readonly (RecordOf<G> & GroupRecord)[]): Steps<void> {
+    for (const record of records) {
+      this.write(record);
+      yield;
     }
   }
 }

@@ -2,6 +2,7 @@ import type { Uuid } from '../../../base/uuid.ts';
 import type { MetadataImage } from '../../../metadata/metadata-image.ts';
 import type { TopicsImage } from '../../../metadata/topics-image.ts';
 import { javaHashCode } from '../../runtime/coordinator-partition.ts';
+import type { Steps } from '../../runtime/coordinator-shard.ts';
 import type { Assignor, AssignorMember, Racks } from '../assignor/assignor.ts';
 import { hashOrder } from '../assignor/hash-order.ts';
 import { assignRanges } from '../assignor/range-assignor.ts';
@@ -42,37 +43,28 @@ export function topicIdsOf(names: Iterable<string>, topics: TopicsImage): Set<Uu
   return ids;
 }
 
-/** The records of a new target assignment for the epoch of the group: one for each member that it changes. */
-export function targetRecords(
+type MemberTargetRecord = Extract<ConsumerGroupRecord, { type: 'consumer-member-target' }>;
+
+/** Computes a new target assignment. Returns a record for each member that it changes. */
+export function* memberTargetRecords(
   group: ConsumerGroup,
   assignor: Assignor,
   image: MetadataImage,
-  nowMs: number,
-): ConsumerGroupRecord[] {
-  const { topics } = image;
-  const { groupId, epoch, subscriptions } = group;
-  const members = Array.from(
-    group.members,
-    (member): AssignorMember => ({
-      memberId: member.memberId,
-      instanceId: member.instanceId,
-      topicIds: topicIdsOf(group.topicsOf(member), topics),
-      assignment: group.target(member.memberId) ?? NO_ASSIGNMENT,
-    }),
-  ).sort((a, b) => (a.memberId < b.memberId ? -1 : 1));
-  const partitionCounts = new Map<Uuid, number>();
-  for (const name of subscriptions.topics) {
-    const topic = topics.topic(name);
-    if (topic !== undefined) partitionCounts.set(topic.id, topic.partitions.length);
-  }
-  const assignments = assignor({
+): Steps<MemberTargetRecord[]> {
+  const { groupId, subscriptions } = group;
+  const members = yield* assignorMembers(group, image.topics);
+  const partitionCounts = new Map(
+    subscriptions.topicsIn(image.topics).map(({ id, partitions }) => [id, partitions.length]),
+  );
+  const assignments = yield* assignor({
     members: hashOrder(members, ({ memberId }) => javaHashCode(memberId)),
     isHomogeneous: subscriptions.isHomogeneous,
     partitionCounts,
     racks: racksOf(group, image),
   });
-  const records: ConsumerGroupRecord[] = [];
+  const records: MemberTargetRecord[] = [];
   for (const { memberId } of members) {
+    yield;
     const assignment = assignments.get(memberId) ?? NO_ASSIGNMENT;
     const former = group.target(memberId);
     if (former !== undefined && sameAssignment(assignment, former)) continue;
@@ -82,8 +74,23 @@ export function targetRecords(
       value: { topicPartitions: topicPartitionsOf(assignment) },
     });
   }
-  records.push(targetRecord(groupId, epoch, nowMs));
   return records;
+}
+
+/** Ascending by member id. */
+function* assignorMembers(group: ConsumerGroup, topics: TopicsImage): Steps<AssignorMember[]> {
+  const members: AssignorMember[] = [];
+  // Members with the same subscription have the same array of names.
+  const idsOfLists = new Map<readonly string[], ReadonlySet<Uuid>>();
+  for (const member of group.members) {
+    const { memberId, instanceId } = member;
+    const names = group.topicsOf(member);
+    const topicIds = idsOfLists.get(names) ?? topicIdsOf(names, topics);
+    idsOfLists.set(names, topicIds);
+    members.push({ memberId, instanceId, topicIds, assignment: group.target(memberId) ?? NO_ASSIGNMENT });
+    yield;
+  }
+  return members.sort((a, b) => (a.memberId < b.memberId ? -1 : 1));
 }
 
 function racksOf({ members }: ConsumerGroup, { topics, cluster }: MetadataImage): Racks | undefined {

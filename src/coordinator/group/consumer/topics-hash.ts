@@ -4,6 +4,7 @@ import { xxh3 } from '../../../base/xxh3.ts';
 import type { ClusterImage } from '../../../metadata/cluster-image.ts';
 import type { MetadataImage } from '../../../metadata/metadata-image.ts';
 import type { TopicImage } from '../../../metadata/topics-image.ts';
+import type { Steps } from '../../runtime/coordinator-shard.ts';
 
 /** The form of the bytes, so that a later one gives other hashes. */
 const FORM = 0;
@@ -20,24 +21,37 @@ const FORM = 0;
  */
 export class TopicsHash {
   private hashes = new WeakMap<TopicImage, bigint>();
+  private hashesOfLists = new WeakMap<readonly TopicImage[], Int64>();
   private cluster: ClusterImage | undefined;
 
   /** 0 if none of the topics exists. */
   of(topics: Iterable<string>, { topics: image, cluster }: MetadataImage): Int64 {
-    if (cluster !== this.cluster) {
-      // Racks of brokers may have changed.
-      this.hashes = new WeakMap();
-      this.cluster = cluster;
-    }
+    this.follow(cluster);
+    const found = [...topics].sort().flatMap(name => image.topic(name) ?? []);
+    return combined(found.map(topic => this.ofTopic(topic, cluster)));
+  }
+
+  /** The same in steps, for topics that ascend by name. The hash is computed once for each array. */
+  *ofList(topics: readonly TopicImage[], cluster: ClusterImage): Steps<Int64> {
+    this.follow(cluster);
+    const known = this.hashesOfLists.get(topics);
+    if (known !== undefined) return known;
     const hashes: bigint[] = [];
-    for (const name of [...topics].sort()) {
-      const topic = image.topic(name);
-      if (topic !== undefined) hashes.push(this.ofTopic(topic, cluster));
+    for (const topic of topics) {
+      if (!this.hashes.has(topic)) yield;
+      hashes.push(this.ofTopic(topic, cluster));
     }
-    if (hashes.length === 0) return 0;
-    const bytes = Buffer.alloc(8 * hashes.length);
-    for (const [i, hash] of hashes.entries()) bytes.writeBigUInt64LE(hash, 8 * i);
-    return toInt64(BigInt.asIntN(64, xxh3(bytes)));
+    const hash = combined(hashes);
+    this.hashesOfLists.set(topics, hash);
+    return hash;
+  }
+
+  /** Forgets all hashes if the racks of brokers may have changed. */
+  private follow(cluster: ClusterImage): void {
+    if (cluster === this.cluster) return;
+    this.hashes = new WeakMap();
+    this.hashesOfLists = new WeakMap();
+    this.cluster = cluster;
   }
 
   private ofTopic(topic: TopicImage, cluster: ClusterImage): bigint {
@@ -45,6 +59,13 @@ export class TopicsHash {
     if (hash === undefined) this.hashes.set(topic, (hash = xxh3(topicBytes(topic, cluster))));
     return hash;
   }
+}
+
+function combined(hashes: readonly bigint[]): Int64 {
+  if (hashes.length === 0) return 0;
+  const bytes = Buffer.alloc(8 * hashes.length);
+  for (const [i, hash] of hashes.entries()) bytes.writeBigUInt64LE(hash, 8 * i);
+  return toInt64(BigInt.asIntN(64, xxh3(bytes)));
 }
 
 function topicBytes({ id, name, partitions }: TopicImage, cluster: ClusterImage): Buffer {

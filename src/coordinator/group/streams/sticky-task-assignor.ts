@@ -1,5 +1,6 @@
 import type { Int64 } from '../../../base/int64.ts';
 import { javaHashCode } from '../../runtime/coordinator-partition.ts';
+import type { Steps } from '../../runtime/coordinator-shard.ts';
 import { hashOrder } from '../assignor/hash-order.ts';
 import { JavaQueue } from './java-queue.ts';
 import { type MemberTasks, NO_TASKS, taskKey, tasksOfKeys } from './tasks.ts';
@@ -124,7 +125,7 @@ interface Holder {
  * where possible to members that have them, or their state, already. It goes through the steps of Apache Kafka's
  * `sticky` assignor in their order, so that the same members get the same tasks.
  */
-export function assignSticky(input: TaskAssignorInput): Map<string, MemberTasks> {
+export function assignSticky(input: TaskAssignorInput): Steps<Map<string, MemberTasks>> {
   return new StickyAssignment(input).assign();
 }
 
@@ -134,7 +135,7 @@ class StickyAssignment {
   private readonly active = new Map<string, string[]>();
   private readonly standby = new Map<string, string[]>();
   private readonly formerActive = new Map<string, Holder>();
-  private readonly formerStandby: ReadonlyMap<string, readonly Holder[]>;
+  private readonly formerStandby = new Map<string, readonly Holder[]>();
   private readonly activeQuota: Quota;
   private readonly totalQuota: Quota;
 
@@ -154,34 +155,34 @@ class StickyAssignment {
       if (process === undefined) this.processes.set(processId, (process = new Process(processId)));
       process.counts.set(memberId, 0);
     }
+  }
+
+  *assign(): Steps<Map<string, MemberTasks>> {
+    const { members, standbyReplicas } = this.input;
     for (const member of members) {
       for (const key of keysOf(member.assigned, 'active')) this.formerActive.set(key, this.holder(member));
     }
-    this.formerStandby = this.rankStandbyHolders();
-  }
-
-  assign(): Map<string, MemberTasks> {
-    const { members, standbyReplicas } = this.input;
-    this.assignActive();
-    if (standbyReplicas > 0) this.assignStandby();
-    return new Map(
-      members.map(({ memberId }) => [
-        memberId,
-        {
-          ...NO_TASKS,
-          active: tasksOfKeys(this.active.get(memberId) ?? []),
-          standby: tasksOfKeys(this.standby.get(memberId) ?? []),
-        },
-      ]),
-    );
+    yield* this.rankStandbyHolders();
+    yield* this.assignActive();
+    if (standbyReplicas > 0) yield* this.assignStandby();
+    const assignments = new Map<string, MemberTasks>();
+    for (const { memberId } of members) {
+      assignments.set(memberId, {
+        ...NO_TASKS,
+        active: tasksOfKeys(this.active.get(memberId) ?? []),
+        standby: tasksOfKeys(this.standby.get(memberId) ?? []),
+      });
+      yield;
+    }
+    return assignments;
   }
 
   private holder({ memberId, processId }: TaskAssignorMember): Holder {
     return { memberId, process: this.processes.get(processId)! };
   }
 
-  /** Who has the state of a task: standby tasks before leftovers, then the furthest first. */
-  private rankStandbyHolders(): Map<string, readonly Holder[]> {
+  /** Finds the members that have the state of each task: standby tasks before leftovers, then the furthest first. */
+  private *rankStandbyHolders(): Steps<void> {
     const candidates = new Map<string, { holder: Holder; isStandby: boolean; offset: Int64 }[]>();
     for (const member of this.input.members) {
       const holder = this.holder(member);
@@ -193,19 +194,20 @@ class StickyAssignment {
       };
       for (const key of standby) add(key, true, member.taskOffsets.get(key) ?? 0);
       for (const [key, offset] of member.taskOffsets) if (!standby.has(key)) add(key, false, offset);
+      yield;
     }
-    return new Map(
-      Array.from(candidates, ([key, ranked]) => [
+    for (const [key, ranked] of candidates) {
+      ranked.sort(
+        (a, b) =>
+          Number(b.isStandby) - Number(a.isStandby) ||
+          (a.offset === b.offset ? 0 : a.offset > b.offset ? -1 : 1),
+      );
+      this.formerStandby.set(
         key,
-        ranked
-          .sort(
-            (a, b) =>
-              Number(b.isStandby) - Number(a.isStandby) ||
-              (a.offset === b.offset ? 0 : a.offset > b.offset ? -1 : 1),
-          )
-          .map(({ holder }) => holder),
-      ]),
-    );
+        ranked.map(({ holder }) => holder),
+      );
+      yield;
+    }
   }
 
   private tasks(statefulOnly: boolean): Task[] {
@@ -230,9 +232,11 @@ class StickyAssignment {
 
   // Active tasks
 
-  private assignActive(): void {
+  private *assignActive(): Steps<void> {
     let left = this.tasks(false).sort(byPartition);
+    yield;
     left = left.filter(task => !this.giveActive(task, this.formerActive.get(task.key)));
+    yield;
     left = left.filter(task => !this.giveActive(task, leastLoaded(this.formerStandby.get(task.key) ?? [])));
     const byLoad = this.processesByLoad();
     for (const task of left.sort(bySubtopology)) {
@@ -240,6 +244,7 @@ class StickyAssignment {
       const { memberId, count } = process.giveToLeastLoaded(task);
       this.onGiven(this.active, memberId, task, count);
       byLoad.add(process);
+      yield;
     }
   }
 
@@ -262,7 +267,7 @@ class StickyAssignment {
 
   // Standby tasks
 
-  private assignStandby(): void {
+  private *assignStandby(): Steps<void> {
     const { standbyReplicas } = this.input;
     const left: { readonly task: Task; readonly replicas: number }[] = [];
     for (const task of this.tasks(true).sort((a, b) => byPartition(b, a))) {
@@ -275,6 +280,7 @@ class StickyAssignment {
         replicas--;
       }
       if (replicas > 0) left.push({ task, replicas });
+      yield;
     }
     const byLoad = this.processesByLoad();
     for (const { task, replicas } of left.sort((a, b) => bySubtopology(b.task, a.task))) {
@@ -282,6 +288,7 @@ class StickyAssignment {
         // Where every process has the task there are fewer replicas than wanted.
         if (!this.giveToLeastLoadedProcess(byLoad, task)) break;
       }
+      yield;
     }
   }
 

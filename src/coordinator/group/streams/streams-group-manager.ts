@@ -12,6 +12,7 @@ import {
   type CoordinatorResult,
   type CoordinatorShardContext,
   emptyResult,
+  type Steps,
 } from '../../runtime/coordinator-shard.ts';
 import type { GroupRequestContext } from '../classic-group-manager.ts';
 import { sameWithEpochs } from '../consumer/assignment.ts';
@@ -29,7 +30,7 @@ import {
   type StatusEntry,
 } from './configured-topology.ts';
 import { type DescribedStreamsGroup, describeStreamsGroup } from './describe-streams-group.ts';
-import { partitionsByEndpoint } from './endpoint-partitions.ts';
+import { EndpointLists } from './endpoint-partitions.ts';
 import {
   type AssignmentConfigs,
   assignmentConfigsOf,
@@ -108,6 +109,7 @@ export class StreamsGroupManager {
   private readonly surroundings: StreamsGroupSurroundings;
   private readonly topologies = new TopologyChecker();
   private readonly notes = new StreamsNotes();
+  private readonly endpoints = new EndpointLists();
 
   constructor(
     context: CoordinatorShardContext<GroupRecord>,
@@ -136,10 +138,10 @@ export class StreamsGroupManager {
    * Throws `KafkaError`: `GROUP_ID_NOT_FOUND`, `UNKNOWN_MEMBER_ID`, `FENCED_MEMBER_EPOCH`, `FENCED_INSTANCE_ID`,
    * `UNRELEASED_INSTANCE_ID`, `GROUP_MAX_SIZE_REACHED`, `STREAMS_INVALID_TOPOLOGY`, `INVALID_REQUEST`.
    */
-  heartbeat(
+  *heartbeat(
     context: GroupRequestContext,
     request: StreamsGroupHeartbeatRequest,
-  ): Result<StreamsHeartbeatResult> {
+  ): Steps<Result<StreamsHeartbeatResult>> {
     const { groupId, memberId, memberEpoch, instanceId } = request;
     if (memberEpoch === LEFT || memberEpoch === LEFT_FOR_A_WHILE) return this.leave(request);
     const isJoining = memberEpoch === 0;
@@ -156,12 +158,14 @@ export class StreamsGroupManager {
     const configured = this.updateTopology(beat);
     const configs = this.assignmentConfigs(groupId);
     this.raiseEpoch(beat, configured, configs, isMemberChanged || hasWarmedUp(beat, configs));
-    this.assign(beat, configured, configs);
+    yield* this.assign(beat, configured, configs);
     const next = this.reconcile(beat, edit.group.member(memberId)!);
     this.scheduleSession(groupId, memberId);
     if (request.shutdownApplication) beat.notes.shutdownRequestedBy ??= memberId;
     const answer = this.answer(beat, former, next, configured, configs);
-    return { records: edit.records, response: { answer, topicsToCreate: configured.topicsToCreate } };
+    const response = { answer, topicsToCreate: configured.topicsToCreate };
+    // A target assignment may need several batches.
+    return { records: edit.records, atomic: false, response };
   }
 
   /** The group that a request is for. A member that joins makes it if it is not there. */
@@ -262,11 +266,11 @@ export class StreamsGroupManager {
   }
 
   /** Computes a target assignment for the epoch of the group, if there is none and the last one is old enough. */
-  private assign(
+  private *assign(
     { edit, notes, statuses }: Beat,
     configured: ConfiguredTopology,
     configs: AssignmentConfigs,
-  ): void {
+  ): Steps<void> {
     const { group, groupId, before } = edit;
     const { timer, runtime } = this.context;
     const delayed = (why: string): StatusEntry => ({
@@ -283,29 +287,29 @@ export class StreamsGroupManager {
       return;
     }
     if (group.assignmentEpoch >= group.epoch) return;
-    const nowMs = runtime.clock.wallMs();
+    const nowMs = () => runtime.clock.wallMs();
     const intervalMs = this.valueOf(groupId, 'assignmentIntervalMs');
-    if (elapsedMs(group.assignmentTimestampMs, nowMs) < intervalMs) {
+    if (elapsedMs(group.assignmentTimestampMs, nowMs()) < intervalMs) {
       statuses.push(delayed('assignment interval'));
       return;
     }
-    edit.write(...streamsTargetRecords(group, configured, configs, notes, nowMs));
+    yield* edit.writeInSteps(yield* streamsTargetRecords(group, configured, configs, notes, nowMs));
   }
 
   /** The initial rebalance delay is over. */
-  private assignFirst(groupId: string): Result {
+  private *assignFirst(groupId: string): Steps<Result> {
     const group = this.groups.find(groupId);
     if (group?.type !== 'streams' || group.isEmpty || group.epoch <= group.assignmentEpoch)
       return emptyResult();
     if (group.topology === undefined) return emptyResult();
-    const records = streamsTargetRecords(
+    const records = yield* streamsTargetRecords(
       group,
       this.topologies.check(group.topology, this.surroundings.metadata()),
       this.assignmentConfigs(groupId),
       this.notes.of(groupId),
-      this.context.runtime.clock.wallMs(),
+      () => this.context.runtime.clock.wallMs(),
     );
-    return { records, response: undefined };
+    return { records, atomic: false, response: undefined };
   }
 
   private reconcile({ edit, owned }: Beat, member: StreamsMember): StreamsMember {
@@ -365,7 +369,7 @@ export class StreamsGroupManager {
       endpointInformationEpoch: this.groups.find(groupId)?.type === 'streams' ? notes.endpointEpoch : 0,
       partitionsByUserEndpoint: knowsEndpoints
         ? null
-        : partitionsByEndpoint(group.members, configured, this.surroundings.metadata().topics),
+        : this.endpoints.of(group.members, configured, this.surroundings.metadata().topics),
       status: statuses,
     };
   }

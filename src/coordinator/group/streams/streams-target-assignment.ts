@@ -1,4 +1,5 @@
 import type { Int64 } from '../../../base/int64.ts';
+import type { Steps } from '../../runtime/coordinator-shard.ts';
 import type { ConfiguredTopology } from './configured-topology.ts';
 import type { StreamsGroup } from './streams-group.ts';
 import type { StreamsGroupRecord } from './streams-group-records.ts';
@@ -11,18 +12,18 @@ import { assignWithWarmups } from './warmup-assignor.ts';
  * The records of a new target assignment for the epoch of the group: one for each member that it changes. While topics
  * are missing nobody has a task.
  */
-export function streamsTargetRecords(
+export function* streamsTargetRecords(
   group: StreamsGroup,
   { subtopologies, problem }: ConfiguredTopology,
   { standbyReplicas, warmupReplicas, acceptableRecoveryLag }: AssignmentConfigs,
   notes: GroupNotes,
-  nowMs: number,
-): StreamsGroupRecord[] {
+  nowMs: () => number,
+): Steps<StreamsGroupRecord[]> {
   const { groupId, epoch } = group;
   const assignments =
     problem !== undefined || subtopologies === undefined
       ? new Map<string, MemberTasks>()
-      : assignWithWarmups({
+      : yield* assignWithWarmups({
           members: Array.from(group.members, ({ memberId, processId, assigned }) => ({
             memberId,
             processId,
@@ -44,8 +45,9 @@ export function streamsTargetRecords(
     const former = group.target(memberId);
     if (former === undefined || !sameTasks(tasks, former))
       records.push(streamsMemberTargetRecord(groupId, memberId, tasks));
+    yield;
   }
-  records.push(streamsTargetRecord(groupId, epoch, nowMs));
+  records.push(streamsTargetRecord(groupId, epoch, nowMs()));
   return records;
 }
 

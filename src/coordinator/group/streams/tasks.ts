@@ -57,12 +57,14 @@ export function taskKeysOf(tasks: Tasks): Set<string> {
 
 /** The opposite of {@link taskKeysOf}. */
 export function tasksOfKeys(keys: Iterable<string>): Tasks {
-  return tasksOf(
-    Array.from(keys, key => {
-      const end = key.lastIndexOf('\0');
-      return { subtopologyId: key.slice(0, end), partitions: [Number(key.slice(end + 1))] };
-    }),
-  );
+  const bySubtopology = new Map<string, number[]>();
+  for (const key of keys) {
+    const end = key.lastIndexOf('\0');
+    const subtopologyId = key.slice(0, end);
+    if (!bySubtopology.has(subtopologyId)) bySubtopology.set(subtopologyId, []);
+    bySubtopology.get(subtopologyId)!.push(Number(key.slice(end + 1)));
+  }
+  return tasksOf(Array.from(bySubtopology, ([subtopologyId, partitions]) => ({ subtopologyId, partitions })));
 }
 
 /** The keys of tasks by role. */

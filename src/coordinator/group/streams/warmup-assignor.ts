@@ -1,5 +1,14 @@
+import type { Steps } from '../../runtime/coordinator-shard.ts';
 import { assignSticky, type TaskAssignorInput, type TaskAssignorMember } from './sticky-task-assignor.ts';
-import { type MemberTasks, memberTasksOf, taskKey, type TaskSets, taskSetsOf, tasksOfKeys } from './tasks.ts';
+import {
+  type MemberTasks,
+  memberTasksOf,
+  taskKey,
+  taskKeysOf,
+  type TaskSets,
+  taskSetsOf,
+  tasksOfKeys,
+} from './tasks.ts';
 
 export interface WarmupInput extends TaskAssignorInput {
   /** How many tasks of the group may have their state copied at a time. 0: tasks move at once. */
@@ -25,14 +34,18 @@ interface Move {
  * that state as a warm-up task. As long as any task is held back there is a warm-up task, and the caller asks for the
  * next step when one is ready.
  */
-export function assignWithWarmups(input: WarmupInput): Map<string, MemberTasks> {
-  if (input.warmupReplicas === 0) return assignSticky(input);
-  const goal = assignSticky({ ...input, members: afterWarmups(input.members) });
-  const members = input.members.map(member => ({
-    has: taskSetsOf(member.assigned),
-    gets: taskSetsOf(goal.get(member.memberId)!),
-    ...member,
-  }));
+export function* assignWithWarmups(input: WarmupInput): Steps<Map<string, MemberTasks>> {
+  if (input.warmupReplicas === 0) return yield* assignSticky(input);
+  const goal = yield* assignSticky({ ...input, members: yield* afterWarmups(input.members) });
+  const members: Member[] = [];
+  for (const member of input.members) {
+    members.push({
+      has: taskSetsOf(member.assigned),
+      gets: taskSetsOf(goal.get(member.memberId)!),
+      ...member,
+    });
+    yield;
+  }
   const moves = movesOf(members, input);
   let free = input.warmupReplicas - moves.filter(isCopying).length;
   for (const move of moves) {
@@ -41,16 +54,22 @@ export function assignWithWarmups(input: WarmupInput): Map<string, MemberTasks> 
     from.gets.active.add(task);
     if (isCopying(move) || free-- > 0) to.gets.warmup.add(task);
     keepStandby(move, members);
+    yield;
   }
-  return new Map(members.map(({ memberId, gets }) => [memberId, memberTasksOf(gets)]));
+  const assignments = new Map<string, MemberTasks>();
+  for (const { memberId, gets } of members) {
+    assignments.set(memberId, memberTasksOf(gets));
+    yield;
+  }
+  return assignments;
 }
 
 /** The members as if their warm-up tasks were active already, so that a later step does not choose another member. */
-function afterWarmups(members: readonly TaskAssignorMember[]): TaskAssignorMember[] {
-  const tasks = members.map(({ assigned }) => taskSetsOf(assigned));
-  const warming = new Set(tasks.flatMap(({ warmup }) => [...warmup]));
-  return members.map((member, index) => {
-    const { active, standby, warmup } = tasks[index]!;
+function* afterWarmups(members: readonly TaskAssignorMember[]): Steps<TaskAssignorMember[]> {
+  const warming = new Set(members.flatMap(({ assigned }) => [...taskKeysOf(assigned.warmup)]));
+  const after: TaskAssignorMember[] = [];
+  for (const member of members) {
+    const { active, standby, warmup } = taskSetsOf(member.assigned);
     const leaving = [...active].filter(task => warming.has(task));
     const staying = [...active].filter(task => !warming.has(task));
     const assigned = {
@@ -58,8 +77,10 @@ function afterWarmups(members: readonly TaskAssignorMember[]): TaskAssignorMembe
       active: tasksOfKeys([...staying, ...warmup]),
       standby: tasksOfKeys([...standby, ...leaving]),
     };
-    return { ...member, assigned };
-  });
+    after.push({ ...member, assigned });
+    yield;
+  }
+  return after;
 }
 
 function movesOf(members: readonly Member[], { subtopologies, isReady }: WarmupInput): Move[] {

@@ -4,6 +4,7 @@ import type { Uuid } from '../../../../../src/base/uuid.ts';
 import { hashOrder } from '../../../../../src/coordinator/group/assignor/hash-order.ts';
 import { CONSUMER_ASSIGNORS } from '../../../../../src/coordinator/group/consumer/target-assignment.ts';
 import { javaHashCode } from '../../../../../src/coordinator/runtime/coordinator-partition.ts';
+import { resultOf } from '../../steps.ts';
 
 type Assigned = Readonly<Record<string, number[]>>;
 
@@ -25,7 +26,7 @@ test('members get the partitions that Apache Kafka gives them', () => {
   expect(runs.length).toBeGreaterThan(50);
   for (const { assignor, topics, members } of runs) {
     const [, , [...first]] = members[0]!;
-    const assignments = CONSUMER_ASSIGNORS.get(assignor)!({
+    const steps = CONSUMER_ASSIGNORS.get(assignor)!({
       members: hashOrder(members, ([memberId]) => javaHashCode(memberId)).map(
         ([memberId, instanceId, topicIds, had]) => ({
           memberId,
@@ -37,6 +38,7 @@ test('members get the partitions that Apache Kafka gives them', () => {
       isHomogeneous: members.every(([, , topicIds]) => topicIds.join() === first.join()),
       partitionCounts: new Map(Object.entries(topics)),
     });
+    const assignments = resultOf(steps);
     const got = members.map(([memberId]) => sorted(Object.fromEntries(assignments.get(memberId) ?? [])));
     expect(got, JSON.stringify({ assignor, topics, members })).toEqual(members.map(run => sorted(run[4])));
   }

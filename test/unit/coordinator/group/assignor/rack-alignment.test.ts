@@ -4,6 +4,7 @@ import type { Uuid } from '../../../../../src/base/uuid.ts';
 import { type Lot, tradeLots } from '../../../../../src/coordinator/group/assignor/rack-trade.ts';
 import { assignRanges } from '../../../../../src/coordinator/group/assignor/range-assignor.ts';
 import { assignUniformly } from '../../../../../src/coordinator/group/assignor/uniform-assignor.ts';
+import { resultOf } from '../../steps.ts';
 
 const MEMBER_RACKS = new Map(Object.entries({ a: 'A', a2: 'A', b: 'B', c: 'C' }));
 const isNear = ({ racks, owner }: Lot) => racks.includes(MEMBER_RACKS.get(owner) ?? 'none');
@@ -45,12 +46,13 @@ describe('with racks', () => {
       topicIds: new Set(topics),
       assignment: new Map(),
     });
-    const assignments = assignor({
+    const steps = assignor({
       members: [member('a', [T, U]), member('b', topicsOfB)],
       isHomogeneous: topicsOfB.length === 2,
       partitionCounts: new Map([T, U].map(topic => [topic, replicas[topic]!.length])),
       racks: { ofMembers: MEMBER_RACKS, ofReplicas: (topic, partition) => [...replicas[topic]![partition]!] },
     });
+    const assignments = resultOf(steps);
     return ['a', 'b'].map(id => Object.fromEntries(assignments.get(id)!));
   }
 

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
+import { Errors } from '../../../../../src/protocol/errors.ts';
 import { ConsumerMembers } from '../../consumer-members.ts';
 
 let m: ConsumerMembers;
@@ -296,5 +297,59 @@ describe('beside the classic protocol', () => {
         .groups!.map(({ groupId, groupType }) => `${groupId} ${groupType}`);
     expect(list().sort()).toEqual(['classic classic', 'g consumer']);
     expect(list('Consumer')).toEqual(['g consumer']);
+  });
+});
+
+describe('a target assignment that exceeds a batch', () => {
+  const ids = Array.from({ length: 20 }, (_, i) => `member-${i}`);
+
+  /** Lets 20 members join in one assignment interval, waits for its end, and makes batches small. */
+  async function awaitAssignment(): Promise<void> {
+    m.topic('t', 40);
+    m.h.consumerConfig = {
+      ...m.h.consumerConfig,
+      assignmentIntervalMs: { value: 1_000, min: 0, max: 1_000 },
+    };
+    for (const id of ids) await m.beat(id);
+    await m.h.clock.pass(1_000);
+    m.h.partitions.maxBytes = 500;
+  }
+
+  function targets(): number[][] {
+    const [{ members = [] } = {}] = m.h.coordinator.describeConsumerGroups(['g']);
+    return members.map(({ targetAssignment }) => [
+      ...(targetAssignment?.topicPartitions?.[0]?.partitions ?? []),
+    ]);
+  }
+
+  test('is written in parts', async () => {
+    await awaitAssignment();
+    expect((await m.beat(ids[1]!, { epoch: 2 })).error).toBe('NONE');
+    await m.h.failOver();
+    expect(targets().map(({ length }) => length)).toEqual(ids.map(() => 2));
+  });
+
+  test('is computed anew if only its first part was written, with one member for each partition', async () => {
+    // The records ascend by member id: the first part has new owners of partitions, but not their former owner.
+    m.topic('t', 40);
+    await m.beat('z');
+    await awaitAssignment();
+    const { partitions } = m.h;
+    const append = partitions.append.bind(partitions);
+    vi.spyOn(partitions, 'append').mockImplementationOnce((...args) => {
+      const offset = append(...args);
+      partitions.failWith = Errors.NOT_LEADER_OR_FOLLOWER;
+      return offset;
+    });
+    expect((await m.beat(ids[1]!, { epoch: 2 })).error).toBe('NOT_COORDINATOR');
+    partitions.failWith = undefined;
+    await m.h.failOver();
+    expect(targets().flat().length).toBeGreaterThan(40);
+    expect((await m.beat(ids[1]!, { epoch: 2 })).error).toBe('NONE');
+    expect(
+      targets()
+        .flat()
+        .sort((a, b) => a - b),
+    ).toEqual([...Array(40).keys()]);
   });
 });

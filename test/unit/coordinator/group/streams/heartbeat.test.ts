@@ -270,3 +270,11 @@ describe('a group', () => {
     expect(described).toMatchObject({ topologyDescriptionStatus: 3, topologyDescription });
   });
 });
+
+test('a target assignment that exceeds a batch is written in parts', async () => {
+  s.configure({ initialRebalanceDelayMs: { value: 1_000, min: 0, max: 1_000 } });
+  for (let i = 0; i < 20; i++) await s.beat(`member-${i}`);
+  s.m.h.partitions.maxBytes = 500;
+  await s.m.h.clock.pass(1_000);
+  expect(s.describe()).toMatchObject({ epoch: 21, assignmentEpoch: 21 });
+});

@@ -8,6 +8,7 @@ import {
   NO_TASKS,
   taskKeysOf,
 } from '../../../../../src/coordinator/group/streams/tasks.ts';
+import { resultOf } from '../../steps.ts';
 
 const SEED = Number(process.env['SEED'] ?? 7);
 const GROUPS = 150;
@@ -79,12 +80,12 @@ test('every task is active once and has its standby tasks in other processes; no
     for (let step = 0; step < STEPS; step++) {
       const input = { members, subtopologies, standbyReplicas };
       const label = `seed ${SEED}, group ${group}, step ${step}`;
-      const assigned = assignSticky(input);
+      const assigned = resultOf(assignSticky(input));
       expect(problemsOf(input, assigned), label).toEqual([]);
       const settled = members.map(member => ({ ...member, assigned: assigned.get(member.memberId)! }));
       const isAlone = new Set(members.map(({ processId }) => processId)).size === members.length;
       if (isAlone && standbyReplicas === 0) {
-        const again = assignSticky({ ...input, members: settled });
+        const again = resultOf(assignSticky({ ...input, members: settled }));
         for (const { memberId, assigned: had } of settled) expect(again.get(memberId), label).toEqual(had);
         const counts = [...assigned.values()].map(countOf);
         expect(Math.max(...counts) - Math.min(...counts), label).toBeLessThanOrEqual(1);
