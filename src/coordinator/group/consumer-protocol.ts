@@ -11,13 +11,17 @@ import type { Infer, Message } from '../../protocol/schema.ts';
  */
 export function subscribedTopicsOf(subscriptions: readonly Buffer[]): ReadonlySet<string> | undefined {
   const topics = new Set<string>();
+  // The bytes of the last list of topics that was read. Most members have the same list.
+  let known: Buffer | undefined;
   try {
     for (const subscription of subscriptions) {
+      if (known?.equals(subscription.subarray(0, known.length)) === true) continue;
       const reader = new ByteReader(subscription);
       if (reader.int16() < 0) return undefined;
       const count = reader.int32();
       if (count < 0 || count * 2 > reader.remaining) return undefined;
       for (let i = 0; i < count; i++) topics.add(reader.utf8(reader.int16()));
+      known = subscription.subarray(0, subscription.length - reader.remaining);
     }
   } catch {
     return undefined;

@@ -21,7 +21,14 @@ interface Fields {
   readonly found: { image?: TopicsImage; topics?: readonly TopicImage[] };
 }
 
-const hashOf = (topics: readonly string[]): number => javaHashCode(topics.join());
+/** A memo of a pure function, so brokers of one process may share it. */
+const hashes = new WeakMap<readonly string[], number>();
+
+function hashOf(topics: readonly string[]): number {
+  let hash = hashes.get(topics);
+  if (hash === undefined) hashes.set(topics, (hash = javaHashCode(topics.join())));
+  return hash;
+}
 
 /**
  * The topics and patterns that the members of a consumer group subscribe to: a value. A change costs as much as the

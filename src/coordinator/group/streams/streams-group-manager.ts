@@ -160,6 +160,8 @@ export class StreamsGroupManager {
     this.raiseEpoch(beat, configured, configs, isMemberChanged || hasWarmedUp(beat, configs));
     yield* this.assign(beat, configured, configs);
     const next = this.reconcile(beat, edit.group.member(memberId)!);
+    // The first member of a group gets all its tasks, which is a long step.
+    yield;
     this.scheduleSession(groupId, memberId);
     if (request.shutdownApplication) beat.notes.shutdownRequestedBy ??= memberId;
     const answer = this.answer(beat, former, next, configured, configs);
