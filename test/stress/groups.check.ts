@@ -60,11 +60,6 @@ afterAll(async () => {
 /** Runs `load`, and fails if it holds up the broker's event loop or takes much memory. */
 async function harmless(name: string, load: () => Promise<unknown>): Promise<void> {
   const figures = await watch.measure(load);
-  console.log(
-    'FIG',
-    name,
-    JSON.stringify(figures, (_, v) => (typeof v === 'number' ? Math.round(v) : v)),
-  );
   expect.soft(figures.longestTurnMs, `the longest turn, ${name}`).toBeLessThan(TURN_MS_MAX);
   expect.soft(figures.liveGrowthMiB, `the growth of memory, ${name}`).toBeLessThan(LIVE_GROWTH_MIB_MAX);
   expect.soft(figures.peakGrowthMiB, `the peak of memory, ${name}`).toBeLessThan(PEAK_GROWTH_MIB_MAX);
@@ -84,7 +79,9 @@ describe('a consumer group of 1,000 members with 500 topic names each', () => {
     ['the same topics', () => TOPICS],
     ['different topics', (index: number) => TOPICS.with(index % TOPICS.length, `own-${index}`)],
   ])('joins and leaves, with %s', async (groupId, topicsOf) => {
-    const members = connections.map((each, index) => consumerMember(each, groupId, topicsOf(index), 'uniform'));
+    const members = connections.map((each, index) =>
+      consumerMember(each, groupId, topicsOf(index), 'uniform'),
+    );
     await harmless('joining', () => settle(members, count));
     await harmless('leaving', () => leaveAll(members));
     expect(await stateOf(groupId)).toBe('Empty');
