@@ -70,6 +70,11 @@ export class DelegationTokenControlManager {
     }
   }
 
+  /** The id of the committed token that has this HMAC. */
+  idOf(hmac: Buffer): string | undefined {
+    return this.idsByFingerprint.get(fingerprint(hmac));
+  }
+
   createToken(image: MetadataImage, creation: TokenCreation): ControllerResult<CreatedToken> {
     const secret = this.requireSecret(image);
     const now = this.runtime.clock.wallMs();
@@ -151,7 +156,7 @@ export class DelegationTokenControlManager {
 
   private requireToken(image: MetadataImage, hmac: Buffer): DelegationToken {
     this.requireSecret(image);
-    const tokenId = this.idsByFingerprint.get(fingerprint(hmac));
+    const tokenId = this.idOf(hmac);
     const token = tokenId === undefined ? undefined : image.delegationTokens.tokens.get(tokenId);
     if (token === undefined) {
       throw new KafkaError(Errors.DELEGATION_TOKEN_NOT_FOUND, 'there is no token with this HMAC');

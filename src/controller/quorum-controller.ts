@@ -268,6 +268,11 @@ export class QuorumController implements MetadataPublisher {
     );
   }
 
+  /** The id of the committed token that has this HMAC. */
+  delegationTokenId(hmac: Buffer): string | undefined {
+    return this.tokens.idOf(hmac);
+  }
+
   createAcls(acls: readonly Acl[]): Promise<AclResult[]> {
     return this.writer.write('createAcls', undefined, ({ image }) => this.acls.createAcls(image, acls));
   }

@@ -1,5 +1,6 @@
 import { addressBytes } from '../base/ip-address.ts';
 import type { Logger } from '../base/logger.ts';
+import { type MetricPage, metricLabels } from '../base/metric-page.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import { principalsIn } from '../config/validators.ts';
 import type { MetadataDelta } from '../metadata/metadata-delta.ts';
@@ -13,6 +14,7 @@ import {
   isAllowing,
   StandardAuthorizer,
 } from '../security/acl/standard-authorizer.ts';
+import type { AdministrativeChange } from './handlers/administrative-changes.ts';
 import { OPERATION_CODES } from './handlers/authorized-operations.ts';
 import type { Access, AclOperation, ResourceType } from './handlers/access.ts';
 import type { RequestContext } from './network/request-context.ts';
@@ -22,6 +24,11 @@ import type { RequestContext } from './network/request-context.ts';
  * `nothing` neither.
  */
 export type Audit = 'denials' | 'changes' | 'nothing';
+
+/** The most decisions of one request in the audit log. The changes that it has made are logged beyond that. */
+const DECISIONS_LOGGED_MAX = 100;
+/** Longer names are cut in the lines of decisions. A client chooses them, and they may have 32 KiB. */
+const NAME_LOGGED_MAX = 255;
 
 const RESOURCE_TYPES: Readonly<Record<ResourceType, number>> = {
   Topic: AclResourceType.TOPIC,
@@ -73,6 +80,9 @@ export class Authorizer implements MetadataPublisher {
   readonly name = 'authorizer';
   private readonly rules: StandardAuthorizer;
   private readonly auditLogger: Logger;
+  /** The number of decisions in the audit log, for the requests that have any. */
+  private readonly loggedDecisions = new WeakMap<RequestContext, number>();
+  private readonly denials = new Map<Access, number>();
   private isLoaded = false;
 
   constructor(logger: Logger, config: KafkaConfig) {
@@ -92,8 +102,9 @@ export class Authorizer implements MetadataPublisher {
   }
 
   /**
-   * Whether the client has the right on the named resource; `name` is ignored for the cluster. Until the ACLs have been
-   * read, throws UNKNOWN_SERVER_ERROR for everybody but super users, as Kafka does.
+   * Whether the client has the right on the named resource. For the cluster, `name` only tells the audit log what the
+   * right is needed for. Until the ACLs have been read, throws UNKNOWN_SERVER_ERROR for everybody but super users, as
+   * Kafka does.
    */
   authorize(context: RequestContext, access: Access, name: string, audit: Audit): boolean {
     const { operation, resourceType, isChange } = RIGHTS.get(access)!;
@@ -101,7 +112,8 @@ export class Authorizer implements MetadataPublisher {
     const rule = this.rules.authorize(this.clientOf(context), operation, resourceType, resourceName);
     const isAllowed = isAllowing(rule);
     const isLogged = isAllowed ? isChange && audit !== 'nothing' : audit === 'denials';
-    if (isLogged) this.log(context, isAllowed, access, resourceName, rule);
+    if (isLogged && !isAllowed) this.denials.set(access, (this.denials.get(access) ?? 0) + 1);
+    if (isLogged) this.logDecision(context, access, name, rule);
     return isAllowed;
   }
 
@@ -116,6 +128,21 @@ export class Authorizer implements MetadataPublisher {
     this.auditLogger.info(`an ACL was ${change}`, { principal, clientAddress, acl: describeAcl(acl) });
   }
 
+  /** Writes a change that a request has made to the audit log. */
+  logChange(context: RequestContext, { type, name, message, fields }: AdministrativeChange): void {
+    this.auditLogger.info(message, { ...requestFields(context), [type]: name, ...fields });
+  }
+
+  /** Writes the count of denials, those that the audit log has left out included. */
+  *writeMetrics(page: MetricPage): Iterable<void> {
+    page.open('odradek_authorization_denials_total', 'counter', 'Operations that the authorizer has denied.');
+    for (const [access, count] of this.denials) {
+      const [operation, resourceType] = access.split(' ') as [AclOperation, ResourceType];
+      page.add(count, metricLabels({ operation, resource_type: resourceType }));
+    }
+    yield;
+  }
+
   private clientOf({ principal, clientAddress }: RequestContext): AclClient {
     if (!this.isLoaded && !this.rules.isSuperUser(principal)) {
       throw new KafkaError(
@@ -126,22 +153,31 @@ export class Authorizer implements MetadataPublisher {
     return { principal, host: hostOf(clientAddress) };
   }
 
-  private log(
-    { principal, clientAddress, apiKey }: RequestContext,
-    isAllowed: boolean,
-    access: Access,
-    resource: string,
-    rule: AuthorizationRule,
-  ): void {
-    this.auditLogger.info(isAllowed ? 'an administrative change was allowed' : 'an operation was denied', {
-      principal,
-      clientAddress,
-      access,
-      resource,
-      api: API_NAMES.get(apiKey),
-      rule: typeof rule === 'string' ? rule : describeAcl(rule),
-    });
+  private logDecision(context: RequestContext, access: Access, name: string, rule: AuthorizationRule): void {
+    const logged = this.loggedDecisions.get(context) ?? 0;
+    if (logged > DECISIONS_LOGGED_MAX) return;
+    this.loggedDecisions.set(context, logged + 1);
+    if (logged === DECISIONS_LOGGED_MAX) {
+      this.auditLogger.info('further decisions on this request are not logged', requestFields(context));
+      return;
+    }
+    const isCluster = RIGHTS.get(access)!.resourceType === AclResourceType.CLUSTER;
+    const shortName = name.length > NAME_LOGGED_MAX ? `${name.slice(0, NAME_LOGGED_MAX)}...` : name;
+    this.auditLogger.info(
+      isAllowing(rule) ? 'an administrative change was allowed' : 'an operation was denied',
+      {
+        ...requestFields(context),
+        access,
+        resource: isCluster ? CLUSTER_NAME : shortName,
+        ...(isCluster && name !== '' ? { target: shortName } : {}),
+        rule: typeof rule === 'string' ? rule : describeAcl(rule),
+      },
+    );
   }
+}
+
+function requestFields({ principal, clientAddress, apiKey }: RequestContext) {
+  return { principal, clientAddress, api: API_NAMES.get(apiKey) };
 }
 
 /** The address as Java writes it, and as ACLs therefore have it: IPv6 with all of its eight groups. */

@@ -124,7 +124,7 @@ function topicsOf(
   }
   const created: string[] = [];
   for (const name of missing) {
-    if (mayCreate && !rights.allowsQuietly('Create Cluster') && !rights.allows('Create Topic', name)) {
+    if (mayCreate && !rights.allowsQuietly('Create Cluster', name) && !rights.allows('Create Topic', name)) {
       answers.push(failed(name, Errors.TOPIC_AUTHORIZATION_FAILED));
       continue;
     }

@@ -37,7 +37,9 @@ export const writeTxnMarkers = defineHandler({
   authorize: ['Alter Cluster', 'ClusterAction Cluster'],
   isExempt: () => true,
   handle(_context, request, broker, rights) {
-    if (!rights.allowsQuietly('Alter Cluster')) rights.require('ClusterAction Cluster');
+    // ClusterAction comes first: the audit log has each use of Alter, and a coordinator's markers are no administration.
+    const mayWrite = rights.allowsQuietly('ClusterAction Cluster') || rights.allowsQuietly('Alter Cluster');
+    if (!mayWrite) rights.require('ClusterAction Cluster');
     return writeTransactionMarkers(request, broker);
   },
   failure({ markers }, errorCode) {

@@ -16,7 +16,7 @@ export const createDelegationToken = defineControllerHandler({
   request: CreateDelegationTokenRequest,
   response: CreateDelegationTokenResponse,
   authorize: ['CreateTokens User'],
-  async handle(context, request, { controller }, rights) {
+  async handle(context, request, { controller, authorizer }, rights) {
     refuseTokenLogin(context);
     const requester = context.principal;
     const owner = ownerOf(request, requester);
@@ -31,6 +31,12 @@ export const createDelegationToken = defineControllerHandler({
       requester,
       renewers,
       maxLifetimeMs,
+    });
+    authorizer?.logChange(context, {
+      type: 'token',
+      name: token.tokenId,
+      message: 'the token was created',
+      fields: { owner, renewers },
     });
     return {
       errorCode: Errors.NONE,

@@ -11,9 +11,16 @@ export const renewDelegationToken = defineControllerHandler({
   request: RenewDelegationTokenRequest,
   response: RenewDelegationTokenResponse,
   authorize: [],
-  async handle(context, { hmac, renewPeriodMs }, { controller }) {
+  async handle(context, { hmac, renewPeriodMs }, { controller, authorizer }) {
     refuseTokenLogin(context);
+    const name = controller.delegationTokenId(hmac) ?? '';
     const expiryTimestampMs = await controller.renewDelegationToken(hmac, renewPeriodMs, context.principal);
+    authorizer?.logChange(context, {
+      type: 'token',
+      name,
+      message: 'the token was renewed',
+      fields: { expiryTimestampMs },
+    });
     return { errorCode: Errors.NONE, expiryTimestampMs };
   },
   failure: (_request, errorCode) => ({ errorCode, expiryTimestampMs: failureTimestamp(errorCode) }),

@@ -14,10 +14,17 @@ export const expireDelegationToken = defineControllerHandler({
   request: ExpireDelegationTokenRequest,
   response: ExpireDelegationTokenResponse,
   authorize: [],
-  async handle(context, { hmac, expiryTimePeriodMs }, { controller }) {
+  async handle(context, { hmac, expiryTimePeriodMs }, { controller, authorizer }) {
     refuseTokenLogin(context);
     const { principal } = context;
+    const name = controller.delegationTokenId(hmac) ?? '';
     const expiryTimestampMs = await controller.expireDelegationToken(hmac, expiryTimePeriodMs, principal);
+    authorizer?.logChange(context, {
+      type: 'token',
+      name,
+      message: 'the token was set to expire',
+      fields: { expiryTimestampMs },
+    });
     return { errorCode: Errors.NONE, expiryTimestampMs };
   },
   failure: (_request, errorCode) => ({ errorCode, expiryTimestampMs: failureTimestamp(errorCode) }),

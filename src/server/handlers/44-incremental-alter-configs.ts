@@ -7,6 +7,7 @@ import {
 } from '../../protocol/messages/44-incremental-alter-configs.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import { failedResources } from './failed-resources.ts';
+import { changesOf } from './administrative-changes.ts';
 import { alterableResources } from './config-resource-rights.ts';
 import { defineControllerHandler, forwarded } from './handler.ts';
 import { rightsOf } from './rights.ts';
@@ -56,6 +57,10 @@ export const incrementalAlterConfigsOfBroker: Handler<BrokerServices> = {
         return failedResources(rest.resources, error.code, error.message);
       }
     });
+    // The controller logs the changes that it has made.
+    for (const change of changesOf(context.apiKey, request, { responses: responses.filter(isLogger) })) {
+      broker.authorizer?.logChange(context, change);
+    }
     return { responses };
   },
 };

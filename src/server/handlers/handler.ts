@@ -6,6 +6,7 @@ import type { ControllerServices } from '../controller-services.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import type { NodeServices } from '../node-services.ts';
 import { type Rights, rightsOf } from './rights.ts';
+import { changesOf, isAdministrative } from './administrative-changes.ts';
 import type { Access } from './access.ts';
 import type { Handler } from './served-api.ts';
 
@@ -136,6 +137,7 @@ function makeHandler<
   const isClusterAction =
     authorize.length > 0 && authorize.every(access => access === 'ClusterAction Cluster');
   const required = authorize.length === 1 && authorize[0]!.endsWith(' Cluster') ? authorize[0] : undefined;
+  const isAudited = isAdministrative(request.apiKey);
   const failure = definition.failure ?? topLevelFailure<Response>(response);
   return {
     apiKey: request.apiKey,
@@ -160,7 +162,14 @@ function makeHandler<
     handle(context, body, services) {
       const rights = rightsOf(context, services.authorizer);
       if (required !== undefined) rights.require(required);
-      return definition.handle(context, body as Infer<Request>, services, rights);
+      const answer = definition.handle(context, body as Infer<Request>, services, rights);
+      const { authorizer } = services;
+      if (!isAudited || authorizer === undefined) return answer;
+      const audited = (result: unknown): unknown => {
+        for (const change of changesOf(request.apiKey!, body, result)) authorizer.logChange(context, change);
+        return result;
+      };
+      return answer instanceof Promise ? answer.then(audited) : audited(answer);
     },
     failure: (body, errorCode, message, context) =>
       failure(body as Infer<Request>, errorCode, message, context),

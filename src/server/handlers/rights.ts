@@ -6,7 +6,8 @@ import type { Access, ResourceType } from './access.ts';
 
 /**
  * The rights of the client that sent a request. A handler can ask only for rights that its definition declares. Without
- * an authorizer every right is granted. `name` is the name of the resource; it is omitted for the cluster.
+ * an authorizer every right is granted. `name` is the name of the resource. For the cluster it is optional, and
+ * tells the audit log what the right is needed for.
  */
 export interface Rights<Declared extends Access> {
   /** Whether the client has the right. A denial is logged in the audit log. */

@@ -2,6 +2,7 @@ import { LimitedLogger, type Logger } from '../../base/logger.ts';
 import { MetricsRegistry } from '../../base/metrics-registry.ts';
 import type { HostAndPort } from '../../config/listeners.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
+import type { Authorizer } from '../authorizer.ts';
 import type { SocketServer } from '../network/socket-server.ts';
 import type { TlsStores } from '../network/tls-stores.ts';
 import { connectionMetrics } from './connection-metrics.ts';
@@ -18,6 +19,7 @@ export class NodeMetrics {
   private readonly listener: MetricsListener;
   private readonly address: HostAndPort;
   private readonly socketServers: SocketServer[] = [];
+  private authorizer: Authorizer | undefined;
   private boundPort: number | undefined;
 
   /** `requests` gets the requests of the node; `problems` says why the node is not ready; nothing if it is. */
@@ -37,10 +39,16 @@ export class NodeMetrics {
     this.registry.add(processMetrics(runtime));
     this.registry.add(page => this.requests.write(page));
     this.registry.add(connectionMetrics(runtime.clock, this.socketServers, tls));
+    this.registry.add(page => this.authorizer?.writeMetrics(page) ?? []);
   }
 
   addSocketServer(server: SocketServer): void {
     this.socketServers.push(server);
+  }
+
+  /** Broker and controller of a process have the same authorizer. */
+  setAuthorizer(authorizer: Authorizer | undefined): void {
+    this.authorizer = authorizer;
   }
 
   /** Opens the listener. Throws the error of the network. */
