@@ -10,6 +10,9 @@ export class MalformedError extends Error {
   }
 }
 
+/** More than any message has, and small enough that V8 keeps it as an integer. */
+export const UNLIMITED_WEIGHT = 0x3fff_ffff;
+
 /**
  * Reads big-endian values from a range of a buffer. Every read is checked against the range and throws
  * {@link MalformedError} past its end; nothing is allocated for a length before that many bytes are known to be there.
@@ -20,6 +23,8 @@ export class ByteReader {
   position: number;
   /** Exclusive. */
   readonly end: number;
+  /** The weight of the list entries that a decoder of messages may still read; see `ENTRY_WEIGHT`. */
+  weightLeft = UNLIMITED_WEIGHT;
 
   constructor(buffer: Buffer, start = 0, end: number = buffer.length) {
     this.buffer = buffer;

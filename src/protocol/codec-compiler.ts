@@ -2,7 +2,7 @@ import type { ByteReader } from '../base/byte-reader.ts';
 import type { ByteWriter } from '../base/byte-writer.ts';
 import { type Int64, toInt64 } from '../base/int64.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
-import { decodeSupport, encodeSupport } from './codec-support.ts';
+import { decodeSupport, ENTRY_WEIGHT, encodeSupport } from './codec-support.ts';
 import {
   type Field,
   type FieldOptions,
@@ -125,6 +125,14 @@ const PRIMITIVE_MIN_BYTES = {
 } as const;
 
 class DecoderCompiler extends Compiler {
+  /** Whether the decoder stops where the reader's weight is used up, and leaves the later fields at their defaults. */
+  private readonly stopsEarly: boolean;
+
+  constructor(message: Message, version: number, stopsEarly: boolean) {
+    super(message, version);
+    this.stopsEarly = stopsEarly;
+  }
+
   compile(message: Message): (reader: ByteReader) => unknown {
     const main = this.structFunction(message.fields, message.name);
     const source = `'use strict';\n${this.functions.join('\n')}\nreturn ${main};`;
@@ -140,13 +148,14 @@ class DecoderCompiler extends Compiler {
       const variable = this.id('v');
       variables.set(plan.name, variable);
       lines.push(`let ${variable};`);
-      if (!plan.present || plan.tag !== undefined) {
-        lines.push(`${variable} = ${this.defaultExpression(plan.type, plan.options)};`);
-      } else {
-        lines.push(...this.value(variable, plan));
-      }
+      const setDefault = `${variable} = ${this.defaultExpression(plan.type, plan.options)};`;
+      if (!plan.present || plan.tag !== undefined) lines.push(setDefault);
+      else if (!this.stopsEarly) lines.push(...this.value(variable, plan));
+      else lines.push(`if (r.weightLeft < 0) ${setDefault} else {`, ...this.value(variable, plan), '}');
     }
-    if (this.flexible) lines.push(...this.taggedSection(plans, variables, path));
+    if (this.stopsEarly && this.flexible)
+      lines.push(`if (r.weightLeft >= 0) H.skipTags(r, ${JSON.stringify(path)});`);
+    else if (this.flexible) lines.push(...this.taggedSection(plans, variables, path));
     const result = plans.map(plan => `${JSON.stringify(plan.name)}: ${variables.get(plan.name)}`);
     lines.push(`return { ${result.join(', ')} };`);
     this.functions.push(`function ${name}(r) {\n${lines.join('\n')}\n}`);
@@ -218,11 +227,15 @@ class DecoderCompiler extends Compiler {
     const read = plan.flexible ? 'compactCount' : 'count';
     const item = this.id('e');
     const elementPlan: FieldPlan = { ...plan, type: element, options: {}, nullable: false, tag: undefined };
+    const at = JSON.stringify(plan.path);
+    const weight = typeof element === 'string' && element.includes('int') ? 1 : ENTRY_WEIGHT;
     return [
-      `const ${size} = H.${read}(r, ${this.minBytes(element, plan.flexible)}, ${JSON.stringify(plan.path)});`,
+      `const ${size} = H.${read}(r, ${this.minBytes(element, plan.flexible)}, ${at});`,
       `if (${size} < 0) ${onNull}; else {`,
+      this.stopsEarly ? '' : `H.weigh(r, ${size}, ${weight}, ${at});`,
       `${variable} = [];`,
       `for (let i = 0; i < ${size}; i++) {`,
+      this.stopsEarly ? `if ((r.weightLeft -= ${weight}) < 0) break;` : '',
       `let ${item};`,
       ...this.value(item, elementPlan),
       `${variable}.push(${item});`,
@@ -337,8 +350,12 @@ class EncoderCompiler extends Compiler {
     const element = (type as { element: TypeRef }).element;
     const elementPlan: FieldPlan = { ...plan, type: element, options: {}, nullable: false, tag: undefined };
     const item = this.id('e');
+    const isTopLevel = plan.path.indexOf('.') === plan.path.lastIndexOf('.');
     return [
       flexible ? `${writer}.uvarint(${value}.length + 1);` : `${writer}.int32(${value}.length);`,
+      isTopLevel
+        ? `if (${value} instanceof H.EncodedList) for (const c of ${value}.chunks) ${writer}.chunk(c); else`
+        : '',
       `for (let i = 0; i < ${value}.length; i++) {`,
       `const ${item} = ${value}[i];`,
       ...this.present(writer, item, elementPlan),
@@ -366,7 +383,12 @@ class EncoderCompiler extends Compiler {
 }
 
 export function compileDecoder(message: Message, version: number): (reader: ByteReader) => unknown {
-  return new DecoderCompiler(message, version).compile(message);
+  return new DecoderCompiler(message, version, false).compile(message);
+}
+
+/** As {@link compileDecoder}, for `Codec.decodeStart`. */
+export function compileStartDecoder(message: Message, version: number): (reader: ByteReader) => unknown {
+  return new DecoderCompiler(message, version, true).compile(message);
 }
 
 export function compileEncoder(

@@ -9,6 +9,18 @@ export class UnsupportedFieldError extends Error {
   }
 }
 
+/** The lists of a message outweigh `ByteReader.weightLeft`. */
+export class TooManyEntriesError extends MalformedError {}
+
+/** The weight of an entry of a list. A number in a list of numbers weighs 1: it costs less to serve. */
+export const ENTRY_WEIGHT = 5;
+
+/** The entries of a list of structs, encoded already. An encoder takes it in place of a top-level list. */
+export class EncodedList {
+  length = 0;
+  readonly chunks: Buffer[] = [];
+}
+
 const ARRAY_MAX_COUNT = 1_000_000;
 const TAGGED_FIELDS_MAX_COUNT = 10_000;
 const STRING_MAX_BYTES = 0x7fff;
@@ -24,7 +36,7 @@ function checkedSize(reader: ByteReader, size: number, path: string): number {
 }
 
 function checkedCount(reader: ByteReader, count: number, elementMinBytes: number, path: string): number {
-  if (count > ARRAY_MAX_COUNT || count * elementMinBytes > reader.remaining) {
+  if (count * elementMinBytes > reader.remaining) {
     throw new MalformedError(`${path} claims ${count} elements, ${reader.remaining} bytes are left`);
   }
   return count;
@@ -64,6 +76,14 @@ export const decodeSupport = {
 
   compactCount(reader: ByteReader, elementMinBytes: number, path: string): number {
     return checkedCount(reader, reader.uvarint() - 1, elementMinBytes, path);
+  },
+
+  /** Takes the weight of a list from the reader's allowance, before any entry is read. */
+  weigh(reader: ByteReader, count: number, entryWeight: number, path: string): void {
+    if (count > ARRAY_MAX_COUNT || count * entryWeight > reader.weightLeft) {
+      throw new TooManyEntriesError(`${path} claims ${count} elements, which is too many`);
+    }
+    reader.weightLeft -= count * entryWeight;
   },
 
   tagCount(reader: ByteReader, path: string): number {
@@ -107,6 +127,7 @@ function putRecords(writer: ByteWriter, records: Buffer | readonly Buffer[]): vo
 /** What compiled encoders call. */
 export const encodeSupport = {
   noNullValue,
+  EncodedList,
 
   string(writer: ByteWriter, text: string): void {
     const size = utf8Size(text);

@@ -1,6 +1,6 @@
 import type { ByteReader } from '../base/byte-reader.ts';
 import type { ByteWriter } from '../base/byte-writer.ts';
-import { compileDecoder, compileEncoder } from './codec-compiler.ts';
+import { compileDecoder, compileEncoder, compileStartDecoder } from './codec-compiler.ts';
 import type { Infer, Input, Message } from './schema.ts';
 
 /** Reads and writes one version of one message. Both halves are compiled when they are first called. */
@@ -11,6 +11,11 @@ export interface Codec<M extends Message> {
   readonly flexible: boolean;
   /** Reads one value at the reader's position. Throws `MalformedError`. Bytes are views of the reader's buffer. */
   decode(reader: ByteReader): Infer<M>;
+  /**
+   * Reads the start of a value for which `decode` throws `TooManyEntriesError`. Lists end where `reader.weightLeft` is
+   * used up. Later fields and all tagged fields have their defaults.
+   */
+  decodeStart(reader: ByteReader): Infer<M>;
   /** Throws `UnsupportedFieldError` for a value that this version cannot carry. */
   encode(writer: ByteWriter, value: Input<M>): void;
 }
@@ -20,6 +25,7 @@ class CompiledCodec<M extends Message> implements Codec<M> {
   readonly version: number;
   readonly flexible: boolean;
   private decoder: ((reader: ByteReader) => unknown) | undefined;
+  private startDecoder: ((reader: ByteReader) => unknown) | undefined;
   private encoder: ((writer: ByteWriter, value: unknown) => void) | undefined;
 
   constructor(message: M, version: number) {
@@ -30,6 +36,11 @@ class CompiledCodec<M extends Message> implements Codec<M> {
 
   decode(reader: ByteReader): Infer<M> {
     const decoder = (this.decoder ??= compileDecoder(this.message, this.version));
+    return decoder(reader) as Infer<M>;
+  }
+
+  decodeStart(reader: ByteReader): Infer<M> {
+    const decoder = (this.startDecoder ??= compileStartDecoder(this.message, this.version));
     return decoder(reader) as Infer<M>;
   }
 

@@ -141,7 +141,7 @@ class FetchSession implements FetchTargetOwner, FetchSource, FetchContext {
       if (known === undefined) {
         this.add(key, new FetchTarget(wanted, this));
       } else {
-        // A topic id keeps the name that it once had, as in Apache Kafka: the read then reports what became of the name.
+        // As in Apache Kafka, the id of a deleted topic keeps its name. The read then finds the topic gone or replaced.
         known.wanted = wanted.topic === undefined ? { ...wanted, topic: known.wanted.topic } : wanted;
         known.isNamed = true;
         this.dueTargets.add(known);

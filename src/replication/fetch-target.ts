@@ -54,7 +54,7 @@ export class FetchTarget implements PartitionWatcher {
     return this.load;
   }
 
-  /** Replaces the pending load. The former one is released after the fetches that wait for it have made their slices. */
+  /** Replaces the pending load. The former one is released after its waiting fetches have made their own slices. */
   setPendingLoad(load: PendingLoad | undefined): void {
     void this.load?.read.then(releaseRead);
     this.load = load;

@@ -476,10 +476,13 @@ export class BrokerServer {
       quotas.connections,
     );
     const router = new RequestRouter(handlers, services, this.limitedLogger, {
+      entriesMax: staticConfig.int('socket.request.max.entries'),
+      timers: runtime.timers,
       intercept: this.options.interceptRequest,
       requestQuota: quotas.request,
       metrics: this.options.requests,
     });
+    this.options.metrics?.setAuthorizer(services.authorizer);
     const metrics =
       this.options.metrics &&
       new BrokerMetrics(this.options.metrics, services, socketServer, this.interBrokerTls());

@@ -125,6 +125,8 @@ export class ControllerServer {
       LOG_PERIOD_MS,
     );
     this.router = new RequestRouter(handlers, this.services, limitedLogger, {
+      entriesMax: config.int('socket.request.max.entries'),
+      timers: runtime.timers,
       intercept: interceptRequest,
       requestQuota: quotas.request,
       metrics: requests,
@@ -136,6 +138,7 @@ export class ControllerServer {
       quotas.connections,
     );
     metrics?.addSocketServer(this.socketServer);
+    metrics?.setAuthorizer(this.services.authorizer);
     metrics?.registry.add(controllerMetrics(controller, () => loader.image()));
     // The controller answers requests when an image is published, so all other publishers of this node must come before
     // it.

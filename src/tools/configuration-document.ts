@@ -42,6 +42,7 @@ export function configurationDocument(): string {
     '',
     'Apache Kafka does not have `log.durability`, `log.dirs.min.free.bytes`, `batch.decompressed.max.bytes`,',
     '`broker.crash.detection.enable`, `metrics.listener`, `bootstrap.listeners`, `quota.divisor`,',
+    '`socket.request.max.entries`,',
     '`create.topic.policy` and `alter.config.policy`. The three keys of warm-up tasks have the names of KIP-1071;',
     'Apache Kafka 4.4 ignores them.',
     '',

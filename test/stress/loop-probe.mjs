@@ -20,6 +20,7 @@ function listen(file) {
   const statusBytes = name =>
     Number(new RegExp(`${name}:\\s+(\\d+) kB`).exec(readFileSync('/proc/self/status', 'utf8'))[1]) * 1024;
   const liveBytes = () => {
+    if (process.env.LOOP_WATCH_COLLECTS === 'false') return Number.NaN;
     // The second collection finishes freeing the buffers that the first one found.
     collectGarbage();
     collectGarbage();

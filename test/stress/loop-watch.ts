@@ -42,12 +42,22 @@ export class LoopWatch {
     this.removeFolder = removeFolder;
   }
 
-  /** Formats and starts a broker in a temporary folder. */
-  static async start(label: string, options: Partial<BrokerOptions> = {}): Promise<LoopWatch> {
+  /**
+   * Formats and starts a broker in a temporary folder. Without `collectsGarbage` a measurement is much cheaper, and has no
+   * `liveGrowthMiB`.
+   */
+  static async start(
+    label: string,
+    options: Partial<BrokerOptions> = {},
+    { collectsGarbage = true } = {},
+  ): Promise<LoopWatch> {
     const folder = temporaryFolder(label);
     const file = join(folder.path, 'loop-watch.json');
     try {
-      const broker = await BrokerProcess.create(withProbe(file), { workDirectory: folder.path, ...options });
+      const broker = await BrokerProcess.create(withProbe(file, collectsGarbage), {
+        workDirectory: folder.path,
+        ...options,
+      });
       await broker.start();
       return new LoopWatch(broker, file, folder.remove);
     } catch (error) {
@@ -85,9 +95,14 @@ export class LoopWatch {
   }
 }
 
-function withProbe(file: string): BrokerLaunch {
+function withProbe(file: string, collectsGarbage: boolean): BrokerLaunch {
   const launch = odradek();
   const probe = new URL('./loop-probe.mjs', import.meta.url).href;
-  const env = { ...process.env, NODE_OPTIONS: `--import=${probe}`, LOOP_WATCH_FILE: file };
+  const env = {
+    ...process.env,
+    NODE_OPTIONS: `--import=${probe}`,
+    LOOP_WATCH_FILE: file,
+    LOOP_WATCH_COLLECTS: String(collectsGarbage),
+  };
   return { ...launch, command: (...args) => ({ ...launch.command(...args), env }) };
 }

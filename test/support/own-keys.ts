@@ -12,6 +12,7 @@ export const OWN_KEYS = [
   'quota.divisor',
   'bootstrap.listeners',
   'batch.decompressed.max.bytes',
+  'socket.request.max.entries',
 ];
 
 /** Keys of Apache Kafka's authorizer, which its broker does not know itself. */

@@ -47,6 +47,12 @@ export function protocolDocument(
     'by it what a broker has decided of late, and why. ApiVersions names it only to clients that call themselves `odradek`,',
     'since some others fail on a key that they do not know. It needs Describe on the topic, the group or the cluster.',
     '',
+    'The lists of one request have at most `socket.request.max.entries` entries in all, 100,000 by default. A request with',
+    'more has no effect: its first 1,000 entries are answered INVALID_REQUEST, and the broker logs a warning. Requests that',
+    'only nodes send have no such limit. Long lists of topics, groups, ACLs, quotas and configurations are served in parts,',
+    'with other clients in between. Each part is a change of its own, and a read of more than 16 names answers a repeated',
+    'name once.',
+    '',
     ...table(['Key', 'API', 'Defined', 'Served', 'Listeners', 'Served on', 'Rights'], rows),
     '',
   ].join('\n');

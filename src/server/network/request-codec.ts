@@ -1,7 +1,8 @@
-import { ByteReader, MalformedError } from '../../base/byte-reader.ts';
+import { ByteReader, MalformedError, UNLIMITED_WEIGHT } from '../../base/byte-reader.ts';
 import { ByteWriter } from '../../base/byte-writer.ts';
 import { ApiKeys } from '../../protocol/api-keys.ts';
 import { codecOf } from '../../protocol/codec.ts';
+import { ENTRY_WEIGHT, TooManyEntriesError } from '../../protocol/codec-support.ts';
 import { RequestHeader } from '../../protocol/records/data.ts';
 import { inVersions } from '../../protocol/schema.ts';
 import type { Handler } from '../handlers/served-api.ts';
@@ -19,11 +20,15 @@ export interface DecodedRequest {
   readonly correlationId: number;
   readonly clientId: string | null;
   readonly body: unknown;
+  /** The request has too many entries, and `body` has only its first ones. */
+  readonly isCut?: true;
 }
 
 /** The first 8 bytes are the same in every request header: API key, version, correlation id. */
 const FIXED_HEADER_BYTES = 8;
 const NO_TAGGED_FIELDS = 0;
+/** The entries of a request with too many that are decoded, so that its refusal can name them. */
+const CUT_ENTRIES = 1000;
 
 /** Returns the API key of a request. Throws {@link UnanswerableRequestError} if its header is incomplete. */
 export function apiKeyOf(frame: Buffer): number {
@@ -51,9 +56,9 @@ export function isServedVersion(handler: Handler<never>, apiVersion: number): bo
  * Decodes header and body of a request whose version is served. Bytes that follow the body are ignored, as in Apache
  * Kafka: librdkafka's Metadata request for all topics ends with up to three of them. Throws
  * {@link UnanswerableRequestError} for bytes that do not match their definition. The result may refer to the memory of
- * `frame`.
+ * `frame`. A request whose lists have more than `entriesMax` entries in all is cut.
  */
-export function decodeRequest(handler: Handler<never>, frame: Buffer): DecodedRequest {
+export function decodeRequest(handler: Handler<never>, frame: Buffer, entriesMax?: number): DecodedRequest {
   const apiVersion = apiVersionOf(frame);
   try {
     const reader = new ByteReader(frame);
@@ -61,8 +66,17 @@ export function decodeRequest(handler: Handler<never>, frame: Buffer): DecodedRe
       RequestHeader,
       requestHeaderVersion(handler, apiVersion),
     ).decode(reader);
-    const body = codecOf(handler.request, apiVersion).decode(reader);
-    return { apiVersion, correlationId, clientId, body };
+    const codec = codecOf(handler.request, apiVersion);
+    const bodyStart = reader.position;
+    try {
+      if (entriesMax !== undefined) reader.weightLeft = Math.min(entriesMax * ENTRY_WEIGHT, UNLIMITED_WEIGHT);
+      return { apiVersion, correlationId, clientId, body: codec.decode(reader) };
+    } catch (error) {
+      if (!(error instanceof TooManyEntriesError) || entriesMax === undefined) throw error;
+      reader.position = bodyStart;
+      reader.weightLeft = CUT_ENTRIES * ENTRY_WEIGHT;
+      return { apiVersion, correlationId, clientId, body: codec.decodeStart(reader), isCut: true };
+    }
   } catch (error) {
     if (!(error instanceof MalformedError)) throw error;
     throw new UnanswerableRequestError(`malformed ${handler.name} version ${apiVersion}: ${error.message}`);

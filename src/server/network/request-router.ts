@@ -3,6 +3,7 @@ import type { LimitedLogger } from '../../base/logger.ts';
 import type { HostAndPort } from '../../config/listeners.ts';
 import { ApiKeys } from '../../protocol/api-keys.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
+import type { Timers } from '../../runtime/runtime.ts';
 import type { AuthorizingNode, Handler } from '../handlers/served-api.ts';
 import type { ClientSoftware, ListenerKind, RequestContext } from './request-context.ts';
 import type { HandlerTable } from '../handlers/handler-table.ts';
@@ -13,10 +14,12 @@ import {
   apiVersionOf,
   correlationIdOf,
   decodeRequest,
+  encodeRequest,
   encodeResponse,
   isServedVersion,
   UnanswerableRequestError,
 } from './request-codec.ts';
+import { JoinedAnswer, partsOf } from './request-parts.ts';
 
 /** The properties of a connection that handlers and authorization need. */
 export interface Peer {
@@ -38,6 +41,8 @@ export interface RoutedRequest {
   readonly handler: Handler<unknown>;
   readonly context: RoutedContext;
   readonly body: unknown;
+  /** Defined if the request is answered with this error, and its handler is not called. */
+  readonly refusal?: KafkaError | undefined;
   /** Defined if the request is answered without its handler. */
   readonly outcome: Outcome | Promise<Outcome> | undefined;
 }
@@ -52,6 +57,10 @@ export type Outcome = readonly Buffer[] | 'none' | 'close';
 export type RequestInterceptor = (context: RequestContext, api: string) => number | undefined;
 
 export interface RouterOptions {
+  /** `socket.request.max.entries`; no limit if left out. */
+  readonly entriesMax?: number;
+  /** Gives each part of a long request a turn of its own. If left out, every request is served whole. */
+  readonly timers?: Timers;
   readonly intercept?: RequestInterceptor | undefined;
   /** Undefined if no quota counts the time of requests. */
   readonly requestQuota?: RequestTimeQuota;
@@ -67,8 +76,12 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
   private readonly handlers: HandlerTable<Services>;
   private readonly services: Services;
   private readonly logger: LimitedLogger;
+  private readonly entriesMax: number | undefined;
+  private readonly timers: Timers | undefined;
   private readonly intercept: RequestInterceptor | undefined;
   private readonly requestQuota: RequestTimeQuota | undefined;
+  /** By connection id: resolves when the request that is being served in parts is answered. */
+  private readonly inParts = new Map<string, Promise<unknown>>();
   /** Undefined if nobody measures requests. */
   readonly metrics: RequestMetrics | undefined;
 
@@ -76,11 +89,13 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
     handlers: HandlerTable<Services>,
     services: Services,
     logger: LimitedLogger,
-    { intercept, requestQuota, metrics }: RouterOptions = {},
+    { entriesMax, timers, intercept, requestQuota, metrics }: RouterOptions = {},
   ) {
     this.handlers = handlers;
     this.services = services;
     this.logger = logger;
+    this.entriesMax = entriesMax;
+    this.timers = timers;
     this.intercept = intercept;
     this.requestQuota = requestQuota;
     this.metrics = metrics;
@@ -102,19 +117,40 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
       if (apiKey === ApiKeys.API_VERSIONS) return this.refuseApiVersions(handler, frame, peer, receivedMs);
       throw new UnanswerableRequestError(`version ${version} of ${handler.name} is not served`);
     }
-    const { apiVersion, correlationId, clientId, body } = decodeRequest(handler, frame);
+    const decoded = decodeRequest(handler, frame, this.entriesMax);
+    const { apiVersion, correlationId, clientId } = decoded;
     const context = new RoutedContext(apiKey, apiVersion, correlationId, clientId, peer, receivedMs, frame);
     context.metrics = this.metrics;
+    // The requests of nodes grow with the cluster, which would stop working if they were refused.
+    const isRefused = decoded.isCut && !handler.isExempt(context, decoded.body, this.services);
+    const { body } = decoded.isCut && !isRefused ? decodeRequest(handler, frame) : decoded;
+    const refusal = isRefused ? this.tooManyEntries(handler, context) : undefined;
     if (quota !== undefined && !handler.isExempt(context, body, this.services)) {
       context.isMeasured = true;
       context.busyMs = quota.nowMs() - begunMs;
     }
-    return { handler, context, body, outcome: undefined };
+    return { handler, context, body, refusal, outcome: undefined };
   }
 
-  /** Starts the work that must end before the request is dispatched, if any: see `HandlerDefinition.prepare`. */
-  prepare({ handler, context, body, outcome }: RoutedRequest): Promise<void> | undefined {
-    if (outcome !== undefined) return undefined;
+  private tooManyEntries({ name: api }: Handler<unknown>, context: RequestContext): KafkaError {
+    const reason =
+      `the lists of the request have more than ${this.entriesMax} entries (socket.request.max.entries). ` +
+      'Nothing was done: send it in smaller requests';
+    const { principal, clientAddress, clientId } = context;
+    const fields = { api, principal, clientAddress, clientId, reason };
+    this.logger.warn(`too many entries ${api}`, 'a request with too many entries is refused', fields);
+    return new KafkaError(Errors.INVALID_REQUEST, reason);
+  }
+
+  /**
+   * Starts the work that must end before the request is dispatched, if any: see `HandlerDefinition.prepare`. An earlier
+   * request of the connection that is served in parts must end too, so that requests take effect in their order.
+   */
+  prepare(request: RoutedRequest): Promise<void> | undefined {
+    const { handler, context, body, refusal, outcome } = request;
+    if (outcome !== undefined || refusal !== undefined) return undefined;
+    const earlier = this.inParts.size > 0 ? this.inParts.get(context.connectionId) : undefined;
+    if (earlier !== undefined) return earlier.then(() => this.prepare(request));
     try {
       return handler.prepare?.(body, this.services, context);
     } catch (error) {
@@ -136,15 +172,17 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
   dispatch(request: RoutedRequest): Outcome | Promise<Outcome> {
     if (request.outcome !== undefined) return request.outcome;
     const { handler, context, body } = request;
+    if (request.refusal !== undefined) return this.failed(request, request.refusal);
     const intercepted = this.intercept?.(context, handler.name);
     if (intercepted !== undefined) return this.failed(request, new KafkaError(intercepted));
     const quota = context.isMeasured ? this.requestQuota : undefined;
     const begunMs = quota?.nowMs() ?? 0;
     const { metrics } = this;
     if (metrics !== undefined) context.startedMs = metrics.nowMs();
+    const parts = this.timers && partsOf(handler.apiKey, body);
     let answer: unknown;
     try {
-      answer = handler.handle(context, body, this.services);
+      answer = parts ? this.handleInParts(request, parts) : handler.handle(context, body, this.services);
     } catch (error) {
       if (quota !== undefined) context.busyMs += quota.nowMs() - begunMs;
       context.onHandled();
@@ -153,7 +191,7 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
     if (quota !== undefined) context.busyMs += quota.nowMs() - begunMs;
     context.onHandled();
     if (answer instanceof Promise) {
-      return answer.then(
+      const outcome = answer.then(
         value => {
           if (metrics !== undefined) context.answeredMs = metrics.nowMs();
           return this.encoded(request, value);
@@ -163,8 +201,54 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
           return this.failed(request, error);
         },
       );
+      if (parts) {
+        const { connectionId } = context;
+        this.inParts.set(
+          connectionId,
+          outcome.then(() => this.inParts.delete(connectionId)),
+        );
+      }
+      return outcome;
     }
     return this.encoded(request, answer);
+  }
+
+  /**
+   * Serves the parts of a request one after the other, until its connection closes. If the handler throws for one part,
+   * all later parts get that error too.
+   */
+  private async handleInParts(request: RoutedRequest, parts: readonly unknown[]): Promise<unknown> {
+    const { handler, context } = request;
+    const quota = context.isMeasured ? this.requestQuota : undefined;
+    const measured = <T>(work: () => T): T => {
+      const begunMs = quota?.nowMs() ?? 0;
+      const result = work();
+      if (quota !== undefined) context.busyMs += quota.nowMs() - begunMs;
+      return result;
+    };
+    const joined = new JoinedAnswer(handler.response, context.apiVersion);
+    let failure: KafkaError | undefined;
+    let isClosed = false;
+    // The handlers of these APIs do not use `onClose` themselves.
+    context.onClose(() => {
+      isClosed = true;
+    });
+    for (const part of parts) {
+      await new Promise<void>(resolve => this.timers!.soon(resolve));
+      if (isClosed) return undefined;
+      let answer: unknown;
+      try {
+        if (failure !== undefined) throw failure;
+        if (handler.forwarded) context.frame = encodeRequest(handler, context, part);
+        answer = await measured(() => handler.handle(context, part, this.services));
+      } catch (error) {
+        if (!(error instanceof KafkaError)) throw error;
+        failure = error;
+        answer = handler.failure(part, error.code, error.message, context);
+      }
+      measured(() => joined.add(answer));
+    }
+    return joined.answer;
   }
 
   private encoded(request: RoutedRequest, answer: unknown): Outcome {
@@ -291,7 +375,7 @@ export class RoutedContext implements RequestContext, RequestTimes {
   readonly localAddress: HostAndPort;
   readonly connectionId: string;
   readonly receivedMs: number;
-  readonly frame: Buffer;
+  frame: Buffer;
   /** Whether the time that the request takes counts against a quota. */
   isMeasured = false;
   /** That time so far, ms. */
