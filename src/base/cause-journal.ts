@@ -75,11 +75,11 @@ class Section {
 }
 
 /** The fields as text, without the one that names the subject: `groupId`, `topic`. */
-function detailsOf({ type }: Subject, fields: LogFields): Map<string, string> {
+function detailsOf(subject: Subject, fields: LogFields): Map<string, string> {
   const details = new Map<string, string>();
   for (const [name, value] of Object.entries(fields)) {
-    if (value === undefined || value === null || value === '' || name === type || name === `${type}Id`)
-      continue;
+    const namesSubject = (name === subject.type || name === `${subject.type}Id`) && value === subject.name;
+    if (value === undefined || value === null || value === '' || namesSubject) continue;
     const text = Array.isArray(value) ? value.join(', ') : String(value);
     details.set(name, text.length > VALUE_MAX_LENGTH ? `${text.slice(0, VALUE_MAX_LENGTH)}...` : text);
   }

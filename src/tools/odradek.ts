@@ -4,6 +4,7 @@ import { NodeRuntime } from '../runtime/node/node-runtime.ts';
 import { StandardOutput } from '../runtime/node/standard-output.ts';
 import { isSystemError } from '../runtime/system-error.ts';
 import { runQuickly } from './command/nouns.ts';
+import { complainLines } from './plain-text.ts';
 import { processStreams } from './records/process-streams.ts';
 import { type ToolContext, ToolError } from './tool-context.ts';
 
@@ -71,6 +72,6 @@ async function run(args: readonly string[]): Promise<void> {
 /** Resolves when the command has ended or the server has started. */
 export const done = run(process.argv.slice(2)).catch((error: unknown) => {
   const isAnswer = error instanceof ToolError || isSystemError(error);
-  context.complain(isAnswer ? (error as Error).message : ((error as Error).stack ?? String(error)));
+  complainLines(context, isAnswer ? (error as Error).message : ((error as Error).stack ?? String(error)));
   exit(1);
 });

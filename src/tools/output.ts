@@ -1,28 +1,26 @@
-import { escapeControl } from '../runtime/escape-control.ts';
+import { heading } from './plain-text.ts';
 import { textTable } from './text-table.ts';
-import { hasColors, type ToolContext } from './tool-context.ts';
+import type { ToolContext } from './tool-context.ts';
 
-const BOLD = '\u001b[1m';
-const PLAIN = '\u001b[0m';
+export { heading };
 
-/** A table, with its head in bold where colours are. Control characters in cells are escaped: clients chose them. */
+/** A table, with its head in bold where colours are. */
 export function printTable(
   context: ToolContext,
   head: readonly string[],
   rows: readonly (readonly (string | number)[])[],
 ): void {
-  const printable = rows.map(row => row.map(cell => (typeof cell === 'string' ? escapeControl(cell) : cell)));
-  const [first, ...lines] = textTable(head, printable);
-  context.print(heading(context, first!));
-  for (const line of lines) context.print(line);
+  const [first, ...lines] = textTable(head, rows);
+  printLines(context, [heading(context, first!), ...lines]);
 }
 
-export function heading(context: ToolContext, text: string): string {
-  return hasColors(context) ? `${BOLD}${text}${PLAIN}` : text;
+/** Prints several lines: `print` escapes a line end within one. */
+export function printLines(context: ToolContext, lines: Iterable<string>): void {
+  for (const line of lines) context.print(line);
 }
 
 /** What `--json` prints. 64-bit integers beyond the safe ones are strings. */
 export function printJson(context: ToolContext, value: unknown): void {
   const text = JSON.stringify(value, (_, each) => (typeof each === 'bigint' ? String(each) : each), 2);
-  context.print(text);
+  printLines(context, text.split('\n'));
 }

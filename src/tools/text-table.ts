@@ -1,8 +1,11 @@
-/** Lines of a table for a terminal: columns that line up, numbers to the right. */
+import { escapeControl } from '../runtime/escape-control.ts';
+
+/** Lines of a table for a terminal: columns that line up, numbers to the right, control characters as escapes. */
 export function textTable(
   head: readonly string[],
-  rows: readonly (readonly (string | number)[])[],
+  given: readonly (readonly (string | number)[])[],
 ): string[] {
+  const rows = given.map(row => row.map(cell => (typeof cell === 'string' ? escapeControl(cell) : cell)));
   const widths = head.map((title, column) =>
     Math.max(title.length, ...rows.map(row => String(row[column]).length)),
   );

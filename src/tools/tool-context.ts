@@ -10,9 +10,9 @@ export interface ToolContext {
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Whether the standard output is a terminal. */
   readonly terminal: boolean;
-  /** A line on the standard output. */
+  /** One line on the standard output. Commands get it from `withPlainText`, which escapes line ends within it. */
   print(line: string): void;
-  /** A line on the standard error output. */
+  /** The same on the standard error output. */
   complain(line: string): void;
   /** Those of the process if left out. */
   readonly streams?: ToolStreams | undefined;

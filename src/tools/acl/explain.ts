@@ -15,6 +15,8 @@ import {
 } from '../../security/acl/standard-authorizer.ts';
 import { operationName, RESOURCE_OPTIONS, resourceTypeName } from '../admin/acl-names.ts';
 import type { AdminClient } from '../admin/admin-client.ts';
+import { printJson, printLines } from '../output.ts';
+import { shellWord } from '../suggested-command.ts';
 import type { ToolContext } from '../tool-context.ts';
 
 /** What somebody wants to do. */
@@ -54,7 +56,7 @@ export async function explainAuthorization(
       rule: ruleText,
       command,
     };
-    context.print(JSON.stringify(answer, null, 2));
+    printJson(context, answer);
     return isAllowed;
   }
   const { principal, operation, resourceType, resourceName } = question;
@@ -63,7 +65,7 @@ export async function explainAuthorization(
   context.print(
     `${principal} ${isAllowed ? 'may' : 'may not'} ${operationName(operation)} ${resource}: ${reasonOf(rule)}`,
   );
-  if (command !== undefined) context.print(`\nTo allow it:\n  ${command}`);
+  if (command !== undefined) printLines(context, ['', 'To allow it:', `  ${command}`]);
   return isAllowed;
 }
 
@@ -91,7 +93,7 @@ function reasonOf(rule: AuthorizationRule): string {
 /** The kafka-acls command that adds the missing ACL, or removes the one that denies. */
 function remedy(question: Question, rule: AuthorizationRule, bootstrapServer: string): string {
   const words = ['kafka-acls.sh', '--bootstrap-server', bootstrapServer];
-  if (typeof rule !== 'string') return [...words, '--remove', ...argumentsOf(rule)].map(quoted).join(' ');
+  if (typeof rule !== 'string') return [...words, '--remove', ...argumentsOf(rule)].map(shellWord).join(' ');
   const { principal, host, operation, resourceType, resourceName } = question;
   const missing: Acl = {
     resourceType,
@@ -102,7 +104,7 @@ function remedy(question: Question, rule: AuthorizationRule, bootstrapServer: st
     operation,
     permissionType: AclPermission.ALLOW,
   };
-  return [...words, '--add', ...argumentsOf(missing)].map(quoted).join(' ');
+  return [...words, '--add', ...argumentsOf(missing)].map(shellWord).join(' ');
 }
 
 function argumentsOf(acl: Acl): string[] {
@@ -119,11 +121,6 @@ function argumentsOf(acl: Acl): string[] {
       ? []
       : ['--resource-pattern-type', nameIn(PatternType, acl.patternType).toLowerCase()]),
   ];
-}
-
-/** `text` as one word of a shell. */
-function quoted(text: string): string {
-  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
 function wordFor(type: number): string {

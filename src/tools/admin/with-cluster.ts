@@ -2,6 +2,7 @@ import { silentLogger } from '../../base/logger.ts';
 import { ConnectionRefusedError, type HostAndPort } from '../../client/network-client.ts';
 import { parseHostAndPort } from '../../config/listeners.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
+import { plainLine } from '../plain-text.ts';
 import { type ToolContext, ToolError } from '../tool-context.ts';
 import { ClusterClient, type ConnectionSecurity } from './cluster-client.ts';
 
@@ -119,5 +120,7 @@ export function toolErrorOf(error: KafkaError): ToolError {
     error instanceof ConnectionRefusedError
       ? "No broker listens there. Start one ('npm start' or 'odradek server start'), or name another with --bootstrap-server."
       : ADVICE.get(error.code);
-  return new ToolError(advice === undefined ? error.message : `${error.message}\n${advice}`);
+  // The message may quote names that clients chose.
+  const message = plainLine(error.message);
+  return new ToolError(advice === undefined ? message : `${message}\n${advice}`);
 }

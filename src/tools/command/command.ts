@@ -48,7 +48,8 @@ export function quickArguments(
   { usage, options, positionals }: Pick<Command, 'usage' | 'options' | 'positionals'>,
   args: readonly string[],
 ): Readonly<Record<string, unknown>> | undefined {
-  if (args.some(word => ONLY_FOR_YARGS.test(word))) return undefined;
+  const beforeOperands = args.includes('--') ? args.slice(0, args.indexOf('--')) : args;
+  if (beforeOperands.some(word => ONLY_FOR_YARGS.test(word))) return undefined;
   const parsed = parseQuickly(options, args);
   if (parsed === undefined) return undefined;
   const values: Record<string, unknown> = {};

@@ -1,4 +1,5 @@
 import type { Argv } from 'yargs';
+import { printLines } from '../output.ts';
 import type { ToolContext } from '../tool-context.ts';
 import { type Command, command, commandNamed } from './command.ts';
 import type { Program } from './program.ts';
@@ -128,8 +129,9 @@ export function completionCommand(program: Program): Command {
     },
     options: {},
     async run(context, { shell, words = [] }) {
-      const lines = shell === 'words' ? await completionsOf(program, context, words) : [SCRIPTS[shell]!];
-      if (lines.length > 0) context.print(lines.join('\n'));
+      const lines =
+        shell === 'words' ? await completionsOf(program, context, words) : SCRIPTS[shell]!.split('\n');
+      printLines(context, lines);
       return 0;
     },
   });

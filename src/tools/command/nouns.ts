@@ -1,4 +1,5 @@
 import type { Argv } from 'yargs';
+import { withPlainText } from '../plain-text.ts';
 import type { ToolContext } from '../tool-context.ts';
 import { type Command, commandNamed, quickArguments } from './command.ts';
 import type { Builder, Noun, Verb } from './program.ts';
@@ -22,6 +23,7 @@ export const NOUNS: ReadonlyMap<string, Noun> = new Map([
     'host',
     {
       summary: 'run a broker for each core of this machine',
+      printsLogs: true,
       load: async () => (await import('../host/host-commands.ts')).HOST_COMMANDS,
     },
   ],
@@ -171,7 +173,11 @@ export async function runQuickly(
   const noun = verb === undefined ? await NOUNS.get(first)?.load() : undefined;
   const command = verb ?? (noun && commandNamed(noun, rest[0]));
   const parsed = command && quickArguments(command, verb === undefined ? rest.slice(1) : rest);
-  return parsed && (await command.run(context, parsed as never));
+  return parsed && (await command.run(contextOf(first, context), parsed as never));
+}
+
+function contextOf(word: string, context: ToolContext): ToolContext {
+  return NOUNS.get(word)?.printsLogs === true ? context : withPlainText(context);
 }
 
 /** Declares all commands to yargs, each loaded when it is asked for. */
@@ -188,7 +194,7 @@ export function declareCommands(yargs: Argv, context: ToolContext, done: (exitCo
           usage,
           command.summary,
           own => declareOptions(own, command),
-          async parsed => done(await command.run(context, parsed as never)),
+          async parsed => done(await command.run(contextOf(name, context), parsed as never)),
         );
       }
       const names = commands.map(({ usage }) => usage.split(' ')[0]);
@@ -202,7 +208,7 @@ export function declareCommands(yargs: Argv, context: ToolContext, done: (exitCo
       usage,
       summary,
       async args => declareOptions(args, await load()),
-      async parsed => done(await (await load()).run(context, parsed as never)),
+      async parsed => done(await (await load()).run(withPlainText(context), parsed as never)),
     );
   }
 }

@@ -5,6 +5,8 @@ import type { Command } from './command.ts';
 /** What `odradek` can do something with: `topic`, as in `odradek topic list`. */
 export interface Noun {
   readonly summary: string;
+  /** Its commands pass on the logs of nodes, which are escaped already and may have colours. */
+  readonly printsLogs?: boolean;
   load(): Promise<readonly Command[]>;
 }
 

@@ -10,6 +10,7 @@ import { type KeyStatus, noEffect } from '../../config/key-definition.ts';
 import { HIDDEN, withoutSecrets } from '../../config/secret-text.ts';
 import { unreadListenerKeys } from '../../config/unread-listener-keys.ts';
 import { configInput } from '../configuration-files.ts';
+import { printJson } from '../output.ts';
 import type { ToolContext } from '../tool-context.ts';
 import { checkTls } from './check-tls.ts';
 
@@ -39,7 +40,7 @@ export async function checkConfig(
   options: CheckOptions,
 ): Promise<number> {
   const report = await inspect(context, file, options.override);
-  if (options.json) context.print(JSON.stringify(reportAsJson(report), null, 2));
+  if (options.json) printJson(context, reportAsJson(report));
   else printReport(context, report, options.all);
   return report.problems.length === 0 ? 0 : 1;
 }

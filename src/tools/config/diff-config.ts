@@ -6,6 +6,7 @@ import { parseConfigValue } from '../../config/config-value.ts';
 import type { ConfigEntry } from '../../config/kafka-config.ts';
 import { HIDDEN, withoutSecrets } from '../../config/secret-text.ts';
 import type { AdminClient, BrokerConfigEntry, BrokerConfigLayer } from '../admin/admin-client.ts';
+import { printJson } from '../output.ts';
 import { textTable } from '../text-table.ts';
 import { type ToolContext, ToolError } from '../tool-context.ts';
 
@@ -64,7 +65,7 @@ export async function diffConfig(
     .filter(row => options.all || row.differs || row.note !== '');
   if (options.json) {
     const keys = rows.map(({ note: _, ...row }) => row);
-    context.print(JSON.stringify({ broker: id, address: `${broker.host}:${broker.port}`, keys }, null, 2));
+    printJson(context, { broker: id, address: `${broker.host}:${broker.port}`, keys });
   } else {
     print(context, id, rows);
   }

@@ -12,6 +12,7 @@ import { operationNamed, operationNames, OPERATIONS_OF, RESOURCE_OPTIONS } from 
 import { ANY_ACL, type AclFilter, createAcls, deleteAcls, listAcls } from '../admin/acls.ts';
 import type { ClusterClient } from '../admin/cluster-client.ts';
 import { withClient } from '../admin/with-cluster.ts';
+import { printLines } from '../output.ts';
 import { linesOf } from '../records/input-lines.ts';
 import { streamsOf } from '../records/process-streams.ts';
 import type { ToolContext } from '../tool-context.ts';
@@ -238,7 +239,7 @@ async function add(
     }
     const missing = entries.filter(entry => !present.includes(entryText(entry)));
     if (missing.length === 0) continue;
-    context.print(`Adding ACLs for resource \`${pattern}\`: ${entryLines(missing)}`);
+    printLines(context, [`Adding ACLs for resource \`${pattern}\`: `, ...entryLines(missing), '']);
     await createAcls(
       client,
       missing.map(entry => ({ ...resource, ...entry })),
@@ -257,10 +258,10 @@ async function remove(
     const which = `resource filter \`${resourceText(resource)}\`? (y/n)`;
     const question =
       entries.length === 0
-        ? `Are you sure you want to delete all ACLs for ${which}`
-        : `Are you sure you want to remove ACLs: ${entryLines(entries)} from ${which}`;
+        ? [`Are you sure you want to delete all ACLs for ${which}`]
+        : ['Are you sure you want to remove ACLs: ', ...entryLines(entries), ` from ${which}`];
     if (!options.has('force')) {
-      context.print(question);
+      printLines(context, question);
       const { value = '' } = await answers.next();
       if (value.toLowerCase() !== 'y') continue;
     }
@@ -311,6 +312,6 @@ function entryText({ principal, host, operation, permissionType }: AccessRule): 
   return `(principal=${principal}, host=${host}, ${may})`;
 }
 
-function entryLines(entries: readonly AccessRule[]): string {
-  return `\n ${entries.map(entry => `\t${entryText(entry)}`).join('\n')}\n`;
+function entryLines(entries: readonly AccessRule[]): string[] {
+  return entries.map((entry, index) => `${index === 0 ? ' ' : ''}\t${entryText(entry)}`);
 }

@@ -3,6 +3,7 @@ import type { ClusterClient } from '../admin/cluster-client.ts';
 import { type BrokerDescription, describeCluster } from '../admin/cluster-nodes.ts';
 import { askApiVersions } from '../admin/features.ts';
 import { withClient } from '../admin/with-cluster.ts';
+import { printLines } from '../output.ts';
 import type { ToolContext } from '../tool-context.ts';
 import { apiVersionsText } from './api-versions-text.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
@@ -14,7 +15,8 @@ export async function printApiVersions(context: ToolContext, client: ClusterClie
   for (const broker of brokers) {
     try {
       const { apiKeys } = await askApiVersions(client, broker);
-      context.print(`${nodeText(broker)} -> ${apiVersionsText(apiKeys)}`);
+      const [first, ...lines] = apiVersionsText(apiKeys).split('\n');
+      printLines(context, [`${nodeText(broker)} -> ${first}`, ...lines]);
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
       context.print(`${nodeText(broker)} -> ERROR: ${exceptionText(error)}`);

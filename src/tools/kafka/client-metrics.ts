@@ -3,8 +3,10 @@ import { KafkaError } from '../../protocol/errors.ts';
 import type { ClusterClient } from '../admin/cluster-client.ts';
 import { alterConfigs, ConfigType, describeConfigs, listConfigResources } from '../admin/configs.ts';
 import { withClient } from '../admin/with-cluster.ts';
+import { printLines } from '../output.ts';
 import type { ToolContext } from '../tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
+import { joinedLines } from './java-text.ts';
 import { kafkaTool, reasonOf } from './kafka-tool.ts';
 import { ArgumentError, type ParsedOptions, UsageError } from './option-parser.ts';
 
@@ -104,6 +106,6 @@ const RUN: Readonly<
   },
 
   async list(context, client) {
-    context.print((await listConfigResources(client, ConfigType.clientMetrics)).join('\n'));
+    printLines(context, joinedLines(await listConfigResources(client, ConfigType.clientMetrics)));
   },
 };

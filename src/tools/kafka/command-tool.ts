@@ -1,3 +1,5 @@
+import { printLines } from '../output.ts';
+import { complainLines } from '../plain-text.ts';
 import type { ToolContext } from '../tool-context.ts';
 import { complainOf } from './kafka-tool.ts';
 import { ArgumentError, type OptionTable, optionsHelp, ParsedOptions } from './option-parser.ts';
@@ -100,7 +102,7 @@ function isHelp(args: readonly string[]): boolean {
 
 function refuse(context: ToolContext, name: string, error: unknown): number {
   if (!(error instanceof ArgumentError)) throw error;
-  context.complain(`usage: ${name} [-h] ...\n${name}: error: ${error.message}`);
+  complainLines(context, `usage: ${name} [-h] ...\n${name}: error: ${error.message}`);
   return 1;
 }
 
@@ -110,8 +112,8 @@ function printHelp(
   { about, options, commands = {} }: Pick<KafkaCommand, 'about' | 'options'> & Partial<CommandTool>,
 ): number {
   const names = Object.keys(commands);
-  context.print(`usage: ${name} [-h] [options]${names.length === 0 ? '' : ` {${names.join(',')}} ...`}\n`);
-  context.print(`${about}.\n`);
+  context.print(`usage: ${name} [-h] [options]${names.length === 0 ? '' : ` {${names.join(',')}} ...`}`);
+  printLines(context, ['', `${about}.`, '']);
   const width = Math.max(0, ...names.map(each => each.length));
   for (const each of names) context.print(`  ${each.padEnd(width)}  ${commands[each]!.about}.`);
   if (names.length > 0) context.print('');

@@ -8,7 +8,7 @@ import {
 } from '../group/groups.ts';
 import { byTopic, type TopicPartition } from '../records/topic-leaders.ts';
 import type { ToolContext } from '../tool-context.ts';
-import { printError, printRows } from './group-output.ts';
+import { printError, printNote, printRows } from './group-output.ts';
 
 /* The tables of `kafka-consumer-groups.sh --describe`. */
 
@@ -33,9 +33,9 @@ function printColumns<Row>(context: ToolContext, all: readonly Column<Row>[], ro
 
 /** Says what there is to say of a state. Returns whether there are rows to print. */
 function hasRows(context: ToolContext, { id, state }: DescribedGroup, rows: number): boolean {
-  if (state === 'Empty') context.complain(`\nConsumer group '${id}' has no active members.`);
+  if (state === 'Empty') printNote(context, `Consumer group '${id}' has no active members.`);
   else if (state === 'Dead') printError(context, `Consumer group '${id}' does not exist.`);
-  else if (state !== 'Stable') context.complain(`\nWarning: Consumer group '${id}' is rebalancing.`);
+  else if (state !== 'Stable') printNote(context, `Warning: Consumer group '${id}' is rebalancing.`);
   return state !== 'Dead' && rows > 0;
 }
 

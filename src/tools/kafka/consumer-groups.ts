@@ -12,6 +12,7 @@ import {
   listGroups,
 } from '../group/groups.ts';
 import { planReset, withinLogs } from '../group/reset-offsets.ts';
+import { printLines } from '../output.ts';
 import type { Position } from '../records/record-reader.ts';
 import { partitionKey } from '../records/topic-leaders.ts';
 import { type ToolContext, ToolError } from '../tool-context.ts';
@@ -224,7 +225,8 @@ const RUN: Readonly<
     }
     printError(context, 'Deletion of some consumer groups failed:');
     for (const line of failed) context.print(line);
-    if (deleted.length > 0) context.print(`\nThese consumer groups were deleted successfully: ${names}`);
+    if (deleted.length > 0)
+      printLines(context, ['', `These consumer groups were deleted successfully: ${names}`]);
   },
 
   async 'reset-offsets'(context, client, options) {
@@ -250,7 +252,7 @@ const RUN: Readonly<
           [...(isOne ? [] : [group]), topic, partition, offset].join(','),
         ),
       );
-      context.print(lines.map(line => `${line}\n`).join(''));
+      printLines(context, [...lines, '']);
       return;
     }
     const rows = plans.flatMap(({ group, positions }) =>

@@ -8,6 +8,7 @@ import {
   renewToken,
 } from '../admin/delegation-tokens.ts';
 import { withClient } from '../admin/with-cluster.ts';
+import { printLines } from '../output.ts';
 import { formatTime } from '../time.ts';
 import type { ToolContext } from '../tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
@@ -127,6 +128,6 @@ function printTokens(context: ToolContext, tokens: readonly DelegationToken[]): 
   ]);
   const head = ['TOKENID', 'HMAC', 'OWNER', 'REQUESTER', 'RENEWERS', 'ISSUEDATE', 'EXPIRYDATE', 'MAXDATE'];
   for (const row of [head, ...rows]) {
-    context.print(`\n${row.map((cell, column) => cell.padEnd(WIDTHS[column]!)).join(' ')}`);
+    printLines(context, ['', row.map((cell, column) => cell.padEnd(WIDTHS[column]!)).join(' ')]);
   }
 }

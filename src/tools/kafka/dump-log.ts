@@ -47,6 +47,7 @@ type Options = ParsedOptions<keyof typeof OPTIONS>;
 export const dumpLogTool = kafkaTool({
   about: 'Prints what is in the files of a log directory',
   options: OPTIONS,
+  printsRecords: true,
   async run(context, options) {
     options.require('files');
     const texts = await textsOf(options);

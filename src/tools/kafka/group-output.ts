@@ -1,9 +1,16 @@
+import { printLines } from '../output.ts';
 import type { Position } from '../records/record-reader.ts';
 import { readTextFile, type ToolContext, ToolError } from '../tool-context.ts';
 
 /** Prints an error as the tools about groups do: on the standard output. */
 export function printError(context: ToolContext, message: string): void {
-  context.print(`\nError: ${message}`);
+  printLines(context, ['', `Error: ${message}`]);
+}
+
+/** Prints a note on a group as the tools about groups do: on the standard error output, after an empty line. */
+export function printNote(context: ToolContext, message: string): void {
+  context.complain('');
+  context.complain(message);
 }
 
 /** Prints rows with a blank line before them. Columns have a least width; the last one has none. */

@@ -26,3 +26,8 @@ export function tabbedTable(head: readonly string[], rows: readonly (readonly un
   const widths = head.map((_, column) => Math.max(...texts.map(row => row[column]!.length)));
   return texts.map(row => row.map((cell, column) => `${cell.padEnd(widths[column]!)}\t`).join(''));
 }
+
+/** The lines that Java prints for a list that is joined by line ends: an empty list gives one empty line. */
+export function joinedLines(lines: readonly string[]): readonly string[] {
+  return lines.length === 0 ? [''] : lines;
+}

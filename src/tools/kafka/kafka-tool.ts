@@ -1,5 +1,6 @@
 import { errorName, Errors, KafkaError } from '../../protocol/errors.ts';
 import { RefusedError } from '../admin/cluster-client.ts';
+import { complainLines } from '../plain-text.ts';
 import { type ToolContext, ToolError } from '../tool-context.ts';
 import { ArgumentError, type OptionTable, optionsHelp, ParsedOptions, UsageError } from './option-parser.ts';
 
@@ -13,6 +14,8 @@ export interface KafkaTool {
   readonly options: OptionTable;
   /** Wrong options are answered with the help, not with the message alone. */
   readonly helpsAlways?: boolean;
+  /** Its lines hold keys and values of records, which are printed as they are. */
+  readonly printsRecords?: boolean;
   /** What comes before the message of wrong arguments. */
   readonly complaint?: string;
   /** Puts options in the place of words, for tools that once took those. */
@@ -26,6 +29,7 @@ export function kafkaTool<const T extends OptionTable>(tool: {
   readonly about: string;
   readonly options: T;
   readonly helpsAlways?: boolean;
+  readonly printsRecords?: boolean;
   readonly complaint?: string;
   readonly prepare?: KafkaTool['prepare'];
   run(context: ToolContext, options: ParsedOptions<keyof T & string>): Promise<number>;
@@ -55,7 +59,7 @@ export async function runKafkaTool(
     return await run(context, options);
   } catch (error) {
     if (error instanceof UsageError || (helpsAlways && error instanceof ArgumentError)) {
-      context.complain([error.message, ...optionsHelp(table)].join('\n'));
+      complainLines(context, [error.message, ...optionsHelp(table)].join('\n'));
       return 1;
     }
     return complainOf(context, error, complaint);
@@ -66,7 +70,7 @@ export async function runKafkaTool(
 export function complainOf(context: ToolContext, error: unknown, complaint = ''): number {
   if (error instanceof KafkaError) context.complain(`ERROR ${exceptionText(error)}`);
   else if (error instanceof ArgumentError || error instanceof ToolError) {
-    context.complain(`${complaint}${error.message}`);
+    complainLines(context, `${complaint}${error.message}`);
   } else throw error;
   return 1;
 }

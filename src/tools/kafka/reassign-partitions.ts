@@ -13,9 +13,11 @@ import {
 } from '../admin/replication-throttles.ts';
 import { listTopics } from '../admin/topics.ts';
 import { withClient } from '../admin/with-cluster.ts';
+import { printLines } from '../output.ts';
 import { partitionKey, type TopicPartition } from '../records/topic-leaders.ts';
 import { type ToolContext, ToolError } from '../tool-context.ts';
 import { NODE_OPTIONS, nodeConnectionOf } from './common-options.ts';
+import { joinedLines } from './java-text.ts';
 import { exceptionText, kafkaTool, reasonOf } from './kafka-tool.ts';
 import { ArgumentError, type ParsedOptions, UsageError } from './option-parser.ts';
 import { readList, stringField } from './partitions-file.ts';
@@ -179,8 +181,8 @@ async function generate(context: ToolContext, client: ClusterClient, options: Op
       replicas: places[index]!.replicas,
     }));
   });
-  context.print(`Current partition replica assignment\n${await currentText(client, current)}\n`);
-  context.print(`Proposed partition reassignment configuration\n${reassignmentText(proposed)}`);
+  printLines(context, ['Current partition replica assignment', await currentText(client, current), '']);
+  printLines(context, ['Proposed partition reassignment configuration', reassignmentText(proposed)]);
 }
 
 function refuseTwice(what: string, items: readonly (string | number)[]): void {
@@ -216,10 +218,8 @@ async function execute(context: ToolContext, client: ClusterClient, options: Opt
   const stranger = partitions.flatMap(({ replicas }) => replicas).find(id => !known.includes(id));
   if (stranger !== undefined) throw new ArgumentError(`Unknown broker id ${stranger}`);
   const current = await currentPlaces(client, partitions);
-  context.print(
-    `Current partition replica assignment\n\n${await currentText(client, current)}\n\n` +
-      'Save this to use as the --reassignment-json-file option during rollback',
-  );
+  printLines(context, ['Current partition replica assignment', '', await currentText(client, current), '']);
+  context.print('Save this to use as the --reassignment-json-file option during rollback');
   await setLimits(context, client, options, { partitions, moves }, { ongoing, current });
   const refusals = await alterReassignments(client, partitions, {
     mayChangeFactor: !options.has('disallow-replication-factor-change'),
@@ -330,7 +330,7 @@ async function verify(context: ToolContext, client: ClusterClient, options: Opti
     }
   }
   const states = await findMoves(client, moves);
-  context.print(states.map(moveLine).join('\n'));
+  printLines(context, joinedLines(states.map(moveLine)));
   const isOver = ongoing.length === 0 && states.every(({ isActive }) => !isActive);
   if (isOver && !options.has('preserve-throttles')) await clearThrottles(context, client, partitions);
 }

@@ -14,13 +14,14 @@ import {
   type ShareOffset,
   shareOffsets,
 } from '../group/share-groups.ts';
+import { printLines } from '../output.ts';
 import { EARLIEST, LATEST } from '../records/list-offsets.ts';
 import type { Position } from '../records/record-reader.ts';
 import { byTopic, partitionKey, type TopicPartition } from '../records/topic-leaders.ts';
 import { parseTime } from '../time.ts';
 import { type ToolContext, ToolError } from '../tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
-import { positionsInFile, printError, printRows } from './group-output.ts';
+import { positionsInFile, printError, printNote, printRows } from './group-output.ts';
 import { exceptionName, kafkaTool, reasonOf } from './kafka-tool.ts';
 import { type ParsedOptions, UsageError } from './option-parser.ts';
 
@@ -219,7 +220,8 @@ const RUN: Readonly<
     }
     printError(context, 'Deletion of some share groups failed:');
     for (const line of failed) context.print(line);
-    if (deleted.length > 0) context.print(`\nThese share groups were deleted successfully: ${names}`);
+    if (deleted.length > 0)
+      printLines(context, ['', `These share groups were deleted successfully: ${names}`]);
   },
 
   async 'reset-offsets'(context, client, options) {
@@ -229,8 +231,8 @@ const RUN: Readonly<
     const positions = await resetPlan(context, client, options, group);
     if (options.has('execute')) await setShareOffsets(client, group, positions);
     if (options.has('export')) {
-      const lines = positions.map(({ topic, partition, offset }) => `${topic},${partition},${offset}\n`);
-      context.print(lines.join(''));
+      const lines = positions.map(({ topic, partition, offset }) => `${topic},${partition},${offset}`);
+      printLines(context, [...lines, '']);
       return;
     }
     const rows = positions.map(({ topic, partition, offset }) => [group, topic, partition, String(offset)]);
@@ -286,7 +288,7 @@ function printOffsets(
   isVerbose: boolean,
 ): void {
   if (offsets.length === 0) {
-    context.print(`\nShare group '${group}' has no offset information.`);
+    printLines(context, ['', `Share group '${group}' has no offset information.`]);
     return;
   }
   const epoch = (text: string | number) => (isVerbose ? [text] : []);
@@ -300,7 +302,7 @@ function printOffsets(
 
 /** Says that a group has no members. Returns whether there are rows to print. */
 function hasRows(context: ToolContext, { id, state }: DescribedShareGroup, rows: number): boolean {
-  if (state === 'Empty') context.complain(`\nShare group '${id}' has no active members.`);
+  if (state === 'Empty') printNote(context, `Share group '${id}' has no active members.`);
   return rows > 0;
 }
 

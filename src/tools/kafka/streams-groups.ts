@@ -8,16 +8,17 @@ import { partitionsNamed } from '../group/group-commands.ts';
 import { deleteGroup, deleteOffsets, type ListedGroup, listGroups } from '../group/groups.ts';
 import { planReset, withinLogs } from '../group/reset-offsets.ts';
 import { describeStreamsGroup, type StreamsGroup, type StreamsTasks } from '../group/streams-groups.ts';
+import { printLines } from '../output.ts';
 import { EARLIEST, LATEST, listOffsets } from '../records/list-offsets.ts';
 import type { Position } from '../records/record-reader.ts';
 import { partitionKey, type TopicPartition } from '../records/topic-leaders.ts';
 import { type ToolContext, ToolError } from '../tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
-import { positionsInFile } from './group-output.ts';
+import { positionsInFile, printError } from './group-output.ts';
 import { exceptionName, kafkaTool, reasonOf } from './kafka-tool.ts';
 import { RESET_OPTIONS, RESET_SCENARIOS, resetTargetOf } from './offset-reset.ts';
 import { type ParsedOptions, UsageError } from './option-parser.ts';
-import { topologyText } from './topology-text.ts';
+import { topologyLines } from './topology-text.ts';
 
 const OPTIONS = {
   ...CONNECTION_OPTIONS,
@@ -140,10 +141,6 @@ function checkOptions(options: Options): void {
   }
 }
 
-function printError(context: ToolContext, message: string): void {
-  context.print(`\nError: ${message}`);
-}
-
 /** Prints rows whose columns have a least width; the last one has none. `gaps`: what stands after columns, if no space. */
 function printRows(
   context: ToolContext,
@@ -200,7 +197,7 @@ const RUN: Readonly<Record<(typeof ACTIONS)[number], Run>> = {
     for (const id of await groupIds(client, options)) {
       const group = await describeStreamsGroup(client, id, options.has('topology'));
       if (options.has('topology')) {
-        if (group.description !== undefined) context.print(topologyText(group.description));
+        if (group.description !== undefined) printLines(context, topologyLines(group.description));
         else {
           printError(context, `No topology description is stored for streams group '${id}'.`);
           exitCode = 1;
@@ -247,7 +244,8 @@ const RUN: Readonly<Record<(typeof ACTIONS)[number], Run>> = {
     } else {
       printError(context, 'Deletion of some streams groups failed:');
       for (const line of failed) context.print(line);
-      if (deleted.length > 0) context.print(`\nThese streams groups were deleted successfully: ${names}.`);
+      if (deleted.length > 0)
+        printLines(context, ['', `These streams groups were deleted successfully: ${names}.`]);
     }
     for (const [id, internal] of topics) {
       if (!deleted.includes(id) || internal.length === 0) continue;
@@ -285,7 +283,7 @@ const RUN: Readonly<Record<(typeof ACTIONS)[number], Run>> = {
           [...(isOne ? [] : [group]), topic, partition, offset].join(','),
         ),
       );
-      context.print(lines.map(line => `${line}\n`).join(''));
+      printLines(context, [...lines, '']);
       return 0;
     }
     const row = (cells: readonly (string | number)[]): string =>
@@ -324,7 +322,7 @@ const RUN: Readonly<Record<(typeof ACTIONS)[number], Run>> = {
     );
     const row = (cells: readonly (string | number)[]): string =>
       cells.map((cell, column) => String(cell).padEnd([width, 10, 15][column]!)).join(' ');
-    context.print(`\n${row(['TOPIC', 'PARTITION', 'STATUS'])}`);
+    printLines(context, ['', row(['TOPIC', 'PARTITION', 'STATUS'])]);
     for (const { topic, partition } of partitions) {
       const code = results.get(partitionKey(topic, partition)) ?? Errors.NONE;
       const status = code === Errors.NONE ? 'Successful' : `Error: ${exceptionName(code)}`;

@@ -1,3 +1,4 @@
+import { withPlainText } from '../plain-text.ts';
 import { type ToolContext, ToolError } from '../tool-context.ts';
 import { type CommandTool, type PlainTool, runCommandTool, runPlainTool } from './command-tool.ts';
 import { type KafkaTool, runKafkaTool } from './kafka-tool.ts';
@@ -52,15 +53,15 @@ const TOOLS: ReadonlyMap<string, () => Promise<Tool>> = new Map<string, () => Pr
 export const TOOL_NAMES: readonly string[] = [...TOOLS.keys()];
 
 /** Runs the tool that the first argument names. Resolves to the exit code. */
-export async function runNamedTool(
-  context: ToolContext,
-  [name, ...args]: readonly string[],
-): Promise<number> {
+export async function runNamedTool(given: ToolContext, [name, ...args]: readonly string[]): Promise<number> {
   const load = TOOLS.get(name!);
   if (load === undefined) {
     throw new ToolError(`there is no ${name}; there are ${TOOL_NAMES.join(', ')}`);
   }
   const tool = await load();
+  // Kafka's tools have no headings in bold.
+  const plain = withPlainText({ ...given, environment: { ...given.environment, NO_COLOR: '1' } });
+  const context = 'printsRecords' in tool && tool.printsRecords === true ? given : plain;
   if ('commands' in tool) return runCommandTool(context, tool, args);
   if ('name' in tool) return runPlainTool(context, tool, args);
   return runKafkaTool(context, tool, args);

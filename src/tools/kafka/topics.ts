@@ -13,8 +13,10 @@ import {
   type TopicState,
 } from '../admin/topics.ts';
 import { withClient } from '../admin/with-cluster.ts';
+import { printLines } from '../output.ts';
 import { type ToolContext, ToolError } from '../tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
+import { joinedLines } from './java-text.ts';
 import { exceptionName, kafkaTool, reasonOf } from './kafka-tool.ts';
 import { ArgumentError, type ParsedOptions, UsageError } from './option-parser.ts';
 import { nameFilter } from './topic-filter.ts';
@@ -151,7 +153,7 @@ const RUN: Readonly<
 > = {
   async list(context, client, options) {
     const topics = await matchingTopics(client, options);
-    context.print(topics.map(({ name }) => name).join('\n'));
+    printLines(context, joinedLines(topics.map(({ name }) => name)));
   },
 
   async create(context, client, options) {

@@ -1,18 +1,21 @@
+import type { ClusterClient } from '../admin/cluster-client.ts';
 import {
   abortInPartition,
-  describeProducers,
   describeTransaction,
   findHanging,
   listTransactions,
+  type ProducerState,
   terminateTransaction,
 } from '../admin/transactions.ts';
 import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../admin/with-cluster.ts';
 import { listTopics } from '../admin/topics.ts';
 import { type Command, command } from '../command/command.ts';
 import { printJson, printTable } from '../output.ts';
-import { partitionKey } from '../records/topic-leaders.ts';
+import { partitionKey, type TopicPartition } from '../records/topic-leaders.ts';
+import { type Suggest, suggestFor } from '../suggested-command.ts';
 import { formatTime } from '../time.ts';
 import { ToolError } from '../tool-context.ts';
+import { openProducers, openTransactions } from './open-transactions.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -121,7 +124,7 @@ const hanging = command({
 
 const abort = command({
   usage: 'abort <topic> <partition> <offset>',
-  summary: 'end the transaction that begins at an offset of a partition',
+  summary: 'end a hanging transaction that begins at an offset of a partition',
   positionals: {
     topic: { type: 'string', demandOption: true, describe: 'The topic' },
     partition: { type: 'number', demandOption: true, describe: 'The partition' },
@@ -131,12 +134,22 @@ const abort = command({
       describe: "Where it begins: 'odradek txn hanging' shows it",
     },
   },
-  options: ADMIN_OPTIONS,
+  options: {
+    ...ADMIN_OPTIONS,
+    force: {
+      type: 'boolean',
+      default: false,
+      describe:
+        'Do not ask the coordinator. A live transaction can then be committed without its records here',
+    },
+  },
   async run(context, args) {
     const { topic, partition, offset } = args;
     const name = partitionKey(topic, partition);
     await withCluster(context, args, async client => {
-      const producers = (await describeProducers(client, [{ topic, partition }])).get(name) ?? [];
+      const producers = args.force
+        ? await openProducers(client, { topic, partition })
+        : await hangingAt(client, { topic, partition }, offset, suggestFor(args));
       const producer = producers.find(each => Number(each.currentTxnStartOffset) === offset);
       if (producer === undefined)
         throw new ToolError(`no open transaction begins at offset ${offset} of ${name}`);
@@ -151,6 +164,27 @@ const abort = command({
     return 0;
   },
 });
+
+/** The producer of the transaction at `offset`, if there is one. Throws {@link ToolError} if it may be live. */
+async function hangingAt(
+  client: ClusterClient,
+  place: TopicPartition,
+  offset: number,
+  suggest: Suggest,
+): Promise<ProducerState[]> {
+  const all = await openTransactions(client, place);
+  const open = all.find(({ producer }) => Number(producer.currentTxnStartOffset) === offset);
+  if (open?.kind === 'live') {
+    throw new ToolError(
+      'Nothing was aborted: the transaction is live, and its producer could still commit the rest of it.\n' +
+        `To abort all of it, run: ${suggest('odradek txn terminate', [open.transaction.transactionalId])}`,
+    );
+  }
+  if (open?.kind === 'unclear') {
+    throw new ToolError(`Nothing was aborted. The transaction may be live: ${open.reason}.`);
+  }
+  return open === undefined ? [] : [open.producer];
+}
 
 const terminate = command({
   usage: 'terminate <id>',

@@ -1,4 +1,4 @@
-import { heading, printJson, printTable } from '../output.ts';
+import { heading, printJson, printLines, printTable } from '../output.ts';
 import { timeText } from '../time.ts';
 import type { ToolContext } from '../tool-context.ts';
 import type { History, ToldCause } from './causes.ts';
@@ -24,7 +24,7 @@ export function printExplanation(
   }
   for (const answer of answers) context.print(answer);
   if (advice.length > 0) {
-    context.print(`\n${heading(context, 'What to do')}`);
+    printLines(context, ['', heading(context, 'What to do')]);
     for (const each of advice) context.print(`- ${each}`);
   }
   if (history === undefined) return;
@@ -34,13 +34,14 @@ export function printExplanation(
     printTable(context, ['time', 'broker', 'what happened', 'details'], causes.map(rowOf));
   }
   for (const { broker, problem } of journals) {
-    if (problem !== undefined) context.print(`\nBroker ${broker} ${problem}.`);
+    if (problem !== undefined) printLines(context, ['', `Broker ${broker} ${problem}.`]);
   }
   const since = Math.max(...journals.map(journal => journal.since ?? Number.NEGATIVE_INFINITY));
   if (causes.length === 0 && Number.isFinite(since)) {
-    context.print(
-      `\nThe brokers have noted nothing about it since ${timeText(since)}, when the last one started.`,
-    );
+    printLines(context, [
+      '',
+      `The brokers have noted nothing about it since ${timeText(since)}, when the last one started.`,
+    ]);
   }
 }
 

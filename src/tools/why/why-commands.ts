@@ -1,7 +1,8 @@
 import type { ClusterClient } from '../admin/cluster-client.ts';
 import { READ_OPTIONS, type AdminArguments, withCluster } from '../admin/with-cluster.ts';
 import { type Command, command } from '../command/command.ts';
-import type { TopicPartition } from '../records/topic-leaders.ts';
+import { partitionNamed } from '../records/partition-name.ts';
+import { type Suggest, suggestFor } from '../suggested-command.ts';
 import { type ToolContext, ToolError } from '../tool-context.ts';
 import { type Explanation, printExplanation } from './explanation.ts';
 import { whyConfig } from './why-config.ts';
@@ -14,9 +15,13 @@ import { whyIsr, whyTopic } from './why-topic.ts';
 async function explain(
   context: ToolContext,
   args: AdminArguments & { readonly json: boolean },
-  find: (client: ClusterClient) => Promise<Explanation>,
+  find: (client: ClusterClient, suggest: Suggest) => Promise<Explanation>,
 ): Promise<number> {
-  printExplanation(context, args.json, await withCluster(context, args, find));
+  printExplanation(
+    context,
+    args.json,
+    await withCluster(context, args, client => find(client, suggestFor(args))),
+  );
   return 0;
 }
 
@@ -41,30 +46,36 @@ const lag = command({
   run(context, args) {
     if (!(args.watch >= 0.1 && args.watch <= 3_600))
       throw new ToolError('--watch: it must be from 0.1 to 3600 seconds');
-    return explain(context, args, client => whyLag(client, args.group, args.watch * 1000));
+    return explain(context, args, (client, suggest) =>
+      whyLag(client, args.group, args.watch * 1000, suggest),
+    );
   },
 });
 
 const lso = command({
   usage: 'lso <partition>',
   summary: 'which open transaction hides records from consumers of committed ones, and how to end it',
-  positionals: { partition: { type: 'string', demandOption: true, describe: 'TOPIC/PARTITION' } },
-  options: READ_OPTIONS,
-  async run(context, args) {
-    const place = placeOf(args.partition);
-    return explain(context, args, client => whyLso(client, { partition: 0, ...place }));
+  positionals: {
+    partition: { type: 'string', demandOption: true, describe: 'TOPIC/PARTITION or TOPIC-PARTITION' },
   },
+  options: READ_OPTIONS,
+  run: (context, args) =>
+    explain(context, args, async (client, suggest) =>
+      whyLso(client, { partition: 0, ...(await partitionNamed(client, args.partition)) }, suggest),
+    ),
 });
 
 const isr = command({
   usage: 'isr <partition>',
   summary: 'which replicas are not in sync, and how late they were',
-  positionals: { partition: { type: 'string', demandOption: true, describe: 'TOPIC or TOPIC/PARTITION' } },
-  options: READ_OPTIONS,
-  async run(context, args) {
-    const { topic, partition } = placeOf(args.partition);
-    return explain(context, args, client => whyIsr(client, topic, partition));
+  positionals: {
+    partition: { type: 'string', demandOption: true, describe: 'TOPIC, TOPIC/PARTITION or TOPIC-PARTITION' },
   },
+  options: READ_OPTIONS,
+  run: (context, args) =>
+    explain(context, args, async (client, suggest) =>
+      whyIsr(client, await partitionNamed(client, args.partition), suggest),
+    ),
 });
 
 const throttled = command({
@@ -72,7 +83,8 @@ const throttled = command({
   summary: 'which clients are held back by a quota',
   positionals: { client: { type: 'string', describe: 'User or client id; all if left out' } },
   options: READ_OPTIONS,
-  run: (context, args) => explain(context, args, client => whyThrottled(client, args.client)),
+  run: (context, args) =>
+    explain(context, args, (client, suggest) => whyThrottled(client, args.client, suggest)),
 });
 
 const topic = command({
@@ -91,14 +103,8 @@ const config = command({
     ...READ_OPTIONS,
     topic: { type: 'string', alias: 't', describe: 'A topic; left out: the brokers' },
   },
-  run: (context, args) => explain(context, args, client => whyConfig(client, args.key, args.topic)),
+  run: (context, args) =>
+    explain(context, args, (client, suggest) => whyConfig(client, args.key, args.topic, suggest)),
 });
-
-/** `TOPIC/PARTITION`. Names of topics have no slash. */
-function placeOf(text: string): Pick<TopicPartition, 'topic'> & Partial<TopicPartition> {
-  const [, name, number] = /^([^/]+)(?:\/(\d{1,9}))?$/.exec(text) ?? [];
-  if (name === undefined) throw new ToolError(`${text}: it must be TOPIC/PARTITION, as in orders/0`);
-  return number === undefined ? { topic: name } : { topic: name, partition: Number(number) };
-}
 
 export const WHY_COMMANDS: readonly Command[] = [group, lag, lso, isr, throttled, topic, config];

@@ -2,14 +2,17 @@ import { NOT_APPLIED_NOTE } from '../../config/stored-value.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import type { ClusterClient } from '../admin/cluster-client.ts';
 import { type ConfigEntry, ConfigType, describeConfigs } from '../admin/configs.ts';
+import type { Suggest } from '../suggested-command.ts';
 import { ToolError } from '../tool-context.ts';
 import { type History, historyOf } from './causes.ts';
 import type { Explanation } from './explanation.ts';
 
+const FOR_ONE_BROKER = 2;
+
 /** Kafka's numbers for where a value comes from, in words. */
 const SOURCES: ReadonlyMap<number, string> = new Map([
   [1, 'set for the topic'],
-  [2, 'set for this broker while the cluster runs'],
+  [FOR_ONE_BROKER, 'set for this broker while the cluster runs'],
   [3, 'set for all brokers while the cluster runs'],
   [4, 'from the configuration file of the broker'],
   [5, 'the default'],
@@ -17,7 +20,12 @@ const SOURCES: ReadonlyMap<number, string> = new Map([
 ]);
 
 /** Why a key has its value: in a topic, or on each broker. */
-export async function whyConfig(client: ClusterClient, key: string, topic?: string): Promise<Explanation> {
+export async function whyConfig(
+  client: ClusterClient,
+  key: string,
+  topic: string | undefined,
+  suggest: Suggest,
+): Promise<Explanation> {
   const owners = topic === undefined ? await ofBrokers(client) : await ofTopic(client, topic);
   const entries = owners.map(
     ([owner, configs]) => [owner, configs.find(({ name }) => name === key)] as const,
@@ -39,11 +47,31 @@ export async function whyConfig(client: ClusterClient, key: string, topic?: stri
   );
   return {
     answers,
-    advice: isDifferent
-      ? ['The brokers have different values. If that is not meant, make their files equal.']
-      : [],
+    advice: isDifferent ? adviceOnDifferences(known, suggest) : [],
     history: await changesOf(client, names, topic),
   };
+}
+
+/** A value that is set for one broker hides the file, so equal files would not help. */
+function adviceOnDifferences(
+  brokers: readonly (readonly [string, ConfigEntry])[],
+  suggest: Suggest,
+): string[] {
+  const own = brokers.flatMap(
+    ([
+      owner,
+      {
+        synonyms: [strongest],
+      },
+    ]) => {
+      if (strongest?.source !== FOR_ONE_BROKER) return [];
+      const command = suggest('odradek config unset', [...owner.split(' '), strongest.name]);
+      return [`If ${owner} is not meant to have a value of its own, run: ${command}`];
+    },
+  );
+  return own.length > 0
+    ? own
+    : ['The brokers have different values. If that is not meant, make their files equal and restart them.'];
 }
 
 /** A topic or a broker, in words, with all its keys. */

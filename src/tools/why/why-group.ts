@@ -9,7 +9,8 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
   [
     /has not sent heartbeats|session has expired/,
     'A consumer sent no heartbeat for as long as its session may last: it was killed, stood still (a long garbage collection, ' +
-      'a paused machine) or lost its network. If this is normal for it, raise session.timeout.ms.',
+      'a paused machine) or lost its network. If this is normal for it, raise session.timeout.ms. ' +
+      'With group.protocol=consumer the group has that setting: consumer.session.timeout.ms.',
   ],
   [
     /has not joined a rebalance in time|poll timeout has expired|has not given up its partitions/,

@@ -4,6 +4,7 @@ import type { ClusterClient } from '../admin/cluster-client.ts';
 import { type DescribedGroup, describeGroup, type GroupPosition, groupPositions } from '../group/groups.ts';
 import { LATEST, listOffsets } from '../records/list-offsets.ts';
 import { partitionKey } from '../records/topic-leaders.ts';
+import type { Suggest } from '../suggested-command.ts';
 import { historyOf } from './causes.ts';
 import { distinct, type Explanation } from './explanation.ts';
 
@@ -14,7 +15,12 @@ interface Reason {
 }
 
 /** Looks at the offsets of a group twice, `watchMs` apart, and says for each partition with a lag why it has one. */
-export async function whyLag(client: ClusterClient, id: string, watchMs: number): Promise<Explanation> {
+export async function whyLag(
+  client: ClusterClient,
+  id: string,
+  watchMs: number,
+  suggest: Suggest,
+): Promise<Explanation> {
   const group = await describeGroup(client, id).catch((error: unknown) => {
     if (error instanceof KafkaError && error.code === Errors.GROUP_ID_NOT_FOUND) return undefined;
     throw error;
@@ -37,12 +43,17 @@ export async function whyLag(client: ClusterClient, id: string, watchMs: number)
   const reasons = behind.map(position => {
     const found = stable.get(keyOf(position));
     const lastStable = found === undefined || found instanceof KafkaError ? undefined : found.offset;
-    return reasonFor(group, position, {
-      before: before.get(keyOf(position)),
-      lastStable,
-      throttled,
-      watchMs,
-    });
+    return reasonFor(
+      group,
+      position,
+      {
+        before: before.get(keyOf(position)),
+        lastStable,
+        throttled,
+        watchMs,
+      },
+      suggest,
+    );
   });
   return {
     answers: behind.map((position, index) => {
@@ -63,35 +74,41 @@ interface Observations {
   readonly watchMs: number;
 }
 
-function reasonFor(group: DescribedGroup, position: GroupPosition, seen: Observations): Reason {
+function reasonFor(
+  group: DescribedGroup,
+  position: GroupPosition,
+  seen: Observations,
+  suggest: Suggest,
+): Reason {
   const { topic, partition, offset, end, member } = position;
   const { before, lastStable, throttled, watchMs } = seen;
+  const see = (question: string, subject: string): string =>
+    `To see why, run: ${suggest(`odradek why ${question}`, [subject])}`;
   if (end === undefined) {
-    return { text: 'it has no leader', advice: `See 'odradek why isr ${topic}/${partition}'.` };
+    return { text: 'it has no leader', advice: see('isr', `${topic}/${partition}`) };
   }
   if (member === undefined) {
     if (group.members.length === 0)
       return { text: 'the group has no members', advice: 'Start a consumer of the group.' };
     const text = 'no member reads it';
     const state = group.state.toLowerCase();
-    return state === 'stable'
-      ? {
-          text,
-          advice:
-            'The members have subscribed to other topics: if the topic is not needed, delete its offsets.',
-        }
-      : { text: `${text}: the group is ${state}`, advice: `See 'odradek why group ${group.id}'.` };
+    if (state !== 'stable') return { text: `${text}: the group is ${state}`, advice: see('group', group.id) };
+    const command = suggest('kafka-consumer-groups.sh --delete-offsets', [], { group: group.id, topic });
+    return {
+      text,
+      advice: `The members have subscribed to other topics. If the group will not read ${topic} again, run: ${command}`,
+    };
   }
   const who = `client ${member.clientId} at ${member.host.replace(/^\//, '')}`;
   if (offset === undefined) return { text: `${who} has committed nothing yet` };
   if (lastStable !== undefined && compare64(offset, lastStable) >= 0) {
     return {
       text: `${who} waits for an open transaction`,
-      advice: `See 'odradek why lso ${topic}/${partition}'.`,
+      advice: see('lso', `${topic}/${partition}`),
     };
   }
   if (throttled.has(member.clientId)) {
-    return { text: `a quota holds ${who} back`, advice: `See 'odradek why throttled ${member.clientId}'.` };
+    return { text: `a quota holds ${who} back`, advice: see('throttled', member.clientId) };
   }
   const isStill = before?.offset === undefined || compare64(before.offset, offset) === 0;
   if (isStill) {

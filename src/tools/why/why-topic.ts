@@ -1,6 +1,8 @@
 import { KafkaError } from '../../protocol/errors.ts';
 import type { ClusterClient } from '../admin/cluster-client.ts';
 import { describeTopics, type TopicPartitionState, type TopicState } from '../admin/topics.ts';
+import type { NamedPartition } from '../records/partition-name.ts';
+import type { Suggest } from '../suggested-command.ts';
 import { timeText } from '../time.ts';
 import { historyOf, type ToldCause } from './causes.ts';
 import { distinct, type Explanation } from './explanation.ts';
@@ -19,10 +21,14 @@ export async function whyTopic(client: ClusterClient, name: string): Promise<Exp
   const last = causes.findLast(({ message }) => /was (created|deleted)/.test(message));
   const answers = [exists ? `Topic ${name} exists.` : `There is no topic ${name}, or you may not see it.`];
   if (last !== undefined) {
-    const { principal = 'somebody', clientAddress = 'an unknown address', clientId, request } = last.details;
+    const { principal, clientAddress = 'an unknown address', clientId, request } = last.details;
     const by = `${principal} at ${clientAddress}${clientId === undefined ? '' : ` (client ${clientId})`}`;
+    const who =
+      principal === undefined
+        ? 'To see the client, you need DescribeConfigs on the topic'
+        : `The client was ${by}`;
     const how = request === undefined ? '' : ` by ${request}`;
-    answers.push(`At ${timeText(last.timestamp)}: ${last.message}${how}. The client was ${by}.`);
+    answers.push(`At ${timeText(last.timestamp)}: ${last.message}${how}. ${who}.`);
   }
   const advice = /on demand/.test(last?.message ?? '')
     ? ['auto.create.topics.enable=false in the configuration of the brokers ends the creation on demand.']
@@ -31,7 +37,11 @@ export async function whyTopic(client: ClusterClient, name: string): Promise<Exp
 }
 
 /** Why replicas are not in sync. */
-export async function whyIsr(client: ClusterClient, topic: string, partition?: number): Promise<Explanation> {
+export async function whyIsr(
+  client: ClusterClient,
+  { topic, partition }: NamedPartition,
+  suggest: Suggest,
+): Promise<Explanation> {
   const [state] = await describeTopics(client, [topic]);
   const { causes, journals } = await historyOf(client, 'topic', topic);
   const running = await client.brokers();
@@ -46,12 +56,17 @@ export async function whyIsr(client: ClusterClient, topic: string, partition?: n
   const missing = [...new Set(lagging.flatMap(missingOf))].sort((a, b) => a - b);
   const down = missing.filter(id => !running.has(id));
   const slow = missing.filter(id => running.has(id));
+  const canMove = state!.partitions.every(
+    ({ leader, replicas }) => leader >= 0 && replicas.length <= running.size,
+  );
   return {
     answers: answersOf(state!, partitions, lagging, running),
     advice: distinct([
-      down.length > 0
-        ? `Start broker ${down.join(', ')}, or move its replicas: 'odradek cluster decommission'.`
-        : undefined,
+      down.length > 0 ? `Start broker ${down.join(', ')}.` : undefined,
+      ...(canMove ? down : []).map(
+        id =>
+          `If broker ${id} is gone for good, move its replicas: ${suggest('odradek cluster decommission', [id])}`,
+      ),
       slow.length > 0
         ? `Broker ${slow.join(', ')} runs and is behind: look at its disks and its network, and whether replication is throttled.`
         : undefined,

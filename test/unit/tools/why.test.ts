@@ -133,7 +133,7 @@ describe('odradek why', () => {
       'The last stable offset of payments-0 is 0, and its end 2: 2 records wait for a transaction to end.',
     );
     expect(answers[1]).toMatch(/transactional id billing \(producer \d+, state Ongoing, open since /);
-    expect(advice.at(-1)).toContain('abort --topic payments --partition 0 --start-offset 0');
+    expect(advice.at(-1)).toContain('odradek txn terminate billing');
     await transaction.abort();
     await producer.disconnect();
   }, 30_000);
