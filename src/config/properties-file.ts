@@ -1,5 +1,5 @@
-import { isUtf8 } from 'node:buffer';
 import { type Pair, parseLines } from 'dot-properties';
+import { decodeText } from './text-encoding.ts';
 
 /** One `key=value` of a properties file. */
 export interface PropertyEntry {
@@ -71,25 +71,6 @@ export function parsePropertiesFile(name: string, bytes: Uint8Array): Properties
     else entries.push({ key, value, line, lacksEqualsSign: true });
   }
   return { name, entries, problems, warnings };
-}
-
-/**
- * Decodes text by its byte-order mark, or by what its bytes can be. `doubtfulAt` is the position of the first character
- * that may be another one: bytes that are not UTF-8 may be of any older encoding.
- */
-function decodeText(bytes: Uint8Array): { text: string; doubtfulAt?: number } {
-  const decode = (encoding: string): { text: string } => ({ text: new TextDecoder(encoding).decode(bytes) });
-  const [first, second] = bytes;
-  if (first === 0xff && second === 0xfe) return decode('utf-16le');
-  if (first === 0xfe && second === 0xff) return decode('utf-16be');
-  // The first character of a file with keys is ASCII: without a mark, its zero byte says which UTF-16 it is.
-  if (first !== 0 && second === 0) return decode('utf-16le');
-  if (first === 0 && second !== 0) return decode('utf-16be');
-  if (isUtf8(bytes)) return decode('utf-8');
-  const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
-  const lines = text.match(/[^\n]*\n?/g) ?? [];
-  const doubtful = lines.findIndex(line => !isUtf8(Buffer.from(line, 'latin1')));
-  return { text, doubtfulAt: lines.slice(0, doubtful).join('').length };
 }
 
 /** The line of a position; positions must be asked in rising order. */

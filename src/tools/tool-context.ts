@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { decodeText } from '../config/text-encoding.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 
 /** What a command has of the process it runs in. */
@@ -45,9 +46,9 @@ export class ToolError extends Error {
   }
 }
 
-/** Reads a file in UTF-8 that the command line names. */
+/** Reads a text file that the command line names: in UTF-8, UTF-16 or Latin-1, without its byte-order mark. */
 export function readTextFile(context: ToolContext, path: string): string {
-  return readFile(context, path).toString('utf8');
+  return decodeText(readFile(context, path)).text;
 }
 
 /** Reads a file that the command line names. */

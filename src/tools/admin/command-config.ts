@@ -26,7 +26,7 @@ export function connectionSecurity(
     if (text === '') values.delete(key);
     else values.set(key, TLS_FILE_KEYS.includes(key) ? resolve(context.workingDirectory, text) : text);
   }
-  const protocol = values.get('security.protocol') ?? 'PLAINTEXT';
+  const protocol = values.get('security.protocol')?.toUpperCase() ?? 'PLAINTEXT';
   if (!SECURITY_PROTOCOLS.includes(protocol)) {
     throw new ToolError(`${path}: security.protocol must be one of ${SECURITY_PROTOCOLS.join(', ')}`);
   }
@@ -35,6 +35,19 @@ export function connectionSecurity(
     tls: protocol.endsWith('SSL') ? tlsSettingsOf(context, path, values) : undefined,
     sasl: credentials && new SaslLogin(context.runtime, silentLogger, credentials),
   };
+}
+
+/** The keys among the properties of a client that do not concern connections with the given `security`. */
+export function unusedByConnections(
+  properties: ReadonlyMap<string, string>,
+  { tls, sasl }: ConnectionSecurity,
+): string[] {
+  return [...properties.keys()].filter(key => {
+    if (key.startsWith('sasl.')) return sasl === undefined;
+    if (key.startsWith('ssl.')) return tls === undefined;
+    // Most files have the addresses. The command line replaces them, as in Kafka's tools.
+    return key !== 'security.protocol' && key !== 'bootstrap.servers';
+  });
 }
 
 function tlsSettingsOf(

@@ -1,7 +1,8 @@
 import { silentLogger } from '../../base/logger.ts';
 import { ConnectionRefusedError, type HostAndPort } from '../../client/network-client.ts';
-import { parseHostAndPort } from '../../config/listeners.ts';
+import { type Parsed, parseHostAndPort } from '../../config/listeners.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
+import { warnOfNoEffect } from '../no-effect.ts';
 import { plainLine } from '../plain-text.ts';
 import { type ToolContext, ToolError } from '../tool-context.ts';
 import { ClusterClient, type ConnectionSecurity } from './cluster-client.ts';
@@ -34,6 +35,8 @@ export interface AdminArguments {
   readonly asksControllers?: boolean;
   /** Properties of the client that count more than those of the file. */
   readonly properties?: ReadonlyMap<string, string>;
+  /** The properties that the tool reads itself. Others get a warning, unless the connection uses them. */
+  readonly usedProperties?: readonly string[];
 }
 
 /** Where to connect, and how. */
@@ -45,18 +48,38 @@ export interface ClusterAddress {
 /** Throws {@link ToolError} if an address or the file is wrong. */
 export async function clusterAddress(
   context: ToolContext,
-  { bootstrapServer, commandConfig, properties = new Map() }: AdminArguments,
+  { bootstrapServer, commandConfig, properties = new Map(), usedProperties = [] }: AdminArguments,
 ): Promise<ClusterAddress> {
-  const bootstrap = bootstrapServer.split(',').map(part => {
-    const parsed = parseHostAndPort(part.trim());
-    if (!parsed.ok) throw new ToolError(`--bootstrap-server: ${parsed.problem}`);
-    return parsed.value;
-  });
+  const parsed = parseBootstrapServers(bootstrapServer);
+  if (!parsed.ok) throw new ToolError(`--bootstrap-server: ${parsed.problem}`);
+  const bootstrap = parsed.value;
   if (commandConfig === undefined && properties.size === 0) return { bootstrap, security: {} };
-  const { connectionSecurity, readClientProperties } = await import('./command-config.ts');
+  const { connectionSecurity, readClientProperties, unusedByConnections } = await import(
+    './command-config.ts'
+  );
   const fromFile = commandConfig === undefined ? [] : readClientProperties(context, commandConfig);
   const all = new Map([...fromFile, ...properties]);
-  return { bootstrap, security: connectionSecurity(context, commandConfig ?? 'the properties', all) };
+  const security = connectionSecurity(context, commandConfig ?? 'the properties', all);
+  warnOfNoEffect(
+    context,
+    unusedByConnections(all, security).filter(key => !usedProperties.includes(key)),
+  );
+  return { bootstrap, security };
+}
+
+/** Parses a list of addresses as Kafka's clients do: they ignore a prefix such as `PLAINTEXT://`, and empty entries. */
+export function parseBootstrapServers(text: string): Parsed<HostAndPort[]> {
+  const parts = text
+    .split(',')
+    .map(part => part.trim())
+    .filter(part => part !== '');
+  const addresses: HostAndPort[] = [];
+  for (const part of parts.length === 0 ? [text] : parts) {
+    const parsed = parseHostAndPort(part.replace(/^[\w%.-]*:\/\//, ''));
+    if (!parsed.ok) return parsed;
+    addresses.push(parsed.value);
+  }
+  return { ok: true, value: addresses };
 }
 
 /**

@@ -4,6 +4,7 @@ import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../admin/with-cluster.
 import { type Command, command } from '../command/command.ts';
 import { heading, printJson, printTable } from '../output.ts';
 import { EARLIEST, LATEST } from '../records/list-offsets.ts';
+import { partitionNamed } from '../records/partition-name.ts';
 import { partitionKey, TopicLeaders, type TopicPartition } from '../records/topic-leaders.ts';
 import { parseTime } from '../time.ts';
 import { ToolError } from '../tool-context.ts';
@@ -119,7 +120,7 @@ const reset = command({
       type: 'string',
       demandOption: true,
       describe:
-        'beginning, end, an offset, a time as 2026-01-31T08:00Z, or +N or -N records from where it is (--to=-N)',
+        'beginning (earliest), end (latest), an offset, a time as 2026-01-31T08:00Z, or +N or -N records from where it is (--to=-N)',
     },
     topic: {
       alias: 't',
@@ -127,7 +128,7 @@ const reset = command({
       array: true,
       nargs: 1,
       default: [] as string[],
-      describe: 'topic or topic:0,1; any number of times. Default: all that the group has read',
+      describe: 'topic, topic-0 or topic:0,1; any number of times. Default: all that the group has read',
     },
     execute: { type: 'boolean', default: false, describe: 'Do it' },
   },
@@ -137,7 +138,9 @@ const reset = command({
     const plan = await withCluster(context, args, async client => {
       const { present, set } = await offsetsOf(client, group);
       const partitions =
-        args.topic.length === 0 ? [...present.values()] : await partitionsNamed(client, args.topic);
+        args.topic.length === 0
+          ? [...present.values()]
+          : await partitionsNamed(client, await withColons(client, args.topic));
       if (partitions.length === 0) {
         throw new ToolError(`group ${group} has read nothing: name topics with --topic`);
       }
@@ -163,13 +166,24 @@ const reset = command({
 });
 
 function targetOf(text: string): ResetTarget {
-  if (text === 'beginning') return { kind: 'time', timestamp: EARLIEST };
-  if (text === 'end') return { kind: 'time', timestamp: LATEST };
+  if (text === 'beginning' || text === 'earliest') return { kind: 'time', timestamp: EARLIEST };
+  if (text === 'end' || text === 'latest') return { kind: 'time', timestamp: LATEST };
   if (/^[+-]\d{1,15}$/.test(text)) return { kind: 'shift', by: Number(text) };
   if (/^\d{1,15}$/.test(text)) return { kind: 'offset', offset: Number(text) };
   const timestamp = parseTime(text);
   if (timestamp !== undefined) return { kind: 'time', timestamp };
   throw new ToolError(`--to ${text}: it must be beginning, end, an offset, a time, +N or -N`);
+}
+
+/** Rewrites `topic-0` and `topic/0` as `topic:0`. */
+function withColons(client: ClusterClient, words: readonly string[]): Promise<string[]> {
+  return Promise.all(
+    words.map(async word => {
+      if (word.includes(':')) return word;
+      const { topic, partition } = await partitionNamed(client, word);
+      return partition === undefined ? topic : `${topic}:${partition}`;
+    }),
+  );
 }
 
 /** `topic` for all of its partitions, `topic:0,1` for some. */

@@ -1,8 +1,10 @@
+import { warnOfNoEffect } from '../no-effect.ts';
 import { printLines } from '../output.ts';
 import { complainLines } from '../plain-text.ts';
 import type { ToolContext } from '../tool-context.ts';
 import { complainOf } from './kafka-tool.ts';
 import { ArgumentError, type OptionTable, optionsHelp, ParsedOptions } from './option-parser.ts';
+import { successorNote } from './removed-options.ts';
 
 /** What stands after the name of a tool, or after that of a subcommand. */
 export interface KafkaCommand {
@@ -89,6 +91,10 @@ export async function runPlainTool(
 }
 
 async function answer(context: ToolContext, command: KafkaCommand, options: ParsedOptions): Promise<number> {
+  warnOfNoEffect(
+    context,
+    options.ignored.map(name => `--${name}`),
+  );
   try {
     return await command.run(context, options);
   } catch (error) {
@@ -150,7 +156,11 @@ function normalised(
   for (let index = 0; index < args.length; index++) {
     const word = args[index]!;
     const name = nameOf(table, word);
-    if (name === undefined) throw new ArgumentError(`unrecognized arguments: '${word}'`);
+    if (name === undefined) {
+      throw new ArgumentError(
+        `unrecognized arguments: '${word}'${successorNote(word.replace(/^--|=.*/gs, ''))}`,
+      );
+    }
     const other =
       oneOf?.includes(name) === true ? oneOf.find(each => each !== name && given.has(each)) : undefined;
     if (other !== undefined) {

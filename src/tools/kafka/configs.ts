@@ -27,7 +27,7 @@ import { NODE_OPTIONS, nodeConnectionOf } from './common-options.ts';
 import { ENTITY_OPTIONS, ENTITY_TYPES, entitiesOf, type Entity, type EntityType } from './config-entities.ts';
 import { doubleText } from './java-text.ts';
 import { kafkaTool } from './kafka-tool.ts';
-import { ArgumentError, type ParsedOptions } from './option-parser.ts';
+import { ArgumentError, type ParsedOptions, withoutEffect } from './option-parser.ts';
 
 const OPTIONS = {
   ...NODE_OPTIONS,
@@ -38,7 +38,7 @@ const OPTIONS = {
   'add-config': { argument: 'key=value,...', describe: 'With --alter: what to set; lists as key=[a,b].' },
   'add-config-file': { argument: 'file', describe: 'With --alter: a properties file with what to set.' },
   'delete-config': { argument: 'keys', describe: 'With --alter: keys that go back to their defaults.' },
-  force: { describe: 'Taken, without effect.' },
+  force: withoutEffect(),
 } as const;
 
 type Options = ParsedOptions<keyof typeof OPTIONS>;

@@ -1,5 +1,6 @@
+import { warnOfNoEffect } from '../no-effect.ts';
 import type { ToolContext } from '../tool-context.ts';
-import { type MessageFormatter, messageFormatter } from './message-formatter.ts';
+import { FORMATTER_PROPERTIES, type MessageFormatter, messageFormatter } from './message-formatter.ts';
 import { type ParsedOptions, UsageError } from './option-parser.ts';
 
 /** The words of Kafka's console consumers for an output that fails. */
@@ -51,6 +52,10 @@ export async function formatterOf(
   options: ParsedOptions<FormatterOption>,
 ): Promise<MessageFormatter> {
   const properties = await formatterProperties(context, options);
+  warnOfNoEffect(
+    context,
+    [...properties.keys()].filter(key => !FORMATTER_PROPERTIES.includes(key)),
+  );
   const className = options.value('formatter');
   if (className === undefined) return messageFormatter(properties);
   return (await import('./named-formatters.ts')).namedFormatter(className, properties);

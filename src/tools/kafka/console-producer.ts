@@ -1,19 +1,18 @@
 import { prepareCodecs } from '../../compression/codecs.ts';
 import { type CompressionType, compressionTypeOf } from '../../compression/compression-type.ts';
-import { parseHostAndPort } from '../../config/listeners.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import type { RecordInput } from '../../record/record.ts';
-import { withClient } from '../admin/with-cluster.ts';
+import { parseBootstrapServers, withClient } from '../admin/with-cluster.ts';
+import { warnOfNoEffect } from '../no-effect.ts';
 import { linesOf } from '../records/input-lines.ts';
 import { streamsOf } from '../records/process-streams.ts';
 import { RecordProducer } from '../records/record-producer.ts';
 import type { ToolContext } from '../tool-context.ts';
-import { refuseBoth } from './console-options.ts';
+import { propertiesIn, refuseBoth } from './console-options.ts';
 import { exceptionText, kafkaTool } from './kafka-tool.ts';
-import { LineError, LineMessageReader } from './line-message-reader.ts';
-import { type ParsedOptions, UsageError } from './option-parser.ts';
+import { LineError, LineMessageReader, READER_PROPERTIES } from './line-message-reader.ts';
+import { type ParsedOptions, UsageError, withoutEffect } from './option-parser.ts';
 
-const HAS_NO_EFFECT = 'Taken, without effect: this producer needs no tuning.';
 const LINE_READER = 'org.apache.kafka.tools.LineMessageReader';
 
 const OPTIONS = {
@@ -39,16 +38,16 @@ const OPTIONS = {
   'command-property': { argument: 'key=value', describe: 'A property of the client. May be repeated.' },
   'producer.config': { argument: 'file', describe: 'The old name of --command-config.' },
   'producer-property': { argument: 'key=value', describe: 'The old name of --command-property.' },
-  'batch-size': { argument: 'bytes', describe: HAS_NO_EFFECT },
-  'max-block-ms': { argument: 'ms', describe: HAS_NO_EFFECT },
-  'max-memory-bytes': { argument: 'bytes', describe: HAS_NO_EFFECT },
-  'max-partition-memory-bytes': { argument: 'bytes', describe: HAS_NO_EFFECT },
-  'message-send-max-retries': { argument: 'number', describe: HAS_NO_EFFECT },
-  'metadata-expiry-ms': { argument: 'ms', describe: HAS_NO_EFFECT },
-  'request-timeout-ms': { argument: 'ms', describe: HAS_NO_EFFECT },
-  'retry-backoff-ms': { argument: 'ms', describe: HAS_NO_EFFECT },
-  'socket-buffer-size': { argument: 'bytes', describe: HAS_NO_EFFECT },
-  timeout: { argument: 'ms', describe: HAS_NO_EFFECT },
+  'batch-size': withoutEffect('bytes'),
+  'max-block-ms': withoutEffect('ms'),
+  'max-memory-bytes': withoutEffect('bytes'),
+  'max-partition-memory-bytes': withoutEffect('bytes'),
+  'message-send-max-retries': withoutEffect('number'),
+  'metadata-expiry-ms': withoutEffect('ms'),
+  'request-timeout-ms': withoutEffect('ms'),
+  'retry-backoff-ms': withoutEffect('ms'),
+  'socket-buffer-size': withoutEffect('bytes'),
+  timeout: withoutEffect('ms'),
 } as const;
 
 type Options = ParsedOptions<keyof typeof OPTIONS>;
@@ -61,15 +60,18 @@ export const consoleProducerTool = kafkaTool({
   async run(context, options) {
     checkOptions(context, options);
     const compression = compressionOf(options);
-    const properties = options.properties('producer-property', 'command-property');
+    const file = options.value('command-config') ?? options.value('producer.config');
+    const words = options.properties('producer-property', 'command-property');
+    const properties = new Map([...(await propertiesIn(context, file)), ...words]);
     const acks = options.value('request-required-acks') ?? properties.get('acks') ?? '-1';
     try {
       const reader = new LineMessageReader(await readerProperties(context, options));
       await prepareCodecs();
       const connection = {
         bootstrapServer: options.value('bootstrap-server')!,
-        commandConfig: options.value('command-config') ?? options.value('producer.config'),
-        properties,
+        commandConfig: file,
+        properties: words,
+        usedProperties: ['acks'],
       };
       await withClient(context, connection, async client => {
         const topic = options.value('topic')!;
@@ -118,7 +120,7 @@ function checkOptions(context: ToolContext, options: Options): void {
   options.require('topic');
   const servers = options.value('bootstrap-server') ?? '';
   if (servers.trim() === '') throw new UsageError('Error while validating the bootstrap address\n');
-  if (servers.split(',').some(server => !parseHostAndPort(server.trim()).ok)) {
+  if (!parseBootstrapServers(servers).ok) {
     throw new UsageError('Please provide valid host:port like host1:9091,host2:9092\n');
   }
   const reader = options.value('line-reader') ?? LINE_READER;
@@ -139,9 +141,11 @@ function compressionOf(options: Options): CompressionType {
 }
 
 async function readerProperties(context: ToolContext, options: Options): Promise<Map<string, string>> {
-  const path = options.value('reader-config');
-  const words = options.properties('property', 'reader-property');
-  if (path === undefined) return words;
-  const { readClientProperties } = await import('../admin/command-config.ts');
-  return new Map([...readClientProperties(context, path), ...words]);
+  const fromFile = await propertiesIn(context, options.value('reader-config'));
+  const properties = new Map([...fromFile, ...options.properties('property', 'reader-property')]);
+  warnOfNoEffect(
+    context,
+    [...properties.keys()].filter(key => !READER_PROPERTIES.includes(key)),
+  );
+  return properties;
 }

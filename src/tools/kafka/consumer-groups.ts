@@ -18,10 +18,11 @@ import { partitionKey } from '../records/topic-leaders.ts';
 import { type ToolContext, ToolError } from '../tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
 import { printMembers, printOffsets, printState } from './consumer-group-tables.ts';
-import { positionsInFile, printError, printRows } from './group-output.ts';
+import { printError, printRows } from './group-output.ts';
 import { exceptionName, kafkaTool, reasonOf } from './kafka-tool.ts';
 import { RESET_OPTIONS, RESET_SCENARIOS, resetTargetOf } from './offset-reset.ts';
-import { type ParsedOptions, UsageError } from './option-parser.ts';
+import { offsetsLine, positionsInFile } from './offsets-file.ts';
+import { type ParsedOptions, UsageError, withoutEffect } from './option-parser.ts';
 
 const OPTIONS = {
   ...CONNECTION_OPTIONS,
@@ -53,7 +54,7 @@ const OPTIONS = {
   },
   verbose: { describe: 'With --describe: also epochs, and the partitions of each member.' },
   ...RESET_OPTIONS,
-  timeout: { argument: 'ms', describe: 'Taken, without effect.' },
+  timeout: withoutEffect('ms'),
 } as const;
 
 type Name = keyof typeof OPTIONS;
@@ -249,7 +250,7 @@ const RUN: Readonly<
       const isOne = options.values('group').length === 1;
       const lines = plans.flatMap(({ group, positions }) =>
         positions.map(({ topic, partition, offset }) =>
-          [...(isOne ? [] : [group]), topic, partition, offset].join(','),
+          offsetsLine([...(isOne ? [] : [group]), topic, partition, offset]),
         ),
       );
       printLines(context, [...lines, '']);

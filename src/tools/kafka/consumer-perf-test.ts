@@ -9,10 +9,8 @@ import type { ToolContext } from '../tool-context.ts';
 import { CONNECTION_OPTIONS } from './common-options.ts';
 import { refuseBoth } from './console-options.ts';
 import { kafkaTool } from './kafka-tool.ts';
-import { type ParsedOptions, UsageError } from './option-parser.ts';
+import { type ParsedOptions, UsageError, withoutEffect } from './option-parser.ts';
 import { nameFilter } from './topic-filter.ts';
-
-const NO_EFFECT = 'Taken, without effect.';
 
 const OPTIONS = {
   ...CONNECTION_OPTIONS,
@@ -36,9 +34,9 @@ const OPTIONS = {
     argument: 'format',
     describe: 'yyyy, MM, dd, HH, mm, ss and SSS are replaced. Default: yyyy-MM-dd HH:mm:ss:SSS.',
   },
-  'fetch-size': { argument: 'bytes', describe: NO_EFFECT },
-  'socket-buffer-size': { argument: 'bytes', describe: NO_EFFECT },
-  'print-metrics': { describe: NO_EFFECT },
+  'fetch-size': withoutEffect('bytes'),
+  'socket-buffer-size': withoutEffect('bytes'),
+  'print-metrics': withoutEffect(),
 } as const;
 
 type Options = ParsedOptions<keyof typeof OPTIONS>;

@@ -15,7 +15,7 @@ import { dumpLog } from '../dump/dump-log.ts';
 import type { RecordReader } from '../dump/record-texts.ts';
 import { readFile, type ToolContext, ToolError } from '../tool-context.ts';
 import { kafkaTool } from './kafka-tool.ts';
-import type { ParsedOptions } from './option-parser.ts';
+import { type ParsedOptions, withoutEffect } from './option-parser.ts';
 
 const STRING_DECODER = 'org.apache.kafka.tools.api.StringDecoder';
 
@@ -38,7 +38,7 @@ const OPTIONS = {
   'verify-index-only': { describe: 'Compare indexes with their logs, and do not print them.' },
   'index-sanity-check': { describe: 'Only look whether indexes are as long as they must be.' },
   'max-bytes': { argument: 'bytes', describe: 'Read no more of each log.' },
-  'max-message-size': { argument: 'bytes', describe: 'Taken, without effect.' },
+  'max-message-size': withoutEffect('bytes'),
 } as const;
 
 type Options = ParsedOptions<keyof typeof OPTIONS>;

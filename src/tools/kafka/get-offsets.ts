@@ -1,6 +1,6 @@
 import { KafkaError } from '../../protocol/errors.ts';
 import { listTopics } from '../admin/topics.ts';
-import { withClient } from '../admin/with-cluster.ts';
+import { parseBootstrapServers, withClient } from '../admin/with-cluster.ts';
 import { listOffsets, offsetTime } from '../records/list-offsets.ts';
 import { partitionKey, type TopicPartition } from '../records/topic-leaders.ts';
 import { ToolError } from '../tool-context.ts';
@@ -36,8 +36,7 @@ export const getOffsetsTool = kafkaTool({
   complaint: 'Error occurred: ',
   async run(context, options) {
     options.require('bootstrap-server');
-    const isAddress = (text: string): boolean => /:\d{1,5}$/.test(text);
-    if (!options.value('bootstrap-server')!.split(',').every(isAddress)) {
+    if (!parseBootstrapServers(options.value('bootstrap-server')!).ok) {
       throw new UsageError('Please provide valid host:port like host1:9091,host2:9092\n');
     }
     const timestamp = timeOf(options.value('time') ?? 'latest');

@@ -1,5 +1,6 @@
 import { errorName, Errors, KafkaError } from '../../protocol/errors.ts';
 import { RefusedError } from '../admin/cluster-client.ts';
+import { warnOfNoEffect } from '../no-effect.ts';
 import { complainLines } from '../plain-text.ts';
 import { type ToolContext, ToolError } from '../tool-context.ts';
 import { ArgumentError, type OptionTable, optionsHelp, ParsedOptions, UsageError } from './option-parser.ts';
@@ -56,6 +57,10 @@ export async function runKafkaTool(
       context.print(KAFKA_VERSION);
       return 0;
     }
+    warnOfNoEffect(
+      context,
+      options.ignored.map(name => `--${name}`),
+    );
     return await run(context, options);
   } catch (error) {
     if (error instanceof UsageError || (helpsAlways && error instanceof ArgumentError)) {

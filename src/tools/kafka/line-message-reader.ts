@@ -1,6 +1,18 @@
 import type { RecordHeader, RecordInput } from '../../record/record.ts';
 import { cutBytes, splitBytes } from '../records/input-lines.ts';
 
+/** The properties that {@link LineMessageReader} reads. */
+export const READER_PROPERTIES: readonly string[] = [
+  'parse.key',
+  'parse.headers',
+  'ignore.error',
+  'key.separator',
+  'headers.delimiter',
+  'headers.separator',
+  'headers.key.separator',
+  'null.marker',
+];
+
 /** A line that does not fit what the properties say of lines. */
 export class LineError extends Error {}
 

@@ -16,6 +16,7 @@ import { withClient } from '../admin/with-cluster.ts';
 import { type ToolContext, ToolError } from '../tool-context.ts';
 import { type CommandTool, kafkaCommand } from './command-tool.ts';
 import { NODE_OPTIONS, nodeConnectionOf } from './common-options.ts';
+import { propertiesIn } from './console-options.ts';
 import { tabbedTable } from './java-text.ts';
 import { exceptionText } from './kafka-tool.ts';
 
@@ -132,7 +133,11 @@ const addController = kafkaCommand({
     }
     const voter = await voterIn(context, path);
     if (!options.has('dry-run')) {
-      await withClient(context, nodeConnectionOf(options), client => addVoter(client, voter));
+      // The file is the configuration of the controller: no key of it deserves a warning.
+      const usedProperties = [...(await propertiesIn(context, path)).keys()];
+      await withClient(context, { ...nodeConnectionOf(options), usedProperties }, client =>
+        addVoter(client, voter),
+      );
     }
     const done = options.has('dry-run') ? 'DRY RUN of adding' : 'Added';
     const endpoints = voter.listeners.map(endpointText).join(', ');

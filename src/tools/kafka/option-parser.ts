@@ -1,3 +1,5 @@
+import { successorNote } from './removed-options.ts';
+
 /** An option of one of Kafka's tools. */
 export interface OptionSpec {
   /** What the argument is, for the help. Without it the option takes none. */
@@ -10,7 +12,18 @@ export interface OptionSpec {
   readonly short?: string;
   /** The option must be given, in tools with subcommands. */
   readonly isRequired?: boolean;
+  /** The option is accepted for the sake of existing scripts. Using it prints a warning. */
+  readonly hasNoEffect?: boolean;
   readonly describe: string;
+}
+
+/** An option of Apache Kafka's tool that changes nothing here. */
+export function withoutEffect(argument?: string): OptionSpec {
+  return {
+    ...(argument === undefined ? {} : { argument }),
+    hasNoEffect: true,
+    describe: 'Taken, without effect.',
+  };
 }
 
 export type OptionTable = Readonly<Record<string, OptionSpec>>;
@@ -41,6 +54,8 @@ export class ParsedOptions<Name extends string = string> {
   readonly words: readonly string[];
   /** The options in the order in which they were given. */
   readonly order: readonly string[];
+  /** The given options that have no effect. */
+  readonly ignored: readonly string[];
   private readonly given = new Map<string, string[]>();
 
   constructor(table: Readonly<Record<Name, OptionSpec>>, args: readonly string[]) {
@@ -59,7 +74,9 @@ export class ParsedOptions<Name extends string = string> {
       const [, dashes, name, value] = /^(--?)([^=]*)(?:=(.*))?$/s.exec(word)!;
       const spec = Object.hasOwn(table, name!) ? table[name as Name] : undefined;
       if (spec === undefined) {
-        throw new ArgumentError(`${dashes === '--' ? name : name![0]} is not a recognized option`);
+        throw new ArgumentError(
+          `${dashes === '--' ? name : name![0]} is not a recognized option${successorNote(name!)}`,
+        );
       }
       order.push(name!);
       const values = this.given.get(name!) ?? [];
@@ -78,6 +95,7 @@ export class ParsedOptions<Name extends string = string> {
     }
     this.words = words;
     this.order = order;
+    this.ignored = [...this.given.keys()].filter(name => table[name as Name].hasNoEffect === true);
   }
 
   get isEmpty(): boolean {

@@ -1,3 +1,4 @@
+import { jsonProblem } from '../json-problem.ts';
 import { partitionKey, type TopicPartition } from '../records/topic-leaders.ts';
 import { readTextFile, type ToolContext } from '../tool-context.ts';
 import { ArgumentError } from './option-parser.ts';
@@ -6,12 +7,14 @@ type Fields = Readonly<Record<string, unknown>>;
 
 /** Reads `{"version": 1, "NAME": [{...}, ...]}`, as several of Kafka's tools take it. */
 export function readList(context: ToolContext, path: string, name: string): readonly Fields[] {
+  const text = readTextFile(context, path);
   let parsed: Fields;
   try {
-    parsed = JSON.parse(readTextFile(context, path));
+    parsed = JSON.parse(text);
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
-    throw new ArgumentError('The input string is not a valid JSON');
+    const { line, column, message } = jsonProblem(text);
+    throw new ArgumentError(`The input string is not a valid JSON\n${path}:${line}:${column}: ${message}`);
   }
   const { version = 1, [name]: list } = isFields(parsed) ? parsed : ({} as Fields);
   if (version !== 1) throw new ArgumentError(`Not supported version field value ${version}`);

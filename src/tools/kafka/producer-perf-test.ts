@@ -6,9 +6,9 @@ import { type LoadSummary, LoadStats } from '../perf/load-stats.ts';
 import { produceLoad, randomValues } from '../perf/produce-load.ts';
 import { streamsOf } from '../records/process-streams.ts';
 import { ProducerTransaction } from '../records/producer-transaction.ts';
-import { readFile, type ToolContext, ToolError } from '../tool-context.ts';
+import { readTextFile, type ToolContext, ToolError } from '../tool-context.ts';
 import { kafkaCommand, type PlainTool } from './command-tool.ts';
-import type { ParsedOptions } from './option-parser.ts';
+import { type ParsedOptions, withoutEffect } from './option-parser.ts';
 
 const EXACTLY_ONE = 'One of --record-size, --payload-file and --payload-monotonic is needed.';
 
@@ -45,7 +45,7 @@ const OPTIONS = {
     argument: 'ms',
     describe: 'Write in transactions, and commit each after this time. Default with an id: 3000.',
   },
-  'print-metrics': { describe: 'Taken, without effect: this producer has no metrics.' },
+  'print-metrics': withoutEffect(),
   'warmup-records': {
     argument: 'number',
     describe: 'The first records do not count in a second summary, that of the steady state.',
@@ -56,7 +56,7 @@ const OPTIONS = {
     argument: 'kind',
     describe: 'none (the default), range for one key after the other, or random.',
   },
-  'random-seed': { argument: 'number', describe: 'Taken, without effect: values are random each time.' },
+  'random-seed': withoutEffect('number'),
 } as const;
 
 type Options = ParsedOptions<keyof typeof OPTIONS>;
@@ -108,6 +108,13 @@ export const producerPerfTestTool: PlainTool = {
         bootstrapServer: options.value('bootstrap-server') ?? properties.get('bootstrap.servers') ?? '',
         commandConfig: undefined,
         properties,
+        usedProperties: [
+          'acks',
+          'batch.size',
+          'compression.type',
+          'transactional.id',
+          'transaction.timeout.ms',
+        ],
       };
       await withClient(context, connection, client =>
         produceLoad(client, {
@@ -187,7 +194,7 @@ function valuesOf(context: ToolContext, options: Options): (index: number) => Bu
   const path = options.value('payload-file');
   if (path === undefined) return index => Buffer.from(String(index));
   context.print(`Reading payloads from: ${path}`);
-  const text = readFile(context, path).toString('utf8');
+  const text = readTextFile(context, path);
   if (text === '') throw new ToolError('File does not exist or empty file provided.');
   const delimiter = (options.value('payload-delimiter') ?? '\\n')
     .replaceAll('\\n', '\n')

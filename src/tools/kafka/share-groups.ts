@@ -21,9 +21,10 @@ import { byTopic, partitionKey, type TopicPartition } from '../records/topic-lea
 import { parseTime } from '../time.ts';
 import { type ToolContext, ToolError } from '../tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
-import { positionsInFile, printError, printNote, printRows } from './group-output.ts';
+import { printError, printNote, printRows } from './group-output.ts';
 import { exceptionName, kafkaTool, reasonOf } from './kafka-tool.ts';
-import { type ParsedOptions, UsageError } from './option-parser.ts';
+import { positionsInFile } from './offsets-file.ts';
+import { type ParsedOptions, UsageError, withoutEffect } from './option-parser.ts';
 
 const OPTIONS = {
   ...CONNECTION_OPTIONS,
@@ -60,7 +61,7 @@ const OPTIONS = {
   'dry-run': { describe: 'Only show what --reset-offsets would do.' },
   execute: { describe: 'Carry out --reset-offsets.' },
   export: { describe: 'Print the offsets of --reset-offsets as CSV.' },
-  timeout: { argument: 'ms', describe: 'Taken, without effect.' },
+  timeout: withoutEffect('ms'),
 } as const;
 
 type Name = keyof typeof OPTIONS;

@@ -14,10 +14,11 @@ import type { Position } from '../records/record-reader.ts';
 import { partitionKey, type TopicPartition } from '../records/topic-leaders.ts';
 import { type ToolContext, ToolError } from '../tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
-import { positionsInFile, printError } from './group-output.ts';
+import { printError } from './group-output.ts';
 import { exceptionName, kafkaTool, reasonOf } from './kafka-tool.ts';
 import { RESET_OPTIONS, RESET_SCENARIOS, resetTargetOf } from './offset-reset.ts';
-import { type ParsedOptions, UsageError } from './option-parser.ts';
+import { offsetsLine, positionsInFile } from './offsets-file.ts';
+import { type ParsedOptions, UsageError, withoutEffect } from './option-parser.ts';
 import { topologyLines } from './topology-text.ts';
 
 const OPTIONS = {
@@ -52,7 +53,7 @@ const OPTIONS = {
   topology: { describe: 'With --describe: the topology, if the cluster keeps descriptions.' },
   verbose: { describe: 'With --describe: more columns.' },
   ...RESET_OPTIONS,
-  timeout: { argument: 'ms', describe: 'Taken, without effect.' },
+  timeout: withoutEffect('ms'),
 } as const;
 
 type Name = keyof typeof OPTIONS;
@@ -280,7 +281,7 @@ const RUN: Readonly<Record<(typeof ACTIONS)[number], Run>> = {
       const isOne = options.values('group').length === 1;
       const lines = plans.flatMap(({ group, positions }) =>
         positions.map(({ topic, partition, offset }) =>
-          [...(isOne ? [] : [group]), topic, partition, offset].join(','),
+          offsetsLine([...(isOne ? [] : [group]), topic, partition, offset]),
         ),
       );
       printLines(context, [...lines, '']);

@@ -34,7 +34,7 @@ const OPTIONS = {
   },
   'topic-id': { argument: 'id', describe: 'The id of the topic to describe.' },
   config: { argument: 'name=value', describe: 'With --create: a key of its configuration. May be repeated.' },
-  'delete-config': { argument: 'name', describe: 'Has no effect: use kafka-configs.sh.' },
+  'delete-config': { argument: 'name', describe: 'Has no effect: use kafka-configs.sh.', hasNoEffect: true },
   partitions: { argument: 'number', describe: 'How many partitions the topic gets, or has after --alter.' },
   'replication-factor': {
     argument: 'number',

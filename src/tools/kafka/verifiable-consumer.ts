@@ -6,9 +6,8 @@ import { outputFailure, streamsOf } from '../records/process-streams.ts';
 import { partitionKey } from '../records/topic-leaders.ts';
 import { type ToolContext, ToolError } from '../tool-context.ts';
 import { kafkaCommand, type PlainTool } from './command-tool.ts';
+import { withoutEffect } from './option-parser.ts';
 import { eventLine, eventPrinter, VERIFIABLE_OPTIONS, verifiableConnection } from './verifiable-events.ts';
-
-const NO_EFFECT = 'Taken, without effect.';
 
 /** `kafka-verifiable-consumer.sh` */
 export const verifiableConsumerTool: PlainTool = {
@@ -27,11 +26,11 @@ export const verifiableConsumerTool: PlainTool = {
         describe: 'earliest (the default) or latest: where a new group begins.',
       },
       'session-timeout': { argument: 'ms', describe: 'How long the group waits for a heartbeat.' },
-      'close-timeout': { argument: 'ms', describe: NO_EFFECT },
+      'close-timeout': withoutEffect('ms'),
       'group-instance-id': { argument: 'id', describe: 'Be the static member of this name.' },
-      'group-protocol': { argument: 'protocol', describe: NO_EFFECT },
-      'group-remote-assignor': { argument: 'assignor', describe: NO_EFFECT },
-      'assignment-strategy': { argument: 'class', describe: NO_EFFECT },
+      'group-protocol': withoutEffect('protocol'),
+      'group-remote-assignor': withoutEffect('assignor'),
+      'assignment-strategy': withoutEffect('class'),
     },
     async run(context, options) {
       const print = eventPrinter(context);

@@ -23,7 +23,7 @@ export const consumeCommand = command({
       alias: 'f',
       type: 'string',
       default: 'beginning',
-      describe: 'beginning, end, an offset, or a time as 2026-01-31T08:00Z',
+      describe: 'beginning (earliest), end (latest), an offset, or a time as 2026-01-31T08:00Z',
     },
     partition: { alias: 'p', type: 'number', describe: 'Only this partition' },
     group: {
@@ -112,8 +112,8 @@ interface Start {
 }
 
 function startOf(text: string): Start {
-  if (text === 'beginning') return { timestamp: EARLIEST };
-  if (text === 'end') return { timestamp: LATEST };
+  if (text === 'beginning' || text === 'earliest') return { timestamp: EARLIEST };
+  if (text === 'end' || text === 'latest') return { timestamp: LATEST };
   if (/^\d{1,15}$/.test(text)) return { offset: Number(text), timestamp: EARLIEST };
   const timestamp = parseTime(text);
   if (timestamp !== undefined) return { timestamp };

@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import type { RecordHeader, RecordInput } from '../../record/record.ts';
+import { jsonProblem } from '../json-problem.ts';
 import { ToolError } from '../tool-context.ts';
 import type { ReadRecord } from './fetched-records.ts';
 import { cutBytes } from './input-lines.ts';
@@ -44,8 +45,9 @@ export function recordOfJson(line: Buffer | string, lineNumber: number, nowMs: n
   let fields: Record<string, unknown>;
   try {
     fields = JSON.parse(line.toString());
-  } catch (error) {
-    throw wrong(`it is no JSON: ${(error as Error).message}`);
+  } catch {
+    const { column, message } = jsonProblem(line.toString());
+    throw wrong(`it is no JSON at column ${column}: ${message}`);
   }
   if (typeof fields !== 'object' || fields === null || Array.isArray(fields)) {
     throw wrong('it must be an object, as {"key": "k", "value": "v"}');
