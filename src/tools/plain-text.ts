@@ -5,9 +5,9 @@ const BOLD = '\u001b[1m';
 const PLAIN = '\u001b[0m';
 
 /**
- * The context in which commands run. Clients choose the names of groups, client ids and much else that commands print, so
- * `print` and `complain` write exactly one line, with every control character but the tab as an escape. Only a whole line
- * from {@link heading} keeps its bold type. Records go through `streams`, which changes nothing.
+ * The context in which commands run. Clients choose group ids, client ids and much else that commands print. So
+ * `print` and `complain` write exactly one line, with every control character but the tab as an escape. Only a whole
+ * line from {@link heading} keeps its bold type. Records go through `streams`, which changes nothing.
  */
 export function withPlainText(context: ToolContext): ToolContext {
   const isHeading = (line: string): boolean =>
