@@ -9,8 +9,8 @@ import { RecordState, type StateBatch } from './record-state.ts';
 import type { ShareGroupConfig } from './share-group-config.ts';
 import type { ShareLog, ShareTopicPartition } from './share-log.ts';
 
-/** The most letters in one batch. */
-const LETTERS_MAX = 1_000;
+/** The most letters in one batch. Building and appending them takes a few ms. */
+const LETTERS_MAX = 250;
 /** The pause after the first failure, ms. It doubles with each further one. */
 const BACKOFF_MIN_MS = 100;
 const BACKOFF_MAX_MS = 10_000;
@@ -95,15 +95,16 @@ export class DeadLetterWriter {
     return this.state === 'closed';
   }
 
-  private async drain(): Promise<void> {
+  private async drain(isRetry = false): Promise<void> {
     const { queue, groupId, runtime } = this.options;
     this.state = 'writing';
     let hasFailed = false;
     try {
+      if (isRetry) this.dropDeleted();
       while (this.ready.length > 0 && !this.isClosed) {
-        await queue.inTurn(groupId, () => this.writeBatch());
-        // A batch that is set aside does no I/O. Let other work run before the next one.
+        // Each batch has a turn of the event loop of its own, apart from the acknowledgement that caused it.
         await new Promise<void>(resolve => runtime.timers.soon(resolve));
+        await queue.inTurn(groupId, () => this.writeBatch());
       }
     } catch (error) {
       hasFailed = true;
@@ -124,14 +125,12 @@ export class DeadLetterWriter {
     if (this.state === 'writing') return;
     this.ready = this.ready.concat(this.refused);
     this.refused = [];
-    this.dropDeleted();
-    if (!this.isClosed) void this.drain();
+    if (!this.isClosed) void this.drain(true);
   }
 
   /** Deleted records leave the window of records in flight, so nothing else bounds the number of their letters. */
   private dropDeleted(): void {
     const { log, origin } = this.options;
-    if (log.leaderEpoch === undefined) return;
     const start = diff64(log.logStartOffset, origin);
     const deleted = this.ready.filter(({ last }) => last < start);
     if (deleted.length === 0) return;

@@ -9,7 +9,7 @@ import { groupMetrics } from './group-metrics.ts';
 import type { NodeMetrics } from './node-metrics.ts';
 import { quotaMetrics } from './quota-metrics.ts';
 import { replicaMetrics } from './replica-metrics.ts';
-import { shareGroupMetrics } from './share-group-metrics.ts';
+import { deadLetterMetrics, shareGroupMetrics } from './share-group-metrics.ts';
 import { transactionMetrics } from './transaction-metrics.ts';
 
 /** The part of a broker in the metrics of its node. */
@@ -35,6 +35,7 @@ export class BrokerMetrics {
     registry.add(replicaMetrics(replicaManager));
     registry.add(groupMetrics(groupCoordinator, this.groupLag));
     registry.add(shareGroupMetrics(shareCoordinator, this.groupLag, broker.metadata));
+    registry.add(deadLetterMetrics(broker.sharePartitions));
     registry.add(transactionMetrics(runtime.clock, transactionCoordinator));
     registry.add(quotaMetrics(quotas));
     registry.add(configMetrics(broker));
