@@ -1,4 +1,5 @@
 import type { Uuid } from '../../../base/uuid.ts';
+import type { Steps } from '../../runtime/coordinator-shard.ts';
 import type { Assignment } from '../consumer/assignment.ts';
 import type { AssignorMember } from './assignor.ts';
 import { hashOrder, uuidHashCode } from './hash-order.ts';
@@ -23,7 +24,7 @@ interface SharePartition {
  * many partitions as each other, or one more, and keep what they have as far as that allows. Where they subscribe to
  * different topics, this holds for each topic by itself.
  */
-export function assignSimply(input: ShareAssignorInput): ReadonlyMap<string, Assignment> {
+export function* assignSimply(input: ShareAssignorInput): Steps<ReadonlyMap<string, Assignment>> {
   const { members, isHomogeneous, partitions } = input;
   const [first] = members;
   if (first === undefined) return new Map();
@@ -31,14 +32,14 @@ export function assignSimply(input: ShareAssignorInput): ReadonlyMap<string, Ass
   if (isHomogeneous) {
     const topics = [...first.topicIds];
     if (topics.length === 0) return new Map();
-    const assignments = share(input, numbers, topics, partitionHashCode);
+    const assignments = yield* share(input, numbers, topics, partitionHashCode);
     return new Map(members.map(({ memberId }, index) => [memberId, assignments[index]!]));
   }
   // A topic that nobody subscribes to any more stays in the target; members do not get it from there.
   const results = members.map(({ assignment }) => new Map(assignment));
   for (const topicId of partitions.keys()) {
     const subscribers = numbers.filter(index => members[index]!.topicIds.has(topicId));
-    for (const [index, assignment] of share(input, subscribers, [topicId], numberOf).entries()) {
+    for (const [index, assignment] of (yield* share(input, subscribers, [topicId], numberOf)).entries()) {
       const assigned = assignment.get(topicId);
       if (assigned === undefined) results[index]!.delete(topicId);
       else results[index]!.set(topicId, assigned);
@@ -60,12 +61,12 @@ const identity = (value: number): number => value;
  * Shares the partitions of `topics` out among `subscribers`, which are places in the list of members. Returns what each
  * member of the group gets of them.
  */
-function share(
+function* share(
   { members, partitions }: ShareAssignorInput,
   subscribers: readonly number[],
   topics: readonly Uuid[],
   hashOf: (partition: SharePartition) => number,
-): Assignment[] {
+): Steps<Assignment[]> {
   const known = new Map<string, SharePartition>();
   const partitionOf = (topicId: Uuid, partition: number): SharePartition => {
     const key = `${topicId}:${partition}`;
@@ -84,14 +85,17 @@ function share(
   const inScope = new Set(topics);
 
   for (const [index, { assignment }] of members.entries()) {
-    for (const topicId of hashOrder([...assignment.keys()], uuidHashCode)) {
+    // A single topic needs no order. To sort all topics of a member for each of them would take quadratic time.
+    const former = topics.length === 1 ? topics : hashOrder([...assignment.keys()], uuidHashCode);
+    for (const topicId of former) {
       if (!inScope.has(topicId)) continue;
-      for (const number of assignment.get(topicId)!) {
+      for (const number of assignment.get(topicId) ?? []) {
         const partition = partitionOf(topicId, number);
         owners.getOrAdd(partition, () => new HashTable(identity)).add(index, true);
         owned[index]!.add(partition, true);
       }
     }
+    if (topics.length > 1) yield;
   }
   const revoke = (index: number, partition: SharePartition): void => {
     owners.get(partition)!.delete(index);
@@ -106,7 +110,9 @@ function share(
     for (const index of those.keys().slice(0, Math.max(0, those.size - sharing))) revoke(index, partition);
   }
   for (const partition of targets) owners.getOrAdd(partition, () => new HashTable(identity));
+  yield;
   assignRemaining(owners, owned, quotas, sharing);
+  yield;
   return owned.map(own => assignmentOf(own.keys()));
 }
 

@@ -15,6 +15,7 @@ import {
   type CoordinatorResult,
   type CoordinatorShardContext,
   emptyResult,
+  type Steps,
 } from '../../runtime/coordinator-shard.ts';
 import type { GroupRequestContext } from '../classic-group-manager.ts';
 import { type Assignment, sameAssignment, topicPartitionsOf } from '../consumer/assignment.ts';
@@ -36,7 +37,7 @@ import {
   shareMemberRecord,
   shareProgressRecord,
 } from './share-member.ts';
-import type { StateTopic } from './share-state-topics.ts';
+import type { ShareStateTopics, StateTopic } from './share-state-topics.ts';
 import { isAssignmentPending, shareTargetRecord, shareTargetRecords } from './share-target-assignment.ts';
 
 type Result<T = void> = CoordinatorResult<T, GroupRecord>;
@@ -72,8 +73,8 @@ export class ShareGroupManager {
   private readonly hash = new TopicsHash();
   /** The topics that the hash of a group was last compared with. A changed group is another object. */
   private readonly checked = new WeakMap<ShareGroup, MetadataImage['topics']>();
-  /** Groups whose initialized partitions are all assigned. */
-  private readonly settled = new WeakSet<ShareGroup>();
+  /** For the partitions of a group: the epoch of a target assignment that is known to have all initialized ones. */
+  private readonly settled = new WeakMap<ShareStateTopics, number>();
   /** Groups whose partitions are being initialized, with the time when that began: monotonic, ms. */
   private readonly initializing = new Map<string, number>();
 
@@ -111,7 +112,10 @@ export class ShareGroupManager {
   // ShareGroupHeartbeat
 
   /** Throws `GROUP_ID_NOT_FOUND`, `UNKNOWN_MEMBER_ID`, `FENCED_MEMBER_EPOCH`, `GROUP_MAX_SIZE_REACHED`. */
-  heartbeat(context: GroupRequestContext, request: ShareGroupHeartbeatRequest): Result<ShareHeartbeatResult> {
+  *heartbeat(
+    context: GroupRequestContext,
+    request: ShareGroupHeartbeatRequest,
+  ): Steps<Result<ShareHeartbeatResult>> {
     const { groupId, memberId, memberEpoch, subscribedTopicNames: topics } = request;
     if (memberEpoch === LEFT) return this.leave(groupId, memberId);
     const edit: ShareGroupEdit = new GroupEdit(
@@ -133,7 +137,7 @@ export class ShareGroupManager {
       edit,
       !sameStrings(former.subscribedTopics, member.subscribedTopics) || this.hasNewPartitions(before),
     );
-    this.assign(edit);
+    yield* this.assign(edit);
     const next = this.reconcile(edit, memberId);
     const initialization = this.initialization(edit);
     this.scheduleSession(groupId, memberId);
@@ -141,6 +145,8 @@ export class ShareGroupManager {
       memberEpoch === 0 || topics !== null || !sameAssignment(former.assigned, next.assigned);
     return {
       records: edit.records,
+      // An assignment may exceed a batch. Its epoch is its last record, so an incomplete one is computed again.
+      atomic: edit.group.assignmentEpoch === before.assignmentEpoch,
       response: {
         answer: {
           memberId,
@@ -169,9 +175,10 @@ export class ShareGroupManager {
 
   /** Whether partitions have been initialized since the target assignment was computed. */
   private hasNewPartitions(group: ShareGroup): boolean {
-    if (this.settled.has(group) || group.assignmentEpoch < group.epoch) return false;
+    const { stateTopics, assignmentEpoch } = group;
+    if (assignmentEpoch < group.epoch || this.settled.get(stateTopics) === assignmentEpoch) return false;
     if (isAssignmentPending(group)) return true;
-    this.settled.add(group);
+    this.settled.set(stateTopics, assignmentEpoch);
     return false;
   }
 
@@ -187,13 +194,13 @@ export class ShareGroupManager {
   }
 
   /** Computes a target assignment for the epoch of the group, if there is none and the last one is old enough. */
-  private assign(edit: ShareGroupEdit): void {
+  private *assign(edit: ShareGroupEdit): Steps<void> {
     const { group, groupId } = edit;
     if (group.assignmentEpoch >= group.epoch) return;
-    const nowMs = this.context.runtime.clock.wallMs();
+    const { clock } = this.context.runtime;
     const intervalMs = this.timing(groupId, 'assignmentIntervalMs');
-    if (elapsedMs(group.assignmentTimestampMs, nowMs) < intervalMs) return;
-    edit.write(...shareTargetRecords(group, this.surroundings.metadata().topics, nowMs));
+    if (elapsedMs(group.assignmentTimestampMs, clock.wallMs()) < intervalMs) return;
+    yield* edit.writeInSteps(yield* shareTargetRecords(group, this.surroundings.metadata().topics, clock));
   }
 
   /** Gives the member its part of the target assignment. */

@@ -13,7 +13,7 @@ import type {
 import type { AlterShareGroupOffsetsRequest } from '../../../protocol/messages/91-alter-share-group-offsets.ts';
 import type { DeleteShareGroupOffsetsRequest } from '../../../protocol/messages/92-delete-share-group-offsets.ts';
 import type { Input } from '../../../protocol/schema.ts';
-import type { CoordinatorResult } from '../../runtime/coordinator-shard.ts';
+import type { OperationOutcome } from '../../runtime/coordinator-shard.ts';
 import type { ShareStatePersister } from '../../share/share-state-persister.ts';
 import type { GroupRequestContext } from '../classic-group-manager.ts';
 import { LEFT } from '../consumer/consumer-member.ts';
@@ -57,7 +57,7 @@ export interface ShareGroupServiceOptions {
   /** Runs an operation in the shard of a group. */
   readonly write: <T>(
     groupId: string,
-    operation: (shard: ShareGroupShard) => CoordinatorResult<T, GroupRecord>,
+    operation: (shard: ShareGroupShard) => OperationOutcome<T, GroupRecord>,
   ) => Promise<T>;
   /** The group as of the last committed offset. */
   readonly read: (groupId: string) => ShareGroup | undefined;

@@ -1,8 +1,10 @@
 import type { Uuid } from '../../../base/uuid.ts';
 import type { TopicsImage } from '../../../metadata/topics-image.ts';
+import type { Clock } from '../../../runtime/runtime.ts';
 import { javaHashCode } from '../../runtime/coordinator-partition.ts';
+import type { Steps } from '../../runtime/coordinator-shard.ts';
 import { hashOrder } from '../assignor/hash-order.ts';
-import { assignSimply } from '../assignor/simple-assignor.ts';
+import { assignSimply, type ShareAssignorInput } from '../assignor/simple-assignor.ts';
 import { NO_ASSIGNMENT, sameAssignment, topicPartitionsOf } from '../consumer/assignment.ts';
 import { topicIdsOf } from '../consumer/target-assignment.ts';
 import type { ShareGroupRecord } from './share-group-records.ts';
@@ -12,33 +14,40 @@ import type { ShareGroup } from './share-group.ts';
 export const SHARE_ASSIGNOR = 'simple';
 
 /** The records of a new target assignment for the epoch of the group: one for each member that it changes. */
-export function shareTargetRecords(
+export function* shareTargetRecords(
   group: ShareGroup,
   topics: TopicsImage,
-  nowMs: number,
-): ShareGroupRecord[] {
+  clock: Clock,
+): Steps<ShareGroupRecord[]> {
   const { groupId, epoch, subscriptions, stateTopics } = group;
-  const members = Array.from(group.members, ({ memberId, subscribedTopics }) => ({
-    memberId,
-    topicIds: topicIdsOf(subscribedTopics, topics),
-    assignment: group.target(memberId),
-  })).sort((a, b) => (a.memberId < b.memberId ? -1 : 1));
+  const members: ShareAssignorInput['members'][number][] = [];
+  for (const { memberId, subscribedTopics } of group.members) {
+    members.push({
+      memberId,
+      topicIds: topicIdsOf(subscribedTopics, topics),
+      assignment: group.target(memberId),
+    });
+    yield;
+  }
+  members.sort((a, b) => (a.memberId < b.memberId ? -1 : 1));
   const partitions = new Map<Uuid, readonly number[]>();
   for (const topicId of topicIdsOf(subscriptions.topics, topics))
     partitions.set(topicId, stateTopics.initialized.get(topicId)?.partitions ?? []);
-  const assignments = assignSimply({
+  const assignments = yield* assignSimply({
     members: hashOrder(members, ({ memberId }) => javaHashCode(memberId)),
     isHomogeneous: subscriptions.isHomogeneous,
     partitions,
   });
   const records: ShareGroupRecord[] = [];
   for (const { memberId, assignment: former } of members) {
+    yield;
     const assignment = assignments.get(memberId) ?? NO_ASSIGNMENT;
     if (group.hasTarget(memberId) && sameAssignment(assignment, former)) continue;
     const value = { topicPartitions: topicPartitionsOf(assignment) };
     records.push({ type: 'share-member-target', key: { groupId, memberId }, value });
   }
-  records.push(shareTargetRecord(groupId, epoch, nowMs));
+  // The interval until the next assignment begins now, however long this one took.
+  records.push(shareTargetRecord(groupId, epoch, clock.wallMs()));
   return records;
 }
 

@@ -4,6 +4,7 @@ import type { Uuid } from '../../../../../src/base/uuid.ts';
 import { hashOrder } from '../../../../../src/coordinator/group/assignor/hash-order.ts';
 import { assignSimply } from '../../../../../src/coordinator/group/assignor/simple-assignor.ts';
 import { javaHashCode } from '../../../../../src/coordinator/runtime/coordinator-partition.ts';
+import { resultOf } from '../../steps.ts';
 
 type Assigned = Readonly<Record<Uuid, number[]>>;
 
@@ -26,15 +27,17 @@ test('members of share groups get the partitions that Apache Kafka gives them', 
     const { partitions, members } = run;
     const [, [...first]] = members[0]!;
     const topicIds = new Set(members.flatMap(([, own]) => own));
-    const assignments = assignSimply({
-      members: hashOrder(members, ([memberId]) => javaHashCode(memberId)).map(([memberId, own, had]) => ({
-        memberId,
-        topicIds: new Set(own),
-        assignment: new Map(Object.entries(had)),
-      })),
-      isHomogeneous: members.every(([, own]) => own.join() === first.join()),
-      partitions: new Map(Array.from(topicIds, topicId => [topicId, partitions[topicId] ?? []])),
-    });
+    const assignments = resultOf(
+      assignSimply({
+        members: hashOrder(members, ([memberId]) => javaHashCode(memberId)).map(([memberId, own, had]) => ({
+          memberId,
+          topicIds: new Set(own),
+          assignment: new Map(Object.entries(had)),
+        })),
+        isHomogeneous: members.every(([, own]) => own.join() === first.join()),
+        partitions: new Map(Array.from(topicIds, topicId => [topicId, partitions[topicId] ?? []])),
+      }),
+    );
     const got = members.map(([memberId]) => sorted(Object.fromEntries(assignments.get(memberId) ?? [])));
     expect(got, JSON.stringify(run)).toEqual(members.map(([, , , expected]) => sorted(expected)));
   }

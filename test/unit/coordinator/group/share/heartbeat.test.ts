@@ -147,3 +147,22 @@ test('a group goes with the state of its partitions, and stays if that cannot be
   await h.failOver();
   expect(members.describe()).toBe('GROUP_ID_NOT_FOUND Group g not found.');
 });
+
+test('an assignment that exceeds a batch is written in parts', async () => {
+  const members = await ShareMembers.started();
+  members.h.partitions.maxBytes = 2_000;
+  const topics = Array.from({ length: 20 }, (_, i) => `t${i}`);
+  for (const topic of topics) members.consumers.topic(topic, 1);
+  // Nothing is assigned before the partitions have a state, so all members get their topics at once.
+  members.h.persister.errorCode = Errors.COORDINATOR_NOT_AVAILABLE;
+  const ids = [...'abcdefghij'];
+  for (const [i, id] of ids.entries()) await members.beat(id, { topics: topics.toSpliced(i, 1) });
+  members.h.persister.errorCode = Errors.NONE;
+  await members.beat('a', { topics: topics.slice(1) });
+  for (const [i, id] of ids.entries()) {
+    const own = topics.toSpliced(i, 1);
+    const beaten = await members.beat(id, { topics: own });
+    expect(beaten).toEqual([expect.any(Number), expect.any(String)]);
+    expect(String(beaten[1]).split(' ').sort()).toEqual(own.map(topic => `${topic}:0`).sort());
+  }
+});
