@@ -166,20 +166,20 @@ export class LeaderEpochFileCache {
   }
 
   /**
-   * As {@link persist}, off the event loop. Does nothing if `isLogThere` returns false when the write starts, because
+   * As {@link persist}, off the event loop. Stops as soon as `isLogThere` returns false, because
    * another partition may have a directory of the same name by then. Resolves when the file is on disk; rejects with a
    * `DiskError`.
    */
   async persistAside(isLogThere: () => boolean): Promise<void> {
     try {
-      await this.file.replace(() => (isLogThere() ? this.nextContent() : undefined));
+      await this.file.replace(() => (isLogThere() ? this.nextContent(isLogThere) : undefined));
     } catch (error) {
       this.changed = true;
       throw error;
     }
   }
 
-  private nextContent(): NextContent | undefined {
+  private nextContent(isLogThere: () => boolean): NextContent | undefined {
     if (!this.changed) return undefined;
     this.changed = false;
     if (this.epochs.length === 0 && !this.fileExists) return undefined;
@@ -188,7 +188,7 @@ export class LeaderEpochFileCache {
     const onReplaced = (): void => {
       this.isReplacing = false;
     };
-    return { content: this.format(), onReplaced };
+    return { content: this.format(), onReplaced, isDirectoryGone: () => !isLogThere() };
   }
 
   private format(): Buffer {

@@ -52,6 +52,8 @@ export class LocalLog implements AppendQueueOwner {
   private lastFlushMs: number;
   /** Tracks whether the names of the partition's files are on disk. */
   private readonly names = new DirectoryNames(() => this.currentDirectory);
+  /** The segments whose `.deleted` files wait for `file.delete.delay.ms`. */
+  private readonly deletedSegments = new Set<LogSegment>();
   private flushing: Promise<void> | undefined;
   private rewindCount = 0;
   private closed = false;
@@ -206,6 +208,11 @@ export class LocalLog implements AppendQueueOwner {
   }
 
   onError(error: Error): void {
+    if (this.closed && (error instanceof KafkaError || isNoRoom(error))) {
+      // The log has ended during the write, and the disk is sound.
+      this.queue.failAll(new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, 'the log is closed'));
+      return;
+    }
     this.dir.fail(error);
     this.markOffline();
   }
@@ -370,7 +377,10 @@ export class LocalLog implements AppendQueueOwner {
    * `file.delete.delay.ms`.
    */
   deleteSegmentFiles(segments: readonly LogSegment[]): void {
-    for (const segment of segments) segment.markDeleted();
+    for (const segment of segments) {
+      segment.markDeleted();
+      this.deletedSegments.add(segment);
+    }
     this.reader.forgetPlaces();
     const { timers } = this.environment.runtime;
     timers.after(this.config.fileDeleteDelayMs, () => {
@@ -380,7 +390,9 @@ export class LocalLog implements AppendQueueOwner {
 
   private async removeDeleted(segments: readonly LogSegment[]): Promise<void> {
     for (const segment of segments) {
-      if (this.dir.isOffline) return;
+      // The files of a closed log are removed with its directory, or by the next start.
+      if (this.dir.isOffline || this.closed) return;
+      this.deletedSegments.delete(segment);
       await segment.removeFilesAside();
     }
   }
@@ -488,11 +500,15 @@ export class LocalLog implements AppendQueueOwner {
     for (const segment of this.segments.all) segment.indexes.persist(segment.stagedBytes > 0);
   }
 
-  /** Closes all files and frees the memory. Nothing is written afterwards. */
+  /** Closes all files and frees the memory. I/O that has begun continues, but no file is opened afterwards. */
   closeFiles(): void {
     this.closed = true;
     this.tail.clear();
-    for (const segment of this.segments.all) segment.closeFiles();
+    for (const segment of this.segmentsWithFiles) segment.closeFiles();
+  }
+
+  private get segmentsWithFiles(): LogSegment[] {
+    return [...this.segments.all, ...this.deletedSegments];
   }
 
   /** Writes the last entries of the indexes before a clean stop. The next flush syncs them. */
@@ -523,7 +539,7 @@ export class LocalLog implements AppendQueueOwner {
     this.closed = true;
     this.tail.clear();
     this.dir.onDisk(() => this.environment.disk.renameSync(this.currentDirectory, directory));
-    for (const segment of this.segments.all) segment.relocate(directory);
+    for (const segment of this.segmentsWithFiles) segment.relocate(directory);
     this.currentDirectory = directory;
   }
 
@@ -531,7 +547,6 @@ export class LocalLog implements AppendQueueOwner {
   retireTo(directory: string): void {
     this.queue.failAll(new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, 'the partition was deleted'));
     this.closeFiles();
-    for (const segment of this.segments.all) segment.deleted = true;
     this.dir.onDisk(() => this.environment.disk.renameSync(this.currentDirectory, directory));
     this.currentDirectory = directory;
   }

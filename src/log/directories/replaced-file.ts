@@ -7,6 +7,8 @@ export interface NextContent {
   readonly content: Uint8Array;
   /** Called when the new content is on disk. */
   readonly onReplaced: () => void;
+  /** Whether the directory was renamed or removed during the write. Its path may then belong to another owner. */
+  readonly isDirectoryGone?: () => boolean;
 }
 
 /**
@@ -76,6 +78,7 @@ export class ReplacedFile {
     } finally {
       file.closeSync();
     }
+    if (found.isDirectoryGone?.() === true) return;
     if (this.replacements !== replacements) {
       disk.removeFileSync(next);
       return;

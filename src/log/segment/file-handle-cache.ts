@@ -1,4 +1,5 @@
 import { invariant } from '../../base/assert.ts';
+import { Errors, KafkaError } from '../../protocol/errors.ts';
 import type { Disk, DiskFile } from '../../runtime/runtime.ts';
 
 /**
@@ -57,6 +58,8 @@ export class LogFile {
   private handle: DiskFile | undefined;
   private pins = 0;
   private closeWhenUnpinned = false;
+  /** Why the file must not be opened again: its path may name a file of another segment or log by now. */
+  private end: 'removed' | 'retired' | undefined;
 
   /** `exists`: whether the file is on disk. If not, it is created when it is first opened. */
   constructor(handles: FileHandleCache, path: string, exists: boolean) {
@@ -79,11 +82,14 @@ export class LogFile {
 
   /**
    * Returns the handle for use in this turn of the event loop only. Throws `DiskError`, with ENOENT if the file was
-   * removed.
+   * removed; NOT_LEADER_OR_FOLLOWER after {@link retire}.
    */
   open(): DiskFile {
     this.usedLately = true;
     if (this.handle !== undefined) return this.handle;
+    if (this.end === 'retired') throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, 'the log is closed');
+    if (this.end === 'removed')
+      throw Object.assign(new Error(`ENOENT: ${this.pathNow} was removed`), { code: 'ENOENT' });
     this.handles.add(this);
     try {
       this.handle = this.handles.disk.openSync(this.pathNow, this.existsNow ? 'existing' : 'write');
@@ -121,6 +127,12 @@ export class LogFile {
     handle.closeSync();
   }
 
+  /** Closes the file for good, because its log has ended. I/O that has begun continues. */
+  retire(): void {
+    this.end = 'retired';
+    this.close();
+  }
+
   /** Renames the file. An open handle stays valid. */
   rename(path: string): void {
     if (this.existsNow) this.handles.disk.renameSync(this.pathNow, path);
@@ -133,12 +145,14 @@ export class LogFile {
   }
 
   remove(): void {
+    this.end = 'removed';
     this.close();
     this.handles.disk.removeFileSync(this.pathNow);
     this.existsNow = false;
   }
 
   removeAside(): Promise<void> {
+    this.end = 'removed';
     this.close();
     this.existsNow = false;
     return this.handles.disk.removeTree(this.pathNow);

@@ -400,8 +400,9 @@ export class LogSegment {
     this.syncedBytes = Math.max(this.syncedBytes, Math.min(bytes, this.writtenBytes));
   }
 
+  /** Closes the files for good: see {@link LogFile.retire}. */
   closeFiles(): void {
-    for (const file of this.files) file.close();
+    for (const file of this.files) file.retire();
     this.indexes.forget();
   }
 

@@ -42,7 +42,7 @@ describe('a log that moves to another log directory', () => {
     const before = await bytesOf(log.read(0, 10_000, 'highWatermark', true));
     const begun = log.read(0, 10_000, 'highWatermark', true);
     // No handle of the old files is open: they are found by their new name.
-    log.releaseFiles();
+    for (const segment of log.segments.all) segment.log.close();
     const moved = promote(manager, log, future);
     expect(manager.getLog(TP)).toBe(moved);
     expect(manager.futures.all).toEqual([]);
