@@ -6,6 +6,7 @@ import type {
   DiskEntry,
   DiskFile,
   DiskLock,
+  DiskSpace,
   DiskStat,
   Executor,
   HttpClient,
@@ -353,6 +354,12 @@ class MortalDisk implements Disk {
     return new MortalFile(this.life, this.disk.openSync(path, this.life.alive ? mode : 'read'));
   }
 
+  open(path: string, mode: OpenMode): Promise<DiskFile> {
+    const { life } = this;
+    const opened = this.disk.open(path, life.alive ? mode : 'read');
+    return life.guardDisk(opened.then(file => new MortalFile(life, file)));
+  }
+
   readFileSync(path: string): Buffer {
     return this.disk.readFileSync(path);
   }
@@ -371,6 +378,14 @@ class MortalDisk implements Disk {
 
   makeDirectorySync(path: string): void {
     if (this.life.alive) this.disk.makeDirectorySync(path);
+  }
+
+  makeDirectory(path: string): Promise<void> {
+    return this.life.guardDisk(this.life.alive ? this.disk.makeDirectory(path) : Promise.resolve());
+  }
+
+  rename(from: string, to: string): Promise<void> {
+    return this.life.guardDisk(this.life.alive ? this.disk.rename(from, to) : Promise.resolve());
   }
 
   renameSync(from: string, to: string): void {
@@ -397,7 +412,11 @@ class MortalDisk implements Disk {
     return this.life.guardDisk(this.life.alive ? this.disk.syncDirectory(path) : Promise.resolve());
   }
 
-  spaceSync(path: string): { totalBytes: number; usableBytes: number } {
+  space(path: string): Promise<DiskSpace> {
+    return this.life.guardDisk(this.disk.space(path));
+  }
+
+  spaceSync(path: string): DiskSpace {
     return this.disk.spaceSync(path);
   }
 
@@ -446,6 +465,10 @@ class MortalFile implements DiskFile {
     if (this.life.alive) this.file.truncateSync(size);
   }
 
+  truncate(size: number): Promise<void> {
+    return this.life.guardDisk(this.life.alive ? this.file.truncate(size) : Promise.resolve());
+  }
+
   sizeSync(): number {
     return this.file.sizeSync();
   }
@@ -461,5 +484,10 @@ class MortalFile implements DiskFile {
   closeSync(): void {
     // A write under way when the node died must find its descriptor open: all are closed at the end of it.
     if (this.life.alive && this.life.files.delete(this.file)) this.file.closeSync();
+  }
+
+  close(): Promise<void> {
+    const isOpen = this.life.alive && this.life.files.delete(this.file);
+    return this.life.guardDisk(isOpen ? this.file.close() : Promise.resolve());
   }
 }

@@ -144,7 +144,9 @@ export class LocalLog implements AppendQueueOwner {
     if (active.writtenBytes === 0) return false;
     const limitMs = this.config.segmentMs - active.rollJitterMs;
     if (nowMs - active.createdMs <= limitMs) return false;
-    return this.dir.onDisk(() => active.timeWaitedForRoll(nowMs, nowMs)) > limitMs;
+    return this.dir.onDisk(
+      () => active.prepareFirstTimestamp() && active.timeWaitedForRoll(nowMs, nowMs) > limitMs,
+    );
   }
 
   /** Adds an append to the queue: one whose bytes the active segment has staged, or a duplicate of a pending one. */
@@ -176,6 +178,14 @@ export class LocalLog implements AppendQueueOwner {
 
   get isDiskSlow(): boolean {
     return this.dir.isSlow;
+  }
+
+  get defersChanges(): boolean {
+    return this.dir.defers(this.currentDirectory);
+  }
+
+  onLoop(work: () => void): void {
+    this.dir.onLoop(this.currentDirectory, work);
   }
 
   syncNames(): Promise<void> | undefined {

@@ -1,7 +1,7 @@
 import type { Logger } from '../base/logger.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import type { DirectoryLane } from './directories/directory-lanes.ts';
+import type { DirectoryLane } from './directories/directory-lane.ts';
 import { DirectoryNames } from './directories/directory-names.ts';
 import { isNoRoom, type LogDirSpace } from './directories/log-dir-space.ts';
 import type { FileHandleCache } from './segment/file-handle-cache.ts';
@@ -48,11 +48,34 @@ export class LogDirectoryState {
     this.onFailure = onFailure;
     this.space = space;
     this.lane = lane;
+    if (lane === undefined) return;
+    lane.changes.onFailure = error => this.fail(error);
+    lane.onNoRoom = () => space?.onNoRoom();
   }
 
   /** Whether a write on the event loop could block the loop. */
   get isSlow(): boolean {
     return this.lane?.isSlow === true;
+  }
+
+  /** Whether the disk is not slow and has carried out all deferred changes. */
+  get isUpToDate(): boolean {
+    return !this.isSlow && this.lane?.changes.isEmpty !== false;
+  }
+
+  /** See {@link DirectoryLane.defers}. */
+  defers(path: string): boolean {
+    return this.lane?.defers(path) === true;
+  }
+
+  /** Resolves when the deferred changes at `path` are done; `undefined` if there are none. Rejects if one has failed. */
+  changesDone(path: string): Promise<void> | undefined {
+    return this.lane?.changes.done(path);
+  }
+
+  /** See {@link DirectoryLane.onLoop}. */
+  onLoop<T>(path: string, work: () => T): T {
+    return this.lane === undefined ? work() : this.lane.onLoop(path, work);
   }
 
   get isOffline(): boolean {

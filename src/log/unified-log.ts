@@ -391,6 +391,21 @@ export class UnifiedLog implements LocalLogOwner {
     return this.local.isClosed ? -1 : this.local.rewinds;
   }
 
+  /**
+   * On a slow disk, reads an index that {@link collectAbortedTxns} needs off the event loop. Call it again when the
+   * promise resolves, until it returns `undefined`. Throws KAFKA_STORAGE_ERROR.
+   */
+  readTransactionIndexes(from: Offset, to: Offset): Promise<void> | undefined {
+    return this.queries.readTransactionIndexes(from, to);
+  }
+
+  /** Resolves when workers can find the files under their current paths; `undefined` if they can now. */
+  changesDone(): Promise<void> | undefined {
+    return this.dir.changesDone(this.directory)?.catch(error => {
+      throw this.dir.storageError(error);
+    });
+  }
+
   /** The aborted transactions that overlap [`from`, `to`), in the order of their markers. */
   collectAbortedTxns(from: Offset, to: Offset): AbortedTxn[] {
     return this.queries.collectAbortedTxns(from, to);
@@ -470,7 +485,12 @@ export class UnifiedLog implements LocalLogOwner {
 
   // A move to another log directory.
 
-  /** Completes all pending appends on the event loop: writes them, and fsyncs them if required. */
+  /** Whether the last step of a move into this log's directory would hold up the event loop. */
+  get isDiskSlow(): boolean {
+    return !this.dir.isUpToDate;
+  }
+
+  /** Writes all pending appends on the event loop, and fsyncs them if required. Does less on a slow disk. */
   finishAppends(): void {
     this.local.finishAppends();
   }

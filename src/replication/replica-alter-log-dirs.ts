@@ -170,6 +170,11 @@ export class ReplicaAlterLogDirsManager {
     }
     // It has to be read from files again if this is not the end.
     move.isClose = false;
+    if (future.isDiskSlow) {
+      // The swap would make the event loop wait for the new disk.
+      await this.pause(RETRY_MS);
+      return false;
+    }
     return await new Promise<boolean>((resolve, reject) => {
       current.whenNotSyncing(() => {
         try {
@@ -216,7 +221,7 @@ export class ReplicaAlterLogDirsManager {
       future.finishAppends();
       if (future.logEndOffset === before) return false;
     }
-    if (current.stagedEndOffset !== future.logEndOffset) return false;
+    if (current.stagedEndOffset !== future.logEndOffset || future.isDiskSlow) return false;
     const fields = fieldsOf(move);
     this.options.logManager.futures.promote(current, future, log => {
       this.end(partition);

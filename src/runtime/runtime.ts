@@ -65,11 +65,13 @@ export interface DiskFile {
   writeSync(chunks: readonly Uint8Array[], position: number): void;
   write(chunks: readonly Uint8Array[], position: number): Promise<void>;
   truncateSync(size: number): void;
+  truncate(size: number): Promise<void>;
   sizeSync(): number;
   /** fsync: data and size are durable when it returns; the file's name only after {@link Disk.syncDirectorySync}. */
   syncSync(): void;
   sync(): Promise<void>;
   closeSync(): void;
+  close(): Promise<void>;
 }
 
 export interface DiskEntry {
@@ -84,6 +86,11 @@ export interface DiskStat {
   readonly modifiedMs: number;
 }
 
+export interface DiskSpace {
+  readonly totalBytes: number;
+  readonly usableBytes: number;
+}
+
 /** A held directory lock. */
 export interface DiskLock {
   release(): void;
@@ -94,6 +101,7 @@ export interface Disk {
   /** How many operations off the event loop run at the same time; the others wait for one of them to end. */
   readonly parallelOperations: number;
   openSync(path: string, mode: OpenMode): DiskFile;
+  open(path: string, mode: OpenMode): Promise<DiskFile>;
   /** Whole content of a small file. */
   readFileSync(path: string): Buffer;
   /**
@@ -106,7 +114,10 @@ export interface Disk {
   readDirectorySync(path: string): DiskEntry[];
   /** With missing parents. */
   makeDirectorySync(path: string): void;
+  /** One new directory: ENOENT if its parent is missing, EEXIST if `path` exists. */
+  makeDirectory(path: string): Promise<void>;
   renameSync(from: string, to: string): void;
+  rename(from: string, to: string): Promise<void>;
   /** A file; no error if it is not there. */
   removeFileSync(path: string): void;
   /** A directory with all that is in it; no error if it is not there. */
@@ -115,10 +126,11 @@ export interface Disk {
   removeTree(path: string): Promise<void>;
   /** fsync of a directory: creations, renames and removals in it are durable. */
   syncDirectorySync(path: string): void;
-  /** {@link syncDirectorySync} off the event loop. `path` is looked up before this returns. */
+  /** {@link syncDirectorySync} off the event loop. */
   syncDirectory(path: string): Promise<void>;
   /** Total and usable bytes of the file system that holds `path`. */
-  spaceSync(path: string): { totalBytes: number; usableBytes: number };
+  spaceSync(path: string): DiskSpace;
+  space(path: string): Promise<DiskSpace>;
   /**
    * Takes the lock file at `path` for this process, or throws a {@link LockedError} that names the holder. A lock
    * goes with its process, however that ends.

@@ -4,6 +4,7 @@ import type {
   DiskError,
   DiskFile,
   DiskLock,
+  DiskSpace,
   DiskStat,
   OpenMode,
 } from '../../src/runtime/runtime.ts';
@@ -198,6 +199,11 @@ export class MountedDisk implements Disk {
     return new MountedFile(this, this.use(path, true).openSync(path, mode));
   }
 
+  open(path: string, mode: OpenMode): Promise<DiskFile> {
+    const storage = this.use(path, false);
+    return this.later('open', path, () => new MountedFile(this, storage.openSync(path, mode)));
+  }
+
   readFileSync(path: string): Buffer {
     return this.use(path, true).readFileSync(path);
   }
@@ -216,6 +222,16 @@ export class MountedDisk implements Disk {
 
   makeDirectorySync(path: string): void {
     this.use(path, true).makeDirectorySync(path);
+  }
+
+  makeDirectory(path: string): Promise<void> {
+    const storage = this.use(path, false);
+    return this.later('makeDirectory', path, () => storage.makeNewDirectory(path));
+  }
+
+  rename(from: string, to: string): Promise<void> {
+    const storage = this.use(from, false);
+    return this.later('rename', from, () => storage.renameSync(from, to));
   }
 
   renameSync(from: string, to: string): void {
@@ -244,7 +260,12 @@ export class MountedDisk implements Disk {
     return this.later('syncDirectory', path, this.disk.storage.beginDirectorySync(path));
   }
 
-  spaceSync(path: string): { totalBytes: number; usableBytes: number } {
+  space(path: string): Promise<DiskSpace> {
+    this.use(path, false);
+    return this.later('space', path, () => this.spaceSync(path));
+  }
+
+  spaceSync(path: string): DiskSpace {
     const { totalBytes, usableBytes } = this.use(path, false).spaceSync(path);
     return { totalBytes, usableBytes: Math.min(usableBytes, this.disk.faults.bytesLeft) };
   }
@@ -293,6 +314,11 @@ class MountedFile implements DiskFile {
     this.use().truncateSync(size);
   }
 
+  truncate(size: number): Promise<void> {
+    this.mount.use(this.path, false);
+    return this.mount.later('truncate', this.path, () => this.file.truncateSync(size));
+  }
+
   sizeSync(): number {
     this.mount.use(this.path, false);
     return this.file.sizeSync();
@@ -310,5 +336,10 @@ class MountedFile implements DiskFile {
   closeSync(): void {
     // A dead process has closed everything.
     if (this.mount.process.isCurrent(this.mount.incarnation)) this.file.closeSync();
+  }
+
+  close(): Promise<void> {
+    this.mount.use(this.path, false);
+    return this.mount.later('close', this.path, () => this.file.closeSync());
   }
 }

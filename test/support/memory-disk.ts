@@ -4,6 +4,7 @@ import type {
   DiskError,
   DiskFile,
   DiskLock,
+  DiskSpace,
   DiskStat,
   OpenMode,
 } from '../../src/runtime/runtime.ts';
@@ -333,6 +334,11 @@ export class MemoryDisk implements Disk {
     return new MemoryFile(this, path, inode);
   }
 
+  async open(path: string, mode: OpenMode): Promise<MemoryFile> {
+    await this.nextStep(path);
+    return this.openSync(path, mode);
+  }
+
   readFileSync(path: string): Buffer {
     this.check('read', path);
     return Buffer.from(this.file(path).content);
@@ -375,6 +381,22 @@ export class MemoryDisk implements Disk {
       }
       at = next;
     }
+  }
+
+  /** As {@link makeDirectory}, at once. */
+  makeNewDirectory(path: string): void {
+    if (this.find(path) !== undefined) throw diskError('EEXIST', path);
+    this.directory(parentOf(path)).change([nameOf(path), new Directory()]);
+  }
+
+  async makeDirectory(path: string): Promise<void> {
+    await this.nextStep(path);
+    this.makeNewDirectory(path);
+  }
+
+  async rename(from: string, to: string): Promise<void> {
+    await this.nextStep(from);
+    this.renameSync(from, to);
   }
 
   renameSync(from: string, to: string): void {
@@ -457,7 +479,12 @@ export class MemoryDisk implements Disk {
     finish();
   }
 
-  spaceSync(_path: string): { totalBytes: number; usableBytes: number } {
+  async space(path: string): Promise<DiskSpace> {
+    await this.nextStep(path);
+    return this.spaceSync(path);
+  }
+
+  spaceSync(_path: string): DiskSpace {
     this.count('space');
     if (this.capacityBytes === Number.POSITIVE_INFINITY) {
       return { totalBytes: 1_000_000_000, usableBytes: 500_000_000 };
@@ -597,6 +624,11 @@ export class MemoryFile implements DiskFile {
     this.inode.truncate(size);
   }
 
+  async truncate(size: number): Promise<void> {
+    await this.disk.nextStep(this.path);
+    this.truncateSync(size);
+  }
+
   sizeSync(): number {
     this.checkOpen();
     return this.inode.size;
@@ -635,5 +667,10 @@ export class MemoryFile implements DiskFile {
     if (this.closed) return;
     this.closed = true;
     this.disk.openHandles--;
+  }
+
+  async close(): Promise<void> {
+    await this.disk.nextStep(this.path);
+    this.closeSync();
   }
 }

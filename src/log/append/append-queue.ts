@@ -16,6 +16,10 @@ export interface AppendQueueOwner {
   onBytesWritten(bytes: number): void;
   /** Whether a write on the event loop could block the loop. */
   readonly isDiskSlow: boolean;
+  /** Whether the disk defers the changes of this log, so that records must not be written on the event loop. */
+  readonly defersChanges: boolean;
+  /** Runs `work`. Its changes are in the files when it returns. Not allowed while {@link defersChanges} is true. */
+  onLoop(work: () => void): void;
   /**
    * fsyncs the directory entries of new files, without which an fsync of their data is no guarantee. Returns
    * `undefined` if they are on disk already. Rejects with a `DiskError`.
@@ -124,14 +128,20 @@ export class AppendQueue {
 
   /**
    * Writes the staged appends on the event loop. Does nothing during a pooled write or a {@link hold}: see
-   * {@link settled}.
+   * {@link settled}. Starts a pooled write instead if the disk defers changes.
    */
   writeNow(): void {
     if (this.staged.length === 0 || this.writing || this.isHeld) return;
+    if (this.owner.defersChanges) {
+      this.writePooled();
+      return;
+    }
     const appends = this.staged;
     this.staged = [];
     try {
-      for (const run of runsOf(appends)) run.segment.log.open().writeSync(run.chunks, run.position);
+      this.owner.onLoop(() => {
+        for (const run of runsOf(appends)) run.segment.log.open().writeSync(run.chunks, run.position);
+      });
     } catch (error) {
       this.onWriteFailed(appends, error as Error);
       return;
@@ -258,9 +268,14 @@ export class AppendQueue {
 
   /**
    * Writes the staged appends and fsyncs those that need it, on the event loop, so that none is pending afterwards.
-   * Does less if an fsync or a pooled write is already in progress.
+   * Does less if an fsync or a pooled write is already in progress, or if the disk defers changes.
    */
   finishNow(): void {
+    if (this.owner.defersChanges) this.write();
+    else this.owner.onLoop(() => this.finishOnLoop());
+  }
+
+  private finishOnLoop(): void {
     this.finishing = true;
     this.writeNow();
     this.finishing = false;

@@ -133,6 +133,7 @@ export class LogAppender {
     }
     const segment = local.segments.active;
     const position = segment.stage(records, local.config.indexIntervalBytes);
+    segment.lastStagedMs = nowMs;
     for (let at = 0; at < records.length; ) {
       updateProducerState(producerState, new RecordBatch(records, at), segment);
       at += records.readInt32BE(at + BATCH_LENGTH_POSITION) + LOG_OVERHEAD;

@@ -42,7 +42,11 @@ export function cleanableRange(log: CompactedLog, nowMs: number): CleanableRange
   const dirty = segments.overlapping(firstDirtyOffset, active.baseOffset);
   if (config.minCompactionLagMs > 0) {
     const youngestMs = nowMs - config.minCompactionLagMs;
-    const tooYoung = dirty.find(segment => segment.indexes.maxTimestampSoFar().timestamp > youngestMs);
+    const tooYoung = dirty.find(({ indexes }) => {
+      // A segment counts as too young until its indexes are read.
+      if (!indexes.knowsMaxTimestamp && !indexes.prepare()) return true;
+      return indexes.maxTimestampSoFar().timestamp > youngestMs;
+    });
     if (tooYoung !== undefined) bound = min64(bound, tooYoung.baseOffset);
   }
   const firstUncleanableOffset = segments.floor(bound)?.baseOffset ?? segments.first!.baseOffset;
@@ -69,7 +73,7 @@ function isOverdue(segments: readonly LogSegment[], oldestMs: number): boolean {
   // Without `max.compaction.lag.ms` no segment is overdue. Do not read any.
   if (oldestMs <= 0) return false;
   return segments.some(segment => {
-    const timestamp = segment.firstBatchTimestamp();
+    const timestamp = segment.prepareFirstTimestamp() ? segment.firstBatchTimestamp() : undefined;
     return timestamp !== undefined && timestamp > 0 && timestamp < oldestMs;
   });
 }

@@ -2,6 +2,7 @@ import { add64, diff64, max64, type Offset, sub64 } from '../../base/int64.ts';
 import { CLEANED_SUFFIX } from '../log-file-names.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { LogSegment, NEW_SEGMENT_FILES } from '../segment/log-segment.ts';
+import type { AbortedTxn } from '../segment/transaction-index.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import type { LastOfProducer } from './batch-filter.ts';
 import { type CleanableRange, groupSegments } from './cleanable-log.ts';
@@ -148,6 +149,8 @@ export class LogCleaning {
   /** Runs one step in a worker, then waits if the rate limit requires it. */
   private async step(input: CleanerStep): Promise<Exclude<CleanerStepResult, { kind: 'failed' }>> {
     const { runtime } = this.tools.environment;
+    const changes = this.log.changesDone();
+    if (changes !== undefined) await changes.then(() => this.check());
     const startMs = runtime.clock.monotonicMs();
     const result = (await runtime.executor.run(CLEANER_TASK, input)) as CleanerStepResult;
     this.check();
@@ -189,7 +192,7 @@ export class LogCleaning {
     const { firstDirtyOffset, firstUncleanableOffset } = this.range;
     const map = this.newMap();
     const dirty = log.segments.overlapping(firstDirtyOffset, firstUncleanableOffset);
-    const aborted = log.collectAbortedTxns(firstDirtyOffset, firstUncleanableOffset);
+    const aborted = await this.abortedTxns(firstDirtyOffset, firstUncleanableOffset);
     let transactions = withAborted(NO_TRANSACTIONS, aborted);
     let clearMap = true;
     for (const [slot, segment] of dirty.entries()) {
@@ -216,6 +219,15 @@ export class LogCleaning {
       );
     }
     return map;
+  }
+
+  private async abortedTxns(from: Offset, to: Offset): Promise<AbortedTxn[]> {
+    for (;;) {
+      const reading = this.log.readTransactionIndexes(from, to);
+      if (reading === undefined) return this.log.collectAbortedTxns(from, to);
+      await reading;
+      this.check();
+    }
   }
 
   private floorPosition(segment: LogSegment, offset: Offset): number {
@@ -266,10 +278,11 @@ export class LogCleaning {
     const { log } = this;
     const endOffset = this.range.firstUncleanableOffset;
     const end = log.segments.higher(segment.baseOffset)?.baseOffset ?? log.logEndOffset;
+    const aborted = await this.abortedTxns(segment.baseOffset, end);
     const producers = lastOfProducers(log, segment.baseOffset, end);
     const nowMs = this.tools.environment.runtime.clock.wallMs();
     const { deleteRetentionMs } = log.config;
-    this.transactions = withAborted(this.transactions, log.collectAbortedTxns(segment.baseOffset, end));
+    this.transactions = withAborted(this.transactions, aborted);
     let target = before;
     for (let source = this.sourceOf(segment); source.position < source.end; ) {
       const { transactions } = this;

@@ -89,7 +89,7 @@ export class FutureLogs {
     const { topicPartition, topicId, config } = current;
     const directory = this.directories.place(logDir);
     const { disk } = this.environment;
-    if (disk.statSync(`${logDir}/${logDirectoryName(topicPartition)}`) !== undefined) {
+    if (this.directories.hasDirectory(`${logDir}/${logDirectoryName(topicPartition)}`)) {
       throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `${logDir} has a directory of that name already`);
     }
     const path = `${logDir}/${this.nameFor(topicPartition)}`;
@@ -116,7 +116,8 @@ export class FutureLogs {
   }
 
   /**
-   * Replaces `current` by `future`, which must hold the same records, with no pending appends in either. `adopt` is
+   * Replaces `current` by `future`, which must hold the same records, with no pending appends in either, and not
+   * be on a slow disk. `adopt` is
    * given the new log of the partition. Neither `current` nor `future` may be used afterwards, except for reads of
    * `current` that have begun. Throws KAFKA_STORAGE_ERROR if the directory of `future` fails; `current` then stays in
    * use.
@@ -132,7 +133,7 @@ export class FutureLogs {
     const target = this.directories.find(future.logDirectory)!;
     const { disk } = this.environment;
     const path = `${target.path}/${logDirectoryName(topicPartition)}`;
-    const log = target.state.onDisk(() => {
+    const swap = (): UnifiedLog => {
       future.closeNow();
       disk.renameSync(future.directory, path);
       disk.syncDirectorySync(target.path);
@@ -148,7 +149,8 @@ export class FutureLogs {
       const moved = new UnifiedLog(this.environment, target.state, loaded);
       takeOver(moved, current);
       return moved;
-    });
+    };
+    const log = target.state.onDisk(() => target.state.onLoop(future.directory, swap));
     this.registry.remove(future);
     this.registry.set(log);
     source.partitions--;

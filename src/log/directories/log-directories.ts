@@ -19,6 +19,7 @@ export class LogDirectories {
   readonly all: readonly LogDirectory[];
   /** Whether the log directory at `path` gets no new partitions (`cordoned.log.dirs`). */
   isCordoned: (path: string) => boolean = () => false;
+  private readonly disk: DirectoryLanes;
   private readonly registry: LogRegistry;
   private readonly logger: Logger;
   private readonly onFailure: ((logDir: string, error: Error, remaining: number) => void) | undefined;
@@ -35,6 +36,7 @@ export class LogDirectories {
     minFreeBytes: () => number,
     onFailure?: (logDir: string, error: Error, remaining: number) => void,
   ) {
+    this.disk = disk;
     this.registry = registry;
     this.logger = logger;
     this.onFailure = onFailure;
@@ -61,6 +63,23 @@ export class LogDirectories {
 
   find(path: string): LogDirectory | undefined {
     return this.all.find(directory => directory.path === path);
+  }
+
+  /** Whether the partition directory `path` exists. */
+  hasDirectory(path: string): boolean {
+    return this.disk.hasDirectory(path);
+  }
+
+  /**
+   * Lets slow disks defer changes from now on. Call it after the logs are loaded: a start must see its own changes. A
+   * full disk defers none, because the caller of a change can handle ENOSPC.
+   */
+  allowDeferring(): void {
+    for (const directory of this.all) {
+      // The answer is remembered for the time when the disk is slow.
+      this.guarded(directory, () => this.disk.spaceSync(directory.path));
+      this.disk.laneOf(directory.path).mayDefer = () => directory.space.state !== 'full';
+    }
   }
 
   private onFailed(path: string, error: Error): void {

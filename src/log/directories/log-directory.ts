@@ -2,7 +2,7 @@ import { max64, parseInt64, type BrokerEpoch, type Offset } from '../../base/int
 import type { Logger } from '../../base/logger.ts';
 import type { Disk, DiskLock } from '../../runtime/runtime.ts';
 import { CorruptCheckpointError, OffsetCheckpointFile, type PartitionOffset } from './checkpoint-file.ts';
-import type { DirectoryLane } from './directory-lanes.ts';
+import type { DirectoryLane } from './directory-lane.ts';
 import { LogDirSpace } from './log-dir-space.ts';
 import { LogDirectoryState } from '../log-environment.ts';
 import {

@@ -214,6 +214,7 @@ export class LogManager {
       }
     }
     this.started = true;
+    if (this.environment.writer.mode !== 'synchronous') this.directories.allowDeferring();
     this.schedulePeriodicWork();
   }
 
@@ -302,7 +303,7 @@ export class LogManager {
     const { disk } = this.environment;
     const path = `${directory.path}/${logDirectoryName(topicPartition)}`;
     try {
-      const isNew = disk.statSync(path) === undefined;
+      const isNew = !this.directories.hasDirectory(path);
       if (isNew) {
         disk.makeDirectorySync(path);
         directory.state.names.onChanged();
@@ -500,19 +501,31 @@ export class LogManager {
     for (const log of [...this.registry.current]) {
       if (this.stopped) break;
       if (++seen % LOGS_PER_TURN === 0) await new Promise<void>(resolve => this.runtime.timers.soon(resolve));
-      if (log.isOffline || !this.mayLoseRecords(log)) continue;
-      // Skip a log that is being compacted: deleting segments now would waste that work. The next check deletes them.
-      if (this.cleaner?.isCleaning(log) === true) continue;
-      try {
-        log.rollIfDue();
-        deleted += log.deleteOldSegments();
-      } catch (error) {
-        // An error in one log does not stop the check of the others.
-        if (!(error instanceof KafkaError))
-          this.logger.error('old segments of a log could not be deleted', { log: log.directory, error });
-      }
+      deleted += this.cleanupLog(log);
     }
     return deleted;
+  }
+
+  private cleanupLog(log: UnifiedLog): number {
+    if (this.stopped || log.isOffline || !this.mayLoseRecords(log)) return 0;
+    // Skip a log that is being compacted: deleting segments now would waste that work. The next check deletes them.
+    if (this.cleaner?.isCleaning(log) === true) return 0;
+    try {
+      log.rollIfDue();
+      const deleted = log.deleteOldSegments();
+      // Retention stops at a segment whose indexes are being read. Continue when its age is known.
+      const oldest = log.segments.all.find(segment => segment.writtenBytes > 0);
+      oldest?.indexes.preparing?.then(
+        () => this.cleanupLog(log),
+        () => {},
+      );
+      return deleted;
+    } catch (error) {
+      // An error in one log does not stop the check of the others.
+      if (!(error instanceof KafkaError))
+        this.logger.error('old segments of a log could not be deleted', { log: log.directory, error });
+      return 0;
+    }
   }
 
   // Stop.
@@ -548,7 +561,10 @@ export class LogManager {
       }
     };
     await Promise.all(Array.from({ length: CLOSES_AT_ONCE }, worker));
-    if (failed || !this.started || directory.state.isOffline) return;
+    if (directory.state.isOffline) return;
+    // No change may follow the release of the lock. A failed one has taken the directory offline.
+    await directory.state.changesDone(directory.path)?.catch(() => {});
+    if (failed || !this.started) return;
     await this.directories.guardedAside(directory, async () => {
       await directory.state.names.sync(this.environment.disk);
       await directory.writeCheckpoints(() => this.registry.checkpointedIn(directory.path));

@@ -363,8 +363,10 @@ export class ProducerStateManager {
     const file = this.disk.openSync(this.snapshotPath(this.endOffset), 'write');
     try {
       // No fsync: an incomplete snapshot has a wrong checksum, and the state can be rebuilt from the log.
-      file.truncateSync(0);
-      file.writeSync([ProducerSnapshotFile.format(this.producers.values(), this.producers.size)], 0);
+      const content = ProducerSnapshotFile.format(this.producers.values(), this.producers.size);
+      file.writeSync([content], 0);
+      // Cut after the write: ext4 flushes a file that was truncated to 0 when it is closed, and the close waits.
+      file.truncateSync(content.length);
     } finally {
       file.closeSync();
     }

@@ -2,6 +2,7 @@ import type { Offset, Timestamp } from '../../base/int64.ts';
 import {
   abortedTransactions,
   collectAbortedTxns,
+  readTransactionIndexes,
   type TransactionalLog,
 } from '../segment/aborted-transactions.ts';
 import type { FetchDataInfo, FetchIsolation, LogOffsetMetadata } from './fetch-data-info.ts';
@@ -64,6 +65,14 @@ export class LogQueries {
       minOneMessage,
       committed,
     );
+    const unread = committed
+      ? local.dir.onDisk(() => readTransactionIndexes(this.log, startOffset, upperBound))
+      : undefined;
+    if (unread !== undefined) {
+      for (const slice of slices) slice.release();
+      const waiting = local.reader.emptyAfterIndexes(unread, sizeInBytes);
+      return { fetchOffset, slices: [waiting], sizeInBytes, abortedTransactions: [] };
+    }
     const aborted = committed
       ? local.dir.onDisk(() => abortedTransactions(this.environment, this.log, startOffset, upperBound))
       : undefined;
@@ -107,6 +116,13 @@ export class LogQueries {
     const { local, log } = this;
     local.checkOnline();
     return local.dir.onDisk(() => legacyFetchOffsetsBefore(log, timestamp, maxOffsets));
+  }
+
+  /** See `UnifiedLog.readTransactionIndexes`. */
+  readTransactionIndexes(from: Offset, to: Offset): Promise<void> | undefined {
+    const { local, log } = this;
+    const segment = local.dir.onDisk(() => readTransactionIndexes(log, from, to));
+    return segment && local.reader.indexesRead(segment);
   }
 
   /** See `UnifiedLog.collectAbortedTxns`. */

@@ -1,4 +1,4 @@
-import type { MemoryReference } from '../../base/counted-memory.ts';
+import { MemoryReference } from '../../base/counted-memory.ts';
 import { min64, type Offset } from '../../base/int64.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { RecordBatch } from '../../record/record-batch.ts';
@@ -132,6 +132,11 @@ export class LogReader {
       throw new KafkaError(Errors.OFFSET_OUT_OF_RANGE, `no segment holds offset ${startOffset}`);
     let position =
       hinted?.position ?? (segment.writtenBytes === 0 ? 0 : this.floorPosition(segment, startOffset));
+    // On a slow disk, waiting for the index takes less time than reading the segment from its start.
+    const awaitsIndex =
+      hinted === undefined && segment.indexes.preparing !== undefined && segment.log.isOnSlowDisk;
+    if (awaitsIndex)
+      return this.planAfterIndex(segment, startOffset, maxBytes, maxOffset, minOneMessage, isBounded);
     // If no batch at the end of the segment holds the offset (after compaction, for example), start in the next one.
     while (
       position >= segment.writtenBytes ||
@@ -163,6 +168,50 @@ export class LogReader {
       this.disk.load(segment, position, startOffset, maxBytes, maxOffset, minOneMessage, staysInSegment),
     );
     return { fetchOffset, slices: [slice], sizeInBytes, upperBound };
+  }
+
+  /** Plans a read that begins when the indexes of `segment` are in memory. A bounded read must be planned again then. */
+  private planAfterIndex(
+    segment: LogSegment,
+    startOffset: Offset,
+    maxBytes: number,
+    maxOffset: Offset,
+    minOneMessage: boolean,
+    isBounded: boolean,
+  ): ReadPlan {
+    const fetchOffset = {
+      offset: startOffset,
+      segmentBaseOffset: segment.baseOffset,
+      relativePositionInSegment: 0,
+    };
+    const sizeInBytes = Math.min(maxBytes, segment.writtenBytes);
+    if (isBounded) {
+      const slices = [this.emptyAfterIndexes(segment, sizeInBytes)];
+      return { fetchOffset, slices, sizeInBytes, upperBound: startOffset };
+    }
+    const slice = new ColdSlice(sizeInBytes, async () => {
+      await this.indexesRead(segment);
+      const position = segment.deleted ? 0 : this.floorPosition(segment, startOffset);
+      return this.disk.load(segment, position, startOffset, maxBytes, maxOffset, minOneMessage, false);
+    });
+    return { fetchOffset, slices: [slice], sizeInBytes, upperBound: maxOffset };
+  }
+
+  /** A slice that waits for the indexes of `segment` and then has no batches, so that its reader plans a new read. */
+  emptyAfterIndexes(segment: LogSegment, sizeInBytes: number): FetchSlice {
+    return new ColdSlice(sizeInBytes, async () => {
+      await this.indexesRead(segment);
+      return new MemoryReference(Buffer.alloc(0));
+    });
+  }
+
+  /** Resolves when no read of the indexes of `segment` is running. Rejects with KAFKA_STORAGE_ERROR. */
+  async indexesRead(segment: LogSegment): Promise<void> {
+    try {
+      await segment.indexes.preparing;
+    } catch (error) {
+      if (!segment.deleted) throw this.directory.storageError(error);
+    }
   }
 
   private floorPosition(segment: LogSegment, offset: Offset): number {

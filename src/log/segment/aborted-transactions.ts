@@ -41,11 +41,29 @@ export function collectAbortedTxns(
   for (const segment of log.segments.overlapping(startOffset, log.logEndOffset)) {
     const { indexes } = segment;
     if (indexes.transactions.isEmpty && !indexes.transactionsLost) continue;
-    indexes.prepareNow();
+    if (!indexes.transactions.index.isLoaded || !segment.log.isOnSlowDisk) indexes.prepareNow();
     if (indexes.transactionsLost) rebuildTransactionIndex(environment, log, segment);
     if (indexes.transactions.collect(startOffset, upperBound, found)) break;
   }
   return found;
+}
+
+/**
+ * On a slow disk, starts to read the transaction indexes that {@link collectAbortedTxns} would read on the event loop.
+ * Returns the segment whose indexes are being read; `undefined` if none is needed.
+ */
+export function readTransactionIndexes(
+  log: TransactionalLog,
+  startOffset: Offset,
+  upperBound: Offset,
+): LogSegment | undefined {
+  if (!log.segments.active.log.isOnSlowDisk) return undefined;
+  for (const segment of log.segments.overlapping(startOffset, log.logEndOffset)) {
+    const { indexes } = segment;
+    if (!indexes.transactions.index.isLoaded && !indexes.prepare()) return segment;
+    if (indexes.transactions.collect(startOffset, upperBound, [])) break;
+  }
+  return undefined;
 }
 
 /** Rebuilds the transaction index of `segment` from the producer state at its base offset and from its batches. */

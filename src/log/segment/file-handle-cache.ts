@@ -1,6 +1,7 @@
 import { invariant } from '../../base/assert.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import type { Disk, DiskFile } from '../../runtime/runtime.ts';
+import { hasDeferredChanges, isSlowAt } from '../directories/directory-lanes.ts';
 
 /**
  * Keeps at most `maxOpenFiles` files of all logs open, so that a broker with 10,000 partitions runs with `ulimit -n
@@ -74,6 +75,16 @@ export class LogFile {
 
   get exists(): boolean {
     return this.existsNow;
+  }
+
+  /** Whether the file must be read off the event loop. */
+  get isOnSlowDisk(): boolean {
+    return isSlowAt(this.handles.disk, this.pathNow);
+  }
+
+  /** Whether the file may lack bytes that were written to it, so that a synchronous read would miss them. */
+  get hasDeferredChanges(): boolean {
+    return hasDeferredChanges(this.handles.disk, this.pathNow);
   }
 
   get pinned(): boolean {

@@ -1,8 +1,11 @@
+import type { DiskFile } from '../../runtime/runtime.ts';
 import type { LogFile } from './file-handle-cache.ts';
 import type { ReadSteps } from './read-steps.ts';
 
 const EMPTY = Buffer.alloc(0);
 const INITIAL_ENTRIES = 32;
+/** The first read of a file whose size is not known. */
+const FIRST_READ_BYTES = 64 * 1024;
 
 /** An index file has impossible entries. The segment rebuilds it from its batches. */
 export class CorruptIndexError extends Error {
@@ -81,6 +84,7 @@ export class IndexFile {
   private *readWhole(): ReadSteps<Buffer> {
     const file = this.file.pin();
     try {
+      if (this.file.isOnSlowDisk) return yield* readWithoutSize(file);
       const length = file.sizeSync();
       const target = Buffer.allocUnsafeSlow(length);
       const count = yield { file, target, length, position: 0 };
@@ -147,12 +151,12 @@ export class IndexFile {
     this.unsynced = true;
   }
 
-  /** fsyncs the file if {@link persist} has changed it. */
   /** Whether {@link persist} has written what is not synced yet. */
   get needsSync(): boolean {
     return this.unsynced;
   }
 
+  /** fsyncs the file if {@link persist} has changed it. */
   async sync(): Promise<void> {
     if (!this.unsynced) return;
     this.unsynced = false;
@@ -173,10 +177,19 @@ export class IndexFile {
   /** Frees the memory if all entries are in the file. The next use reads them again. */
   unload(): void {
     if (!this.loaded || !this.file.exists || this.persisted !== this.count) return;
-    if (this.fileBytes !== this.count * this.entrySize) return;
+    if (this.fileBytes !== this.count * this.entrySize || this.file.hasDeferredChanges) return;
     this.bytes = EMPTY;
     this.count = 0;
     this.persisted = 0;
     this.loaded = false;
+  }
+}
+
+/** Reads a whole file without asking for its size on the event loop. */
+function* readWithoutSize(file: DiskFile): ReadSteps<Buffer> {
+  for (let length = FIRST_READ_BYTES; ; length *= 4) {
+    const target = Buffer.allocUnsafeSlow(length);
+    const count = yield { file, target, length, position: 0 };
+    if (count < length) return Buffer.from(target.subarray(0, count));
   }
 }

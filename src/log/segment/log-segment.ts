@@ -6,7 +6,7 @@ import type { Disk } from '../../runtime/runtime.ts';
 import { isConsistent, type ScanResult, scanSteps } from './batch-scanner.ts';
 import { DELETED_SUFFIX, LOG_SUFFIX, offsetPrefix } from '../log-file-names.ts';
 import { LogFile } from './file-handle-cache.ts';
-import { type ReadSteps, runNow } from './read-steps.ts';
+import { type ReadSteps, runInTurns, runNow } from './read-steps.ts';
 import { type IndexEnvironment, type IndexFilesOnDisk, SegmentIndexes } from './segment-indexes.ts';
 
 /** The largest offset, relative to the base offset, that fits into the 32 bits of an index entry. */
@@ -56,6 +56,8 @@ export class LogSegment {
   readonly createdMs: number;
   /** For a compacted segment: when its original was last written, since its own file is newer. Wall clock, ms. */
   recordsWrittenMs: number | undefined;
+  /** When this process last staged batches for the segment. Wall clock, ms. */
+  lastStagedMs: number | undefined;
   readonly rollJitterMs: number;
   stagedBytes: number;
   writtenBytes: number;
@@ -77,6 +79,8 @@ export class LogSegment {
   private readonly environment: SegmentEnvironment;
   private firstBatchTimestampMs: Timestamp | undefined;
   private knownEndOffset: Offset | undefined;
+  /** The first timestamp or the end offset is being read off the event loop. */
+  private isReadingAside = false;
 
   constructor(
     environment: SegmentEnvironment,
@@ -139,13 +143,36 @@ export class LogSegment {
 
   /** The highest timestamp of the first batch; `undefined` if the segment is empty. */
   firstBatchTimestamp(): Timestamp | undefined {
-    if (this.firstBatchTimestampMs === undefined && this.writtenBytes > 0) {
-      this.scan(0, this.writtenBytes, batch => {
-        this.firstBatchTimestampMs = batch.maxTimestamp;
-        return false;
-      });
-    }
+    if (this.firstBatchTimestampMs === undefined && this.writtenBytes > 0) runNow(this.firstTimestampSteps());
     return this.firstBatchTimestampMs;
+  }
+
+  /** Returns whether {@link firstBatchTimestamp} answers without a read from a slow disk. If not, starts that read. */
+  prepareFirstTimestamp(): boolean {
+    if (this.firstBatchTimestampMs !== undefined || this.writtenBytes === 0 || !this.log.isOnSlowDisk)
+      return true;
+    this.readAside(this.firstTimestampSteps());
+    return false;
+  }
+
+  private *firstTimestampSteps(): ReadSteps<void> {
+    const { truncations } = this;
+    yield* this.scanSteps(0, this.writtenBytes, batch => {
+      if (this.truncations === truncations) this.firstBatchTimestampMs = batch.maxTimestamp;
+      return false;
+    });
+  }
+
+  /** Runs `steps` off the event loop, unless others are running. Errors are left to the reads of records. */
+  private readAside(steps: ReadSteps<void>): void {
+    if (this.isReadingAside) return;
+    const reading = runInTurns(steps, 0);
+    if (reading === undefined) return;
+    this.isReadingAside = true;
+    const onEnd = (): void => {
+      this.isReadingAside = false;
+    };
+    reading.then(onEnd, onEnd);
   }
 
   /** Reserves the next bytes of the .log for whole batches, and indexes them. Returns the position to write them to. */
@@ -172,6 +199,7 @@ export class LogSegment {
   /** When records were last written to the segment. Wall clock, ms. */
   get lastWrittenMs(): number {
     if (this.recordsWrittenMs !== undefined) return this.recordsWrittenMs;
+    if (this.log.isOnSlowDisk) return this.lastStagedMs ?? this.createdMs;
     return this.environment.disk.statSync(this.log.path)?.modifiedMs ?? this.createdMs;
   }
 
@@ -211,12 +239,7 @@ export class LogSegment {
       .position;
   }
 
-  /** Reads the end of the segment, up to the first batch that `isSound` rejects. */
-  readNextOffset(isSound: (batch: RecordBatch) => boolean = isConsistent): SegmentEnd {
-    return runNow(this.nextOffsetSteps(isSound));
-  }
-
-  /** As {@link readNextOffset}, with a pause at each read. */
+  /** Reads the end of the segment, up to the first batch that `isSound` rejects, with a pause at each read. */
   *nextOffsetSteps(isSound: (batch: RecordBatch) => boolean = isConsistent): ReadSteps<SegmentEnd> {
     let nextOffset: Offset = this.baseOffset;
     let lastEpoch: number | undefined;
@@ -238,19 +261,26 @@ export class LogSegment {
 
   /**
    * The offset after the last record, read from the .log once and then remembered. `undefined` if the end of the
-   * segment is damaged, and while the indexes are being rebuilt.
+   * segment is damaged, while the indexes are being rebuilt, and until a slow disk has delivered the end.
    */
   endOffset(): Offset | undefined {
     if (this.knownEndOffset !== undefined) return this.knownEndOffset;
     if (!this.indexes.prepare()) return undefined;
+    if (this.log.isOnSlowDisk) this.readAside(this.endOffsetSteps());
+    else runNow(this.endOffsetSteps());
+    return this.knownEndOffset;
+  }
+
+  private *endOffsetSteps(): ReadSteps<void> {
+    const { truncations, writtenBytes } = this;
     let expected = this.baseOffset;
-    const { nextOffset, end } = this.readNextOffset(batch => {
+    const { nextOffset, end } = yield* this.nextOffsetSteps(batch => {
       if (batch.baseOffset < expected || !batch.isValid()) return false;
       expected = batch.nextOffset;
       return true;
     });
-    if (end.outcome === 'end') this.knownEndOffset = nextOffset;
-    return this.knownEndOffset;
+    const isUnchanged = this.truncations === truncations && this.writtenBytes === writtenBytes;
+    if (end.outcome === 'end' && isUnchanged) this.knownEndOffset = nextOffset;
   }
 
   // Changing.

@@ -1,4 +1,5 @@
 import type { DiskFile } from '../../runtime/runtime.ts';
+import { FileInLane } from '../directories/file-in-lane.ts';
 import { DiskBytes } from './disk-bytes.ts';
 
 /** One read of a file: `length` bytes at `position` into the start of `target`. */
@@ -29,15 +30,17 @@ export function runNow<T>(steps: ReadSteps<T>): T {
 const READ_NOW_BYTES = 96 * 1024;
 
 /**
- * Runs the first reads, up to `nowBytes` in total, on the event loop, and all others off it. Returns a promise only if
- * there are others. Between two reads the state of the log can change.
+ * Runs the first reads, up to `nowBytes` in total, on the event loop, and all others off it; on a slow disk all reads. Returns a promise if
+ * any read runs off the loop. Between two reads the state of the log can change.
  */
 export function runInTurns<T>(steps: ReadSteps<T>, nowBytes = READ_NOW_BYTES): T | Promise<T> {
   let bytes = 0;
   let step = steps.next();
   while (step.done !== true) {
     bytes += step.value.length;
-    if (bytes > nowBytes) return runAside(steps, step.value);
+    const { file } = step.value;
+    if (bytes > nowBytes || (file instanceof FileInLane && file.isDeferring))
+      return runAside(steps, step.value);
     step = readNow(steps, step.value);
   }
   return step.value;

@@ -57,6 +57,8 @@ export class SegmentIndexes {
   readonly transactions: TransactionIndex;
   /** The file of the transaction index was damaged. The index is empty until a replay of the log has rebuilt it. */
   transactionsLost = false;
+  /** Set while {@link prepare} reads or rebuilds the indexes off the event loop. Rejects with the error of a read. */
+  preparing: Promise<void> | undefined;
 
   private readonly environment: IndexEnvironment;
   private readonly segment: IndexedSegment;
@@ -64,8 +66,6 @@ export class SegmentIndexes {
   private isVerified = false;
   /** The offset index or the time index does not match the .log and must be rebuilt. */
   private isDamaged = false;
-  /** {@link prepare} is reading or rebuilding the indexes off the event loop. */
-  private isPreparing = false;
   private bytesSinceLastEntry = 0;
   private maxTimestamp: TimestampOffset | undefined;
 
@@ -110,20 +110,20 @@ export class SegmentIndexes {
   }
 
   /**
-   * Returns whether the indexes are in memory, and reads them if they are not. A rebuild from a large .log is only
-   * started: it runs off the event loop, and the answer is `false` until it is done.
+   * Returns whether the indexes are in memory, and reads them if they are not. A rebuild from a large .log, and any
+   * read from a slow disk, is only started: it runs off the event loop, and the answer is `false` until it is done.
    */
   prepare(): boolean {
     if (this.isVerified && this.isLoaded) {
       this.environment.indexMemory.touch(this);
       return true;
     }
-    if (this.isPreparing) return false;
+    if (this.preparing !== undefined) return false;
     const prepared = runInTurns(this.prepareSteps(), PREPARE_NOW_BYTES);
     if (prepared === undefined) return true;
-    this.isPreparing = true;
+    this.preparing = prepared;
     const onEnd = (): void => {
-      this.isPreparing = false;
+      this.preparing = undefined;
     };
     // After an error the next call tries again, and throws it if it occurs on the event loop.
     prepared.then(onEnd, onEnd);

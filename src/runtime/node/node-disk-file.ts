@@ -85,6 +85,10 @@ export class NodeDiskFile implements DiskFile {
     fs.ftruncateSync(this.fd, size);
   }
 
+  truncate(size: number): Promise<void> {
+    return whenDone(callback => fs.ftruncate(this.fd, size, callback));
+  }
+
   sizeSync(): number {
     return fs.fstatSync(this.fd).size;
   }
@@ -94,14 +98,20 @@ export class NodeDiskFile implements DiskFile {
   }
 
   sync(): Promise<void> {
-    return new Promise((resolve, reject) => {
-      fs.fsync(this.fd, error => (error === null ? resolve() : reject(error)));
-    });
+    return whenDone(callback => fs.fsync(this.fd, callback));
   }
 
   closeSync(): void {
     fs.closeSync(this.fd);
   }
+
+  close(): Promise<void> {
+    return whenDone(callback => fs.close(this.fd, callback));
+  }
+}
+
+function whenDone(start: (callback: fs.NoParamCallback) => void): Promise<void> {
+  return new Promise((resolve, reject) => start(error => (error === null ? resolve() : reject(error))));
 }
 
 /** Empty chunks are left out: a write of nothing but these would look like a disk that takes no bytes. */

@@ -1,6 +1,6 @@
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { Disk, DiskEntry, DiskFile, DiskLock, DiskStat, OpenMode } from '../runtime.ts';
+import type { Disk, DiskEntry, DiskFile, DiskLock, DiskSpace, DiskStat, OpenMode } from '../runtime.ts';
 import { takeLock } from './node-disk-lock.ts';
 import { NodeDiskFile } from './node-disk-file.ts';
 
@@ -23,10 +23,16 @@ export class NodeDisk implements Disk {
   readonly parallelOperations = poolThreads(process.env.UV_THREADPOOL_SIZE);
 
   openSync(path: string, mode: OpenMode): DiskFile {
-    return new NodeDiskFile(
-      path,
-      fs.openSync(path, OPEN_FLAGS[mode], mode === 'create-private' ? 0o600 : 0o644),
-    );
+    return new NodeDiskFile(path, fs.openSync(path, OPEN_FLAGS[mode], permissionsOf(mode)));
+  }
+
+  open(path: string, mode: OpenMode): Promise<DiskFile> {
+    return new Promise((resolve, reject) => {
+      fs.open(path, OPEN_FLAGS[mode], permissionsOf(mode), (error, fd) => {
+        if (error === null) resolve(new NodeDiskFile(path, fd));
+        else reject(error);
+      });
+    });
   }
 
   readFileSync(path: string): Buffer {
@@ -88,8 +94,16 @@ export class NodeDisk implements Disk {
     }
   }
 
+  makeDirectory(path: string): Promise<void> {
+    return fs.promises.mkdir(path);
+  }
+
   renameSync(from: string, to: string): void {
     fs.renameSync(from, to);
+  }
+
+  rename(from: string, to: string): Promise<void> {
+    return fs.promises.rename(from, to);
   }
 
   removeFileSync(path: string): void {
@@ -115,26 +129,35 @@ export class NodeDisk implements Disk {
     }
   }
 
-  syncDirectory(path: string): Promise<void> {
-    if (process.platform === 'win32') return Promise.resolve();
-    const fd = fs.openSync(path, O_RDONLY);
-    return new Promise((resolve, reject) => {
-      fs.fsync(fd, error => {
-        fs.closeSync(fd);
-        if (error === null) resolve();
-        else reject(error);
-      });
-    });
+  async syncDirectory(path: string): Promise<void> {
+    if (process.platform === 'win32') return;
+    const directory = await this.open(path, 'read');
+    try {
+      await directory.sync();
+    } finally {
+      await directory.close();
+    }
   }
 
-  spaceSync(path: string): { totalBytes: number; usableBytes: number } {
-    const stat = fs.statfsSync(path);
-    return { totalBytes: stat.blocks * stat.bsize, usableBytes: stat.bavail * stat.bsize };
+  spaceSync(path: string): DiskSpace {
+    return spaceOf(fs.statfsSync(path));
+  }
+
+  async space(path: string): Promise<DiskSpace> {
+    return spaceOf(await fs.promises.statfs(path));
   }
 
   lockSync(path: string): DiskLock {
     return takeLock(path);
   }
+}
+
+function permissionsOf(mode: OpenMode): number {
+  return mode === 'create-private' ? 0o600 : 0o644;
+}
+
+function spaceOf({ blocks, bavail, bsize }: fs.StatsFs): DiskSpace {
+  return { totalBytes: blocks * bsize, usableBytes: bavail * bsize };
 }
 
 /** The size of libuv's thread pool under a value of `UV_THREADPOOL_SIZE`. */

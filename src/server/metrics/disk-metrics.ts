@@ -34,14 +34,14 @@ export class FreeSpaceTrend {
 }
 
 /** The disks of a broker. */
-export function diskMetrics({ disk, clock }: Runtime, logManager: LogManager): MetricSource {
+export function diskMetrics({ clock }: Runtime, logManager: LogManager): MetricSource {
   const trends = new Map<string, FreeSpaceTrend>();
   return function* write(page) {
     const online = logManager.onlineLogDirs;
     const rows = online.flatMap(logDir => {
       let space: { totalBytes: number; usableBytes: number };
       try {
-        space = disk.spaceSync(logDir);
+        space = logManager.environment.disk.spaceSync(logDir);
       } catch {
         // The log manager finds out by itself, and takes the directory offline.
         return [];

@@ -107,7 +107,7 @@ describe('LogCleaner', () => {
     const { log } = opened;
     const gaps = log.segments.all.filter((segment, at) => {
       const next = log.segments.all[at + 1]?.baseOffset;
-      return next !== undefined && segment.readNextOffset().nextOffset < next;
+      return next !== undefined && segment.endOffset()! < next;
     });
     expect(gaps.length).toBeGreaterThan(0);
     opened.runtime.die();
