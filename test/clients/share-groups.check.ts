@@ -5,6 +5,7 @@ import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
 } from '../../src/protocol/messages/44-incremental-alter-configs.ts';
+import { ShareGroup } from '../oracle/share-group-requests.ts';
 import { WireClient } from '../oracle/wire-client.ts';
 import { type StartedTarget, startTarget } from '../support/broker-target.ts';
 import { buildFranzGoMember, compileJava, JAVA_FLAGS } from '../support/client-tools.ts';
@@ -33,10 +34,14 @@ const events: Event[] = [];
 const programs: RunningCommand[] = [];
 /** The key of each record of the only partition. */
 const keys: string[] = [];
-let wake: () => void = () => {};
+/** The kills of a member, or of the broker, and the times in which answers could be lost through them. */
+const kills: { member?: string; from: number; to: number }[] = [];
+
+/** The time in microseconds, rounded down to a millisecond. */
+const now = (): number => Date.now() * 1_000;
 
 const note = (name: string, member: string): void => {
-  events.push({ time: Date.now() * 1_000, name, member, offset: -1, word: '' });
+  events.push({ time: now(), name, member, offset: -1, word: '' });
 };
 
 async function startMembers(...names: string[]): Promise<RunningCommand> {
@@ -55,7 +60,6 @@ function start(file: string, args: readonly string[]): RunningCommand {
       const [time, name, member, , offset, word = ''] = line.split('\t');
       if (name === undefined || member === undefined) return;
       events.push({ time: Number(time), name, member, offset: Number(offset ?? -1), word });
-      wake();
     },
   });
   program.result.catch(() => {});
@@ -72,46 +76,57 @@ async function send(count: number): Promise<void> {
   await producer.send({ topic: TOPIC, messages });
 }
 
-/**
- * The offsets that the broker has taken as accepted or rejected. A kill of the member or of the broker can lose the answer
- * to an acknowledgement that was taken: such a record counts as finished unless it is delivered again.
- */
-function finished(): Set<number> {
-  const killed = new Set(events.filter(({ name }) => name === 'killed').map(({ member }) => member));
-  const restartedAt = events.findLast(({ name }) => name === 'leader')?.time ?? 0;
-  const last = new Map<string, string>();
+/** The offsets whose acceptance or rejection the broker has confirmed to a member. */
+function confirmed(): Set<number> {
+  const lastWords = new Map<string, string>();
   const done = new Set<number>();
-  const inDoubt = new Set<number>();
-  for (const { time, name, member, offset, word } of events.toSorted((a, b) => a.time - b.time)) {
-    if (name === 'acquired') inDoubt.delete(offset);
-    if (name === 'ended' && last.get(`${member} ${offset}`) !== 'release') done.add(offset);
-    if (name !== 'ending') continue;
-    last.set(`${member} ${offset}`, word);
-    if (word !== 'release' && (killed.has(member) || time < restartedAt)) inDoubt.add(offset);
+  for (const { name, member, offset, word } of events) {
+    if (name === 'ending') lastWords.set(`${member} ${offset}`, word);
+    else if (name === 'ended' && lastWords.get(`${member} ${offset}`) !== 'release') done.add(offset);
   }
-  return new Set([...done, ...inDoubt]);
+  return done;
 }
 
-async function untilFinished(count: number): Promise<void> {
-  const endMs = Date.now() + PATIENCE_MS;
-  while (finished().size < count) {
-    if (Date.now() > endMs) {
-      const missing = keys.flatMap((_, offset) => (finished().has(offset) ? [] : [offset]));
-      const last = events
-        .filter(({ offset }) => missing.slice(0, KEYS).includes(offset))
-        .map(event => JSON.stringify(event));
-      throw new Error(
-        `${finished().size} of ${count} are done, not ${missing.join()}; of these: ${last.join('\n')}`,
-      );
-    }
-    await new Promise<void>(resolve => {
-      const timer = setTimeout(resolve, 1_000);
-      wake = () => {
-        clearTimeout(timer);
-        resolve();
-      };
-    });
-  }
+/**
+ * Whether a kill may have lost the answer that finished a record. That needs all of this: the record's last delivery was
+ * accepted or rejected, and the member or the broker was killed before that member had moved on to other records.
+ */
+function mayHaveLostAnswer(offset: number): boolean {
+  const timeline = events.toSorted((a, b) => a.time - b.time);
+  const at = timeline.findLastIndex(event => event.offset === offset);
+  const last = timeline[at];
+  if (last?.name !== 'ending' || last.word === 'release') return false;
+  const next = timeline.slice(at).find(({ name, member }) => member === last.member && name === 'acquired');
+  return kills.some(
+    ({ member, from, to }) =>
+      (member ?? last.member) === last.member && last.time <= to && (next === undefined || next.time >= from),
+  );
+}
+
+/** The number of records that are not finished, by the broker's stored state. */
+async function storedLag(): Promise<unknown> {
+  const client = await WireClient.open(target.broker.port, PATIENCE_MS);
+  const topics = [{ topicName: TOPIC, partitions: [0] }];
+  const [group] = await new ShareGroup(client, GROUP).offsets([{ groupId: GROUP, topics }]);
+  client.close();
+  return group?.topics[0]?.partitions[0]?.lag;
+}
+
+async function untilConfirmed(count: number): Promise<void> {
+  await expect
+    .poll(() => confirmed().size, { timeout: PATIENCE_MS, interval: 10 })
+    .toBeGreaterThanOrEqual(count);
+}
+
+/** Waits until the broker has finished every record, and each was confirmed to a member or lost its answer in a kill. */
+async function untilAllFinished(): Promise<void> {
+  const unexplained = () => {
+    const done = confirmed();
+    const offsets = [...keys.keys()].filter(offset => !done.has(offset) && !mayHaveLostAnswer(offset));
+    return offsets.map(offset => ({ offset, events: events.filter(event => event.offset === offset) }));
+  };
+  await expect.poll(storedLag, { timeout: PATIENCE_MS, interval: 200 }).toBe(0);
+  await expect.poll(unexplained).toEqual([]);
 }
 
 /** What must never be: a record with two members at once, or back after its end; a key out of order. */
@@ -187,17 +202,20 @@ afterAll(async () => {
 test('members of a share group get each record once and each key in order, whoever dies', async () => {
   await send(60);
   const [, victim] = await Promise.all([startMembers('one', 'two'), startMembers('victim')]);
-  await untilFinished(20);
+  await untilConfirmed(20);
   note('killed', 'victim');
+  kills.push({ member: 'victim', from: now(), to: Number.POSITIVE_INFINITY });
   victim.child.kill('SIGKILL');
-  await untilFinished(40);
+  await untilConfirmed(40);
   note('leader', '');
+  const from = now();
   await target.broker.kill();
+  kills.push({ from, to: now() + 1_000 });
   note('leader', '');
   await target.broker.start();
   note('leader', '');
   await send(40);
-  await untilFinished(keys.length);
+  await untilAllFinished();
   expect(findAnomalies()).toEqual([]);
   expect(events.filter(({ name }) => name === 'failed')).toEqual([]);
   const [partition] = await admin.fetchTopicOffsets(DEAD_LETTERS);
@@ -212,7 +230,7 @@ test('members of franz-go take over, and accept, release and reject in the order
   const before = events.length;
   for (const name of ['go-1', 'go-2']) start(program, [target.broker.bootstrap, 'share', GROUP, name, TOPIC]);
   await send(50);
-  await untilFinished(keys.length);
+  await untilAllFinished();
   expect(findAnomalies()).toEqual([]);
   const endings = events.slice(before).filter(({ name }) => name === 'ending');
   expect(new Set(endings.map(({ word }) => word))).toEqual(new Set(['accept', 'release', 'reject']));

@@ -21,6 +21,8 @@ export const JAVA_CLIENT_VERSIONS = [
 
 export type JavaClientVersion = (typeof JAVA_CLIENT_VERSIONS)[number];
 
+export const NEWEST_JAVA_CLIENT = JAVA_CLIENT_VERSIONS.at(-1)!;
+
 /** The version of confluent-kafka that the suites drive where they ask for no other. */
 const CONFLUENT_KAFKA_VERSION = '2.6.1';
 
@@ -101,24 +103,32 @@ export async function runJava(
 /** Short-lived programs: a small heap, and no time spent on the second compiler. */
 export const JAVA_FLAGS = ['-Xmx256M', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'] as const;
 
-/** kcat, from the system's packages; installs it where it is missing and the user may. */
-export async function fetchKcat(): Promise<string> {
+/** kcat, from the system's packages. */
+export function fetchKcat(): Promise<string> {
+  return systemProgram('kcat', '1.7.1');
+}
+
+/** jq, from the system's packages. */
+export function fetchJq(): Promise<string> {
+  return systemProgram('jq', '1.6');
+}
+
+/** Installs the Debian package of a program if the program is missing. Returns the program's name. */
+async function systemProgram(name: string, version: string): Promise<string> {
   const works = async () =>
-    runCommand('kcat', ['-V'], { timeoutMs: 10_000 }).then(
+    runCommand(name, ['-V'], { timeoutMs: 10_000 }).then(
       () => true,
       () => false,
     );
-  if (await works()) return 'kcat';
-  await oneAtATime(join(toolsDirectory, 'kcat'), async () => {
-    if (!(await works())) await installKcat();
+  if (await works()) return name;
+  // Two installations cannot run at once.
+  await oneAtATime(join(toolsDirectory, 'apt'), async () => {
+    if (await works()) return;
+    await apt('update', '-qq');
+    await apt('install', '-y', '-qq', `${name}=${version}-*`);
   });
-  if (!(await works())) throw new Error('kcat is installed but does not run');
-  return 'kcat';
-}
-
-async function installKcat(): Promise<void> {
-  await apt('update', '-qq');
-  await apt('install', '-y', '-qq', 'kcat');
+  if (!(await works())) throw new Error(`${name} is installed but does not run`);
+  return name;
 }
 
 async function apt(...args: string[]): Promise<void> {

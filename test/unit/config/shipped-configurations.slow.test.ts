@@ -1,11 +1,12 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
-import { Kafka, logLevel } from 'kafkajs';
+import { Kafka, logLevel, type Transaction } from 'kafkajs';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { randomUuid } from '../../../src/base/uuid.ts';
 import { loadKafkaConfig } from '../../../src/config/config-loader.ts';
 import { parsePropertiesFile } from '../../../src/config/properties-file.ts';
+import { Errors } from '../../../src/protocol/errors.ts';
 import { NodeRuntime } from '../../../src/runtime/node/node-runtime.ts';
 import { formatStorage } from '../../../src/tools/storage-formatter.ts';
 import { answersMetadata } from '../../support/broker-process.ts';
@@ -90,6 +91,24 @@ async function start(files: readonly string[]): Promise<string[]> {
   return nodes.map(node => `localhost:${node.port}`);
 }
 
+/**
+ * Returns false on COORDINATOR_NOT_AVAILABLE, and rejects on any other error. That code is the answer while the transaction
+ * coordinator does not know the new `__consumer_offsets` yet. Clients must retry it; kafkajs does not, because its list of
+ * retriable errors spells the name differently from its table of codes.
+ */
+async function sendOffsets(
+  transaction: Transaction,
+  offsets: Parameters<Transaction['sendOffsets']>[0],
+): Promise<boolean> {
+  try {
+    await transaction.sendOffsets(offsets);
+    return true;
+  } catch (error) {
+    if ((error as { code?: unknown }).code !== Errors.COORDINATOR_NOT_AVAILABLE) throw error;
+    return false;
+  }
+}
+
 /** Produces, and reads in a group, with and without transactions. Topics are made by their first use. */
 async function useEveryFeature(brokers: string[]): Promise<void> {
   const kafka = new Kafka({
@@ -107,8 +126,7 @@ async function useEveryFeature(brokers: string[]): Promise<void> {
   const transaction = await transactional.transaction();
   await transaction.send({ topic: 't', messages: [{ value: 'transactional' }] });
   const topics = [{ topic: 't', partitions: [{ partition: 0, offset: '1' }] }];
-  // kafkajs does not try again by itself if the coordinator has not yet heard of the new `__consumer_offsets`.
-  await vi.waitFor(() => transaction.sendOffsets({ consumerGroupId: 'by-transaction', topics }), 60_000);
+  await vi.waitUntil(() => sendOffsets(transaction, { consumerGroupId: 'by-transaction', topics }), 60_000);
   await transaction.commit();
   await transactional.disconnect();
 

@@ -61,7 +61,7 @@ public final class Main {
     producer.initTransactions();
     producer.beginTransaction();
     for (int i = 0; i < TOPICS; i++) send(producer, i, 0, "deposit", 1000, i, TOPICS);
-    // The commit could overtake the records: see the program `transactions`.
+    // The commit could overtake the records: see the program `unflushed-commits`.
     producer.flush();
     producer.commitTransaction();
     producer.close();

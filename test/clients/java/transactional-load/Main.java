@@ -76,7 +76,7 @@ public final class Main {
         // An abort does not wait for the records: without this it would leave most of them unwritten.
         if (abort) producer.flush();
         long before = System.nanoTime();
-        // A commit waits for the records, but could overtake them: see the program `transactions`.
+        // A commit waits for the records, but could overtake them: see the program `unflushed-commits`.
         if (!abort) producer.flush();
         if (abort) producer.abortTransaction();
         else producer.commitTransaction();

@@ -192,8 +192,7 @@ public final class Main {
   }
 
   private static void end(KafkaProducer<String, String> producer, boolean commit) {
-    // An abort drops what was not sent. And a commit of the clients from 4.0 on can overtake its records: their sender
-    // looks for unsent batches before it takes the lock, so a whole transaction may slip in between on a busy machine.
+    // An abort drops what was not sent. A commit can overtake its records: see the program `unflushed-commits`.
     producer.flush();
     if (commit) producer.commitTransaction();
     else producer.abortTransaction();
