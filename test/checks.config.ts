@@ -1,14 +1,15 @@
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 
-/** What measures time, memory or failures under load, and has the machine for itself. */
+/** The checks that measure time, memory or failures under load. Each has the machine to itself. */
 const ALONE = [
   'test/{conformance,failover,stress}/**/*.check.ts',
   'test/clients/{bank,keyed-history,many-partitions,quotas}.check.ts',
-  'test/oracle/{broker-restart,crash,mixed-cluster,quota-tools,released-cluster,released-data}.check.ts',
+  'test/oracle/{broker-restart,crash,mixed-cluster,quota-tools}.check.ts',
+  'test/released/rolling-upgrade.check.ts',
 ];
 
-/** The first that needs a client fetches it, which may take minutes, and a slow machine takes long for everything. */
+/** The first check that needs a client fetches it, which may take minutes. */
 const patience = {
   testTimeout: 300_000,
   hookTimeout: 420_000,
@@ -17,8 +18,7 @@ const patience = {
 };
 
 /**
- * The checks with real clients, the oracle checks and those of clusters. They start broker processes and fetch tools,
- * so they are no part of `npm test`: `npm run test:clients`, `test:oracle`, `test:failover`, `conformance`.
+ * The `*.check.ts` files, which fetch other programs or need the machine to themselves: `npm run check -- PATH`.
  * `TARGET=apache-kafka-4.4.0` runs them against Apache Kafka, which proves the checks themselves.
  */
 export default defineConfig({

@@ -3,7 +3,7 @@ import { parseArgs } from 'node:util';
 import { apacheKafka, SHIPPED_FLAGS } from '../support/apache-kafka.ts';
 import { type BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
-import { releasedOdradek } from '../support/released-odradek.ts';
+import { RELEASES, releasedOdradek } from '../support/released-odradek.ts';
 import { ClusterProcess, combinedNodes } from '../support/cluster-process.ts';
 import { javaLiveBytes, LiveMemory } from '../support/live-memory.ts';
 import { odradek } from '../support/odradek-process.ts';
@@ -199,7 +199,11 @@ async function main(): Promise<number> {
   const cases = CASES.filter(({ name }) => only.length === 0 || only.includes(name));
   const launches: BrokerLaunch[] = [];
   if (values.broker !== 'odradek' && !cases.every(bench => 'runPart' in bench)) {
-    launches.push(await (against === 'release' ? releasedOdradek() : apacheKafka('4.4.0', SHIPPED_FLAGS)));
+    launches.push(
+      await (against === 'release'
+        ? releasedOdradek(RELEASES[0].commit)
+        : apacheKafka('4.4.0', SHIPPED_FLAGS)),
+    );
   }
   if (values.broker !== 'apache-kafka') launches.push(odradek());
   const rows: FigureRow[] = [];

@@ -1,20 +1,39 @@
-/*
- * Prints each command of the built program with its options, as JSON, from what `--help` says. All in one process: there
- * are many commands.
- */
-import { runOdradek } from '../../dist/tools/odradek-command.js';
+/* Prints each command of a built checkout with its options, as JSON, from its `--help`. The argument is the checkout. */
+import { execFileSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 
-const printed = [];
-console.log = text => printed.push(text);
+const root = process.argv[2];
+const commandModule = join(root, 'dist/tools/odradek-command.js');
 const { exit } = process;
-process.exit = () => {};
 
-const context = { runtime: {}, workingDirectory: '/', hostName: 'localhost', environment: {}, terminal: false };
+/** Runs the command in this process: a process for each of about a hundred commands would take half a minute. */
+async function helpOfModule(path) {
+  const { runOdradek } = await import(pathToFileURL(commandModule).href);
+  const printed = [];
+  console.log = text => printed.push(text);
+  process.exit = () => {};
+  const context = {
+    runtime: {},
+    workingDirectory: '/',
+    hostName: 'localhost',
+    environment: {},
+    terminal: false,
+  };
+  await runOdradek([...path, '--help'], '0', context, () => {});
+  return printed.join('\n');
+}
+
+/** The first release has no such module, and few commands. */
+function helpOfProcess(path) {
+  return execFileSync(process.execPath, [join(root, 'bin/odradek.mjs'), ...path, '--help'], {
+    encoding: 'utf8',
+  });
+}
 
 async function commandsFrom(path) {
-  printed.length = 0;
-  await runOdradek([...path, '--help'], '0', context, () => {});
-  const help = printed.join('\n');
+  const help = existsSync(commandModule) ? await helpOfModule(path) : helpOfProcess(path);
   const options = [...help.matchAll(/^ +(?:-\w, )?(--[a-z][a-z-]*)/gm)].map(([, option]) => option);
   const command = ['odradek', ...path].join(' ');
   const below = [...help.matchAll(new RegExp(`^ +${command} ([a-z-]+)`, 'gm'))].map(([, name]) => name);

@@ -38,7 +38,7 @@ const PROGRAMS = [
   'sed',
 ];
 /** TypeScript 5 has `moduleResolution: node10`; the project's own is newer. */
-const TOOLS = ['typescript@5.9', 'jest@30', 'vitest@4', '@types/node@20', 'kafkajs@2'];
+const TOOLS = ['typescript@5.9.3', 'jest@30.5.2', 'vitest@4.1.12', '@types/node@20.19.43', 'kafkajs@2.2.4'];
 
 let root: string;
 let clone: string;

@@ -1,15 +1,12 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { BROKER_KEYS } from '../../src/config/broker-keys.ts';
 import type { KeyStatus } from '../../src/config/key-definition.ts';
-import { TOPIC_KEYS } from '../../src/config/topic-keys.ts';
 import type { ServedApi } from '../../src/server/handlers/served-api.ts';
-import { brokerHandlers, controllerHandlers, ownHandlers } from '../../src/server/handlers/index.ts';
 import { projectRoot } from '../support/project.ts';
 import { runCommand } from '../support/run-command.ts';
 
-/** What programs, scripts and configurations of users can name. */
+/** The names that users' programs, scripts and configurations rely on. */
 export interface Surface {
   /** Values that the package exports. Types are in `released-types.ts`. */
   readonly exports: readonly string[];
@@ -24,16 +21,21 @@ export interface Surface {
   readonly controllerApis: Readonly<Record<string, readonly [number, number]>>;
 }
 
-/** The surface of this version, from the code and from what the program says of itself. */
-export async function currentSurface(): Promise<Surface> {
-  const entry = pathToFileURL(join(projectRoot, 'dist/cluster/create-cluster.js')).href;
-  const exported = (await import(entry)) as object;
+/** The surface of the built checkout in `root`, from its modules and from its `--help`. */
+export async function surfaceOf(root: string): Promise<Surface> {
+  const load = (path: string) => import(pathToFileURL(join(root, 'dist', path)).href);
+  const exported: object = await load('cluster/create-cluster.js');
+  const { BROKER_KEYS }: typeof import('../../src/config/broker-keys.ts') =
+    await load('config/broker-keys.js');
+  const { TOPIC_KEYS }: typeof import('../../src/config/topic-keys.ts') = await load('config/topic-keys.js');
+  // The first release has no APIs of its own.
+  const { brokerHandlers, controllerHandlers, ownHandlers = [] } = await load('server/handlers/index.js');
   return {
     exports: Object.keys(exported).sort(),
-    scripts: readdirSync(join(projectRoot, 'bin'))
+    scripts: readdirSync(join(root, 'bin'))
       .filter(name => name.endsWith('.sh'))
       .sort(),
-    commands: Object.fromEntries(await commands()),
+    commands: Object.fromEntries(await commandsOf(root)),
     brokerKeys: Object.fromEntries([...BROKER_KEYS.values()].map(({ name, status }) => [name, status.kind])),
     topicKeys: [...TOPIC_KEYS.keys()],
     brokerApis: versionsOf([...brokerHandlers, ...ownHandlers]),
@@ -50,10 +52,10 @@ function versionsOf(apis: readonly ServedApi[]): Record<string, [number, number]
 }
 
 /** The commands of the built program with their options. */
-async function commands(): Promise<[string, string[]][]> {
+async function commandsOf(root: string): Promise<[string, string[]][]> {
   const script = join(projectRoot, 'test/released/list-commands.mjs');
   const env = { ...process.env, NO_COLOR: '1' };
-  return JSON.parse((await runCommand(process.execPath, [script], { env, timeoutMs: 50_000 })).stdout);
+  return JSON.parse((await runCommand(process.execPath, [script, root], { env, timeoutMs: 100_000 })).stdout);
 }
 
 const STATUS_RANKS: Readonly<Record<KeyStatus['kind'], number>> = {

@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BrokerLaunch } from './broker-process.ts';
@@ -8,26 +7,36 @@ import { projectRoot, toolsDirectory } from './project.ts';
 import { runCommand } from './run-command.ts';
 
 /**
- * The first release: what it stored and what was written against it has to work with every later version. Its commit
- * must be in the history of the checkout.
+ * The commits of the releases that introduced a data format, oldest first. Their data and their programs must work with
+ * every later version. Format 2 adds users, ACLs, delegation tokens, and consumer, share and streams groups.
  */
-export const FIRST_RELEASE = 'e4659a3';
+export const RELEASES = [
+  { commit: 'e4659a3', format: 1 },
+  { commit: '25694bf', format: 2 },
+] as const;
 
-/** Whether this checkout can build the first release: a copy without git's history, or with a part of it, cannot. */
-export function hasFirstRelease(): boolean {
-  return spawnSync('git', ['cat-file', '-e', `${FIRST_RELEASE}^{tree}`], { cwd: projectRoot }).status === 0;
-}
-
-/** Checks a release out into a folder of `.tools/` and builds it there, once. Returns how it is started. */
-export async function releasedOdradek(commit: string = FIRST_RELEASE): Promise<BrokerLaunch> {
+/** Checks a release out into a folder of `.tools/` and builds it there, once. Returns the folder. */
+export async function builtRelease(commit: string): Promise<string> {
   const folder = join(toolsDirectory, 'released', commit);
   await preparedFolder(folder, async () => {
     const archive = join(folder, 'release.tar');
-    await runCommand('git', ['archive', '--format=tar', '-o', archive, commit], { cwd: projectRoot });
+    await runCommand('git', ['archive', '--format=tar', '-o', archive, commit], { cwd: projectRoot }).catch(
+      cause => {
+        throw new Error(
+          `release ${commit} is not in this checkout; a shallow clone needs git fetch --unshallow`,
+          { cause },
+        );
+      },
+    );
     await runCommand('tar', ['-xf', archive, '-C', folder]);
     rmSync(archive);
     await runCommand('npm', ['ci'], { cwd: folder, timeoutMs: 300_000 });
     await runCommand('node', ['bin/ensure-built.mjs'], { cwd: folder, timeoutMs: 120_000 });
   });
-  return odradek(folder, `odradek-${commit}`);
+  return folder;
+}
+
+/** How a release is formatted and started. */
+export async function releasedOdradek(commit: string): Promise<BrokerLaunch> {
+  return odradek(await builtRelease(commit), `odradek-${commit}`);
 }

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { beforeAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
@@ -9,20 +9,18 @@ import {
   AlterClientQuotasResponse,
 } from '../../src/protocol/messages/49-alter-client-quotas.ts';
 import { createTopic } from '../clients/records.ts';
-import { type BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
-import { temporaryFolder } from '../support/broker-target.ts';
+import type { BrokerProcess } from '../support/broker-process.ts';
 import { deleteRecords } from '../support/delete-records.ts';
-import { freePort } from '../support/free-ports.ts';
 import { writeTopic } from '../support/kcat-records.ts';
 import { activeSegmentStart, cleanedUpTo } from '../support/log-directory-files.ts';
-import { odradek } from '../support/odradek-process.ts';
-import { FIRST_RELEASE, hasFirstRelease, releasedOdradek } from '../support/released-odradek.ts';
-import { type BrokerView, viewOf } from './broker-view.ts';
-import { fillBroker } from './fill-broker.ts';
-import { WireClient } from './wire-client.ts';
-import { WireProducer } from './wire-producer.ts';
+import { RELEASES } from '../support/released-odradek.ts';
+import { type BrokerView, viewOf } from '../oracle/broker-view.ts';
+import { fillBroker } from '../oracle/fill-broker.ts';
+import { WireClient } from '../oracle/wire-client.ts';
+import { WireProducer } from '../oracle/wire-producer.ts';
+import { onSameDirectory } from './same-directory.ts';
 
-/* What the first release stored opens whole with this version, and this version goes on with it. */
+/* The records, transactions, offsets and settings that a release stored open whole with this version. */
 
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const;
 const SEGMENT_BYTES = `${1024 * 1024}`;
@@ -34,8 +32,6 @@ const PROPERTIES = {
   'log.cleaner.backoff.ms': '100',
   'log.initial.task.delay.ms': '500',
 };
-
-let release: BrokerLaunch;
 
 /** Some 800 KB of records whose values differ, and compress well. */
 function records(label: string, count = 900) {
@@ -140,61 +136,41 @@ function expectFilled(view: BrokerView): void {
   expect(view.producers.length).toBeGreaterThan(10);
 }
 
-describe.skipIf(!hasFirstRelease())(`a directory that release ${FIRST_RELEASE} has written`, () => {
-  beforeAll(async () => {
-    release = await releasedOdradek();
-  });
-
+describe.each(RELEASES)('a directory that release $commit has written', ({ commit }) => {
   test.each(['stop', 'kill'] as const)(
     'is the same for this version after %s, which goes on with it',
     async end => {
-      const folder = temporaryFolder('released-data');
-      const ports = { port: await freePort(), controllerPort: await freePort() };
-      const create = (launch: BrokerLaunch) =>
-        BrokerProcess.create(launch, {
-          workDirectory: `${folder.path}/${launch.name}`,
-          dataDirectory: `${folder.path}/data`,
-          properties: PROPERTIES,
-          ...ports,
-        });
-      const before = await create(release);
-      const after = await create(odradek());
-      try {
-        await before.start();
-        const { open, idempotent } = await fill(before);
-        const written = await viewOf(before);
-        expectFilled(written);
-        await before[end]();
+      const { released: before, current: after } = await onSameDirectory(commit, { properties: PROPERTIES });
+      await before.start();
+      const { open, idempotent } = await fill(before);
+      const written = await viewOf(before);
+      expectFilled(written);
+      await before[end]();
 
-        await after.start();
-        expect(await viewOf(after)).toEqual(written);
+      await after.start();
+      expect(await viewOf(after)).toEqual(written);
 
-        // The open transaction ends, and sequences go on where they were.
-        await open.reconnect(after.port);
-        await open.produce('ledger', 0);
-        await open.end(true);
-        await idempotent.reconnect(after.port);
-        await idempotent.produce('ledger', 0);
-        open.close();
-        idempotent.close();
-        await writeTopic(after.bootstrap, 'compacted', records('later'));
-        await allCleaned(after.dataDirectory);
-        const grown = await viewOf(after);
-        expect(grown.committed['ledger']).toHaveLength(written.committed['ledger']!.length + 3 * 3);
-        await after[end]();
-        await after.start();
-        expect(await viewOf(after)).toEqual(grown);
+      // The open transaction ends, and sequences go on where they were.
+      await open.reconnect(after.port);
+      await open.produce('ledger', 0);
+      await open.end(true);
+      await idempotent.reconnect(after.port);
+      await idempotent.produce('ledger', 0);
+      open.close();
+      idempotent.close();
+      await writeTopic(after.bootstrap, 'compacted', records('later'));
+      await allCleaned(after.dataDirectory);
+      const grown = await viewOf(after);
+      expect(grown.committed['ledger']).toHaveLength(written.committed['ledger']!.length + 3 * 3);
+      await after[end]();
+      await after.start();
+      expect(await viewOf(after)).toEqual(grown);
 
-        if (end === 'kill') return;
-        // A rollback: the release goes on with what this version has written.
-        await after[end]();
-        await before.start();
-        expect(await viewOf(before)).toEqual(grown);
-      } finally {
-        await before.dispose();
-        await after.dispose();
-        folder.remove();
-      }
+      if (end === 'kill') return;
+      // A rollback: the release goes on with what this version has written.
+      await after[end]();
+      await before.start();
+      expect(await viewOf(before)).toEqual(grown);
     },
     TEST_MS,
   );

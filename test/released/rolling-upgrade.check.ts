@@ -3,7 +3,7 @@ import { Arena } from '../failover/arena.ts';
 import type { BrokerLaunch } from '../support/broker-process.ts';
 import { combinedNodes } from '../support/cluster-process.ts';
 import { odradek } from '../support/odradek-process.ts';
-import { FIRST_RELEASE, hasFirstRelease, releasedOdradek } from '../support/released-odradek.ts';
+import { RELEASES, releasedOdradek } from '../support/released-odradek.ts';
 
 const TEST_MS = 420_000;
 
@@ -23,10 +23,10 @@ function replaceable(first: BrokerLaunch, second: BrokerLaunch): { launch: Broke
   };
 }
 
-test.skipIf(!hasFirstRelease())(
-  `three nodes of release ${FIRST_RELEASE} are replaced by this version, one after another, under load`,
-  async () => {
-    const program = replaceable(await releasedOdradek(), odradek());
+test.each(RELEASES)(
+  'three nodes of release $commit are replaced by this version, one after another, under load',
+  async ({ commit }) => {
+    const program = replaceable(await releasedOdradek(commit), odradek());
     const arena = await Arena.start({
       clients: ['java', 'kafkajs'],
       strictCommits: true,

@@ -2,9 +2,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { projectRoot } from '../support/project.ts';
-import { currentSurface, lossesOf, type Surface } from './surface.ts';
+import { lossesOf, type Surface, surfaceOf } from './surface.ts';
 
-/* What was released stays: programs, scripts and configurations that work with one version work with the next. */
+/* `surface.json` lists every name that any commit of main has offered. The list only grows. */
 
 const file = join(projectRoot, 'test/released/surface.json');
 let released: Surface;
@@ -12,7 +12,7 @@ let current: Surface;
 
 beforeAll(async () => {
   released = JSON.parse(readFileSync(file, 'utf8'));
-  current = await currentSurface();
+  current = await surfaceOf(projectRoot);
 });
 
 test('nothing is gone that a released version had', () => {
