@@ -5,7 +5,7 @@ import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Cluster, createCluster } from '../../src/cluster/create-cluster.ts';
 import { fetchApacheKafka, quietLogging } from '../support/apache-kafka.ts';
-import { fetchKcat, JAVA_FLAGS } from '../support/client-tools.ts';
+import { fetchJq, fetchKcat, JAVA_FLAGS } from '../support/client-tools.ts';
 import { atBroker, documentSnippets, snippetWith } from '../support/document-snippets.ts';
 import { projectRoot } from '../support/project.ts';
 import { type CommandResult, runCommand } from '../support/run-command.ts';
@@ -77,12 +77,8 @@ test.each(kafkaCommands)('the command of Apache Kafka does what $place says', as
   await sh(text);
 });
 
-test('the log says who is throttled, picked out by jq', async context => {
-  const hasJq = await runCommand('jq', ['--version']).then(
-    () => true,
-    () => false,
-  );
-  if (!hasJq) return context.skip();
+test('the log says who is throttled, picked out by jq', async () => {
+  await fetchJq();
   const line = {
     msg: 'a client is held back by its quota',
     time: 't',

@@ -345,32 +345,34 @@ describe.each([1, 3])(`late bytes on ${targetName()}, brokers: %i`, size => {
     expect(proxy.releasedCount).toBe(proxy.heldCount);
   });
 
-  test.runIf(size === 1)(`is one of the next transaction at ${TRANSACTION_VERSION} 1`, async () => {
-    await setFeature(cluster, TRANSACTION_VERSION, 1);
-    const clientId = 'first-protocol';
-    const client = await StepsProgram.java('4.4.0', proxy.bootstrap, clientId);
-    try {
-      for (const first of ENDS) {
+  if (size === 1) {
+    test(`is one of the next transaction at ${TRANSACTION_VERSION} 1`, async () => {
+      await setFeature(cluster, TRANSACTION_VERSION, 1);
+      const clientId = 'first-protocol';
+      const client = await StepsProgram.java('4.4.0', proxy.bootstrap, clientId);
+      try {
+        for (const first of ENDS) {
+          const run = new Scenario(client, clientId, true);
+          await run.runFirst('EndTxn', first);
+          await run.writeSecond();
+          expect(run.version).toBeLessThan(SECOND_PROTOCOL_END_TXN);
+          expect(await run.release('EndTxn')).toBe('NONE');
+          // The client has not asked for it.
+          await waitForTransaction(cluster, run.name, COMPLETE);
+          await reader.step('settle', run.name, PARTITIONS);
+          expect(await run.contents()).toEqual(run.expected(first, first, 2));
+        }
         const run = new Scenario(client, clientId, true);
-        await run.runFirst('EndTxn', first);
+        await run.runFirst('TxnOffsetCommit', 'abort');
         await run.writeSecond();
-        expect(run.version).toBeLessThan(SECOND_PROTOCOL_END_TXN);
-        expect(await run.release('EndTxn')).toBe('NONE');
-        // The client has not asked for it.
-        await waitForTransaction(cluster, run.name, COMPLETE);
-        await reader.step('settle', run.name, PARTITIONS);
-        expect(await run.contents()).toEqual(run.expected(first, first, 2));
+        expect(await run.release('TxnOffsetCommit')).toBe('NONE');
+        await run.endSecond('commit');
+        const expected = run.expected('abort', 'commit', 4);
+        expect(await run.contents()).toEqual({ ...expected, offset: OFFSETS.first });
+      } finally {
+        await client.close();
+        await setFeature(cluster, TRANSACTION_VERSION, 2);
       }
-      const run = new Scenario(client, clientId, true);
-      await run.runFirst('TxnOffsetCommit', 'abort');
-      await run.writeSecond();
-      expect(await run.release('TxnOffsetCommit')).toBe('NONE');
-      await run.endSecond('commit');
-      const expected = run.expected('abort', 'commit', 4);
-      expect(await run.contents()).toEqual({ ...expected, offset: OFFSETS.first });
-    } finally {
-      await client.close();
-      await setFeature(cluster, TRANSACTION_VERSION, 2);
-    }
-  });
+    });
+  }
 });

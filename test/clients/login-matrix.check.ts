@@ -106,15 +106,17 @@ describe.each(['SASL_PLAINTEXT', 'SASL_SSL'])('%s', protocol => {
     });
 
     // kcat cannot be given a signed token.
-    test.skipIf(hasToken)('kcat', async () => {
-      const settings = [
-        ...[`security.protocol=${protocol}`, `sasl.mechanism=${mechanism}`],
-        ...[`sasl.username=${USER}`, `sasl.password=${PASSWORD}`],
-        ...(authority === '' ? [] : [`ssl.ca.location=${authority}`]),
-      ];
-      const args = ['-L', '-m', '60', '-b', bootstrap, ...settings.flatMap(each => ['-X', each])];
-      expect((await runCommand(await fetchKcat(), args)).stdout).toContain(`topic "${TOPIC}"`);
-    });
+    if (!hasToken) {
+      test('kcat', async () => {
+        const settings = [
+          ...[`security.protocol=${protocol}`, `sasl.mechanism=${mechanism}`],
+          ...[`sasl.username=${USER}`, `sasl.password=${PASSWORD}`],
+          ...(authority === '' ? [] : [`ssl.ca.location=${authority}`]),
+        ];
+        const args = ['-L', '-m', '60', '-b', bootstrap, ...settings.flatMap(each => ['-X', each])];
+        expect((await runCommand(await fetchKcat(), args)).stdout).toContain(`topic "${TOPIC}"`);
+      });
+    }
 
     test('franz-go', async () => {
       const program = await buildFranzGo('login');

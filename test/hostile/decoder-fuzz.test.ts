@@ -7,7 +7,7 @@ import { interpretEncode, randomValue } from '../unit/protocol/interpreter.ts';
 
 /** Threat rows 3 and 6: no bytes make a decoder do anything but give an object or refuse them. */
 
-const SEED = Number(process.env['FUZZ_SEED'] ?? 1);
+const SEED = Number(process.env['SEED'] ?? 7);
 const ROUNDS = Number(process.env['FUZZ_ROUNDS'] ?? 2);
 /** A decoder that loops shows as seconds; less than this may be the machine's other work. */
 const STALL_MS = 500;

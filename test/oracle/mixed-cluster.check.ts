@@ -63,25 +63,23 @@ describe.each(PAIRS)(
     });
 
     // Brokers that go and come back are left to the newest pairs.
-    test.runIf(isNewest).each([2, 3])(
-      'goes on without broker %i, which comes back and catches up',
-      {
-        timeout: TEST_MS,
-      },
-      async id => {
-        const node = arena.cluster.node(id);
-        await without(arena, node, () => node.process.kill());
-      },
-    );
+    if (isNewest) {
+      test.each([2, 3])(
+        'goes on without broker %i, which comes back and catches up',
+        {
+          timeout: TEST_MS,
+        },
+        async id => {
+          const node = arena.cluster.node(id);
+          await without(arena, node, () => node.process.kill());
+        },
+      );
 
-    test.runIf(isNewest)(
-      'stops cleanly: its leaderships move before it goes',
-      { timeout: TEST_MS },
-      async () => {
+      test('stops cleanly: its leaderships move before it goes', { timeout: TEST_MS }, async () => {
         const node = arena.cluster.node(2);
         await without(arena, node, () => node.process.stop());
-      },
-    );
+      });
+    }
 
     test('has lost, doubled and reordered nothing, and the replicas are equal', {
       timeout: TEST_MS,

@@ -80,7 +80,7 @@ const idempotent = (i: number, options: BatchOptions = {}) =>
     ...options,
   });
 
-/** `npm test` takes a part of the cuts, `.ci/run` all of them. */
+/** The step `every-byte` of `.ci/run` takes all cuts; other runs take a part of them. */
 const EVERY_BYTE = process.env['ODRADEK_EVERY_BYTE'] === '1';
 
 describe('recovery', () => {

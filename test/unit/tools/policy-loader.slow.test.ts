@@ -96,15 +96,14 @@ describe.runIf(existsSync(PROGRAM))('a server whose policy cannot be used does n
     expect(error).toContain('alter.config.policy names a module that does the same');
   });
 
-  test.skipIf((process.features as { typescript?: unknown }).typescript !== undefined)(
-    'because it is TypeScript, and this Node does not read that',
-    async () => {
+  if (!('typescript' in process.features)) {
+    test('because it is TypeScript, and this Node does not read that', async () => {
       write('policy.ts', 'export default { validate(): void {} };');
       expect(await startError('create.topic.policy=policy.ts')).toContain(
         `Node ${process.version} cannot read TypeScript: compile it to JavaScript, or use Node 22.18 or later`,
       );
-    },
-  );
+    });
+  }
 });
 
 describe('policies of a cluster', { timeout: 60_000 }, () => {

@@ -1,0 +1,55 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { root } from './command.mjs';
+
+const LINTERS = join(root, '.tools', 'linters');
+
+/**
+ * Lints all code: TypeScript and JavaScript by `npm run lint`, then the shell scripts and the Python, Go and Java
+ * programs of the tests. The versions of the linters are in `linters/`.
+ *
+ * @param {import('./steps.mjs').Run} run
+ */
+export async function lint(run) {
+  await run('npm', ['run', 'lint']);
+
+  const python = join(LINTERS, 'python');
+  await run('python3', ['-m', 'venv', python]);
+  const requirements = ['-r', '.ci/linters/requirements.txt'];
+  await run(join(python, 'bin/pip'), ['install', '-q', '--disable-pip-version-check', ...requirements]);
+  await run(join(python, 'bin/shellcheck'), ['.ci/run', ...filesIn('bin', '.sh')]);
+  await run(join(python, 'bin/ruff'), [
+    'check',
+    '--no-cache',
+    '--select',
+    'E4,E9,F',
+    ...filesIn('test', '.py'),
+  ]);
+
+  // gofmt names the files that it would change, and exits with 0 all the same.
+  await run('sh', ['-c', 'files=$(gofmt -e -l test) && echo "$files" && test -z "$files"']);
+
+  const jars = join(LINTERS, 'java');
+  await run('mvn', [
+    '-q',
+    '-B',
+    '-f',
+    '.ci/linters/pom.xml',
+    `-DoutputDirectory=${jars}`,
+    'dependency:copy-dependencies',
+  ]);
+  const checkstyle = [
+    '-cp',
+    `${jars}/*`,
+    'com.puppycrawl.tools.checkstyle.Main',
+    '-c',
+    '.ci/linters/checkstyle.xml',
+  ];
+  await run('java', [...checkstyle, ...filesIn('test', '.java')]);
+}
+
+function filesIn(folder, extension) {
+  return readdirSync(join(root, folder), { recursive: true })
+    .filter(name => name.endsWith(extension))
+    .map(name => `${folder}/${name}`);
+}

@@ -1,0 +1,47 @@
+import { randomInt } from 'node:crypto';
+
+/** The seed of the gate: a commit draws the same cases in every run. */
+const GATE_SEED = 7;
+
+/** A mistake in the arguments. */
+export class UsageError extends Error {}
+
+/**
+ * Chooses the steps and the seed for the arguments of `.ci/run`. Only `all` draws a fresh seed; `SEED` overrides it.
+ *
+ * @param {readonly import('./steps.mjs').Step[]} steps
+ * @param {readonly string[]} args
+ * @param {{ seed: string | undefined, changedSince: (revision: string) => readonly string[] }} context
+ */
+export function select(steps, args, { seed, changedSince }) {
+  if (seed !== undefined && !/^\d{1,9}$/.test(seed)) {
+    throw new UsageError(`SEED is '${seed}', but must be a whole number of at most nine digits`);
+  }
+  const isAll = args.length === 1 && args[0] === 'all';
+  return {
+    steps: isAll ? steps : stepsFor(steps, args, changedSince),
+    seed: Number(seed ?? (isAll ? randomInt(1_000, 1e9) : GATE_SEED)),
+  };
+}
+
+function stepsFor(steps, args, changedSince) {
+  if (args.length === 0) return steps.filter(({ isGate }) => isGate);
+  if (args[0] === 'changed') {
+    if (args.length !== 2) throw new UsageError('`changed` takes one revision, as in: .ci/run changed main');
+    return stepsConcerning(steps, changedSince(args[1]));
+  }
+  const unknown = args.filter(name => !steps.some(step => step.name === name));
+  if (unknown.length > 0) throw new UsageError(`no such step: ${unknown.join(', ')}`);
+  return steps.filter(({ name }) => args.includes(name));
+}
+
+/** Files that concern only the steps that run for every change. */
+const ALWAYS_COVERED = ['test/unit/', 'test/hostile/', 'test/tidy.test.ts', 'LICENSE'];
+
+/** Steps without `concerns` run for every change. A file that is on no list, such as `package.json`, concerns all steps. */
+function stepsConcerning(steps, files) {
+  const isIn = (prefixes, file) => prefixes.some(prefix => file.startsWith(prefix));
+  const listed = [...ALWAYS_COVERED, ...steps.flatMap(({ concerns = [] }) => concerns)];
+  if (files.some(file => !isIn(listed, file))) return steps;
+  return steps.filter(({ concerns }) => files.some(file => concerns === undefined || isIn(concerns, file)));
+}

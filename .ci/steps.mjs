@@ -1,0 +1,248 @@
+import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, dirname, join } from 'node:path';
+import { root } from './command.mjs';
+import { lint } from './lint.mjs';
+
+/**
+ * @typedef {(file: string, args: string[], options?: { cwd?: string, env?: object }) => Promise<void>} Run
+ * @typedef {{ paths: string[], without?: string[], env?: object }} Checks files by the prefixes of their paths
+ * @typedef {object} Step
+ * @property {string} name
+ * @property {string} summary
+ * @property {boolean} isGate
+ * @property {number} limitMinutes ends a step that hangs; several times what the step takes
+ * @property {readonly string[]} [concerns] path prefixes for `.ci/run changed`; without them, every change concerns the step
+ * @property {Checks} [checks]
+ * @property {(run: Run, seed: number) => Promise<void>} run
+ */
+
+const sources = (...folders) => folders.map(folder => `src/${folder}/`);
+const tests = (...folders) => folders.map(folder => `test/${folder}/`);
+
+/** The code that every request passes, and that stores and replicates records. */
+const CORE = sources(
+  ...['base', 'runtime', 'config', 'compression', 'protocol', 'record', 'log', 'raft', 'metadata', 'client'],
+  ...['controller', 'replication', 'coordinator', 'server'],
+);
+const BROKER = [...CORE, ...sources('security', 'share')];
+const PRODUCT = [...BROKER, ...sources('tools', 'cluster'), 'bin/', 'config/'];
+/** Checks with real programs share the helpers of these folders. */
+const DRIVERS = tests('clients', 'oracle', 'failover');
+
+/** One client of each family: kafkajs, librdkafka, Java and Go. */
+const FIRST_CLIENTS = ['kafkajs', 'kcat', 'java-client', 'franz-go'].map(
+  name => `test/clients/${name}.check.ts`,
+);
+
+const GATE_SIMULATION_SEEDS = 15;
+const FULL_SIMULATION_SEEDS = 35;
+
+/** @type {readonly Omit<Step, 'isGate'>[]} */
+const GATE = [
+  {
+    name: 'test',
+    summary: 'npm test',
+    limitMinutes: 10,
+    run: run => run('npm', ['test']),
+  },
+  { name: 'lint', summary: 'format, lint rules and types', limitMinutes: 6, run: lint },
+  {
+    name: 'slow-tests',
+    summary: 'the tests that start processes or draw many cases',
+    limitMinutes: 20,
+    run: run => run('npm', ['run', 'test:slow']),
+  },
+  {
+    name: 'simulation',
+    summary: `the simulator: its canary, and ${GATE_SIMULATION_SEEDS} seeds`,
+    limitMinutes: 10,
+    concerns: [...BROKER, ...tests('simulation')],
+    run: async (run, seed) => {
+      await simulate(run, seed, GATE_SIMULATION_SEEDS);
+      await findCanary(run);
+    },
+  },
+  {
+    name: 'released',
+    summary: 'the data and the surface of every release',
+    limitMinutes: 10,
+    concerns: [...PRODUCT, ...tests('released', 'oracle', 'clients')],
+    ...checks({ paths: ['test/released/stored-', 'test/released/surface.'] }),
+  },
+  {
+    name: 'first-clients',
+    summary: 'kafkajs, kcat, the newest Java client and franz-go',
+    limitMinutes: 10,
+    concerns: [...BROKER, ...tests('clients')],
+    ...checks({ paths: FIRST_CLIENTS }),
+  },
+  {
+    name: 'package',
+    summary: 'the package, installed outside the checkout',
+    limitMinutes: 10,
+    concerns: [...sources('tools', 'cluster'), 'bin/', 'config/', 'test/released/package-install'],
+    ...checks({ paths: ['test/released/package-install'] }),
+  },
+];
+
+/** @type {readonly Omit<Step, 'isGate'>[]} */
+const FULL = [
+  {
+    name: 'clients',
+    summary: 'all other clients, old and new, and the tools of Apache Kafka',
+    limitMinutes: 45,
+    concerns: [...PRODUCT, ...DRIVERS, 'docs/', 'README.md'],
+    ...checks({ paths: ['test/clients/'], without: FIRST_CLIENTS }),
+  },
+  {
+    name: 'oracle',
+    summary: 'the same requests, tools and files with Apache Kafka',
+    limitMinutes: 45,
+    concerns: [...PRODUCT, ...DRIVERS],
+    ...checks({ paths: ['test/oracle/'] }),
+  },
+  {
+    name: 'stress',
+    summary: 'large groups and requests, and slow disks',
+    limitMinutes: 20,
+    concerns: [...BROKER, ...tests('stress')],
+    ...checks({ paths: ['test/stress/'] }),
+  },
+  {
+    name: 'failover',
+    summary: 'each kind of failure once, under traffic of every client',
+    limitMinutes: 15,
+    concerns: [...CORE, ...DRIVERS],
+    ...checks({ paths: ['test/failover/'], env: { QUICK: '1' } }),
+  },
+  {
+    name: 'upgrade',
+    summary: 'a cluster of each release, upgraded under traffic',
+    limitMinutes: 10,
+    concerns: [...CORE, ...DRIVERS, 'test/released/rolling-upgrade'],
+    ...checks({ paths: ['test/released/rolling-upgrade'] }),
+  },
+  {
+    name: 'conformance',
+    summary: 'Kafka Streams, Kafka Connect and the message copier, with kills',
+    limitMinutes: 25,
+    concerns: [...BROKER, ...DRIVERS, ...tests('conformance')],
+    // Each program once, for a short time. `npm run conformance` runs all sizes for minutes, and Streams' smoke test. The
+    // step "clients" runs the bank.
+    ...checks({
+      paths: ['test/conformance/'],
+      without: ['test/conformance/streams-smoke.check.ts', 'test/conformance/bank.check.ts'],
+      env: { STREAMS_BROKERS: '3', CONNECT_BROKERS: '1', CONNECT_WORKERS: '2', COPIER_BROKERS: '3' },
+    }),
+  },
+  {
+    name: 'more-simulation',
+    summary: `${FULL_SIMULATION_SEEDS} more seeds of the simulator`,
+    limitMinutes: 20,
+    concerns: [...BROKER, ...tests('simulation')],
+    run: (run, seed) => simulate(run, seed + GATE_SIMULATION_SEEDS, FULL_SIMULATION_SEEDS),
+  },
+  {
+    name: 'every-byte',
+    summary: 'a log cut at every byte of its last 64 KiB',
+    limitMinutes: 10,
+    concerns: [...sources('log', 'record'), 'test/unit/log/'],
+    run: run => run('npx', [...VITEST, 'test/unit/log/log-recovery.'], { env: { ODRADEK_EVERY_BYTE: '1' } }),
+  },
+  {
+    name: 'no-compiler',
+    summary: 'npm ci and the codecs on a machine without a compiler',
+    limitMinutes: 10,
+    concerns: [...sources('compression'), 'bin/'],
+    run: installWithoutCompiler,
+  },
+  {
+    name: 'current-node',
+    summary: 'the quick and the slow tests on the newest Node',
+    limitMinutes: 25,
+    concerns: [
+      ...sources('base', 'runtime', 'compression', 'security', 'cluster'),
+      'src/server/network/',
+      'bin/',
+    ],
+    run: testOnCurrentNode,
+  },
+  {
+    name: 'bench',
+    summary: 'each case of the bench once, small: that it runs, not how fast',
+    limitMinutes: 15,
+    concerns: [...sources('client'), 'src/tools/admin/', 'src/tools/records/', ...tests('bench', 'clients')],
+    run: run => run('npm', ['run', 'bench', '--', '--quick', '--broker', 'odradek']),
+  },
+];
+
+/** @type {readonly Step[]} */
+export const STEPS = [
+  ...GATE.map(step => ({ ...step, isGate: true })),
+  ...FULL.map(step => ({ ...step, isGate: false })),
+];
+
+const VITEST = ['--no-install', 'vitest', 'run', '--config', 'test/vitest.config.ts'];
+
+/**
+ * The part of a step that runs `*.check.ts` files.
+ *
+ * @param {Checks} selection
+ */
+function checks(selection) {
+  const { paths, without = [], env = {} } = selection;
+  const args = ['run', 'check', '--', ...paths, ...without.flatMap(file => ['--exclude', file])];
+  return { checks: selection, run: run => run('npm', args, { env }) };
+}
+
+function simulate(run, firstSeed, count) {
+  return run('npm', ['run', 'simulate', '--', '--seeds', `${firstSeed}..${firstSeed + count - 1}`]);
+}
+
+/**
+ * The canary is a deliberate defect: the leader answers acks=all alone. A simulator that does not find it proves nothing
+ * with its other seeds. Uses the simulator as `simulate` has built it.
+ */
+function findCanary(run) {
+  const args = ['--seeds', '1..40', '--mutant', 'canary', '--stop-on-failure', '--must-fail', '--json'];
+  return run(process.execPath, [join(root, '.simulation/test/simulation/simulate.js'), ...args]);
+}
+
+/** Runs `npm ci` and the tests of the codecs in a copy of the checkout, with a PATH that has Node, npm and a shell. */
+async function installWithoutCompiler(run) {
+  const folder = mkdtempSync(join(tmpdir(), 'odradek-no-compiler-'));
+  try {
+    const generated = ['node_modules', 'dist', 'data', '.git', '.tools', '.bench', '.simulation', '.soak'];
+    cpSync(root, folder, {
+      recursive: true,
+      filter: path => !generated.some(name => path === join(root, name)),
+    });
+    const bin = join(folder, '.path');
+    mkdirSync(bin);
+    for (const name of ['node', 'npm', 'npx', 'sh', 'env', 'uname', 'dirname', 'readlink', 'sed']) {
+      const candidates = process.env.PATH.split(delimiter).map(path => join(path, name));
+      symlinkSync(candidates.find(existsSync), join(bin, name));
+    }
+    const options = { cwd: folder, env: { PATH: bin } };
+    await run('npm', ['ci', '--no-audit', '--no-fund'], options);
+    await run('npx', [...VITEST, 'test/unit/compression/'], options);
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+/** The npm package `node` brings the binary. Its version is not pinned: the step exists to meet new versions. */
+async function testOnCurrentNode(run) {
+  const folder = join(root, '.tools', 'node-current');
+  mkdirSync(folder, { recursive: true });
+  await run('npm', ['install', '--prefix', folder, '--no-audit', '--no-fund', '--no-save', 'node@latest']);
+  const node = join(folder, 'node_modules', 'node', 'bin', 'node');
+  const args = [
+    join(root, 'node_modules', 'vitest', 'vitest.mjs'),
+    'run',
+    '--config',
+    'test/vitest.config.ts',
+  ];
+  await run(node, args, { env: { PATH: `${dirname(node)}${delimiter}${process.env.PATH}` } });
+}

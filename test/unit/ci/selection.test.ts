@@ -1,0 +1,65 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { select } from '../../../.ci/selection.mjs';
+import { STEPS } from '../../../.ci/steps.mjs';
+import { projectRoot } from '../../support/project.ts';
+
+const ALL = STEPS.map(({ name }) => name);
+
+function selected(args: string[], changed: string[] = [], seed?: string) {
+  const selection = select(STEPS, args, { seed, changedSince: () => changed });
+  return { names: selection.steps.map(({ name }: { name: string }) => name), seed: selection.seed };
+}
+
+test('the gate always has the same steps and the same seed', () => {
+  const names = ['test', 'lint', 'slow-tests', 'simulation', 'released', 'first-clients', 'package'];
+  expect(selected([])).toEqual({ names, seed: 7 });
+});
+
+test('the full checks have every step and a fresh seed, unless one is given', () => {
+  expect(selected(['all']).names).toEqual(ALL);
+  expect(new Set([1, 2, 3].map(() => selected(['all']).seed)).size).toBeGreaterThan(1);
+  expect(selected(['all'], [], '99').seed).toBe(99);
+});
+
+test('wrong arguments are refused', () => {
+  expect(() => selected(['lint', 'oracel'])).toThrow('no such step: oracel');
+  expect(() => selected(['changed'])).toThrow('takes one revision');
+  expect(() => selected([], [], 'seven')).toThrow("SEED is 'seven'");
+});
+
+describe('the steps for changed files', () => {
+  const stepsFor = (...files: string[]) => selected(['changed', 'main'], files).names;
+
+  test('are few for a page of the manual, or for one suite', () => {
+    expect(stepsFor('docs/RAFT.md')).toEqual(['test', 'lint', 'slow-tests', 'clients']);
+    expect(stepsFor('test/stress/groups.check.ts')).toEqual(['test', 'lint', 'slow-tests', 'stress']);
+  });
+
+  test('have the simulator for the log, but not for a tool', () => {
+    expect(stepsFor('src/log/unified-log.ts')).toEqual(expect.arrayContaining(['simulation', 'every-byte']));
+    expect(stepsFor('src/tools/topic/topic-commands.ts')).not.toContain('simulation');
+  });
+
+  test.each(['package-lock.json', 'test/support/broker-process.ts', 'src/new-folder/file.ts'])(
+    'are all for %s, which no step claims',
+    file => expect(stepsFor(file)).toEqual(ALL),
+  );
+
+  test('are none if nothing has changed', () => expect(stepsFor()).toEqual([]));
+});
+
+test('every check belongs to exactly one step, but for the long runs of npm run conformance', () => {
+  const files = readdirSync(join(projectRoot, 'test'), { recursive: true, encoding: 'utf8' })
+    .filter(name => name.endsWith('.check.ts'))
+    .map(name => `test/${name}`);
+  const stepCount = (file: string) =>
+    STEPS.filter(
+      ({ checks }) => checks?.paths.some(path => file.startsWith(path)) && !checks.without?.includes(file),
+    ).length;
+  expect(files.filter(file => stepCount(file) !== 1).sort()).toEqual([
+    'test/conformance/bank.check.ts',
+    'test/conformance/streams-smoke.check.ts',
+  ]);
+});
