@@ -235,6 +235,20 @@ describe('all files', () => {
   });
 });
 
+test('every folder of test/ is a suite that docs/CONTRIBUTING.md explains', () => {
+  const page = readFileSync(join(root, 'docs/CONTRIBUTING.md'), 'utf8');
+  const folders = readdirSync(join(root, 'test'), { withFileTypes: true }).filter(entry =>
+    entry.isDirectory(),
+  );
+  expect(folders.map(({ name }) => name).filter(name => !page.includes(`| \`${name}/\``))).toEqual([]);
+});
+
+test('every invariant that the code cites is in docs/INVARIANTS.md', () => {
+  const page = readFileSync(join(root, 'docs/INVARIANTS.md'), 'utf8');
+  const cited = [...sources, ...tests].flatMap(({ text }) => text.match(/\b[SRMTGX][1-9]\d?\b/g) ?? []);
+  expect([...new Set(cited)].filter(name => !page.includes(`| ${name} |`))).toEqual([]);
+});
+
 test('the top level holds what it may hold', () => {
   const there = readdirSync(root).filter(name => !name.startsWith('.'));
   expect(there.filter(name => !TOP_LEVEL.includes(name))).toEqual([]);
