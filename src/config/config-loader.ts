@@ -86,7 +86,7 @@ export function inspectKafkaConfig(input: ConfigInput): ConfigReport {
     }
   }
   for (const [name, raw] of given) {
-    entries.set(name, { text: raw.text, value: raw.text, source: raw.source });
+    entries.set(name, { ...raw, value: raw.text });
     judgeOther(name, raw, problems, warnings);
   }
 
@@ -117,6 +117,8 @@ function forDisplay(messages: readonly ConfigMessage[]): ConfigMessage[] {
 interface Given {
   readonly text: string;
   readonly source: ConfigSource;
+  /** The text before its references were resolved, if it has any. */
+  readonly unresolved?: string;
 }
 
 const STRAY_TEXT =
@@ -197,7 +199,7 @@ function followReferences(
         message: isSensitiveBrokerKey(key) ? UNKNOWN_REFERENCE : resolved.warning,
       });
     }
-    given.set(key, { text: resolved.text.trim(), source });
+    if (resolved.text !== text) given.set(key, { text: resolved.text.trim(), source, unresolved: text });
   }
 }
 
@@ -210,7 +212,7 @@ function defaultEntry(key: KeyDefinition): ConfigEntry | undefined {
 
 function givenEntry(
   key: KeyDefinition,
-  { text, source }: Given,
+  { text, source, unresolved }: Given,
   problems: ConfigMessage[],
   warnings: ConfigMessage[],
 ): ConfigEntry {
@@ -229,7 +231,7 @@ function givenEntry(
   if (status.kind === 'no-effect' && !isDefault(key, text)) {
     warnings.push({ key: key.name, source, message: `has no effect: ${status.reason}` });
   }
-  return { text, value: parsed.value, source, below: defaultEntry(key) };
+  return { text, value: parsed.value, source, unresolved, below: defaultEntry(key) };
 }
 
 function isDefault(key: KeyDefinition, text: string): boolean {

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { BROKER_KEYS, brokerKeyFallbacks } from './broker-keys.ts';
-import { type ConfigMachine, ConfigReferences } from './config-references.ts';
+import { type ConfigMachine, ConfigReferences, type Resolved } from './config-references.ts';
 import { type DynamicValue, readDynamicValues } from './dynamic-values.ts';
 import type { KeyDefinition } from './key-definition.ts';
 import type { ConfigValue } from './validators.ts';
@@ -33,6 +33,8 @@ export interface ConfigEntry {
   readonly source: ConfigSource;
   /** The stored text of a dynamic value that contains a reference. It is shown in place of {@link text}. */
   readonly reference?: string | undefined;
+  /** The text of the file or command line, if it contains a reference. */
+  readonly unresolved?: string | undefined;
   /** The weaker one that it hides. */
   readonly below?: ConfigEntry | undefined;
 }
@@ -233,6 +235,16 @@ export class KafkaConfig {
     return this.entries.get(name)?.reference ?? this.text(name);
   }
 
+  /** Resolves the references of a value again: their files may have changed. `undefined` if the value has none. */
+  resolveAgain(name: string, readFile: ConfigMachine['readFile']): Resolved | undefined {
+    const { machine } = this.surroundings;
+    const entry = this.entries.get(name);
+    const text = entry?.reference ?? entry?.unresolved;
+    if (machine === undefined || text === undefined) return undefined;
+    const origin = entry?.reference === undefined ? 'file' : 'dynamic';
+    return this.references({ ...machine, readFile }, origin).resolve(text);
+  }
+
   source(name: string): ConfigSource {
     return this.entries.get(name)?.source ?? { kind: 'default' };
   }
@@ -265,9 +277,8 @@ export class KafkaConfig {
 
   /** Resolves and parses dynamic values, with the providers that this configuration of a file allows. Weakest first. */
   readDynamic(forAll: ReadonlyMap<string, string>, forThis: ReadonlyMap<string, string>): DynamicValue[] {
-    const { machine, workingDirectory } = this.surroundings;
-    const textOf = (name: string): string | undefined => this.text(name) ?? undefined;
-    const references = machine && new ConfigReferences(machine, workingDirectory, textOf, 'dynamic');
+    const { machine } = this.surroundings;
+    const references = machine && this.references(machine, 'dynamic');
     return [
       ...readDynamicValues(forAll, 'dynamic-default', references),
       ...readDynamicValues(forThis, 'dynamic-broker', references),
@@ -287,6 +298,13 @@ export class KafkaConfig {
       entries.set(name, { text, value, reference, source: { kind }, below: entries.get(name) });
     }
     return new KafkaConfig(entries, this.surroundings, unreadable);
+  }
+
+  private references(machine: ConfigMachine, origin: 'file' | 'dynamic'): ConfigReferences {
+    // Only the file of the node says which providers and paths are allowed.
+    const textOf = (name: string): string | undefined =>
+      this.layers(name).find(({ source }) => !source.kind.startsWith('dynamic'))?.text ?? undefined;
+    return new ConfigReferences(machine, this.surroundings.workingDirectory, textOf, origin);
   }
 
   private required(name: string, ...types: KeyDefinition['type'][]): Exclude<ConfigValue, null> {

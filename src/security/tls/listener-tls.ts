@@ -77,13 +77,17 @@ export const TLS_FILE_KEYS: readonly string[] = [KEY_STORE.location, TRUST_STORE
 const STORE_TYPES: ReadonlySet<string> = new Set(['JKS', 'JCEKS', 'PKCS12', 'PEM']);
 
 /** Returns the values of the keys `ssl.*` for a listener: its own ones, and otherwise those for all listeners. */
-export function tlsValuesOf(config: KafkaConfig, listenerName: string): Map<string, string> {
+export function tlsValuesOf(
+  config: KafkaConfig,
+  listenerName: string,
+  textOf = (key: string): string | null => config.text(key),
+): Map<string, string> {
   const values = new Map<string, string>();
   const isLogin = config.protocolOf(listenerName) === 'SASL_SSL';
   for (const key of LISTENER_TLS_KEYS) {
-    const own = config.text(`listener.name.${listenerName.toLowerCase()}.${key}`);
+    const own = textOf(`listener.name.${listenerName.toLowerCase()}.${key}`);
     // As in Apache Kafka, clients that log in by SASL need a certificate only if the listener itself asks for one.
-    const value = isLogin && key === 'ssl.client.auth' ? own : (own ?? config.text(key));
+    const value = isLogin && key === 'ssl.client.auth' ? own : (own ?? textOf(key));
     // An empty value of the listener removes the value for all listeners.
     if (value === null || value === '') continue;
     values.set(key, TLS_FILE_KEYS.includes(key) ? config.absolutePath(value) : value);

@@ -1,4 +1,6 @@
+import { createHash } from 'node:crypto';
 import type { Logger } from '../../base/logger.ts';
+import { isSensitiveBrokerKey } from '../../config/broker-keys.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import type { Runtime, Timer, TlsSettings } from '../../runtime/runtime.ts';
@@ -12,6 +14,7 @@ import {
 import { tlsInputOf, tlsListenersOf } from '../../security/tls/node-listeners.ts';
 import { PrincipalMapping } from '../../security/tls/principal-mapping.ts';
 import { READ_TLS_TASK, type ReadTls } from '../../security/tls/read-tls-task.ts';
+import { ReferencedValues } from './referenced-values.ts';
 
 /** The principal of a client that has not authenticated. */
 export const ANONYMOUS = 'User:ANONYMOUS';
@@ -46,7 +49,7 @@ interface Listener {
   problem: unknown;
   config: KafkaConfig;
   values: ReadonlyMap<string, string>;
-  /** Modification times and sizes of the files when they were last read. */
+  /** The versions of the files when they were last read. See `versionsOf`. */
   readFiles: string;
   /** The same at the last check. */
   seenFiles: string;
@@ -64,6 +67,7 @@ interface Listener {
 export class TlsStores {
   private readonly runtime: Runtime;
   private readonly logger: Logger;
+  private readonly referenced: ReferencedValues;
   /** By listener name, in capitals. */
   private readonly listeners = new Map<string, Listener>();
   private timer: Timer | undefined;
@@ -74,6 +78,7 @@ export class TlsStores {
   constructor(runtime: Runtime, logger: Logger) {
     this.runtime = runtime;
     this.logger = logger.child('tls');
+    this.referenced = new ReferencedValues(runtime.disk, this.logger);
   }
 
   /**
@@ -84,7 +89,7 @@ export class TlsStores {
   async load(config: KafkaConfig): Promise<void> {
     for (const name of tlsListenersOf(config)) {
       const values = tlsValuesOf(config, name);
-      const files = this.versionsOf(values);
+      const files = this.versionsOf(config, name);
       const listener: Listener = {
         name,
         loaded: undefined,
@@ -127,7 +132,13 @@ export class TlsStores {
         refuseOtherNames(values, loaded?.tls.certificate, tls.certificate);
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error;
-        throw new KafkaError(Errors.INVALID_REQUEST, error.message);
+        const key = quotableReferenceOf(config);
+        const message =
+          key === undefined
+            ? error.message
+            : `the listener ${name} cannot use these values. The reason may quote the reference in ${key}, and is not ` +
+              'shown: set that key without a reference to see it';
+        throw new KafkaError(Errors.INVALID_REQUEST, message);
       }
     }
   }
@@ -182,14 +193,20 @@ export class TlsStores {
 
   private look(listener: Listener): void {
     this.noticeExpiry(listener);
-    const files = this.versionsOf(listener.values);
+    const files = this.versionsOf(listener.config, listener.name);
     const isSettled = files === listener.seenFiles;
     listener.seenFiles = files;
     // Files may be replaced one after the other. Wait until all of them are complete.
     if (isSettled && files !== listener.readFiles) this.reload(listener);
   }
 
-  private versionsOf(values: ReadonlyMap<string, string>): string {
+  private currentValuesOf(config: KafkaConfig, listenerName: string): Map<string, string> {
+    return tlsValuesOf(config, listenerName, key => this.referenced.text(config, key));
+  }
+
+  /** Returns a text that changes when a store of the listener changes, or a file that one of its values refers to. */
+  private versionsOf(config: KafkaConfig, listenerName: string): string {
+    const values = this.currentValuesOf(config, listenerName);
     return tlsFilesOf(values)
       .map(path => {
         try {
@@ -199,14 +216,19 @@ export class TlsStores {
           return String(error);
         }
       })
+      .concat(
+        createHash('sha256')
+          .update([...values].join())
+          .digest('hex'),
+      )
       .join();
   }
 
   private reload(listener: Listener): void {
     this.reading = this.reading.then(async () => {
       if (this.closed) return;
-      const { name, config, values, loaded: before } = listener;
-      listener.readFiles = this.versionsOf(values);
+      const { name, config, loaded: before } = listener;
+      listener.readFiles = this.versionsOf(config, name);
       try {
         listener.loaded = await this.read(config, name);
       } catch (error) {
@@ -234,7 +256,8 @@ export class TlsStores {
 
   private async read(config: KafkaConfig, listenerName: string): Promise<Loaded> {
     const { executor, network, clock } = this.runtime;
-    const input = tlsInputOf(config, listenerName, clock.wallMs());
+    const values = this.currentValuesOf(config, listenerName);
+    const input = { ...tlsInputOf(config, listenerName, clock.wallMs()), values };
     const read = (await executor.run(READ_TLS_TASK, input)) as ReadTls;
     if ('problem' in read) throw new KafkaError(Errors.INVALID_CONFIG, read.problem);
     const { tls } = read;
@@ -270,7 +293,7 @@ export class TlsStores {
         { listener: listenerName },
       );
     }
-    const rules = input.values.get('ssl.principal.mapping.rules') ?? 'DEFAULT';
+    const rules = values.get('ssl.principal.mapping.rules') ?? 'DEFAULT';
     return { tls, principals: new PrincipalMapping(rules) };
   }
 
@@ -325,6 +348,13 @@ function refuseOtherNames(
   if (missing.length > 0 && values.get('ssl.allow.san.changes') !== 'true') {
     refuse(`lacks names of the one before: ${missing.join(', ')}`, 'ssl.allow.san.changes');
   }
+}
+
+/** Returns a dynamic TLS key that has a reference and is not secret. Messages quote the values of such keys. */
+function quotableReferenceOf(config: KafkaConfig): string | undefined {
+  return [...config.names()].find(
+    key => key.includes('ssl.') && !isSensitiveBrokerKey(key) && config.shownText(key) !== config.text(key),
+  );
 }
 
 function isSame(a: ReadonlyMap<string, string>, b: ReadonlyMap<string, string>): boolean {

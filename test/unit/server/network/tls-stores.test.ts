@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { X509Certificate } from 'node:crypto';
@@ -12,6 +12,7 @@ import { TlsStores } from '../../../../src/server/network/tls-stores.ts';
 import { WORKER_TASKS } from '../../../../src/server/worker-tasks.ts';
 import { brokerConfig } from '../../../support/broker-config.ts';
 import { CertificateAuthority } from '../../../support/certificate-authority.ts';
+import { readConfig } from '../../config/config-of-text.ts';
 
 const authority = new CertificateAuthority();
 let directory: string;
@@ -72,6 +73,91 @@ function shown(): string {
   const { subject } = new X509Certificate(stores.listener('SSL')!.settings().certificateChain!);
   return subject.replace('CN=', '');
 }
+
+describe('a key and a certificate in separate files', () => {
+  const KEY = 'listener.name.ssl.ssl.keystore.key';
+  const CHAIN = 'listener.name.ssl.ssl.keystore.certificate.chain';
+  const references = (): Map<string, string> =>
+    new Map([
+      [KEY, `\${directory:${directory}:tls.key}`],
+      [CHAIN, `\${file:${directory}/tls.crt}`],
+    ]);
+
+  function fileWith(values: ReadonlyMap<string, string>): KafkaConfig {
+    const text = `process.roles=broker,controller
+node.id=1
+listeners=SSL://:9092,C://:9093
+listener.security.protocol.map=SSL:SSL,C:PLAINTEXT
+security.inter.broker.protocol=SSL
+controller.listener.names=C
+controller.quorum.voters=1@localhost:9093
+config.providers=file,directory
+${[...values].map(pair => pair.join('=')).join('\n')}`;
+    return readConfig(text, { environment: {}, has: existsSync, readFile: readFileSync }).config!;
+  }
+
+  /** Writes a new key. Returns the function that writes its certificate. */
+  function renewKey(name: string): () => void {
+    const { privateKey, certificate } = authority.issue({ subject: [['CN', name]], hosts: ['host'] });
+    store('tls.key', privateKey);
+    return () => void store('tls.crt', certificate);
+  }
+
+  async function lookTwice(config: KafkaConfig): Promise<void> {
+    look();
+    look();
+    await stores.update(config);
+  }
+
+  test.each([
+    ['the file', () => fileWith(references())],
+    ['dynamic values', () => fileWith(new Map()).withDynamic(new Map(), references())],
+  ])('are read again when they are renewed, with references in %s', async (_origin, configure) => {
+    renewKey('first')();
+    const config = configure();
+    await stores.load(config);
+    const renewCertificate = renewKey('second');
+    await lookTwice(config);
+    expect(shown()).toBe('first');
+    expect(logger.entries.at(-1)?.fields.reason).toMatch(/does not belong to its private key/);
+    renewCertificate();
+    await lookTwice(config);
+    expect(shown()).toBe('second');
+    logger.entries.length = 0;
+    rmSync(join(directory, 'tls.crt'));
+    store('tls.key', '');
+    await lookTwice(config);
+    expect(shown()).toBe('second');
+    expect(logger.entries.map(({ fields }) => fields.reason)).toEqual([
+      expect.stringMatching(/there is no file .*tls\.crt/),
+      expect.stringMatching(/tls\.key is empty/),
+    ]);
+  });
+
+  test('stay renewed when another TLS key changes', async () => {
+    renewKey('first')();
+    const config = fileWith(references());
+    await stores.load(config);
+    renewKey('second')();
+    await lookTwice(config);
+    const changed = config.withDynamic(new Map(), new Map([['listener.name.ssl.ssl.keystore.type', 'PEM']]));
+    await stores.check(changed);
+    await stores.update(changed);
+    expect(shown()).toBe('second');
+  });
+
+  test('are not shown to a client that refers to them in a key that is not secret', async () => {
+    renewKey('first')();
+    const config = fileWith(references());
+    await stores.load(config);
+    const values = new Map([
+      ['listener.name.ssl.ssl.keystore.type', `\${file:${store('other', 'hunter2')}}`],
+    ]);
+    const refusal = await stores.check(config.withDynamic(new Map(), values)).catch(error => error);
+    expect(refusal.code).toBe(Errors.INVALID_REQUEST);
+    expect(refusal.message).not.toContain('hunter2');
+  });
+});
 
 describe('the certificates of a node', () => {
   test('come with a warning where clients may have certificates of any public authority', async () => {
