@@ -274,6 +274,8 @@ export interface HttpRequest {
 
 export interface HttpAnswer {
   readonly status: number;
+  /** The header `Location`, if the answer has one. */
+  readonly location?: string | undefined;
   readonly body: Buffer;
 }
 

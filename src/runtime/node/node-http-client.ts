@@ -13,7 +13,8 @@ export class NodeHttpClient implements HttpClient {
         const options = { method, headers, signal, agent: false } as const;
         const onAnswer = (answer: http.IncomingMessage): void => {
           readBody(answer, maxBytes).then(
-            bytes => resolve({ status: answer.statusCode ?? 0, body: bytes }),
+            bytes =>
+              resolve({ status: answer.statusCode ?? 0, location: answer.headers.location, body: bytes }),
             (error: unknown) => {
               request.destroy();
               reject(error);

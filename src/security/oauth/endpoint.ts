@@ -4,12 +4,14 @@ import { readListenerTls } from '../tls/listener-tls.ts';
 
 /** A file with keys or a token, and the answer of a server, are at most so large. */
 const ANSWER_MAX_BYTES = 1024 * 1024;
+const REDIRECTS_MAX = 5;
+const REDIRECT_STATUSES: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
 
 /** A server or a file that gives keys or tokens. */
 export interface Endpoint {
   /** `file:`, `http:` or `https:`. */
   readonly url: string;
-  /** From the question to the last byte of the answer. */
+  /** From the question to the last byte of the answer, redirects included. */
   readonly timeoutMs: number;
   /** The values of the keys `ssl.*` for `https:`; empty for those of Node. */
   readonly tlsValues: ReadonlyMap<string, string>;
@@ -29,18 +31,44 @@ export function readSmallFile({ disk }: Runtime, path: string): string {
   return disk.readFileSync(path).toString('utf8');
 }
 
-/** Asks a server, and gives the status and the text of its answer. */
+/**
+ * Asks a server, and returns the status and the text of its answer. A GET follows redirects. A POST does not: it
+ * carries credentials, which only the configured address may see.
+ */
 export async function askServer(
   runtime: Runtime,
-  { url, timeoutMs, tlsValues }: Endpoint,
+  endpoint: Endpoint,
   request: Pick<HttpRequest, 'method' | 'headers' | 'body'>,
 ): Promise<{ readonly status: number; readonly text: string }> {
-  const { http } = runtime;
+  const { http, clock } = runtime;
   if (http === undefined) throw new Error('this process cannot ask servers by HTTP');
+  const { tlsValues } = endpoint;
   const headers = { accept: 'application/json', ...request.headers };
-  const tls = url.startsWith('https:') && tlsValues.size > 0 ? tlsOf(runtime, url, tlsValues) : undefined;
-  const answer = await http.ask({ ...request, headers, url, timeoutMs, maxBytes: ANSWER_MAX_BYTES, tls });
-  return { status: answer.status, text: answer.body.toString('utf8') };
+  const startMs = clock.monotonicMs();
+  let { url, timeoutMs } = endpoint;
+  for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
+    const tls = url.startsWith('https:') && tlsValues.size > 0 ? tlsOf(runtime, url, tlsValues) : undefined;
+    const question = { ...request, headers, url, timeoutMs, maxBytes: ANSWER_MAX_BYTES, tls };
+    const { status, location, body } = await http.ask(question);
+    if (request.method !== 'GET' || !REDIRECT_STATUSES.has(status) || location === undefined) {
+      return { status, text: body.toString('utf8') };
+    }
+    url = redirectTarget(url, location);
+    timeoutMs = endpoint.timeoutMs - Math.floor(clock.monotonicMs() - startMs);
+    if (timeoutMs <= 0) throw new Error(`ETIMEDOUT: no whole answer within ${endpoint.timeoutMs} ms`);
+  }
+  throw new Error(`the server redirects more than ${REDIRECTS_MAX} times: configure the final address`);
+}
+
+/** Resolves the header `Location`. Throws if it leads from https to http, where others could replace the answer. */
+function redirectTarget(from: string, location: string): string {
+  if (!URL.canParse(location, from)) throw new Error('the server redirects to an address that is not a URL');
+  const { protocol, host, href } = new URL(location, from);
+  const allowed = new URL(from).protocol === 'https:' ? ['https:'] : ['https:', 'http:'];
+  if (allowed.includes(protocol)) return href;
+  throw new Error(
+    `the server redirects to ${protocol}//${host}, and may redirect only to ${allowed.join(' or ')}. Configure the final address`,
+  );
 }
 
 function tlsOf({ disk, clock }: Runtime, url: string, given: ReadonlyMap<string, string>): TlsSettings {
