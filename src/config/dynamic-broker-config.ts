@@ -4,6 +4,7 @@ import { DYNAMIC_BROKER_KEYS } from './dynamic-broker-keys.ts';
 import { BAD_REFERENCED_VALUE, type DynamicValue } from './dynamic-values.ts';
 import type { KafkaConfig } from './kafka-config.ts';
 import type { LogConfig } from './log-config.ts';
+import { withoutSecrets } from './secret-text.ts';
 import { logConfigOf } from './topic-config.ts';
 
 /** One key whose value is another now. Values that must not be shown are null. */
@@ -99,9 +100,10 @@ export function newProblem(before: KafkaConfig, after: KafkaConfig): string | un
 
 function changedKeys(before: KafkaConfig, after: KafkaConfig): ChangedKey[] {
   const changes: ChangedKey[] = [];
+  const shown = (text: string | null): string | null => text && withoutSecrets(text);
   for (const name of new Set([...before.names(), ...after.names()])) {
     if (before.text(name) === after.text(name)) continue;
-    const [from, to] = [before.shownText(name), after.shownText(name)];
+    const [from, to] = [shown(before.shownText(name)), shown(after.shownText(name))];
     const isSensitive = !DYNAMIC_BROKER_KEYS.has(name) && isSensitiveBrokerKey(name);
     changes.push(isSensitive ? { name, from: null, to: null } : { name, from, to });
   }

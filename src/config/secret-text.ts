@@ -2,8 +2,9 @@
 export const HIDDEN = '(hidden)';
 
 const PEM_KEY = /-----BEGIN [A-Z ]*PRIVATE KEY-----[\s\S]*?(?:-----END [A-Z ]*PRIVATE KEY-----|$)/g;
-/** In base64, DER begins with `MI`, `MHc`, `MEE` or `MC4`, PEM with `LS0tLS1`, and JKS with `/u3+7Q`. */
-const BASE64_KEY = /(?<![A-Za-z\d])(?:MI[A-Z]|MHc|MEE|MC4|LS0tLS1|\/u3\+7Q)[A-Za-z\d+/]{56}[A-Za-z\d+/= ]*/g;
+/** The first bytes of a key or store in base64: DER with a version number (three forms of length), PEM, and JKS. */
+const BASE64_KEY =
+  /(?:MII..[AQgw]IBA|MI[GH].AgE|M[C-H].CAQ|LS0tLS1CRUdJ|\/u3\+7Q)[A-Za-z\d+/]{40}[A-Za-z\d+/= ]*/g;
 /** The value of `password=...` and similar assignments, with or without quotes. */
 const ASSIGNED_SECRET = /((?:password|passphrase|secret|secret\.key|\buser_\w+)=)(?:"[^"]*"|[^\s'&]+)/gi;
 const URL_PASSWORD = /(:\/\/[^\s/:@]*:)[^\s/]+(?=@)/g;

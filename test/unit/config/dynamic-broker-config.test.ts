@@ -29,6 +29,13 @@ describe('the configuration of a running broker', () => {
     expect(config.current.layers('log.retention.ms').map(layer => layer.source.kind)).toEqual(['default']);
   });
 
+  test('reports no private key that was set in place of a path', () => {
+    const name = 'listener.name.plaintext.ssl.keystore.location';
+    const pasted = set({ [name]: '-----BEGIN PRIVATE KEY-----\nabcd\n-----END PRIVATE KEY-----' });
+    const changes = new DynamicBrokerConfig(brokerConfig()).update(NONE, pasted);
+    expect(changes).toEqual([{ name, from: null, to: '(hidden)' }]);
+  });
+
   test('tells those who hold on to a value, once for each change, with what was before', () => {
     const config = new DynamicBrokerConfig(brokerConfig());
     const heard: [number | undefined, number][] = [];
