@@ -6,9 +6,10 @@ import type { LogEnvironment } from './log-environment.ts';
 import type { LogOffsets } from './log-offsets.ts';
 import { replayProducerState } from './producers/log-replay.ts';
 import type { LeaderEpochFileCache } from './leader-epoch-file-cache.ts';
-import { deletableSegments, type RetainedLog } from './log-retention.ts';
+import { deletableSegments, type RetainedLog, type RetentionLimit } from './log-retention.ts';
 import type { LogRoller } from './log-roller.ts';
 import type { ProducerStateManager } from './producers/producer-state-manager.ts';
+import { type DeletionCause, reportDeletion } from './segment/deletion-report.ts';
 import type { LogSegment, SegmentFiles } from './segment/log-segment.ts';
 import type { LogSegments } from './segment/log-segments.ts';
 
@@ -36,6 +37,8 @@ export class LogCutter {
   private readonly local: LocalLog;
   private readonly offsets: LogOffsets;
   private readonly roller: LogRoller;
+  /** Why the log start offset was last moved. */
+  private startMovedBy = 'an earlier process';
 
   constructor(
     environment: LogEnvironment,
@@ -69,6 +72,8 @@ export class LogCutter {
     }
     local.dir.onDisk(() => {
       const lowered = this.lowerCheckpoints(offset);
+      const dropped = local.segments.all.filter(segment => segment.baseOffset > offset);
+      this.report(dropped, { reason: `the log is truncated to offset ${offset}` });
       local.truncateTo(offset);
       this.offsets.lowerLogStartOffset(offset);
       if (log.highWatermark > offset) log.updateHighWatermark(offset);
@@ -87,6 +92,7 @@ export class LogCutter {
     local.prepareToTruncate();
     local.dir.onDisk(() => {
       const lowered = this.lowerCheckpoints(offset);
+      this.report(local.segments.all, { reason: `the log is emptied and continues at offset ${offset}` });
       local.truncateFullyAndStartAt(offset);
       offsets.restartAt(logStartOffset);
       if (log.highWatermark > offset) log.updateHighWatermark(offset);
@@ -167,6 +173,7 @@ export class LogCutter {
     if (offset <= offsets.logStartOffset) return false;
     log.leaderEpochCache.truncateFromStart(offset);
     offsets.incrementLogStartOffset(offset);
+    this.startMovedBy = reason;
     this.environment.logger.debug('log start offset moved', { log: log.directory, offset, reason });
     log.onLogStartOffsetIncremented();
     return true;
@@ -179,12 +186,17 @@ export class LogCutter {
     local.checkOnline();
     const nowMs = this.environment.runtime.clock.wallMs();
     return local.dir.onDisk(() => {
-      const deletable = deletableSegments(log, nowMs, segment =>
+      const limits = deletableSegments(log, nowMs, segment =>
         this.environment.logger.warn(
           'records have timestamps in the future: retention.ms cannot delete them before their time has come',
           { log: log.directory, segment: segment.baseOffset, nowMs, ...segment.indexes.maxTimestampSoFar() },
         ),
       );
+      const deletable = [...limits.keys()];
+      for (const limit of new Set(limits.values())) {
+        const beyond = deletable.filter(segment => limits.get(segment) === limit);
+        this.report(beyond, this.causeOf(limit));
+      }
       if (deletable.length < segments.size) {
         this.deleteSegments(deletable);
         return deletable.length;
@@ -198,6 +210,24 @@ export class LogCutter {
       this.takeSnapshotIfThereIsRoom();
       return deletable.length + 1;
     });
+  }
+
+  private causeOf(limit: RetentionLimit): DeletionCause {
+    const { config, logStartOffset } = this.log;
+    switch (limit) {
+      case 'retention.ms':
+        return { reason: 'their newest record is too old', setting: `${limit}=${config.retentionMs}` };
+      case 'retention.bytes':
+        return { reason: 'the log is too large', setting: `${limit}=${config.retentionBytes}` };
+      case 'logStartOffset':
+        return {
+          reason: `they are below the log start offset ${logStartOffset} (moved by: ${this.startMovedBy})`,
+        };
+    }
+  }
+
+  private report(segments: readonly LogSegment[], cause: DeletionCause): void {
+    reportDeletion(this.environment.logger, this.log.directory, segments, cause);
   }
 
   private deleteSegments(deletable: readonly LogSegment[]): void {
@@ -232,6 +262,8 @@ export class LogCutter {
     const slot = all.indexOf(old[0]!);
     if (slot < 0 || old.some((segment, at) => all[slot + at] !== segment)) return false;
     invariant(!old.includes(active), 'S10', 'the active segment is not compacted');
+    const setting = `cleanup.policy=${[...log.config.cleanupPolicy].join(',')}`;
+    this.report(old, { reason: 'a compacted copy replaces them', setting });
     local.dir.onDisk(() => {
       local.replaceSegments(old, baseOffset, files);
       for (const segment of old) {

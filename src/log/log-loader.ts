@@ -19,6 +19,7 @@ import {
   TRANSACTION_INDEX_SUFFIX,
 } from './log-file-names.ts';
 import { replaySteps, updateProducerState } from './producers/log-replay.ts';
+import { reportDeletion } from './segment/deletion-report.ts';
 import {
   LogSegment,
   NEW_SEGMENT_FILES,
@@ -41,7 +42,7 @@ export interface LoadOptions {
   /** From the checkpoints of the log directory; 0 if they have no entry for the partition. */
   readonly recoveryPoint: Offset;
   readonly logStartOffset: Offset;
-  /** The partition is in the cleaner checkpoint, so that offsets may be missing anywhere in the log. */
+  /** The partition is or may have been in the cleaner checkpoint, so that offsets may be missing anywhere. */
   readonly isCompacted?: boolean;
   /** The directory was just created and is empty. */
   readonly isNew?: boolean;
@@ -132,6 +133,9 @@ class LogLoader {
     let end = yield* this.readEnd();
     if (end.nextOffset < options.logStartOffset) {
       // All remaining records are below the log start offset: they were deleted before.
+      reportDeletion(this.environment.logger, options.directory, this.segments.all, {
+        reason: `they are below the log start offset ${options.logStartOffset} (from log-start-offset-checkpoint)`,
+      });
       for (const segment of [...this.segments.all]) this.drop(segment);
       end = { nextOffset: options.logStartOffset, lastEpoch: undefined };
     }
@@ -176,13 +180,14 @@ class LogLoader {
   /** Removes or completes files that an interrupted rename, compaction or deletion left behind. */
   private *removeLeftovers(): ReadSteps<void> {
     let firstCleaned: Offset | undefined;
+    const cleaned: string[] = [];
     const swaps: string[] = [];
     for (const name of [...this.names]) {
       if (name.endsWith(CLEANED_SUFFIX)) {
         const offset = offsetFromFileName(name);
         if (offset !== undefined)
           firstCleaned = firstCleaned === undefined ? offset : min64(firstCleaned, offset);
-        this.removeFile(name);
+        cleaned.push(name);
       } else if (name.endsWith(DELETED_SUFFIX) || name.endsWith('.tmp')) {
         this.removeFile(name);
       } else if (name.endsWith(SWAP_SUFFIX)) {
@@ -197,6 +202,8 @@ class LogLoader {
         this.removeFile(name);
       else valid.push(name);
     }
+    // Remove these last: without them, a start after an interruption would take the `.swap` files for complete.
+    for (const name of cleaned) this.removeFile(name);
     yield* this.finishSwap(valid);
   }
 

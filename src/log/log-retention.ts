@@ -13,20 +13,24 @@ export interface RetainedLog {
   readonly sizeInBytes: number;
 }
 
+/** The limit that lets a segment be deleted. */
+export type RetentionLimit = 'retention.ms' | 'retention.bytes' | 'logStartOffset';
+
 /**
- * Returns the oldest segments that may be deleted: those older than `retention.ms`, by their highest timestamp or,
- * without timestamps, by their last write; those that exceed `retention.bytes`; and those below the log start offset.
- * Segments that reach the high watermark are never deleted (S9). With `cleanup.policy=compact` alone, only the log
- * start offset counts. `onFuture` is called for a segment that stays because its timestamps are in the future.
+ * Returns the oldest segments that may be deleted, in order and each with its limit: those older than `retention.ms`,
+ * by their highest timestamp or, without timestamps, by their last write; those that exceed `retention.bytes`; and
+ * those below the log start offset. Segments that reach the high watermark are never deleted (S9). With
+ * `cleanup.policy=compact` alone, only the log start offset counts. `onFuture` is called for a segment that stays
+ * because its timestamps are in the future.
  */
 export function deletableSegments(
   log: RetainedLog,
   nowMs: number,
   onFuture: (segment: LogSegment) => void = () => {},
-): LogSegment[] {
+): Map<LogSegment, RetentionLimit> {
   const { config, segments } = log;
   const byPolicy = config.cleanupPolicy.has('delete');
-  const deletable: LogSegment[] = [];
+  const deletable = new Map<LogSegment, RetentionLimit>();
   const empty: LogSegment[] = [];
   let excessBytes = byPolicy && config.retentionBytes >= 0 ? log.sizeInBytes - config.retentionBytes : 0;
   const { all } = segments;
@@ -45,7 +49,8 @@ export function deletableSegments(
       continue;
     }
     excessBytes -= segment.writtenBytes;
-    deletable.push(...empty.splice(0), segment);
+    const limit = belowStart ? 'logStartOffset' : tooOld ? 'retention.ms' : 'retention.bytes';
+    for (const each of [...empty.splice(0), segment]) deletable.set(each, limit);
   }
   return deletable;
 }

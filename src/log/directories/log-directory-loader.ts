@@ -64,7 +64,7 @@ export async function loadLogDirectory(
       hadCleanShutdown: directory.hadCleanShutdown,
       recoveryPoint: recoveryPoints.get(key) ?? 0,
       logStartOffset: logStartOffsets.get(key) ?? 0,
-      isCompacted: cleanerOffsets.has(key),
+      isCompacted: cleanerOffsets.has(key) || directory.hasLostCleanerOffsets,
     };
     const content = await loadIfSupported(environment, options, found);
     if (content === undefined) {

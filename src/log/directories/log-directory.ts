@@ -38,6 +38,8 @@ export class LogDirectory {
   /** The number of partitions in the directory. New ones go where it is lowest. */
   partitions = 0;
   checkpointsAreStale = false;
+  /** The cleaner checkpoint was corrupt at start, so any log may have been compacted. */
+  hasLostCleanerOffsets = false;
 
   private readonly disk: Disk;
   private readonly logger: Logger;
@@ -106,6 +108,7 @@ export class LogDirectory {
     } catch (error) {
       if (!(error instanceof CorruptCheckpointError)) throw error;
       this.logger.warn('a checkpoint is corrupt and is treated as empty', { reason: error.message });
+      if (file === this.cleanerOffsets) this.hasLostCleanerOffsets = true;
       return new Map();
     }
   }

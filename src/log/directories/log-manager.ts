@@ -20,6 +20,7 @@ import { loadLog } from '../log-loader.ts';
 import { LogRegistry } from './log-registry.ts';
 import { LogWriter, type WriteMode } from '../append/log-writer.ts';
 import { writeTopicId } from './partition-metadata-file.ts';
+import { reportDeletion } from '../segment/deletion-report.ts';
 import { Scheduler } from '../scheduler.ts';
 import { TailCache } from '../read/tail-cache.ts';
 import { type TopicPartition, topicPartitionKey } from '../topic-partition.ts';
@@ -159,6 +160,7 @@ export class LogManager {
       this.directories,
       this.registry,
       (path, log, directory) => {
+        this.reportRemoval(log, 'the replica has moved to another log directory');
         this.removeLater(path, log.config.fileDeleteDelayMs, directory, () => log.releaseFiles());
       },
     );
@@ -357,6 +359,11 @@ export class LogManager {
       ? strayDirectoryName(topicPartition, uniqueId)
       : deleteDirectoryName(topicPartition, uniqueId);
     const path = `${directory.path}/${name}`;
+    if (!stray)
+      this.reportRemoval(
+        log,
+        log.isFuture ? 'a move is cancelled' : 'the replica is removed from this broker',
+      );
     log.retireTo(path);
     if (!stray) this.removeLater(path, log.config.fileDeleteDelayMs, directory);
     // Remove the entries of this partition from the checkpoints, so that a new partition of the same name does not get
@@ -367,6 +374,11 @@ export class LogManager {
       if (!directory.checkpointsAreStale || this.stopped) return;
       void this.directories.writeCheckpoints(directory);
     });
+  }
+
+  private reportRemoval(log: UnifiedLog, reason: string): void {
+    const setting = `file.delete.delay.ms=${log.config.fileDeleteDelayMs}`;
+    reportDeletion(this.logger, log.directory, log.segments.all, { reason, setting });
   }
 
   private removeLater(

@@ -276,10 +276,15 @@ export class KafkaMetadataLog implements ReplicatedLog {
     for (;;) {
       const [oldest, next] = this.snapshots.ids;
       if (oldest === undefined || next === undefined) return cleaned;
-      if (!this.isTooLarge() && !this.isTooOld(oldest)) return cleaned;
+      const isTooLarge = this.isTooLarge();
+      if (!isTooLarge && !this.isTooOld(oldest)) return cleaned;
+      const { retentionBytes, retentionMs } = this.options;
       this.logger.info('deleting the metadata records before a snapshot', {
         offset: next.offset,
         epoch: next.epoch,
+        setting: isTooLarge
+          ? `metadata.max.retention.bytes=${retentionBytes}`
+          : `metadata.max.retention.ms=${retentionMs}`,
       });
       if (!this.deleteBeforeSnapshot(next)) return cleaned;
       cleaned = true;

@@ -19,6 +19,7 @@ function append(log: UnifiedLog, runtime: ManualRuntime, timestamps: readonly nu
 async function logOf(config: Partial<LogConfig>, timestamps: readonly number[]) {
   const logger = new MemoryLogger();
   const opened = await openLog({ segmentBytes: 300, ...config }, new ManualRuntime(), {}, logger);
+  opened.manager.startCleanup();
   append(opened.log, opened.runtime, timestamps);
   const warnings = () => logger.entries.filter(entry => entry.level === 'warn');
   return { ...opened, warnings };
