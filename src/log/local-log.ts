@@ -3,6 +3,7 @@ import { diff64, max64, min64, type Offset, sub64, type Timestamp } from '../bas
 import type { LogConfig } from '../config/log-config.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import { AppendQueue, type AppendQueueOwner } from './append/append-queue.ts';
+import { hasDeferredChanges } from './directories/directory-lanes.ts';
 import { DirectoryNames } from './directories/directory-names.ts';
 import { isNoRoom } from './directories/log-dir-space.ts';
 import type { LogDirectoryState, LogEnvironment } from './log-environment.ts';
@@ -534,9 +535,11 @@ export class LocalLog implements AppendQueueOwner {
     this.syncNamesNow();
   }
 
-  /** Completes all pending appends on the event loop: writes them, and fsyncs them if required. */
-  finishAppends(): void {
-    this.queue.finishNow();
+  /** See `UnifiedLog.finishAppends`. */
+  finishAppends(evenIfSlow: boolean): void {
+    const isForced = evenIfSlow && !hasDeferredChanges(this.environment.disk, this.currentDirectory);
+    if (isForced) this.onLoop(() => this.queue.finishNow());
+    else this.queue.finishNow();
   }
 
   whenNotSyncing(callback: () => void): void {

@@ -490,9 +490,12 @@ export class UnifiedLog implements LocalLogOwner {
     return !this.dir.isUpToDate;
   }
 
-  /** Writes all pending appends on the event loop, and fsyncs them if required. Does less on a slow disk. */
-  finishAppends(): void {
-    this.local.finishAppends();
+  /**
+   * Writes all pending appends on the event loop, and fsyncs them if required. On a slow disk it only starts the write,
+   * unless `evenIfSlow` is set.
+   */
+  finishAppends(evenIfSlow = false): void {
+    this.local.finishAppends(evenIfSlow);
   }
 
   /** Calls `callback` when no fsync of appends is in progress, possibly at once. */

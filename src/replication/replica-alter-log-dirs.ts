@@ -22,12 +22,19 @@ interface Move {
   isClose: boolean;
   /** All but the last records of the copy are on disk. */
   isFlushed: boolean;
+  /** When the swap was first tried. Monotonic clock, ms. */
+  firstTryMs?: number;
 }
 
 /** Bytes that are copied in one go. A larger batch is copied whole. */
 const CHUNK_BYTES = 1024 * 1024;
 /** Before a move goes on that found no room, or could not read, ms. */
 const RETRY_MS = 1_000;
+/**
+ * How long a move away from a slow disk waits for a moment without pending appends, in ms. After that the event loop
+ * waits for that disk once, because a busy partition could otherwise never leave it.
+ */
+const QUIET_WAIT_MS = 30_000;
 
 /**
  * Moves replicas between the log directories of this broker, while they are written and read (KIP-113).
@@ -203,7 +210,9 @@ export class ReplicaAlterLogDirsManager {
   private finish(move: Move): boolean {
     const { partition, current, future } = move;
     if (partition.log !== current || current.isOffline) return false;
-    current.finishAppends();
+    const nowMs = this.runtime.clock.monotonicMs();
+    move.firstTryMs ??= nowMs;
+    current.finishAppends(nowMs - move.firstTryMs >= QUIET_WAIT_MS);
     align(current, future);
     while (future.logEndOffset < current.logEndOffset) {
       const { slices } = current.read(future.logEndOffset, CHUNK_BYTES, 'logEnd', true);

@@ -177,6 +177,19 @@ describe('the event loop does not touch a slow log directory', () => {
     expect(onLoop).toEqual([]);
   });
 
+  it('for the last appends before a move, unless the move insists', async () => {
+    const { runtime, onLoop, create, slowDown } = await openBroker({ durability: 'fsync' });
+    const log = create();
+    await slowDown();
+    log.appendAsLeader(batchOf(), 0);
+    log.finishAppends();
+    expect([log.logEndOffset, onLoop]).toEqual([0, []]);
+    await runtime.settle();
+    log.appendAsLeader(batchOf(), 0);
+    log.finishAppends(true);
+    expect(log.logEndOffset).toBe(2);
+  });
+
   it('after the first call that took long', async () => {
     const { runtime, disk, onLoop, create, commit } = await openBroker();
     const log = create();
