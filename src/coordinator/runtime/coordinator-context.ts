@@ -193,16 +193,23 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
     transaction?: VerifiedTransaction,
   ): Task {
     let outcome: OperationOutcome<T, R> | undefined;
+    let result: CoordinatorResult<T, R> | undefined;
+    const serialized: SerializedRecord[] = [];
     return () => {
-      let result: CoordinatorResult<T, R> | undefined;
-      let serialized: SerializedRecord[];
       try {
         // Whatever comes of this operation, it may take nothing back that others have done.
         if (transaction !== undefined) this.flushOrThrow();
         outcome ??= operation(this.shard);
-        result = 'records' in outcome ? outcome : this.takeSteps(outcome);
+        result ??= 'records' in outcome ? outcome : this.takeSteps(outcome);
         if (result === undefined) return false;
-        serialized = result.records.map(record => this.options.serde.serialize(record));
+        const { records } = result;
+        // The records of an operation in steps may fill several batches: serializing them is a long computation, too.
+        // A pause can end the operation without a call of `onCompleted`, so a result that has one is not paused.
+        const mayPause = result !== outcome && result.atomic === false && result.onCompleted === undefined;
+        while (serialized.length < records.length) {
+          if (mayPause && serialized.length > 0 && this.pauses()) return false;
+          serialized.push(this.options.serde.serialize(records[serialized.length]!));
+        }
       } catch (error) {
         const code = coordinatorErrorOf(error);
         if (code === Errors.UNKNOWN_SERVER_ERROR) this.onUnexpected('a write operation failed', error);
@@ -219,11 +226,16 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
     for (;;) {
       const step = steps.next();
       if (step.done === true) return step.value;
-      if (!this.options.turns.isOver) continue;
-      // A batch that failed during the pause would take back the state that the steps have read.
-      this.flushOrThrow();
-      return undefined;
+      if (this.pauses()) return undefined;
     }
+  }
+
+  /** Whether the running operation must pause. If so, the batch being filled is appended first. */
+  private pauses(): boolean {
+    if (!this.options.turns.isOver) return false;
+    // A batch that failed during the pause would take back the state that the operation has read.
+    this.flushOrThrow();
+    return true;
   }
 
   private flushOrThrow(): void {

@@ -156,10 +156,7 @@ export class ShareGroupManager {
         },
         initialization,
       },
-      onCompleted: code => {
-        // The group does not know of the initialization, so the next heartbeat begins it again.
-        if (code !== undefined && initialization !== undefined) this.initializing.delete(groupId);
-      },
+      ...(initialization !== undefined && { onCompleted: code => this.onInitializingWritten(groupId, code) }),
     };
   }
 
@@ -259,6 +256,11 @@ export class ShareGroupManager {
         };
       }),
     };
+  }
+
+  private onInitializingWritten(groupId: string, errorCode: number | undefined): void {
+    // The group does not know of the initialization, so the next heartbeat begins it again.
+    if (errorCode !== undefined) this.initializing.delete(groupId);
   }
 
   /** Takes the answer of the persister to a {@link ShareHeartbeatResult.initialization}. */

@@ -548,6 +548,27 @@ describe('a busy coordinator', () => {
     expect(ran.join('')).toBe('abeC');
   });
 
+  it('pauses between the records of a long operation while it serializes them', async () => {
+    const h = await Harness.active();
+    // Serializing a record reads its key, which takes 5 ms here.
+    const slowRecord = (key: string): Record =>
+      Object.defineProperty([key, '1'] as const, 0, {
+        get: () => {
+          h.clock.nowMs += 5;
+          return key;
+        },
+      });
+    const long = outcomeOf(
+      h.runtime.write(0, function* () {
+        yield;
+        return { records: [...'abcdef'].map(slowRecord), response: 'ok', atomic: false };
+      }),
+    );
+    expect([h.clock.nowMs, h.now('a')]).toEqual([10, undefined]);
+    await h.clock.settle();
+    expect([long.value, h.get('a'), h.get('f')]).toEqual(['ok', '1', '1']);
+  });
+
   it('pauses an operation between its steps, and starts no other one of the shard meanwhile', async () => {
     const h = await Harness.active();
     const long = inSteps(h);
