@@ -2,6 +2,7 @@ import { ByteReader } from '../base/byte-reader.ts';
 import { ByteWriter } from '../base/byte-writer.ts';
 import type { MemoryReference } from '../base/counted-memory.ts';
 import type { Logger } from '../base/logger.ts';
+import { VERSION } from '../base/version.ts';
 import type { HostAndPort } from '../config/listeners.ts';
 import { ApiKeys } from '../protocol/api-keys.ts';
 import { codecOf } from '../protocol/codec.ts';
@@ -63,7 +64,11 @@ export interface VersionRange {
 
 /** How the client names itself (KIP-511). */
 export const SOFTWARE_NAME = 'odradek';
-const SOFTWARE_VERSION = '1';
+/** How nodes and commands introduce themselves in ApiVersions, which allows no `+` in a version. */
+export const SOFTWARE = {
+  clientSoftwareName: SOFTWARE_NAME,
+  clientSoftwareVersion: VERSION.replace('+', '-'),
+};
 /** The answer to ApiVersions begins with correlation id and error code, in every version. */
 const API_VERSIONS_ERROR_AT = 4;
 const NO_TAGGED_FIELDS = 0;
@@ -209,7 +214,7 @@ export class ClientConnection {
         response: ApiVersionsResponse,
         minVersion: version,
         maxVersion: version,
-        body: () => ({ clientSoftwareName: SOFTWARE_NAME, clientSoftwareVersion: SOFTWARE_VERSION }),
+        body: () => SOFTWARE,
         deadlineMs: this.readyByMs,
         resolve: answer => this.gotVersions(answer as ApiVersionsResponse),
         reject: () => {},

@@ -1,6 +1,7 @@
 import { CauseJournal } from '../base/cause-journal.ts';
 import type { Logger } from '../base/logger.ts';
 import { LoggingController } from '../base/logging-controller.ts';
+import { VERSION } from '../base/version.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { Policies } from '../controller/policies.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
@@ -154,6 +155,7 @@ export class KafkaRaftServer {
     this.watch?.close();
     this.logger.info('started', {
       nodeId: this.config.nodeId,
+      version: VERSION,
       roles: [...this.config.processRoles].join(','),
       ports: Object.fromEntries([
         ...(this.brokerServer?.ports ?? []),

@@ -42,6 +42,8 @@ export const DescribeCausesResponse = message(
       ),
       '0+',
     ),
+    /** The version of Odradek that the broker runs; empty if it is too old to tell. */
+    softwareVersion: f('string', '0+', { tag: 0, tagged: '0+', ignorable: true }),
   },
 );
 export type DescribeCausesResponse = Infer<typeof DescribeCausesResponse>;

@@ -1,4 +1,5 @@
 import type { Logger } from '../../base/logger.ts';
+import { SOFTWARE } from '../../client/client-connection.ts';
 import { NetworkClient } from '../../client/network-client.ts';
 import type { HostAndPort } from '../../config/listeners.ts';
 import { Errors, errorName } from '../../protocol/errors.ts';
@@ -75,7 +76,7 @@ async function problemOf(
     const { errorCode } = await client.send(
       address,
       API_VERSIONS,
-      { clientSoftwareName: 'odradek', clientSoftwareVersion: '1', clusterId, nodeId },
+      { ...SOFTWARE, clusterId, nodeId },
       { timeoutMs: TIMEOUT_MS },
     );
     if (errorCode === Errors.NONE) return undefined;

@@ -1,4 +1,5 @@
 import type { SubjectType } from '../../base/logger.ts';
+import { VERSION } from '../../base/version.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import {
   DescribeCausesRequest,
@@ -41,6 +42,7 @@ export const describeCauses = defineHandler({
     return {
       errorCode: Errors.NONE,
       brokerTimestamp: runtime.clock.wallMs(),
+      softwareVersion: VERSION,
       sinceTimestamp: causes.sinceMs,
       causes: names
         .flatMap(name => causes.of({ type, name }).map(cause => ({ subjectName: name, ...cause })))

@@ -1,4 +1,6 @@
+import { metricLabels } from '../../base/metric-page.ts';
 import type { MetricSource } from '../../base/metrics-registry.ts';
+import { VERSION } from '../../base/version.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { descriptorLimit } from '../network/descriptor-limit.ts';
 
@@ -8,6 +10,8 @@ const OPEN_FILES_DIRECTORY = '/proc/self/fd';
 export function processMetrics({ process, disk }: Runtime): MetricSource {
   let before = process?.eventLoop();
   return function* write(page) {
+    page.open('odradek_build_info', 'gauge', 'The version that this node runs.');
+    page.add(1, metricLabels({ version: VERSION }));
     if (process === undefined || before === undefined) return;
     const { residentBytes, heapUsedBytes, externalBytes } = process.memory();
     page.single(

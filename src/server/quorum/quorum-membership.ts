@@ -1,5 +1,6 @@
 import { LimitedLogger, type Logger } from '../../base/logger.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
+import { SOFTWARE } from '../../client/client-connection.ts';
 import type { NetworkClient } from '../../client/network-client.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import { FeatureName } from '../../metadata/features.ts';
@@ -38,7 +39,6 @@ const CHANGE_MAX_MS = 10 * 60_000;
 const ASK_AGAIN_MS = 200;
 const KRAFT_VERSION_WITH_VOTERS = 1;
 /** The name and version of this program in ApiVersions requests to new voters. */
-const SOFTWARE = { clientSoftwareName: 'odradek', clientSoftwareVersion: '1' };
 
 /**
  * Manages the membership of the metadata quorum. Answers DescribeQuorum, AddRaftVoter, RemoveRaftVoter and

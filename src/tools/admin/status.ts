@@ -1,7 +1,13 @@
 import { hostRisks } from './host-risks.ts';
 import { bytesText, textTable } from '../text-table.ts';
 import type { ToolContext } from '../tool-context.ts';
-import { type AdminClient, partitionName, type PartitionDescription } from './admin-client.ts';
+import {
+  type AdminClient,
+  partitionName,
+  type PartitionDescription,
+  type VoterDescription,
+} from './admin-client.ts';
+import { versionOf } from './broker-versions.ts';
 import { ConfigType, describeConfigs } from './configs.ts';
 import { type ClusterView, loadOf, plannedPartitions, readCluster } from './cluster-view.ts';
 
@@ -16,16 +22,29 @@ export async function printStatus(context: ToolContext, admin: AdminClient, json
   const quorum = await admin.quorum();
   const reassigning = await admin.reassignments();
   const planned = plannedPartitions(view);
-  const brokers = view.brokers.map(({ id, host, port, rack, fenced }) => {
+  const versions = await Promise.all(
+    view.brokers.map(each => (each.fenced ? null : versionOf(admin, each.id, each))),
+  );
+  const brokers = view.brokers.map(({ id, host, port, rack, fenced }, index) => {
     const { replicas, preferred, bytes } = loadOf(id, planned);
     const leaders = view.partitions.filter(({ leader }) => leader === id).length;
     const state = fenced ? 'not running' : 'running';
-    return { id, address: `${host}:${port}`, rack, state, leaders, preferred, replicas, bytes };
+    return {
+      id,
+      address: `${host}:${port}`,
+      rack,
+      state,
+      leaders,
+      preferred,
+      replicas,
+      bytes,
+      version: versions[index],
+    };
   });
   const controllers = quorum.voters.map(({ id, lag, silentMs }) => ({
     id,
     role: id === quorum.leaderId ? 'leader' : 'follower',
-    state: silentMs > SILENT_MS ? `silent for ${Math.round(silentMs / 1000)} s` : 'running',
+    state: isSilent({ silentMs }) ? `silent for ${Math.round(silentMs / 1000)} s` : 'running',
     lag,
   }));
   const offline = view.partitions.filter(({ leader }) => leader < 0);
@@ -33,7 +52,9 @@ export async function printStatus(context: ToolContext, admin: AdminClient, json
   const hosts = new Set(view.brokers.map(({ host }) => host.toLowerCase()));
   // On a single host everything depends on it, which needs no table.
   const risks =
-    hosts.size === 1 ? [] : hostRisks(view.brokers, view.partitions, await minInsyncReplicas(admin, view));
+    hosts.size === 1
+      ? []
+      : hostRisks(view.brokers, view.partitions, await minInsyncReplicasOf(admin, crowdedPartitions(view)));
   if (json) {
     const partitions = { total: view.partitions.length, offline, underReplicated, reassigning };
     const state = { clusterId: view.clusterId, brokers, controllers, partitions, hostRisks: risks };
@@ -47,7 +68,7 @@ export async function printStatus(context: ToolContext, admin: AdminClient, json
   };
   print(
     textTable(
-      ['broker', 'address', 'rack', 'state', 'leaders', 'preferred', 'replicas', 'size'],
+      ['broker', 'address', 'rack', 'state', 'leaders', 'preferred', 'replicas', 'size', 'version'],
       brokers.map(each => [
         String(each.id),
         each.address,
@@ -57,6 +78,7 @@ export async function printStatus(context: ToolContext, admin: AdminClient, json
         each.preferred,
         each.replicas,
         bytesText(each.bytes),
+        each.version ?? '',
       ]),
     ),
   );
@@ -82,16 +104,24 @@ export async function printStatus(context: ToolContext, admin: AdminClient, json
   }
 }
 
-/** Of the topics that have two replicas on one host. */
-async function minInsyncReplicas(
-  admin: AdminClient,
-  { brokers, partitions }: ClusterView,
-): Promise<Map<string, number>> {
+export function isSilent({ silentMs }: Pick<VoterDescription, 'silentMs'>): boolean {
+  return silentMs > SILENT_MS;
+}
+
+/** The partitions that have two replicas on one host. */
+function crowdedPartitions({ brokers, partitions }: ClusterView): PartitionDescription[] {
   const hostOf = new Map(brokers.map(({ id, host }) => [id, host.toLowerCase()]));
-  const crowded = partitions.filter(
+  return partitions.filter(
     ({ replicas }) => new Set(replicas.map(id => hostOf.get(id))).size < replicas.length,
   );
-  const topics = [...new Set(crowded.map(({ topic }) => topic))];
+}
+
+/** The `min.insync.replicas` of the topics of `partitions`, by topic. */
+export async function minInsyncReplicasOf(
+  admin: AdminClient,
+  partitions: readonly PartitionDescription[],
+): Promise<Map<string, number>> {
+  const topics = [...new Set(partitions.map(({ topic }) => topic))];
   const configs = await describeConfigs(admin, ConfigType.topic, topics);
   return new Map(
     Array.from(configs, ([topic, entries]) => [
