@@ -1,21 +1,25 @@
 import { silentLogger } from '../../base/logger.ts';
 import type { HostAndPort, VersionRange } from '../../client/network-client.ts';
-import { KafkaError } from '../../protocol/errors.ts';
-import {
-  DescribeCausesRequest,
-  DescribeCausesResponse,
-} from '../../protocol/messages/30000-describe-causes.ts';
+import { formatHostAndPort } from '../../config/listeners.ts';
+import type { DescribeCausesResponse } from '../../protocol/messages/30000-describe-causes.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
-import { ClusterClient, type ConnectionSecurity, topLevel } from '../admin/cluster-client.ts';
+import { describeBroker } from '../admin/broker-versions.ts';
+import { ClusterClient, type ConnectionSecurity } from '../admin/cluster-client.ts';
 import { durationText } from '../time.ts';
-import { examine } from './endpoint-checks.ts';
+import { checkAdvertised, clusterIdAt } from './advertised-checks.ts';
+import { type Examination, examine } from './endpoint-checks.ts';
 import type { Finding } from './finding.ts';
 
 /** A larger difference confuses people who compare logs, and tokens and certificates that begin or end soon. */
 const CLOCK_DIFFERENCE_MS = 5_000;
-const LOOPBACK = /^(localhost|127\.|::1$)/;
 
-const CAUSES = { request: DescribeCausesRequest, response: DescribeCausesResponse };
+/** A broker that answers at its address. */
+interface ReachedBroker {
+  readonly id: number;
+  readonly apis: ReadonlyMap<number, VersionRange>;
+  /** Empty if the broker does not tell it. */
+  readonly version: string;
+}
 
 /**
  * Looks at a cluster as a client does: connects to the first address, asks it for the brokers, and connects to each at
@@ -28,102 +32,81 @@ export async function examineCluster(
 ): Promise<Finding[]> {
   const findings: Finding[] = [];
   const usable: HostAndPort[] = [];
-  const examined = new Map<string, ReadonlyMap<number, VersionRange> | undefined>();
-  const look = async (address: HostAndPort): Promise<void> => {
-    const { findings: found, versions } = await examine(runtime, address, security);
-    findings.push(...found);
-    examined.set(nameOf(address), versions);
-    if (versions !== undefined) usable.push(address);
-  };
-  for (const address of bootstrap) await look(address);
-  if (usable.length === 0) return findings;
+  const examined = new Map<string, Examination>();
+  for (const address of bootstrap) {
+    const examination = await examine(runtime, address, security);
+    findings.push(...examination.findings);
+    examined.set(formatHostAndPort(address), examination);
+    if (examination.versions !== undefined) usable.push(address);
+  }
+  const [from] = usable;
+  if (from === undefined) return findings;
 
-  const client = new ClusterClient(runtime, silentLogger, usable, security);
+  // Only the first address is asked: the others may be of another cluster.
+  const client = new ClusterClient(runtime, silentLogger, [from], security);
   try {
-    const brokers = [...(await client.brokers())].sort(([a], [b]) => a - b);
-    for (const [id, address] of brokers) findings.push(advertised(id, address, usable[0]!));
-    for (const [, address] of brokers) if (!examined.has(nameOf(address))) await look(address);
-    findings.push(compareVersions(brokers, examined));
-    for (const [id, address] of brokers) {
-      if (examined.get(nameOf(address))?.has(CAUSES.request.apiKey!))
-        findings.push(...(await clockOf(client, id, address)));
+    const origin = { client, security, from, clusterId: await clusterIdAt(client, from) };
+    const reached: ReachedBroker[] = [];
+    const clocks: Finding[] = [];
+    for (const [id, address] of [...(await client.brokers())].sort(([a], [b]) => a - b)) {
+      const known = examined.get(formatHostAndPort(address));
+      const { findings: found, versions: apis } = await checkAdvertised(origin, id, address, known);
+      findings.push(...found);
+      if (apis === undefined) continue;
+      const beforeMs = runtime.clock.wallMs();
+      const answer = await describeBroker(client, id, address);
+      reached.push({ id, apis, version: answer?.softwareVersion ?? '' });
+      if (answer !== undefined)
+        clocks.push(checkClock(id, address, answer, (beforeMs + runtime.clock.wallMs()) / 2));
     }
+    return [...findings, compareVersions(reached), ...clocks];
   } finally {
     client.close();
   }
-  return findings;
 }
 
-function advertised(id: number, address: HostAndPort, from: HostAndPort): Finding {
-  const target = nameOf(address);
-  const isLost = LOOPBACK.test(address.host) && !LOOPBACK.test(from.host);
-  if (!isLost)
-    return { check: 'advertised', target, result: 'ok', detail: `is where broker ${id} sends its clients` };
-  return {
-    check: 'advertised',
-    target,
-    result: 'failed',
-    detail: `broker ${id} sends its clients to ${address.host}, which is their own machine`,
-    advice: `Set advertised.listeners of broker ${id} to a name or an address that clients can reach, such as ${from.host}.`,
-  };
-}
-
-/** Brokers of one version serve the same APIs. */
-function compareVersions(
-  brokers: readonly (readonly [id: number, address: HostAndPort])[],
-  examined: ReadonlyMap<string, ReadonlyMap<number, VersionRange> | undefined>,
-): Finding {
-  const groups = new Map<string, number[]>();
-  for (const [id, address] of brokers) {
-    const versions = examined.get(nameOf(address));
-    if (versions === undefined) continue;
-    const key = JSON.stringify([...versions].sort(([a], [b]) => a - b));
-    groups.set(key, [...(groups.get(key) ?? []), id]);
+/** Brokers that do not tell their version are compared by the APIs that they serve. */
+function compareVersions(brokers: readonly ReachedBroker[]): Finding {
+  const groups = new Map<string, { readonly ids: number[]; readonly runs: string }>();
+  for (const { id, apis, version } of brokers) {
+    const key = version || JSON.stringify([...apis].sort(([a], [b]) => a - b));
+    const runs = version === '' ? `an unnamed version with ${apis.size} APIs` : `odradek ${version}`;
+    groups.set(key, { ids: [...(groups.get(key)?.ids ?? []), id], runs });
   }
-  const target = 'cluster';
+  const about = { check: 'versions', target: 'cluster' } as const;
   if (groups.size <= 1) {
-    return { check: 'versions', target, result: 'ok', detail: 'all brokers that answer serve the same APIs' };
+    const version = brokers[0]?.version;
+    const detail = `all brokers that answer ${version ? `run odradek ${version}` : 'serve the same APIs'}`;
+    return { ...about, result: 'ok', detail };
   }
-  const kinds = Array.from(groups.values(), ids => `broker ${ids.join(', ')}`).join(' and ');
   return {
-    check: 'versions',
-    target,
+    ...about,
     result: 'warning',
-    detail: `${kinds} serve different APIs: they run different versions`,
+    detail: Array.from(groups.values(), ({ ids, runs }) => `broker ${ids.join(', ')} runs ${runs}`).join(
+      '; ',
+    ),
     advice: 'Complete the upgrade: clients can use only what every broker serves.',
   };
 }
 
-async function clockOf(client: ClusterClient, id: number, address: HostAndPort): Promise<Finding[]> {
-  const { clock } = client.runtime;
-  const beforeMs = clock.wallMs();
-  let brokerMs: number;
-  try {
-    const body = { subjectType: 'broker', subjectName: String(id) };
-    const answer = await client.askAt(address, 'ask for the time', CAUSES, body, topLevel);
-    brokerMs = Number(answer.brokerTimestamp);
-  } catch (error) {
-    // It needs a right that most clients do not have.
-    if (!(error instanceof KafkaError)) throw error;
-    return [];
-  }
-  const differenceMs = Math.round(brokerMs - (beforeMs + clock.wallMs()) / 2);
-  const target = nameOf(address);
+/** `ownMs`: the time of this machine when the broker answered. */
+function checkClock(
+  id: number,
+  address: HostAndPort,
+  answer: DescribeCausesResponse,
+  ownMs: number,
+): Finding {
+  const differenceMs = Math.round(Number(answer.brokerTimestamp) - ownMs);
+  const target = formatHostAndPort(address);
   const isRight = Math.abs(differenceMs) <= CLOCK_DIFFERENCE_MS;
   const words = `${durationText(Math.abs(differenceMs))} ${differenceMs < 0 ? 'behind' : 'ahead of'} that of this machine`;
-  if (isRight) return [{ check: 'clock', target, result: 'ok', detail: 'agrees with that of this machine' }];
-  return [
-    {
-      check: 'clock',
-      target,
-      result: 'warning',
-      detail: `the clock of broker ${id} is ${words}`,
-      advice:
-        'Let both machines take their time from a server (NTP): retention, tokens and certificates depend on it.',
-    },
-  ];
-}
-
-function nameOf({ host, port }: HostAndPort): string {
-  return `${host}:${port}`;
+  if (isRight) return { check: 'clock', target, result: 'ok', detail: 'agrees with that of this machine' };
+  return {
+    check: 'clock',
+    target,
+    result: 'warning',
+    detail: `the clock of broker ${id} is ${words}`,
+    advice:
+      'Let both machines take their time from a server (NTP): retention, tokens and certificates depend on it.',
+  };
 }

@@ -1,5 +1,7 @@
 import { silentLogger } from '../../base/logger.ts';
+import { SOFTWARE } from '../../client/client-connection.ts';
 import { type HostAndPort, NetworkClient, type VersionRange } from '../../client/network-client.ts';
+import { ApiKeys } from '../../protocol/api-keys.ts';
 import { Errors } from '../../protocol/errors.ts';
 import { MetadataRequest, MetadataResponse } from '../../protocol/messages/03-metadata.ts';
 import { SaslHandshakeRequest, SaslHandshakeResponse } from '../../protocol/messages/17-sasl-handshake.ts';
@@ -12,7 +14,6 @@ const TIMEOUT_MS = 5_000;
 const MAX_FRAME_BYTES = 100 * 1024 * 1024;
 
 const API_VERSIONS = { request: ApiVersionsRequest, response: ApiVersionsResponse };
-const SOFTWARE = { clientSoftwareName: 'odradek', clientSoftwareVersion: '1' };
 
 /** The settings with which it is found out whether a listener has TLS at all. */
 const ANY_TLS: TlsSettings = {
@@ -131,10 +132,15 @@ function tlsAdvice(problem: string, host: string): string {
 /** ApiVersions is answered before a login. */
 const checkProtocol: Step = async (runtime, address, { tls }) => {
   try {
-    await asking(runtime, { tls }, client =>
-      client.send(address, API_VERSIONS, SOFTWARE, { timeoutMs: TIMEOUT_MS }),
-    );
-    return { check: 'protocol', result: 'ok', detail: "speaks Kafka's protocol" };
+    const apis = await versionsOf(runtime, address, { tls });
+    if (apis.has(ApiKeys.METADATA))
+      return { check: 'protocol', result: 'ok', detail: "speaks Kafka's protocol" };
+    return {
+      check: 'protocol',
+      result: 'failed',
+      detail: 'is the listener of a controller, which serves no clients',
+      advice: "Use the port of a broker's listener, not of one in controller.listener.names.",
+    };
   } catch (error) {
     const detail = messageOf(error);
     if (tls === undefined && (await speaksTls(runtime, address))) {
