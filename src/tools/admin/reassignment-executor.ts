@@ -61,7 +61,8 @@ export class ReassignmentExecutor {
    * removed then; if it rejects they stay with what still moves.
    */
   async execute(plan: readonly PlannedChange[]): Promise<void> {
-    const waiting = [...plan];
+    // The others only need an election.
+    const waiting = plan.filter(({ from, to }) => from.join() !== to.join());
     const moving = new Map<string, PlannedChange>();
     await this.throttle(plan);
     const progress = new ProgressWatch(this.runtime);

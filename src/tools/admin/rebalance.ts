@@ -44,7 +44,8 @@ export async function rebalance(
   }
   const view = await readSettledCluster(context.runtime, admin);
   const partitions = plannedPartitions(view);
-  const plan = planRebalance(runningBrokers(view), partitions);
+  const moves = planRebalance(runningBrokers(view), partitions);
+  const plan = [...moves, ...elections(view, moves)];
   if (json) printJson(context, plan);
   else printPlan(context, view, partitions, plan);
   if (plan.length === 0 || !execute) {
@@ -54,6 +55,15 @@ export async function rebalance(
   await executor.execute(plan);
   await verify(admin, plan);
   if (!json) context.print('Done: replicas and leaders are where the plan has them.');
+}
+
+/** Partitions that stay where they are, but are not led by their first replica although that is in sync. */
+function elections({ partitions }: ClusterView, moves: readonly PlannedChange[]): PlannedChange[] {
+  const moved = new Set(moves.map(({ topic, partition }) => partitionName(topic, partition)));
+  return partitions
+    .filter(({ leader, replicas, isr }) => leader !== replicas[0] && isr.includes(replicas[0]!))
+    .filter(({ topic, partition }) => !moved.has(partitionName(topic, partition)))
+    .map(({ topic, partition, replicas }) => ({ topic, partition, from: replicas, to: replicas, bytes: 0 }));
 }
 
 function printJson(context: ToolContext, plan: readonly PlannedChange[]): void {
@@ -75,7 +85,13 @@ function printPlan(
   plan: readonly PlannedChange[],
 ): void {
   if (plan.length === 0) {
-    context.print('Replicas and leaders are spread evenly: there is nothing to move.');
+    const waiting = view.partitions.filter(({ leader, replicas }) => leader !== replicas[0]).length;
+    context.print(
+      waiting === 0
+        ? 'Replicas and leaders are spread evenly: there is nothing to move.'
+        : `Replicas are spread evenly, but ${waiting} partitions are not led by their first replica, which is not in ` +
+            'sync. Run this again when it is.',
+    );
     return;
   }
   const targets = new Map(plan.map(each => [partitionName(each.topic, each.partition), each.to]));
@@ -99,7 +115,7 @@ function printPlan(
       String(id),
       rack ?? '',
       change(was.replicas, will.replicas),
-      change(was.preferred, will.preferred),
+      change(view.partitions.filter(({ leader }) => leader === id).length, will.preferred),
       change(bytesText(was.bytes), bytesText(will.bytes)),
     ];
   });

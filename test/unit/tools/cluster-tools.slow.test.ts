@@ -258,6 +258,23 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
     expect(JSON.parse(printed.join('\n'))).toEqual({ version: 1, partitions: [] });
   });
 
+  test('rebalance gives a broker that was away its leaderships back', async () => {
+    const { cluster, kafka, admin, tool, context, printed } = await start({ brokers: 2 });
+    await fill(kafka, admin, 'orders', [
+      [1, 2],
+      [2, 1],
+      [1, 2],
+      [2, 1],
+    ]);
+    const leaders = async () => counts((await tool.partitions()).map(({ leader }) => leader));
+    await cluster.brokers[1]!.restart();
+    await expect.poll(async () => (await tool.partitions()).every(({ isr }) => isr.length === 2)).toBe(true);
+    expect(await leaders()).toEqual({ 1: 4 });
+    await rebalance(context, tool, { execute: true, json: false, ...LIMITS });
+    expect(printed.join('\n')).toMatch(/^2 +4 +0 -> 2 /m);
+    await expect.poll(leaders).toEqual({ 1: 2, 2: 2 });
+  });
+
   test('status shows brokers, controllers and what is not in sync', async () => {
     const { cluster, kafka, admin, tool, context, printed } = await start({
       brokers: 3,
