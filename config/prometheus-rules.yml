@@ -3,6 +3,22 @@
 groups:
   - name: odradek
     rules:
+      # The other alerts need metrics, which nodes that are down do not give.
+      - alert: KafkaAllNodesDown
+        expr: (count(kafka_server_raft_metrics_current_epoch) or vector(0)) < 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No node of the cluster gives metrics"
+          description: "All nodes are down, or Prometheus does not reach them. No other alert can fire."
+      # The job is named as in docs/METRICS.md.
+      - alert: KafkaNodeDown
+        expr: up{job="kafka"} < 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} gives no metrics"
+          description: "The node is down, or Prometheus does not reach it."
       - alert: KafkaNoActiveController
         expr: sum(kafka_controller_kafkacontroller_activecontrollercount) != 1
         for: 1m

@@ -9,7 +9,8 @@ image:
 # release that is installed again finds its volumes. It cannot change later.
 clusterId: ""
 
-# Keys of server.properties for all nodes, over those in files/: { retention.ms: 86400000 }. docs/CONFIGURATION.md has all.
+# Keys of server.properties for all nodes, over those in files/: { log.retention.ms: 86400000 }
+# or --set config.num.partitions=6. docs/CONFIGURATION.md has all.
 config:
   default.replication.factor: 3
   min.insync.replicas: 2
@@ -20,6 +21,11 @@ secrets: []
 # The voters of the metadata quorum, an odd number up to 9. It cannot change later: each node's file names all of them.
 controllers:
   replicas: 3
+  # Whether a controller formats its volume if that is empty. Default: only until the first `helm upgrade`. Controllers
+  # on empty volumes would begin the cluster anew, without its topics. Set it to true to replace one lost volume while
+  # the other controllers run, and to false afterwards. Tools that use `helm template` always install: set false there
+  # when the cluster runs.
+  format: null
   storage: 5Gi
   storageClass: ""
   resources:

@@ -1,6 +1,9 @@
 {{- if not (has (int .Values.controllers.replicas) (list 1 3 5 7 9)) }}
 {{- fail "controllers.replicas: it must be odd, and at most 9" }}
 {{- end }}
+{{- $config := dict }}
+{{- include "odradek.flatten" (dict "values" .Values.config "prefix" "" "into" $config) }}
+{{- include "odradek.refuseTopicKeys" $config }}
 {{- range $role := list "controller" "broker" }}
 {{- $nodes := index $.Values (printf "%ss" $role) }}
 {{- $name := printf "%s-%s" $.Release.Name $role }}
@@ -84,7 +87,8 @@ spec:
       {{- with $.Values.tolerations }}
       tolerations: {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- range $step := list "format" "node" }}
+      {{- $formats := or (eq $role "broker") (include "odradek.formatsControllers" $) }}
+      {{- range $step := empty $formats | ternary (list "node") (list "format" "node") }}
       {{ eq $step "format" | ternary "initContainers" "containers" }}:
         - name: {{ $step }}
           image: "{{ $.Values.image.repository }}:{{ $.Values.image.tag | default $.Chart.AppVersion }}"
@@ -100,8 +104,8 @@ spec:
             - server
             - start
             - /etc/odradek/server.properties
-            {{- range $key, $value := $.Values.config }}
-            - {{ printf "--override=%s=%s" $key (kindIs "float64" $value | ternary (toJson $value) (toString $value)) | quote }}
+            {{- range $key, $value := $config }}
+            - {{ printf "--override=%s=%s" $key $value | quote }}
             {{- end }}
             {{- end }}
           env:
