@@ -9,6 +9,12 @@ const REPLICATION_FACTOR_KEYS: ReadonlyMap<string, string> = new Map([
   [InternalTopic.SHARE_GROUP_STATE, 'share.coordinator.state.topic.replication.factor'],
 ]);
 
+/** The key that sets `min.insync.replicas` of the internal topics that have their own. */
+export const MIN_ISR_KEYS: ReadonlyMap<string, string> = new Map([
+  [InternalTopic.TRANSACTION_STATE, 'transaction.state.log.min.isr'],
+  [InternalTopic.SHARE_GROUP_STATE, 'share.coordinator.state.topic.min.isr'],
+]);
+
 /** Internal topics grow this long after a broker has joined, ms: more brokers usually follow when a cluster starts. */
 export const GROWTH_DELAY_MS = 5_000;
 

@@ -96,25 +96,57 @@ interface Owners {
 /** Returns the nodes in a metadata log, each with the id of its metadata log directory if that is known. */
 function readOwners(disk: Disk, metadataLog: string): Map<number, Uuid | undefined> {
   const owners: Owners = { voters: new Map(), nodes: new Map() };
-  for (const name of metadataFiles(disk, metadataLog)) {
+  readBatches(disk, metadataLog, metadataFiles(disk, metadataLog), batch => noteOwners(batch, owners));
+  const { voters, nodes } = owners;
+  for (const [id, directoryId] of voters) nodes.set(id, directoryId ?? nodes.get(id));
+  return nodes;
+}
+
+/**
+ * Returns the nodes that are registered in the metadata log of a node's `directory`, each with the ids of its log
+ * directories. Controllers, and brokers before metadata.version 3.7, register no directories.
+ */
+export function registeredNodes(disk: Disk, directory: string): Map<number, readonly Uuid[]> {
+  const metadataLog = join(directory, METADATA_DIRECTORY);
+  const files = metadataFiles(disk, metadataLog);
+  const newestSnapshot = files.filter(name => !name.endsWith(LOG_SUFFIX)).slice(-1);
+  const segments = files.filter(name => name.endsWith(LOG_SUFFIX));
+  const nodes = new Map<number, readonly Uuid[]>();
+  readBatches(disk, metadataLog, [...newestSnapshot, ...segments], ({ records }) => {
+    for (const value of records) {
+      const { type, data } = decodeMetadataRecord(value);
+      if (type === 'RegisterBrokerRecord') nodes.set(data.brokerId, data.logDirs);
+      if (type === 'UnregisterBrokerRecord') nodes.delete(data.brokerId);
+      if (type === 'RegisterControllerRecord' && !nodes.has(data.controllerId))
+        nodes.set(data.controllerId, []);
+    }
+  });
+  return nodes;
+}
+
+/** Reads each file up to its first damaged batch. */
+function readBatches(
+  disk: Disk,
+  metadataLog: string,
+  names: readonly string[],
+  take: (batch: CommittedBatch) => void,
+): void {
+  for (const name of names) {
     try {
       const file = disk.openSync(join(metadataLog, name), 'read');
       try {
         scanBatches(file, 0, file.sizeSync(), batch => {
           if (!batch.isValid()) return false;
-          noteOwners(decodeBatch(batch), owners);
+          take(decodeBatch(batch));
           return true;
         });
       } finally {
         file.closeSync();
       }
     } catch {
-      // The result is only used for advice, so ignore damaged data.
+      // The node that owns the log reports the damage when it starts.
     }
   }
-  const { voters, nodes } = owners;
-  for (const [id, directoryId] of voters) nodes.set(id, directoryId ?? nodes.get(id));
-  return nodes;
 }
 
 function noteOwners({ records, controlRecords }: CommittedBatch, { voters, nodes }: Owners): void {

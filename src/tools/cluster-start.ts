@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path';
 import { loadConfig } from './configuration-files.ts';
 import { formatNodes } from './format-nodes.ts';
-import { NodeSupervisor, type SupervisedNode } from './node-supervisor.ts';
+import { NodeSupervisor, prefixedOutput, type SupervisedNode } from './node-supervisor.ts';
 import { printSecuredCluster } from './security/secured-cluster-report.ts';
 import { ADMIN_FILE } from './security/secured-files.ts';
 import { initSecurity } from './security/security-init.ts';
@@ -24,12 +24,13 @@ export async function startCluster(
 ): Promise<void> {
   const directory = options.secure ? securedDirectory(context, options.directory) : options.directory;
   const nodes = readNodes(context, directory);
-  formatNodes(context, nodes, directory);
+  formatNodes(context, nodes, { directory });
   const brokers = nodes.flatMap(({ config }) => config.advertisedListeners.slice(0, 1));
   context.print(
     `Starting ${nodes.length} nodes; clients: ${brokers.map(at => `${at.host}:${at.port}`).join(',')}`,
   );
-  done(await new NodeSupervisor(context, nodes, { restartsAll: false, sharers: 1 }).ended());
+  const output = prefixedOutput(context, context.terminal ? 'text' : 'json');
+  done(await new NodeSupervisor(context, nodes, { restartsAll: false, sharers: 1, output }).ended());
 }
 
 /** The secured configurations that are made from those of `source` the first time. Their data is beside them. */

@@ -1,32 +1,33 @@
 import { randomUuid } from '../base/uuid.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
-import { MetaPropertiesError, readMetaProperties } from '../log/directories/meta-properties.ts';
+import { MetaPropertiesError } from '../log/directories/meta-properties.ts';
+import { LockedError } from '../runtime/runtime.ts';
 import { clusterFormatArguments, parseListedVoters } from './format-arguments.ts';
+import { refuseLostDirectories, refuseSecondCluster } from './format-guard.ts';
+import type { SupervisedNode } from './node-supervisor.ts';
 import { parseScramArgument } from './scram-argument.ts';
+import { inUseError, notFormattedError } from './storage-errors.ts';
 import { FormatError, formatStorage, type InitialVoters } from './storage-formatter.ts';
 import { type ToolContext, ToolError } from './tool-context.ts';
 
 /**
- * Formats what is new: with the cluster id of what is not, so that a node may be added later. The id of a new cluster
- * and its first users are those of `format.args`, if `directory` has it.
+ * Formats the directories that are new, and returns the id of the cluster. A node that is added gets the cluster id of
+ * the others. The id of a new cluster and its first users are those of `format.args`, if `directory` has it. Throws
+ * {@link ToolError} if a missing directory may not be new, or if all are missing and `foundsCluster` is false.
  */
 export function formatNodes(
   context: ToolContext,
-  nodes: readonly { readonly config: KafkaConfig }[],
-  directory?: string,
-): void {
+  nodes: readonly SupervisedNode[],
+  { directory, foundsCluster = true }: { readonly directory?: string; readonly foundsCluster?: boolean },
+): string {
   const { runtime } = context;
   const common = directory === undefined ? undefined : clusterFormatArguments(context, directory);
   const randomBytes = (size: number): Buffer => runtime.random.bytes(size);
   const credentials = common?.scram.map(text => parseScramArgument(text, randomBytes)) ?? [];
   try {
-    const known = nodes.flatMap(({ config }) =>
-      [config.metadataLogDir, ...config.logDirs].map(
-        path => readMetaProperties(runtime.disk, path)?.clusterId,
-      ),
-    );
-    const isNew = known.every(id => id === undefined);
-    const clusterId = known.find(id => id !== undefined) ?? common?.clusterId ?? randomUuid(randomBytes);
+    const known = refuseLostDirectories(context, nodes);
+    const isNew = known === undefined;
+    const clusterId = known ?? common?.clusterId ?? randomUuid(randomBytes);
     const controllers = nodes.filter(({ config }) => config.processRoles.has('controller'));
     const listed = common?.voters === undefined ? [] : parseListedVoters(common.voters);
     const initialVoters = (config: KafkaConfig): InitialVoters => {
@@ -35,6 +36,12 @@ export function formatNodes(
       if (listed.some(({ id }) => id === config.nodeId)) return { kind: 'listed', voters: listed };
       return { kind: controllers.length === 1 ? 'standalone' : 'none' };
     };
+    if (isNew) {
+      // With `format.args` all machines have one cluster id, but each standalone controller would have its own quorum.
+      const isStandalone = controllers.some(({ config }) => initialVoters(config).kind === 'standalone');
+      if (common?.clusterId === undefined || isStandalone) refuseSecondCluster(context, nodes);
+      if (!foundsCluster) throw notFormattedError(nodes[0]!.config);
+    }
     for (const { config } of nodes) {
       const { formatted } = formatStorage(runtime, config, {
         clusterId,
@@ -45,7 +52,9 @@ export function formatNodes(
       for (const path of formatted)
         context.print(`Formatted ${path} for node ${config.nodeId} of cluster ${clusterId}`);
     }
+    return clusterId;
   } catch (error) {
+    if (error instanceof LockedError) throw inUseError(error);
     if (error instanceof FormatError || error instanceof MetaPropertiesError)
       throw new ToolError(error.message);
     throw error;

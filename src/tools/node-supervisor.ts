@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { KafkaConfig } from '../config/kafka-config.ts';
+import { type LogFormat, SUPERVISED_VARIABLE } from './command/node-options.ts';
 import { hasColors, type ToolContext } from './tool-context.ts';
 
 /** The operations on files of one node; each log directory has its share of them. */
@@ -24,11 +25,36 @@ export interface SupervisorOptions {
   readonly restartsAll: boolean;
   /** How many nodes the machine is divided among. */
   readonly sharers: number;
+  /** The `--log-level` of the nodes. */
+  readonly logLevel?: string;
+  readonly output: NodeOutput;
+}
+
+/** Where the lines of nodes, and those about them, go. */
+export interface NodeOutput {
+  /** The `--log-format` of the nodes. */
+  readonly format: LogFormat;
+  /** A line of a node's standard output. */
+  log(nodeId: number, line: string): void;
+  /** A line of a node's standard error output. */
+  error(nodeId: number, line: string): void;
+  /** The end of a node's process. */
+  event(nodeId: number, level: 'info' | 'warn', text: string): void;
+}
+
+/** Prints each line with the id of its node in front. */
+export function prefixedOutput(context: ToolContext, format: LogFormat): NodeOutput {
+  return {
+    format,
+    log: (nodeId, line) => context.print(`${nodeId} | ${line}`),
+    error: (nodeId, line) => context.complain(`${nodeId} | ${line}`),
+    event: (nodeId, _level, text) => context.print(`${nodeId} | ${text}`),
+  };
 }
 
 interface NodeProcess {
   readonly isController: boolean;
-  /** Of its newest process, which may have ended. */
+  /** Signals its newest process, and ends the wait before its next start. */
   kill(signal: 'SIGTERM' | 'SIGKILL'): void;
   /** Resolves when it has ended for good. */
   readonly ended: Promise<void>;
@@ -38,9 +64,11 @@ interface NodeProcess {
 const RESTART_MS = 2_000;
 const RESTART_MAX_MS = 60_000;
 
+const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+
 /**
- * Runs nodes until they have ended. Their output comes with the id of the node in front. The first signal stops them
- * one after the other, a second one ends them at once.
+ * Runs nodes until they have ended. The first signal stops them one after the other; a second one, unless it is SIGHUP,
+ * ends them at once. If this process dies, each node sees its standard input close, and stops cleanly.
  */
 export class NodeSupervisor {
   private readonly context: ToolContext;
@@ -54,8 +82,9 @@ export class NodeSupervisor {
     this.context = context;
     this.options = options;
     for (const node of nodes) this.start(node);
-    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => this.stop());
-    process.on('exit', () => this.killAll());
+    for (const signal of STOP_SIGNALS) process.on(signal, this.stop);
+    // The nodes go on when the reader of their log has gone.
+    for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
   }
 
   start(node: SupervisedNode): void {
@@ -76,74 +105,83 @@ export class NodeSupervisor {
   /** Resolves with the exit code when all nodes have ended, also those that were started meanwhile. */
   async ended(): Promise<number> {
     for (const { ended } of this.processes.values()) await ended;
+    for (const signal of STOP_SIGNALS) process.off(signal, this.stop);
     return this.isStopping ? 0 : 1;
   }
 
-  private stop(): void {
+  private readonly stop = (signal: NodeJS.Signals): void => {
     if (this.isStopping) {
-      this.killAll();
+      if (signal !== 'SIGHUP') for (const node of this.processes.values()) node.kill('SIGKILL');
       return;
     }
     this.isStopping = true;
     this.context.print('Stopping the nodes one after the other; once more Ctrl-C ends them at once');
     void stopInOrder([...this.processes.values()]);
-  }
-
-  private killAll(): void {
-    for (const node of this.processes.values()) node.kill('SIGKILL');
-  }
+  };
 }
 
 function superviseNode(
   context: ToolContext,
   node: SupervisedNode,
-  { restartsAll, sharers }: SupervisorOptions,
+  options: SupervisorOptions,
   isStopping: () => boolean,
 ): NodeProcess {
   const { clock, timers } = context.runtime;
-  const prefix = `${node.config.nodeId} | `;
   let startedMs = clock.monotonicMs();
-  let child = startProcess(context, node, sharers, prefix);
+  let child = startProcess(context, node, options);
+  let endWait = (): void => {};
   const run = async (): Promise<void> => {
     for (let delayMs = RESTART_MS; ; delayMs = Math.min(2 * delayMs, RESTART_MAX_MS)) {
       const { how, code, signal } = await endOf(child);
-      if (isStopping()) {
-        context.print(`${prefix}${how}`);
-        return;
-      }
-      if (signal === null && !restartsAll) {
-        context.print(`${prefix}${how}; start it again with: odradek server start ${node.path}`);
-        return;
-      }
+      const tell = (text: string): void =>
+        options.output.event(node.config.nodeId, code === 0 ? 'info' : 'warn', text);
+      if (isStopping()) return tell(how);
+      if (signal === null && !options.restartsAll)
+        return tell(`${how}; start it again with: odradek server start ${node.path}`);
       if (clock.monotonicMs() - startedMs > RESTART_MAX_MS) delayMs = RESTART_MS;
       // Somebody has stopped it, and wants the next one.
       const waitMs = code === 0 ? 0 : delayMs;
-      context.print(`${prefix}${how}; it is started again${waitMs === 0 ? '' : ` in ${waitMs / 1000} s`}`);
-      await new Promise<void>(resolveRest => timers.after(waitMs, resolveRest));
+      tell(`${how}; it is started again${waitMs === 0 ? '' : ` in ${waitMs / 1000} s`}`);
+      await new Promise<void>(resolveRest => {
+        const timer = timers.after(waitMs, resolveRest);
+        endWait = () => {
+          timer.cancel();
+          resolveRest();
+        };
+      });
       if (isStopping()) return;
       startedMs = clock.monotonicMs();
-      child = startProcess(context, node, sharers, prefix);
+      child = startProcess(context, node, options);
     }
   };
   return {
     isController: node.config.processRoles.has('controller'),
-    kill: signal => child.kill(signal),
+    kill(signal) {
+      child.kill(signal);
+      endWait();
+    },
     ended: run(),
   };
 }
 
+/**
+ * The path by which this command was called, with its links unresolved: after an upgrade has changed a link on the way,
+ * nodes start with the new version.
+ */
+function programPath(): string {
+  const called = process.argv[1] ?? '';
+  return /\bodradek(\.m?js)?$/.test(called) ? called : fileURLToPath(new URL('odradek.js', import.meta.url));
+}
+
 function startProcess(
   context: ToolContext,
-  { path, overrides }: SupervisedNode,
-  sharers: number,
-  prefix: string,
+  { path, overrides, config: { nodeId } }: SupervisedNode,
+  { sharers, logLevel = 'info', output }: SupervisorOptions,
 ): ChildProcess {
-  const program = fileURLToPath(new URL('odradek.js', import.meta.url));
-  const format = context.terminal ? 'text' : 'json';
   const args = [
     `--initial-old-space-size=${Math.ceil(HEAP_START / sharers)}`,
     `--max-semi-space-size=${SEMI_SPACE}`,
-    ...[program, 'server', 'start', path, '--log-format', format],
+    ...[programPath(), 'server', 'start', path, '--log-format', output.format, '--log-level', logLevel],
     ...overrides.flatMap(each => ['--override', each]),
   ];
   const child = spawn(process.execPath, args, {
@@ -151,15 +189,16 @@ function startProcess(
     env: {
       UV_THREADPOOL_SIZE: String(Math.max(4, Math.ceil(POOL_THREADS / sharers))),
       ...context.environment,
+      [SUPERVISED_VARIABLE]: '1',
       // The node writes to a pipe, whose end may be a terminal.
       ...(hasColors(context) ? { FORCE_COLOR: '1' } : {}),
     },
-    stdio: ['ignore', 'pipe', 'pipe'],
+    stdio: 'pipe',
     // Ctrl-C of the terminal would go to all of them at the same time.
     detached: true,
   });
-  printLines(child.stdout!, line => context.print(prefix + line));
-  printLines(child.stderr!, line => context.complain(prefix + line));
+  printLines(child.stdout!, line => output.log(nodeId, line));
+  printLines(child.stderr!, line => output.error(nodeId, line));
   return child;
 }
 

@@ -1,7 +1,7 @@
 import type { Argv } from 'yargs';
 import { memoryPool } from '../base/counted-memory.ts';
-import { LimitedLogger, type Logger } from '../base/logger.ts';
-import { type LoggerLevel, LoggingController } from '../base/logging-controller.ts';
+import { LimitedLogger, type LogFields, type Logger } from '../base/logger.ts';
+import { LoggingController } from '../base/logging-controller.ts';
 import { randomUuid } from '../base/uuid.ts';
 import { formatConfigMessage } from '../config/config-message.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
@@ -12,21 +12,20 @@ import { createPinoLogger } from '../runtime/node/pino-logger.ts';
 import { LockedError } from '../runtime/runtime.ts';
 import type { KafkaRaftServer } from '../server/kafka-raft-server.ts';
 import { quickArguments } from './command/command.ts';
+import {
+  LOG_FORMAT_OPTION,
+  LOG_LEVEL_OPTION,
+  LOG_LEVELS,
+  type LogFormat,
+  SUPERVISED_VARIABLE,
+} from './command/node-options.ts';
+import type { SupervisedNode } from './node-supervisor.ts';
 import { loadPolicies } from './policy-loader.ts';
-import { formatStorage, refuseUnownedData } from './storage-formatter.ts';
+import { inUseError, notFormattedError } from './storage-errors.ts';
+import { directoriesOf, formatStorage, refuseUnownedData } from './storage-formatter.ts';
+import { metadataDirectoryOf } from './host/host-plan.ts';
 import { loadConfig, OVERRIDE_OPTION } from './configuration-files.ts';
 import { hasColors, type ToolContext, ToolError } from './tool-context.ts';
-
-const LOG_FORMATS = ['text', 'json'] as const;
-
-/** What `--log-level` takes, with the level that the root logger begins with. */
-const LOG_LEVELS: ReadonlyMap<string, LoggerLevel> = new Map([
-  ['debug', 'DEBUG'],
-  ['info', 'INFO'],
-  ['warn', 'WARN'],
-  ['error', 'ERROR'],
-  ['silent', 'OFF'],
-]);
 
 const startSyntax = ({ terminal }: ToolContext) =>
   ({
@@ -39,18 +38,8 @@ const startSyntax = ({ terminal }: ToolContext) =>
         default: false,
         describe: 'Format the storage if none of it is formatted',
       },
-      'log-level': {
-        type: 'string',
-        choices: [...LOG_LEVELS.keys()],
-        default: 'info',
-        describe: 'The least that is logged, until it is changed in the running node',
-      },
-      'log-format': {
-        type: 'string',
-        choices: LOG_FORMATS,
-        default: terminal ? 'text' : 'json',
-        describe: 'Lines for people, or one JSON object a line',
-      },
+      'log-level': LOG_LEVEL_OPTION,
+      'log-format': { ...LOG_FORMAT_OPTION, default: terminal ? 'text' : 'json' },
     },
   }) as const;
 
@@ -70,7 +59,8 @@ async function startFromFile(
   args: StartOptions & { readonly config: string; readonly override: readonly string[] },
   done: (exitCode: number) => void,
 ): Promise<void> {
-  await startServer(context, loadConfig(context, args.config, args.override), args, done);
+  const file = { path: args.config, overrides: args.override };
+  await startServer(context, loadConfig(context, file.path, file.overrides), { ...args, file }, done);
 }
 
 /** `odradek server start|stop`. A server that runs ends the process by itself; other ends go to `done`. */
@@ -85,26 +75,27 @@ export function serverCommand(yargs: Argv, context: ToolContext, done: (exitCode
     )
     .command(
       'stop [node]',
-      'stop the node of a configuration or data directory',
+      'stop the node of a configuration or data directory, or all nodes of this user on this machine',
       args =>
         args
           .positional('node', {
             type: 'string',
+            alias: 'config',
             describe: 'Its configuration file, or one of its directories',
           })
-          .option('all', {
-            type: 'boolean',
-            default: false,
-            describe: 'Stop all nodes of this user on this machine',
-          })
-          .option('node-id', { type: 'number', describe: 'Stop those of them that have this node.id' })
+          .option('all', { type: 'boolean', describe: 'Stop all nodes of this user on this machine' })
+          .option('node-id', { type: 'string', describe: 'Stop those of them that have this node.id' })
           .option('process-role', {
             type: 'string',
             describe: 'Stop those of them that have these process.roles',
           })
           .option('signal', { type: 'string', default: 'TERM', describe: 'The signal to send' })
-          .option('timeout', { type: 'number', default: 60, describe: 'Seconds to wait for the end of it' }),
+          .option('timeout', { type: 'string', default: '60', describe: 'Seconds to wait for the end of it' })
+          // Without a choice all nodes are stopped, so no argument may get lost on its way.
+          .requiresArg(['config', 'node-id', 'process-role', 'signal', 'timeout']),
       async args => {
+        const [, , ...unread] = args._;
+        if (unread.length > 0) throw new ToolError(`Unknown argument: ${unread.join(', ')}`);
         // It needs yargs, which a start does not load.
         const { stopServers } = await import('./server-stop.ts');
         done(await stopServers(context, args));
@@ -118,7 +109,9 @@ export interface StartOptions {
   readonly formatIfNew: boolean;
   /** A key of {@link LOG_LEVELS}. */
   readonly logLevel: string;
-  readonly logFormat: (typeof LOG_FORMATS)[number];
+  readonly logFormat: LogFormat;
+  /** Where the configuration comes from, if it is a file. */
+  readonly file?: Omit<SupervisedNode, 'config'>;
 }
 
 /** Starts a node, which then ends the process by itself. Resolves to whether it runs. */
@@ -139,7 +132,10 @@ export async function startServer(
   let isStopping = (): boolean => false;
   try {
     const policies = await loadPolicies(context.runtime, logger, config, context.workingDirectory);
-    prepareStorage(context, config, logger, options.formatIfNew);
+    await prepareStorage(context, config, logger, options);
+    const isSupervised = context.environment[SUPERVISED_VARIABLE] === '1';
+    if (!isSupervised && options.file !== undefined)
+      await warnOfHost(context, logger, { ...options.file, config });
     // Other commands need not load the server.
     const { KafkaRaftServer } = await import('../server/kafka-raft-server.ts');
     const { WORKER_TASKS } = await import('../server/worker-tasks.ts');
@@ -149,7 +145,7 @@ export async function startServer(
       policies,
       spans: await requestSpans(context.runtime.clock, logger, config.nodeId),
     });
-    isStopping = stopOnSignals(server, logger, done);
+    isStopping = stopOnSignals(server, logger, isSupervised, done);
     process.on('uncaughtException', error => {
       logger.error('an unexpected error', { error });
       done(1);
@@ -178,22 +174,22 @@ function serverRuntime(logger: Logger, tasks: NonNullable<NodeRuntimeOptions['ta
 }
 
 /** Formats storage that is new if that is wanted, and otherwise says how to. */
-function prepareStorage(
+async function prepareStorage(
   context: ToolContext,
   config: KafkaConfig,
   logger: Logger,
-  formatIfNew: boolean,
-): void {
-  const directories = [...new Set([config.metadataLogDir, ...config.logDirs])];
+  { formatIfNew, file }: StartOptions,
+): Promise<void> {
+  const directories = directoriesOf(config);
   if (directories.some(directory => readMetaProperties(context.runtime.disk, directory) !== undefined))
     return;
   refuseUnownedData(context.runtime, config, directories, false);
-  if (!formatIfNew) {
-    throw new ToolError(
-      `${directories.join(', ')}: not formatted. Format once with 'bin/kafka-storage.sh format --standalone ` +
-        "-t ID -c FILE', where 'bin/kafka-storage.sh random-uuid' makes an ID",
-    );
+  if (file !== undefined) {
+    const { refuseLostDirectories, refuseSecondCluster } = await import('./format-guard.ts');
+    refuseLostDirectories(context, [{ ...file, config }]);
+    refuseSecondCluster(context, [{ ...file, config }]);
   }
+  if (!formatIfNew) throw notFormattedError(config);
   const clusterId = randomUuid(size => context.runtime.random.bytes(size));
   formatStorage(context.runtime, config, {
     clusterId,
@@ -203,12 +199,25 @@ function prepareStorage(
   logger.info('formatted new storage', { directories, clusterId });
 }
 
+/** Warns if this is the first broker of a host, and replicas of the others stay offline. */
+async function warnOfHost(context: ToolContext, logger: Logger, first: SupervisedNode): Promise<void> {
+  if (!first.config.processRoles.has('broker')) return;
+  if (context.runtime.disk.statSync(metadataDirectoryOf(first.config, 1)) === undefined) return;
+  const { formattedNodes, hasReplicas, processOf } = await import('./host/host-nodes.ts');
+  const brokers = formattedNodes(context, { config: first.path, override: first.overrides })
+    .filter(node => node.config.nodeId !== first.config.nodeId)
+    .filter(node => hasReplicas(context, node) && processOf(context, node) === undefined)
+    .map(({ config }) => config.nodeId);
+  if (brokers.length === 0) return;
+  logger.warn('other brokers of this host are not started, and their replicas are offline', {
+    brokers,
+    advice: `to move the replicas here, run once: odradek host start -c ${first.path} --brokers 1 --resize`,
+  });
+}
+
 /** Failures with a cause outside the program get a message without a stack. */
 function startFailure(error: unknown): unknown {
-  if (error instanceof LockedError) {
-    const holder = error.holderPid === undefined ? 'another process' : `process ${error.holderPid}`;
-    return new ToolError(`${error.path}: the directory is in use by ${holder}; stop that one first`);
-  }
+  if (error instanceof LockedError) return inUseError(error);
   if (error instanceof MetaPropertiesError || error instanceof KafkaError)
     return new ToolError(error.message);
   const { code, message } = error as { code?: unknown; message: string };
@@ -217,21 +226,22 @@ function startFailure(error: unknown): unknown {
   return error;
 }
 
-/** The first signal stops cleanly; a second one ends the process at once. Tells whether there was one. */
+/**
+ * The first signal stops cleanly; a second one ends the process at once. The end of the supervisor stops cleanly too.
+ * Returns a function that tells whether the server is stopping.
+ */
 function stopOnSignals(
   server: KafkaRaftServer,
   logger: Logger,
+  isSupervised: boolean,
   done: (exitCode: number) => void,
 ): () => boolean {
   let stopping = false;
-  const stop = (signal: NodeJS.Signals): void => {
-    if (stopping) {
-      logger.warn('ended in the middle of the stop', { signal });
-      done(1);
-      return;
-    }
+  let isSignalled = false;
+  const stop = (cause: LogFields): void => {
+    if (stopping) return;
     stopping = true;
-    logger.info('stopping', { signal });
+    logger.info('stopping', cause);
     server.stop().then(
       () => done(0),
       (error: unknown) => {
@@ -240,7 +250,19 @@ function stopOnSignals(
       },
     );
   };
-  process.on('SIGTERM', stop);
-  process.on('SIGINT', stop);
+  const onSignal = (signal: NodeJS.Signals): void => {
+    if (isSignalled) {
+      logger.warn('ended in the middle of the stop', { signal });
+      done(1);
+    }
+    isSignalled = true;
+    stop({ signal });
+  };
+  process.on('SIGTERM', onSignal);
+  process.on('SIGINT', onSignal);
+  if (isSupervised) {
+    const onEnd = (): void => stop({ reason: 'the supervisor has ended' });
+    process.stdin.on('end', onEnd).on('error', onEnd).resume();
+  }
   return () => stopping;
 }

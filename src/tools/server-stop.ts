@@ -11,15 +11,16 @@ import { type ToolContext, ToolError } from './tool-context.ts';
 export interface StopOptions {
   /** A configuration file or a data directory. */
   readonly node: string | undefined;
-  readonly all: boolean;
+  /** All nodes are stopped also without it, if nothing else chooses any. */
+  readonly all: boolean | undefined;
   /** Counts more than `processRole`, as in Apache Kafka. */
-  readonly nodeId: number | undefined;
+  readonly nodeId: string | undefined;
   /** As `process.roles` has it. */
   readonly processRole: string | undefined;
   /** With or without `SIG`. */
   readonly signal: string;
   /** In seconds. */
-  readonly timeout: number;
+  readonly timeout: string;
 }
 
 const POLL_MS = 50;
@@ -29,28 +30,39 @@ export async function stopServers(context: ToolContext, options: StopOptions): P
   const name = `SIG${options.signal.toUpperCase().replace(/^SIG/, '')}` as NodeJS.Signals;
   if (!(name in constants.signals))
     throw new ToolError(`--signal ${options.signal}: there is no such signal`);
-  if (!(options.timeout >= 0)) throw new ToolError('--timeout: it must be a number of seconds');
-  if (Number.isNaN(options.nodeId)) throw new ToolError('--node-id: it must be a number');
-  const running = chosenProcesses(context, options).filter(pid => signal(pid, name));
-  if (running.length === 0) {
-    context.complain('No odradek server to stop');
-    return 1;
-  }
-  const deadline = context.runtime.clock.monotonicMs() + options.timeout * 1000;
+  if (!/^\d+(\.\d+)?$/.test(options.timeout))
+    throw new ToolError('--timeout: it must be a number of seconds');
+  if (!/^\d+$/.test(options.nodeId ?? '0')) throw new ToolError('--node-id: it must be a number');
+  if ((await stopProcesses(context, chosenProcesses(context, options), name, Number(options.timeout))) > 0)
+    return 0;
+  context.complain('No odradek server to stop');
+  return 1;
+}
+
+/** Sends a signal to processes and waits for their end. Resolves with the number of those that ran. */
+export async function stopProcesses(
+  context: ToolContext,
+  pids: readonly number[],
+  name: NodeJS.Signals,
+  seconds: number,
+): Promise<number> {
+  const running = pids.filter(pid => signal(pid, name));
+  const deadline = context.runtime.clock.monotonicMs() + seconds * 1000;
   for (const pid of running) {
     while (signal(pid, 0)) {
       if (context.runtime.clock.monotonicMs() >= deadline) {
-        throw new ToolError(`process ${pid} has not ended within ${options.timeout} s`);
+        throw new ToolError(`process ${pid} has not ended within ${seconds} s`);
       }
       await new Promise<void>(resolveRest => context.runtime.timers.after(POLL_MS, resolveRest));
     }
     context.print(`Stopped process ${pid}`);
   }
-  return 0;
+  return running.length;
 }
 
 function chosenProcesses(context: ToolContext, { node, all, nodeId, processRole }: StopOptions): number[] {
-  const ofAll = all || nodeId !== undefined || processRole !== undefined;
+  if (node === '') throw new ToolError('the name of the configuration or directory is empty');
+  const ofAll = all === true || nodeId !== undefined || processRole !== undefined;
   if (node !== undefined) {
     if (ofAll)
       throw new ToolError('give either a configuration or directory, or --all, --node-id, --process-role');
@@ -59,7 +71,7 @@ function chosenProcesses(context: ToolContext, { node, all, nodeId, processRole 
     const { config } = loadConfig(context, node);
     return holders(context, [config.metadataLogDir, ...config.logDirs]);
   }
-  if (!ofAll) {
+  if (all === false && !ofAll) {
     throw new ToolError(
       'say which node: its configuration file, one of its directories, or --all for all of yours',
     );
@@ -68,7 +80,7 @@ function chosenProcesses(context: ToolContext, { node, all, nodeId, processRole 
     if (nodeId === undefined && processRole === undefined) return true;
     const config = configOf(context, pid, words);
     if (config === undefined) return false;
-    if (nodeId !== undefined) return config.nodeId === nodeId;
+    if (nodeId !== undefined) return config.nodeId === Number(nodeId);
     const roles = new Set(processRole!.split(',').map(role => role.trim()));
     return roles.size === config.processRoles.size && [...config.processRoles].every(role => roles.has(role));
   };
@@ -77,17 +89,26 @@ function chosenProcesses(context: ToolContext, { node, all, nodeId, processRole 
     .map(({ pid }) => pid);
 }
 
-/** The processes that hold directories of a node. */
+/** The process that holds the directories of a node, in a list; none if it does not run. */
 export function holders(context: ToolContext, directories: readonly string[]): number[] {
-  const pids = new Set<number>();
   for (const directory of directories) {
-    try {
-      context.runtime.disk.lockSync(join(directory, LOCK_FILE)).release();
-    } catch (error) {
-      if (error instanceof LockedError && error.holderPid !== undefined) pids.add(error.holderPid);
-    }
+    const pid = holderOf(context, join(directory, LOCK_FILE));
+    if (pid !== undefined) return [pid];
   }
-  return [...pids];
+  return [];
+}
+
+/** The process that holds a lock file. */
+export function holderOf({ runtime: { disk } }: ToolContext, path: string): number | undefined {
+  if (disk.statSync(path) === undefined) return undefined;
+  try {
+    disk.lockSync(path).release();
+    return undefined;
+  } catch (error) {
+    if (error instanceof LockedError) return error.holderPid;
+    // For example, the user may not write there: it is not known whether a process runs.
+    throw error;
+  }
 }
 
 interface RunningServer {

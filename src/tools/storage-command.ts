@@ -3,8 +3,8 @@ import { METADATA_TOPIC_ID, randomUuid, ZERO_UUID } from '../base/uuid.ts';
 import { MetaPropertiesError, readMetaProperties } from '../log/directories/meta-properties.ts';
 import { parseListedVoters } from './format-arguments.ts';
 import { parseScramArgument } from './scram-argument.ts';
-import { FormatError, formatStorage, type InitialVoters } from './storage-formatter.ts';
-import { loadConfig } from './configuration-files.ts';
+import { directoriesOf, FormatError, formatStorage, type InitialVoters } from './storage-formatter.ts';
+import { loadConfig, OVERRIDE_OPTION } from './configuration-files.ts';
 import { type ToolContext, ToolError } from './tool-context.ts';
 
 /** `odradek storage format|info|random-uuid`, with the flags of `kafka-storage.sh`. */
@@ -71,10 +71,11 @@ export function storageCommand(yargs: Argv, context: ToolContext, done: (exitCod
             default: [],
             describe: 'A first user, as SCRAM-SHA-256=[name=alice,password=secret]',
           })
+          .option('override', OVERRIDE_OPTION)
           // yargs would read --no-initial-controllers as the absence of --initial-controllers.
           .parserConfiguration({ 'boolean-negation': false }),
       args => {
-        const { config } = loadConfig(context, args.config);
+        const { config } = loadConfig(context, args.config, args.override);
         const { formatted, metadataVersion } = attempt(() =>
           formatStorage(context.runtime, config, {
             clusterId: checkedClusterId(args.clusterId),
@@ -191,7 +192,7 @@ function initialVoters(args: {
 
 function printInfo(context: ToolContext, path: string): number {
   const { config } = loadConfig(context, path);
-  const directories = [...new Set([config.metadataLogDir, ...config.logDirs])].sort();
+  const directories = directoriesOf(config).sort();
   const found: string[] = [];
   const problems: string[] = [];
   let first: { text: string; clusterId: string } | undefined;

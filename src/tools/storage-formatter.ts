@@ -88,7 +88,7 @@ export function formatStorage(runtime: Runtime, config: KafkaConfig, options: Fo
     throw new FormatError('--add-scram needs metadata.version 3.5-IV2 or later');
   }
   checkVoters(config, options.initialVoters);
-  const directories = [...new Set([config.metadataLogDir, ...config.logDirs])];
+  const directories = directoriesOf(config);
   const locks: DiskLock[] = [];
   try {
     for (const directory of directories) {
@@ -102,6 +102,11 @@ export function formatStorage(runtime: Runtime, config: KafkaConfig, options: Fo
   } finally {
     for (const lock of locks) lock.release();
   }
+}
+
+/** All directories of a node, that of the metadata log first. */
+export function directoriesOf({ metadataLogDir, logDirs }: KafkaConfig): string[] {
+  return [...new Set([metadataLogDir, ...logDirs])];
 }
 
 interface Levels {

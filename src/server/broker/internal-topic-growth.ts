@@ -1,15 +1,24 @@
 import type { Logger } from '../../base/logger.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
-import { GROWTH_DELAY_MS, internalReplicationFactor } from '../../controller/internal-topics.ts';
+import {
+  GROWTH_DELAY_MS,
+  internalReplicationFactor,
+  MIN_ISR_KEYS,
+} from '../../controller/internal-topics.ts';
 import { hostOf } from '../../controller/replica-placer.ts';
 import type { BrokerRegistration } from '../../metadata/broker-registration.ts';
 import type { ClusterImage } from '../../metadata/cluster-image.ts';
+import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import type { TopicImage } from '../../metadata/topics-image.ts';
 import { Errors, errorName } from '../../protocol/errors.ts';
+import {
+  IncrementalAlterConfigsRequest,
+  IncrementalAlterConfigsResponse,
+} from '../../protocol/messages/44-incremental-alter-configs.ts';
 import {
   AlterPartitionReassignmentsRequest,
   AlterPartitionReassignmentsResponse,
@@ -21,6 +30,9 @@ const ALTER_REASSIGNMENTS = {
   request: AlterPartitionReassignmentsRequest,
   response: AlterPartitionReassignmentsResponse,
 };
+const ALTER_CONFIGS = { request: IncrementalAlterConfigsRequest, response: IncrementalAlterConfigsResponse };
+const SET = 0;
+const MIN_ISR = 'min.insync.replicas';
 const SEND_TIMEOUT_MS = 30_000;
 /** The delay after a failed attempt, in ms. */
 const RETRY_MS = 60_000;
@@ -113,14 +125,13 @@ export class InternalTopicGrowth implements MetadataPublisher {
     const growing = this.growing(image);
     if (growing.length === 0) return;
     try {
+      for (const { name } of growing) await this.lowerMinIsr(image, name);
       const answer = await this.channel.send(
         ALTER_REASSIGNMENTS,
         { topics: growing.map(({ name, partitions }) => ({ name, partitions })), timeoutMs: SEND_TIMEOUT_MS },
         { timeoutMs: SEND_TIMEOUT_MS },
       );
-      const codes = [answer, ...answer.responses.flatMap(({ partitions }) => partitions)];
-      const refused = codes.find(({ errorCode }) => errorCode !== Errors.NONE);
-      if (refused !== undefined) throw new Error(refused.errorMessage ?? errorName(refused.errorCode));
+      failOnRefusal([answer, ...answer.responses.flatMap(({ partitions }) => partitions)]);
       for (const { name: topic, partitions, factor } of growing) {
         const fields = { topic, partitions: partitions.length, replicas: factor };
         this.logger.info('an internal topic gets more replicas because brokers have joined', fields);
@@ -131,6 +142,33 @@ export class InternalTopicGrowth implements MetadataPublisher {
       this.schedule(RETRY_MS);
     }
   }
+
+  /**
+   * The `min.insync.replicas` of a topic takes effect only when it has as many replicas. If the configuration now sets
+   * a lower one than the topic was created with, the topic gets that first.
+   */
+  private async lowerMinIsr({ configs }: MetadataImage, topic: string): Promise<void> {
+    const key = MIN_ISR_KEYS.get(topic);
+    if (key === undefined || !this.config.isSet(key)) return;
+    const value = this.config.int(key);
+    if (value >= Number(configs.topic(topic).get(MIN_ISR) ?? 0)) return;
+    const change = { name: MIN_ISR, configOperation: SET, value: String(value) };
+    const resources = [{ resourceType: ConfigResourceType.TOPIC, resourceName: topic, configs: [change] }];
+    const request = { resources, validateOnly: false };
+    failOnRefusal(
+      (await this.channel.send(ALTER_CONFIGS, request, { timeoutMs: SEND_TIMEOUT_MS })).responses,
+    );
+    this.logger.info('an internal topic gets the min.insync.replicas of the configuration', {
+      topic,
+      key,
+      value,
+    });
+  }
+}
+
+function failOnRefusal(results: readonly { errorCode: number; errorMessage: string | null }[]): void {
+  const refused = results.find(({ errorCode }) => errorCode !== Errors.NONE);
+  if (refused !== undefined) throw new Error(refused.errorMessage ?? errorName(refused.errorCode));
 }
 
 /** Returns the partitions led by `nodeId` that have fewer than `factor` replicas, with their new replicas. */

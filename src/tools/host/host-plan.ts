@@ -1,5 +1,8 @@
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import { type EndPoint, formatEndPoint, formatHostAndPort } from '../../config/listeners.ts';
+import { MIN_ISR_KEYS } from '../../controller/internal-topics.ts';
+import { readMetaProperties } from '../../log/directories/meta-properties.ts';
+import type { Disk } from '../../runtime/runtime.ts';
 import { sharesOf } from './host-shares.ts';
 
 /** There are no such brokers; the message says why. */
@@ -11,6 +14,7 @@ export class HostPlanError extends Error {
 }
 
 const PORT_MAX = 65_535;
+export const BROKERS_MAX = 1_000;
 
 /**
  * The overrides of one configuration file by which `count` brokers of one host run from it: `key=value`, a list for each
@@ -52,6 +56,23 @@ export function planHost(config: KafkaConfig, count: number): string[][] {
 /** Where the broker at `index` of {@link planHost} keeps its metadata. */
 export function metadataDirectoryOf({ metadataLogDir, nodeId }: KafkaConfig, index: number): string {
   return index === 0 ? metadataLogDir : `${metadataLogDir}-${nodeId + index}`;
+}
+
+/** The indexes in {@link planHost} of the brokers that have a formatted metadata directory. */
+export function formattedIndexes(disk: Disk, config: KafkaConfig): number[] {
+  return Array.from({ length: BROKERS_MAX }, (_, index) => index).filter(
+    index => readMetaProperties(disk, metadataDirectoryOf(config, index))?.nodeId === config.nodeId + index,
+  );
+}
+
+/**
+ * Overrides for a host that has the only controller of its cluster. Its replicas fail together, so a minimum of two in
+ * sync protects nothing, and would stop transactions and share groups when only the first broker runs again.
+ */
+export function loneHostOverrides(config: KafkaConfig): string[] {
+  const controllers = config.quorumVoters.length || config.quorumBootstrapServers.length;
+  if (!config.processRoles.has('controller') || controllers > 1) return [];
+  return [...MIN_ISR_KEYS.values()].filter(key => !config.isSet(key)).map(key => `${key}=1`);
 }
 
 function identity(config: KafkaConfig, nodeId: number): string[] {

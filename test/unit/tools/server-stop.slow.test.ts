@@ -84,10 +84,22 @@ async function stop(...args: string[]): Promise<{ result: unknown; ended: number
 }
 
 describe.runIf(existsSync('/proc/self/cmdline'))('odradek server stop', () => {
-  test('stops nothing without a choice, and nothing when an argument is wrong', async () => {
+  test('stops nothing when an argument is wrong, and all nodes without any', async () => {
     await pretend('a.properties', 1, 'broker,controller');
     const wrong: [string[], string][] = [
-      [[], 'say which node: its configuration file, one of its directories, or --all for all of yours'],
+      [[''], 'the name of the configuration or directory is empty'],
+      [['--', 'a.properties'], 'Unknown argument'],
+      [['a.properties', 'b.properties'], 'Unknown'],
+      [['--no-all'], 'say which node'],
+      [['--node-id'], 'Not enough arguments'],
+      [['--node-id='], '--node-id: it must be a number'],
+      [['--process-role'], 'Not enough arguments'],
+      [['--timeout'], 'Not enough arguments'],
+      [['--timeout='], '--timeout: it must be a number of seconds'],
+      [['--signal'], 'Not enough arguments'],
+      [['--config'], 'Not enough arguments'],
+      [['--config', 'none.properties'], 'none.properties: there is no such file'],
+      [['-'], ''],
       [['none.properties'], 'none.properties: there is no such file'],
       [['--al'], 'Unknown argument'],
       [['--all', '--tiemout', '5'], 'Unknown argument'],
@@ -103,6 +115,8 @@ describe.runIf(existsSync('/proc/self/cmdline'))('odradek server stop', () => {
     }
     // The directory of no node.
     expect(await stop('.')).toEqual({ result: 1, ended: [] });
+    await pretend('b.properties', 2, 'broker');
+    expect(await stop()).toEqual({ result: 0, ended: [1, 2] });
   });
 
   test('stops all nodes with --all, and those of an id or of roles', async () => {

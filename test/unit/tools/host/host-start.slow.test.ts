@@ -32,7 +32,7 @@ describe.runIf(existsSync(PROGRAM))('odradek host', { timeout: 120_000 }, () => 
   }
 
   const starts = (id: number) =>
-    output.split('\n').filter(line => line.startsWith(`${id} | `) && /"started"/.test(line));
+    output.split('\n').filter(line => line.startsWith(`{"node":${id},`) && /"started"/.test(line));
 
   async function until(condition: () => boolean): Promise<void> {
     while (!condition()) {
@@ -173,16 +173,18 @@ describe.runIf(existsSync(PROGRAM))('odradek host', { timeout: 120_000 }, () => 
     await odradek('produce', 'copied', 'x', 'y', 'z', '-b', bootstrap);
     expect(await read('copied', '-g', 'readers', '-n', '1')).toEqual(['x']);
     await stop();
-    expect(output.split('Stopping the nodes')[1]!.match(/^\d \| ended with exit code 0$/gm)).toHaveLength(3);
+    expect(
+      output.split('Stopping the nodes')[1]!.match(/^\{"node":\d,.*"ended with exit code 0"/gm),
+    ).toHaveLength(3);
     start('2');
     await until(() => [1, 2].every(id => starts(id).length === 1));
-    expect(output).toMatch(/^Broker 3 is not started, and its replicas in \S+node-1-3 are offline/m);
+    expect(output).toMatch(/"Broker 3 is not started, and its replicas in \S+node-1-3 are offline/m);
   });
 
   test('goes back to one broker with one command, and keeps records and committed offsets', async () => {
     await resize('1');
-    expect(output).toMatch(/replication factor to 1, .*: __consumer_offsets, copied$/m);
-    expect(output.match(/^[23] \| ended with exit code 0$/gm)).toHaveLength(2);
+    expect(output).toMatch(/replication factor to 1, .*: __consumer_offsets, copied"/);
+    expect(output.match(/^\{"node":[23],.*"ended with exit code 0"/gm)).toHaveLength(2);
     expect(await leadersOf('spread')).toEqual([1, 1, 1, 1, 1, 1]);
     expect(await read('spread', '--exit')).toEqual(['a', 'b', 'c', 'd', 'e', 'f']);
     expect(await read('copied', '-g', 'readers', '-n', '1')).toEqual(['y']);
