@@ -7,6 +7,7 @@ import { readHostNote } from './host/host-note.ts';
 import { formattedIndexes, metadataDirectoryOf } from './host/host-plan.ts';
 import type { SupervisedNode } from './node-supervisor.ts';
 import { directoriesOf, refuseUnownedData } from './storage-formatter.ts';
+import { shellWord } from './suggested-command.ts';
 import { type ToolContext, ToolError } from './tool-context.ts';
 
 /*
@@ -157,8 +158,4 @@ function listensAt(config: KafkaConfig, address: HostAndPort, hostName: string):
 function formatCommand({ path, overrides }: SupervisedNode, flags: string): string {
   const words = ['-c', path, ...overrides.flatMap(each => ['--override', each])];
   return `odradek storage format ${flags} ${words.map(shellWord).join(' ')}`;
-}
-
-function shellWord(text: string): string {
-  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

@@ -34,6 +34,25 @@ test('a host leaves transactions working for the one broker that ran before it',
   expect(after.output).toMatch(/"level":"warn".*--brokers 1 --resize/);
 });
 
+test('host restart leaves a controller running while the quorum needs it', async () => {
+  const folders = [await HostFolder.create(), await HostFolder.create(), await HostFolder.create()];
+  const voters = folders.map(({ controller }, index) => `${index + 1}@${controller}`).join();
+  const start = async (index: number): Promise<void> => {
+    const folder = folders[index]!;
+    folder.configure({ 'node.id': String(index + 1), 'controller.quorum.voters': voters });
+    await folder.run('odradek storage format -t b2RyYWRlay10ZXN0LWNsdQ -c server.properties');
+    await folder.start(HOST.replace('2', '1')).started(1);
+  };
+  await Promise.all([start(0), start(1)]);
+  const restart = folders[0]!.start('odradek host restart -c server.properties');
+  await restart.printed(/Broker 1 waits: the metadata quorum needs it until controller 3 runs/);
+  await start(2);
+  expect(await restart.result).toMatchObject({
+    exitCode: 0,
+    stdout: expect.stringContaining('in sync again'),
+  });
+});
+
 /** Lays this build out as `npm install --global --prefix` does, with another version number. */
 function install(prefix: string, version: string): void {
   const root = join(prefix, 'lib/node_modules/odradek');

@@ -92,7 +92,10 @@ async function partitionThatNeeds(
 /** Says so if the quorum would lose its majority without voter `id`, because another voter is silent. */
 async function quorumThatNeeds(admin: AdminClient, id: number): Promise<string | undefined> {
   const { voters } = await admin.quorum();
-  const silent = voters.filter(voter => voter.id !== id && isSilent(voter)).map(voter => voter.id);
+  // A voter that has been down since the last election has no time of a fetch.
+  const silent = voters
+    .filter(voter => voter.id !== id && (voter.silentMs < 0 || isSilent(voter)))
+    .map(voter => voter.id);
   const keepsMajority = 2 * (voters.length - silent.length - 1) > voters.length;
   if (silent.length === 0 || keepsMajority || voters.every(voter => voter.id !== id)) return undefined;
   return `the metadata quorum needs it until controller ${silent.join(', ')} runs`;
