@@ -8,6 +8,7 @@ import type { ClusterNode } from './sim-node.ts';
 import type { SimRandom } from './sim-random.ts';
 import { beginLateMarker } from './late-marker.ts';
 import { PATIENCE_MS, ScenarioSteps } from './scenario-steps.ts';
+import { beginStartWithoutQuorum } from './start-without-quorum.ts';
 import type { World } from './world.ts';
 import type { ScenarioKind } from './world-options.ts';
 
@@ -411,6 +412,10 @@ export class FaultScenarios {
 
   private lateMarker(steps: ScenarioSteps): number | undefined {
     return beginLateMarker(this.world, this.random, steps);
+  }
+
+  private startWithoutQuorum(steps: ScenarioSteps): number | undefined {
+    return beginStartWithoutQuorum(this.world, this.random, steps);
   }
 
   /** Who leads the partition in a later epoch, on another node. */

@@ -49,6 +49,8 @@ const WANTED = [
   'a replica was taken away',
   'a broker outlived a full disk',
   'a log was compacted',
+  'retention deleted records',
+  'a broker started without its quorum',
   'a transaction was committed',
   'a transaction was ended by timeout',
   'a producer was fenced',

@@ -15,6 +15,7 @@ export const SCENARIOS = [
   'shortReign',
   'splitVote',
   'lateMarker',
+  'startWithoutQuorum',
 ] as const;
 
 export type ScenarioKind = (typeof SCENARIOS)[number];
@@ -141,6 +142,9 @@ export function drawOptions(random: SimRandom): WorldOptions {
   properties.set('log.cleaner.backoff.ms', String(Math.round(random.scaled(20, 2_000))));
   for (const [key, value] of drawTransactionProperties(random, drawn)) properties.set(key, value);
   const transactionVersion = random.pick([0, 1, 2, 2, 2] as const);
+  // Such a seed has a topic whose retention changes: see `sim-retention-admin.ts`.
+  if (random.chance(1 / 3))
+    properties.set('log.retention.check.interval.ms', String(Math.round(random.scaled(50, 1_000))));
   const faults = new Set([...drawn.faults, ...favourites]);
   return { ...drawn, properties, favourites, transactionVersion, faults };
 }

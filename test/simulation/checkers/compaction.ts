@@ -3,16 +3,18 @@ import { InternalTopic } from '../../../src/metadata/topic-name.ts';
 import { type Checker, Findings } from './checker.ts';
 import type { ReplicaAtRest } from './final-state.ts';
 import type { History, KeyedRecord, PartitionKey } from './history.ts';
+import { RETAINED_TOPIC } from './kept-records.ts';
 
 /** The topic whose logs are compacted. What holds for others does not for its replicas: each is compacted by itself. */
 export const COMPACTED_TOPIC = 'compacted';
 const COMPACTED: readonly string[] = [
   COMPACTED_TOPIC,
+  RETAINED_TOPIC,
   InternalTopic.CONSUMER_OFFSETS,
   InternalTopic.TRANSACTION_STATE,
 ];
 
-/** Whether a log is compacted: one of {@link COMPACTED_TOPIC}, or of a coordinator. */
+/** Whether a log may be compacted: one of {@link COMPACTED_TOPIC}, of {@link RETAINED_TOPIC} or of a coordinator. */
 export function isCompacted({ name }: { readonly name: string }): boolean {
   return COMPACTED.some(topic => name.startsWith(`${topic}-`));
 }

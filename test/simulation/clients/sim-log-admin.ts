@@ -39,13 +39,14 @@ export function drawLogAdmin(
   random: SimRandom,
   topics: readonly string[],
   nodes: readonly { readonly id: number; readonly isBroker: boolean; readonly logDirs: readonly string[] }[],
+  mayDelete: boolean,
 ): LogAdminSettings | undefined {
   const severalDirs = nodes.filter(({ isBroker, logDirs }) => isBroker && logDirs.length > 1);
   const settings = {
     topics,
     thinkMs: random.pick([50, 300, 1_000]),
     timeoutMs: random.pick([300, 2_000]),
-    deletes: random.chance(0.4) ? random.pick([0.1, 0.5, 1]) : 0,
+    deletes: mayDelete && random.chance(0.6) ? random.pick([0.1, 0.5, 1]) : 0,
     logDirs: new Map(severalDirs.map(({ id, logDirs }) => [id, logDirs])),
   };
   return settings.deletes > 0 || settings.logDirs.size > 0 ? settings : undefined;

@@ -5,6 +5,7 @@ import { History, type PartitionKey, partitionKey } from '../checkers/history.ts
 import { checkAll } from '../checkers/index.ts';
 import { Probe } from '../checkers/probe.ts';
 import { readFinalState } from '../checkers/read-final-state.ts';
+import { RetentionProbe } from '../checkers/retention-probe.ts';
 import { SHARED_TOPIC, SHARE_WRITER, shareStates } from '../checkers/share-groups.ts';
 import { transactionStates } from '../checkers/transactions.ts';
 import { checkLookups, checkRecovery, type Rest, takeRest } from '../checkers/recovery.ts';
@@ -29,6 +30,7 @@ import { drawKeyedWriter, SimKeyedWriter } from './sim-keyed-writer.ts';
 import { drawLogAdmin, SimLogAdmin } from './sim-log-admin.ts';
 import { SimOperator } from './sim-operator.ts';
 import { SimProducer } from './sim-producer.ts';
+import { drawRetention, type RetentionPlan, SimRetentionAdmin } from './sim-retention-admin.ts';
 import { SimShareAdmin } from './sim-share-admin.ts';
 import { SimShareConsumer } from './sim-share-consumer.ts';
 import { SimTransactionalProducer } from './sim-transactional-producer.ts';
@@ -108,11 +110,16 @@ function makeClients(world: WorldView, swarm: Swarm, history: History, makeClien
   const transactions = drawTransactions(world.randomFor('transactions'), world.options);
   const sharing = drawShareGroup(world.randomFor('share group'), world.options);
   const group = drawConsumerGroup(world.randomFor('consumer group'), world.options);
+  const retention = drawRetention(world.randomFor('retention'), world.options);
   const admins: AdminSettings = {
     dataTopics: swarm.dataTopics,
-    otherTopics: [keyed?.plan, transactions?.topic, sharing?.writer.plan, group?.writer.plan].filter(
-      plan => plan !== undefined,
-    ),
+    otherTopics: [
+      keyed?.plan,
+      transactions?.topic,
+      sharing?.writer.plan,
+      group?.writer.plan,
+      retention?.writer.plan,
+    ].filter(plan => plan !== undefined),
     shortLived: swarm.shortLived,
     replicationFactor: world.options.replicationFactor,
     thinkMs: swarm.adminThinkMs,
@@ -129,8 +136,11 @@ function makeClients(world: WorldView, swarm: Swarm, history: History, makeClien
   });
   if (keyed !== undefined)
     writers.push(new SimKeyedWriter(makeClient('keyed', [keyed.plan.topic]), keyed, history));
+  if (retention !== undefined) writers.push(...retentionClients(world, retention, history, makeClient));
   const dataTopics = swarm.dataTopics.map(({ topic }) => topic);
-  const logAdmin = drawLogAdmin(world.randomFor('log admin'), dataTopics, world.options.nodes);
+  // The checkers of data topics expect deleted records to stay on disk until the end: no retention check may run.
+  const mayDelete = retention === undefined;
+  const logAdmin = drawLogAdmin(world.randomFor('log admin'), dataTopics, world.options.nodes, mayDelete);
   if (logAdmin !== undefined) writers.push(new SimLogAdmin(makeClient('log-admin'), logAdmin, history));
   const consumers = swarm.consumers.map(
     (settings, index) => new SimConsumer(makeClient(`consumer-${index + 1}`), settings, history),
@@ -148,6 +158,21 @@ function makeClients(world: WorldView, swarm: Swarm, history: History, makeClien
   const shared = sharing === undefined ? [] : shareClients(world, sharing, history, makeClient);
   const grouped = group === undefined ? [] : groupClients(group, history, makeClient);
   return [...last.writers, ...transactional, ...shared, ...grouped, ...consumers, last, ...operators];
+}
+
+/** A writer, and an admin who changes the retention of its topic. A probe watches the logs of that topic. */
+function retentionClients(
+  world: WorldView,
+  { writer, admin }: RetentionPlan,
+  history: History,
+  makeClient: ClientMaker,
+): SimClient[] {
+  const { topic, partitions } = writer.plan;
+  new RetentionProbe(world, partitions);
+  return [
+    new SimKeyedWriter(makeClient('retained-writer', [topic]), writer, history),
+    new SimRetentionAdmin(makeClient('retention-admin', []), admin, history),
+  ];
 }
 
 /** A writer, an admin who adds partitions and a topic, and the members of the consumer group that reads them. */

@@ -1,5 +1,6 @@
 import { AppendQueue } from '../../../src/log/append/append-queue.ts';
 import { OffsetMap } from '../../../src/log/cleaner/offset-map.ts';
+import { LogManager } from '../../../src/log/directories/log-manager.ts';
 import { LeaderEpochFileCache } from '../../../src/log/leader-epoch-file-cache.ts';
 import { LogCutter } from '../../../src/log/log-cutter.ts';
 import { LogSegment } from '../../../src/log/segment/log-segment.ts';
@@ -7,6 +8,7 @@ import { OffsetIndex } from '../../../src/log/segment/offset-index.ts';
 import { ProducerStateEntry } from '../../../src/log/producers/producer-state-entry.ts';
 import { ProducerStateManager } from '../../../src/log/producers/producer-state-manager.ts';
 import { UnifiedLog } from '../../../src/log/unified-log.ts';
+import { MetadataLoader } from '../../../src/metadata/metadata-loader.ts';
 import { RecordBatch } from '../../../src/record/record-batch.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';
 
@@ -166,5 +168,40 @@ export const logMutants: readonly Mutant[] = [
             return last !== undefined && last >= offset;
           },
       ),
+  },
+  {
+    name: 'cleanup-before-registration',
+    description:
+      'A broker loads its logs with its last snapshot, and starts retention and compaction at once.',
+    caughtBy: ['S9', 'S10'],
+    apply: () => {
+      const read = patch(
+        MetadataLoader,
+        'whenRead',
+        () =>
+          function (this: Inner) {
+            return this.whenCaughtUp();
+          },
+      );
+      const startup = patch(
+        LogManager,
+        'startup',
+        original =>
+          async function (this: Inner) {
+            await original.call(this);
+            this.startCleanup();
+          },
+      );
+      return () => {
+        startup();
+        read();
+      };
+    },
+  },
+  {
+    name: 'topic-config-not-applied',
+    description: 'An open log keeps its configuration when that of its topic changes.',
+    caughtBy: ['S9', 'S10'],
+    apply: () => patch(LogManager, 'updateTopicConfig', () => () => {}),
   },
 ];
