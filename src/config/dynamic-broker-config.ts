@@ -27,6 +27,8 @@ export class DynamicBrokerConfig {
   private config: KafkaConfig;
   /** Of topics that have no values of their own: mostly all of them. */
   private logDefaults: LogConfig | undefined;
+  /** The arguments of the last {@link update}. */
+  private stored: readonly ReadonlyMap<string, string>[] = [];
   private readonly listeners: ConfigListener[] = [];
 
   constructor(staticConfig: KafkaConfig) {
@@ -56,6 +58,9 @@ export class DynamicBrokerConfig {
    * cannot be read or contradicts others is left out, and `current.unreadable` names it. All other values apply.
    */
   update(forAll: ReadonlyMap<string, string>, forThis: ReadonlyMap<string, string>): ChangedKey[] {
+    // Images share the values that have not changed. A change of a topic must not read referenced files again.
+    if (forAll === this.stored[0] && forThis === this.stored[1]) return [];
+    this.stored = [forAll, forThis];
     const before = this.config;
     const config = withConsistentValues(this.staticConfig, this.staticConfig.readDynamic(forAll, forThis));
     const changes = changedKeys(before, config);
