@@ -286,7 +286,8 @@ export class BrokerLifecycleManager implements MetadataPublisher {
       case Errors.INCONSISTENT_CLUSTER_ID:
         return (
           `the controller is of another cluster than this node, whose directories are of ${clusterId}: ` +
-          'check controller.quorum.voters or controller.quorum.bootstrap.servers, and cluster.id in meta.properties'
+          'check controller.quorum.voters or controller.quorum.bootstrap.servers, and log.dirs. Do not change ' +
+          'cluster.id in meta.properties: the other cluster would set all logs of this node aside'
         );
       case Errors.DUPLICATE_BROKER_REGISTRATION: {
         const holder = this.image.cluster.broker(brokerId);
