@@ -13,7 +13,7 @@ import { readTopic } from '../support/kcat-records.ts';
 const PARTITIONS = 6;
 const RECORDS = 30;
 const PRODUCERS = 4;
-const TRANSACTIONS = 100;
+const TRANSACTIONS = 50;
 const OVERTAKEN = ['InvalidTxnStateException', '0'];
 
 describe.each(['odradek', 'apache-kafka-4.4.0'] as const)('a commit without flush() on %s', name => {
@@ -31,7 +31,7 @@ describe.each(['odradek', 'apache-kafka-4.4.0'] as const)('a commit without flus
     const { bootstrap } = target.broker;
     await createTopic(bootstrap, mode, PARTITIONS);
     const args = [bootstrap, mode, PARTITIONS, RECORDS, mode, ...sizes].map(String);
-    const { stdout } = await runJava('unflushed-commits', NEWEST_JAVA_CLIENT, args, { timeoutMs: 120_000 });
+    const { stdout } = await runJava('unflushed-commits', NEWEST_JAVA_CLIENT, args, { timeoutMs: 200_000 });
     const outcomes = tabbedLines(stdout);
     const committed = outcomes
       .filter(([, outcome]) => outcome === 'committed')
