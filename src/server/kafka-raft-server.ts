@@ -18,7 +18,8 @@ import { NodeMetrics } from './metrics/node-metrics.ts';
 import { RequestMetrics, type RequestSpans } from './metrics/request-metrics.ts';
 import type { RequestInterceptor } from './network/request-router.ts';
 import { RuntimeLoggerManager } from './runtime-logger-manager.ts';
-import { loadIdentity, type NodeIdentity, SharedServer } from './shared-server.ts';
+import { loadIdentity, type NodeIdentity } from './node-identity.ts';
+import { SharedServer } from './shared-server.ts';
 import { StartupWatch } from './startup-watch.ts';
 import { TlsStores } from './network/tls-stores.ts';
 

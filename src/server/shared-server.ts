@@ -1,17 +1,12 @@
 import { join } from 'node:path';
 import type { Logger } from '../base/logger.ts';
-import { randomUuid, type Uuid, ZERO_UUID } from '../base/uuid.ts';
+import { ZERO_UUID } from '../base/uuid.ts';
 import { NetworkClient } from '../client/network-client.ts';
 import { SaslLogin } from '../client/sasl-login.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { HostAndPort } from '../config/listeners.ts';
 import { logConfigOf } from '../config/topic-config.ts';
 import { LOCK_FILE } from '../log/log-file-names.ts';
-import {
-  loadMetaProperties,
-  MetaPropertiesError,
-  writeMetaProperties,
-} from '../log/directories/meta-properties.ts';
 import { MetadataLoader } from '../metadata/metadata-loader.ts';
 import { SnapshotGenerator } from '../metadata/snapshot-generator.ts';
 import { FileQuorumStateStore } from '../raft/quorum-state-store.ts';
@@ -26,25 +21,12 @@ import { QUORUM_STATE_FILE } from './quorum/metadata-log-names.ts';
 import type { QuorumAccess } from './quorum/quorum-access.ts';
 import { RaftNetwork } from './quorum/raft-network.ts';
 import type { TlsStores } from './network/tls-stores.ts';
-import { describeUnownedData, findUnownedData } from './unowned-data.ts';
+import type { NodeIdentity } from './node-identity.ts';
 
 /** The longest time for which a leader of the quorum holds a Fetch if there are no new records. */
 const RAFT_FETCH_MAX_WAIT_MS = 500;
 /** The pause before another attempt to reach the active controller, if no new leader becomes known. */
 const CHANNEL_BACKOFF_MS = 50;
-
-/** This node's identity, read from the `meta.properties` of its log directories. */
-export interface NodeIdentity {
-  readonly nodeId: number;
-  /** The cluster id from `meta.properties`: a UUID of 22 characters. */
-  readonly clusterId: Uuid;
-  /** The directory ids by the path of the log directory, including the one of the metadata log. */
-  readonly directoryIds: ReadonlyMap<string, Uuid>;
-  /** Log directories whose disk fails at start, with the error. */
-  readonly unreadable: ReadonlyMap<string, Error>;
-  /** A random id that distinguishes this process from earlier ones of the same node. */
-  readonly incarnationId: Uuid;
-}
 
 export interface SharedServerOptions {
   /** The log directories that the broker has locked. */
@@ -213,55 +195,6 @@ export class SharedServer {
   releaseLock(): void {
     this.lock?.release();
   }
-}
-
-/**
- * Reads and checks the identity of this node from all of its log directories. Formats new directories if others are
- * formatted already. Throws `MetaPropertiesError`.
- */
-export function loadIdentity(runtime: Runtime, logger: Logger, config: KafkaConfig): NodeIdentity {
-  const { nodeId, metadataLogDir, logDirs } = config;
-  const { disk, random } = runtime;
-  const ensemble = loadMetaProperties(disk, new Set([metadataLogDir, ...logDirs]), nodeId);
-  const { clusterId } = ensemble;
-  const newId = (): Uuid => randomUuid(size => random.bytes(size));
-  if (ensemble.unformatted.includes(metadataLogDir)) {
-    const data = findUnownedData(disk, metadataLogDir);
-    if (data?.hasMetadataLog === true)
-      throw new MetaPropertiesError(describeUnownedData(disk, metadataLogDir, data, config, newId));
-    // Never format the directory of a metadata log automatically: a voter that has lost its votes could vote twice.
-    throw new MetaPropertiesError(
-      `${metadataLogDir}: not formatted, while other directories of this node are. The metadata log of node ${nodeId} ` +
-        'was here: mount its disk again, or remove the node from the quorum and format all of its directories',
-    );
-  }
-  const failure = ensemble.unreadable.get(metadataLogDir);
-  if (failure !== undefined) throw failure;
-  const directoryIds = new Map(ensemble.directoryIds);
-  for (const logDir of ensemble.unformatted) {
-    const directoryId = newId();
-    try {
-      disk.makeDirectorySync(logDir);
-      writeMetaProperties(disk, logDir, { clusterId, nodeId, directoryId });
-    } catch (error) {
-      // The log manager will get the same error and take this directory offline.
-      logger.error('a new log directory cannot be written to', { logDir, error: String(error) });
-      continue;
-    }
-    directoryIds.set(logDir, directoryId);
-    const partitions = findUnownedData(disk, logDir)?.partitions.length ?? 0;
-    if (partitions === 0) logger.info('formatted a new log directory', { logDir, directoryId });
-    else {
-      logger.warn('a log directory had lost its meta.properties: it stays in use with a new directory id', {
-        logDir,
-        directoryId,
-        partitions,
-      });
-    }
-  }
-  const { unreadable } = ensemble;
-  const incarnationId = newId();
-  return { nodeId, clusterId, directoryIds, unreadable, incarnationId };
 }
 
 function openMetadataLog(runtime: Runtime, logger: Logger, config: KafkaConfig): KafkaMetadataLog {

@@ -5,7 +5,7 @@ import type { HostAndPort } from '../../config/listeners.ts';
 import { Errors, errorName } from '../../protocol/errors.ts';
 import { ApiVersionsRequest, ApiVersionsResponse } from '../../protocol/messages/18-api-versions.ts';
 import type { Runtime, TlsSettings } from '../../runtime/runtime.ts';
-import type { NodeIdentity } from '../shared-server.ts';
+import type { NodeIdentity } from '../node-identity.ts';
 
 export interface AdvertisedAddress extends HostAndPort {
   readonly listenerName: string;

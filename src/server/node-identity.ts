@@ -1,0 +1,121 @@
+import { join } from 'node:path';
+import type { Logger } from '../base/logger.ts';
+import { randomUuid, type Uuid } from '../base/uuid.ts';
+import type { KafkaConfig } from '../config/kafka-config.ts';
+import {
+  loadMetaProperties,
+  MetaPropertiesError,
+  writeMetaProperties,
+} from '../log/directories/meta-properties.ts';
+import { isDiskError } from '../log/log-environment.ts';
+import type { Disk, Runtime } from '../runtime/runtime.ts';
+import { describeUnownedData, findUnownedData } from './unowned-data.ts';
+
+/** In the directory of the metadata log: the paths of the other log directories that the node has used, one on a line. */
+const USED_LOG_DIRS_FILE = 'used-log-dirs';
+
+/** This node's identity, read from the `meta.properties` of its log directories. */
+export interface NodeIdentity {
+  readonly nodeId: number;
+  /** The cluster id from `meta.properties`: a UUID of 22 characters. */
+  readonly clusterId: Uuid;
+  /** The directory ids by the path of the log directory, including the one of the metadata log. */
+  readonly directoryIds: ReadonlyMap<string, Uuid>;
+  /** Log directories whose disk fails or is missing at the start, with the error. */
+  readonly unreadable: ReadonlyMap<string, Error>;
+  /** A random id that distinguishes this process from earlier ones of the same node. */
+  readonly incarnationId: Uuid;
+}
+
+/**
+ * Reads and checks the identity of this node from all of its log directories. Formats a directory that is new in
+ * `log.dirs`. A directory that the node has used before, and that is empty now, is offline. Throws
+ * `MetaPropertiesError`.
+ */
+export function loadIdentity(runtime: Runtime, logger: Logger, config: KafkaConfig): NodeIdentity {
+  const { nodeId, metadataLogDir, logDirs } = config;
+  const { disk, random } = runtime;
+  const ensemble = loadMetaProperties(disk, new Set([metadataLogDir, ...logDirs]), nodeId);
+  const { clusterId } = ensemble;
+  const newId = (): Uuid => randomUuid(size => random.bytes(size));
+  if (ensemble.unformatted.includes(metadataLogDir)) {
+    const data = findUnownedData(disk, metadataLogDir);
+    if (data?.hasMetadataLog === true)
+      throw new MetaPropertiesError(describeUnownedData(disk, metadataLogDir, data, config, newId));
+    // Never format the directory of a metadata log automatically: a voter that has lost its votes could vote twice.
+    throw new MetaPropertiesError(
+      `${metadataLogDir}: not formatted, while other directories of this node are. The metadata log of node ${nodeId} ` +
+        'was here: mount its disk again, or remove the node from the quorum and format all of its directories',
+    );
+  }
+  const failure = ensemble.unreadable.get(metadataLogDir);
+  if (failure !== undefined) throw failure;
+  const directoryIds = new Map(ensemble.directoryIds);
+  const unreadable = new Map(ensemble.unreadable);
+  const used = readUsedLogDirs(disk, metadataLogDir);
+  for (const logDir of ensemble.unformatted) {
+    const partitions = findUnownedData(disk, logDir)?.partitions.length ?? 0;
+    if (partitions === 0 && used.has(logDir)) {
+      unreadable.set(logDir, lostDirectoryError(logDir, clusterId, config));
+      continue;
+    }
+    const directoryId = newId();
+    try {
+      disk.makeDirectorySync(logDir);
+      writeMetaProperties(disk, logDir, { clusterId, nodeId, directoryId });
+    } catch (error) {
+      // The log manager will get the same error and take this directory offline.
+      logger.error('a new log directory cannot be written to', { logDir, error: String(error) });
+      continue;
+    }
+    directoryIds.set(logDir, directoryId);
+    if (partitions === 0) logger.info('formatted a new log directory', { logDir, directoryId });
+    else {
+      logger.warn('a log directory had lost its meta.properties: it stays in use with a new directory id', {
+        logDir,
+        directoryId,
+        partitions,
+      });
+    }
+  }
+  const added = [...directoryIds.keys()].filter(path => path !== metadataLogDir && !used.has(path));
+  if (added.length > 0) writeUsedLogDirs(disk, logger, metadataLogDir, [...used, ...added]);
+  const incarnationId = newId();
+  return { nodeId, clusterId, directoryIds, unreadable, incarnationId };
+}
+
+function readUsedLogDirs(disk: Disk, metadataLogDir: string): Set<string> {
+  const path = join(metadataLogDir, USED_LOG_DIRS_FILE);
+  if (disk.statSync(path) === undefined) return new Set();
+  const lines = disk.readFileSync(path).toString('utf8').split(/\r?\n/);
+  return new Set(lines.filter(line => line !== ''));
+}
+
+/** A full disk must not prevent the start, which may free room. The next start tries again. */
+function writeUsedLogDirs(
+  disk: Disk,
+  logger: Logger,
+  metadataLogDir: string,
+  logDirs: readonly string[],
+): void {
+  const path = join(metadataLogDir, USED_LOG_DIRS_FILE);
+  try {
+    disk.replaceFileSync(path, Buffer.from(`${logDirs.join('\n')}\n`));
+  } catch (error) {
+    if (!isDiskError(error)) throw error;
+    logger.warn(
+      'the list of log directories cannot be written: a disk that is not mounted would count as new',
+      { path, error: String(error) },
+    );
+  }
+}
+
+function lostDirectoryError(logDir: string, clusterId: Uuid, config: KafkaConfig): Error {
+  const isDynamicVoter = config.processRoles.has('controller') && config.quorumVoters.length === 0;
+  const flags = `-t ${clusterId} --ignore-formatted${isDynamicVoter ? ' --no-initial-controllers' : ''}`;
+  return new MetaPropertiesError(
+    `${logDir} is missing or empty, but this node has used it before. If its disk is not mounted, mount it and restart. ` +
+      `If the disk was replaced, stop the node and run 'odradek storage format ${flags} -c FILE': replicas are then ` +
+      'copied from other brokers, and partitions without another replica are empty',
+  );
+}
