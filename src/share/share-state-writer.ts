@@ -41,7 +41,7 @@ export class ShareStateWriter {
   private isWriting = false;
   /** The start offset of the last request. */
   private sentStart: Offset;
-  /** The last state that the share coordinator confirmed. `end`: the offset after the last record with a stored state. */
+  /** The last state that the share coordinator confirmed. `end` is the offset after its last record. */
   private confirmed: { readonly start: Offset; readonly end: Offset; readonly leaderEpoch: number };
 
   constructor(options: ShareStateWriterOptions) {
