@@ -10,6 +10,8 @@ const SPACE = /[ \t\r\n]*/y;
 const STRING = /"[^"\\\u0000-\u001f]*(?:\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4})[^"\\\u0000-\u001f]*)*"/y;
 const LITERAL = /true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 
+const BAD_STRING = 'this string lacks its closing quote, or has a wrong escape or a control character';
+
 /** Finds the fault in a text that `JSON.parse` has refused: its own message often has no position. */
 export function jsonProblem(text: string): JsonProblem {
   let at = 0;
@@ -25,10 +27,11 @@ export function jsonProblem(text: string): JsonProblem {
   take(SPACE);
   const lines = text.slice(0, at).split(/\r\n|\r|\n/);
   const found = at < text.length ? `'${String.fromCodePoint(text.codePointAt(at)!)}'` : 'the end';
+  const isBadString = text[at] === '"' && !take(STRING);
   return {
     line: lines.length,
     column: lines.at(-1)!.length + 1,
-    message: `expected ${expected}, and found ${found}`,
+    message: isBadString ? BAD_STRING : `expected ${expected}, and found ${found}`,
   };
 }
 

@@ -1,3 +1,4 @@
+import type { Cause } from '../../base/cause-journal.ts';
 import type { LogFields, SubjectJournal, SubjectType } from '../../base/logger.ts';
 import { ApiKeys } from '../../protocol/api-keys.ts';
 import { changesOf } from '../handlers/administrative-changes.ts';
@@ -42,4 +43,20 @@ export function noteChanges(
     if (!isSubjectType(type)) continue;
     causes.note({ type, name }, message, { ...fields, ...clientFields(context), request: apiName });
   }
+}
+
+/** The details of a client's change that need no more than the right Describe. */
+const PLAIN_DETAILS: ReadonlySet<string> = new Set(['request', 'partitions', 'replicationFactor']);
+
+/**
+ * The causes as a user without DescribeConfigs may see them: without changes of the configuration, and without the
+ * clients that have made other changes. Causes that are no changes by a client, such as those of group members, stay.
+ */
+export function withoutAdministration(causes: readonly Cause[]): Cause[] {
+  return causes.flatMap(cause => {
+    if (cause.details.get('request')?.endsWith('AlterConfigs') === true) return [];
+    if (!cause.details.has('principal')) return [cause];
+    const details = new Map([...cause.details].filter(([name]) => PLAIN_DETAILS.has(name)));
+    return [{ ...cause, details }];
+  });
 }

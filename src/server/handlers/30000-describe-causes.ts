@@ -1,3 +1,4 @@
+import type { Cause } from '../../base/cause-journal.ts';
 import type { SubjectType } from '../../base/logger.ts';
 import { VERSION } from '../../base/version.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
@@ -5,15 +6,20 @@ import {
   DescribeCausesRequest,
   DescribeCausesResponse,
 } from '../../protocol/messages/30000-describe-causes.ts';
+import { withoutAdministration } from '../broker/administrative-causes.ts';
+import type { Access } from './access.ts';
 import { defineHandler } from './handler.ts';
 
-/** The right on a subject that its causes need. */
+/**
+ * The rights that the causes of a subject need: `subject` for any of them, and `settings` for those that name
+ * administrators and configuration keys. They are the rights that describing the subject and its settings needs.
+ */
 const RIGHTS = {
-  topic: 'Describe Topic',
-  group: 'Describe Group',
-  quota: 'Describe Cluster',
-  broker: 'Describe Cluster',
-} as const satisfies Readonly<Record<SubjectType, string>>;
+  topic: { subject: 'Describe Topic', settings: 'DescribeConfigs Topic' },
+  group: { subject: 'Describe Group', settings: 'DescribeConfigs Group' },
+  quota: { subject: 'DescribeConfigs Cluster', settings: 'DescribeConfigs Cluster' },
+  broker: { subject: 'Describe Cluster', settings: 'DescribeConfigs Cluster' },
+} as const satisfies Readonly<Record<SubjectType, { subject: Access; settings: Access }>>;
 
 const TYPES: ReadonlyMap<string, SubjectType> = new Map(
   (Object.keys(RIGHTS) as SubjectType[]).map(type => [type, type]),
@@ -23,7 +29,14 @@ const TYPES: ReadonlyMap<string, SubjectType> = new Map(
 export const describeCauses = defineHandler({
   request: DescribeCausesRequest,
   response: DescribeCausesResponse,
-  authorize: ['Describe Topic', 'Describe Group', 'Describe Cluster'],
+  authorize: [
+    'Describe Topic',
+    'Describe Group',
+    'Describe Cluster',
+    'DescribeConfigs Topic',
+    'DescribeConfigs Group',
+    'DescribeConfigs Cluster',
+  ],
   handle(_context, { subjectType, subjectName }, { causes, runtime }, rights) {
     const type = TYPES.get(subjectType);
     if (type === undefined) {
@@ -32,20 +45,27 @@ export const describeCauses = defineHandler({
         `there are causes of ${[...TYPES.keys()].join(', ')} only`,
       );
     }
-    const right = RIGHTS[type];
-    if (right === 'Describe Cluster') rights.require(right);
-    else if (subjectName !== null) rights.require(right, subjectName);
+    const { subject, settings } = RIGHTS[type];
+    const isOfCluster = subject.endsWith(' Cluster');
+    if (isOfCluster) rights.require(subject);
+    else if (subjectName !== null) rights.require(subject, subjectName);
     const names =
       subjectName === null
-        ? [...causes.names(type)].filter(name => rights.allowsQuietly(right, name))
+        ? [...causes.names(type)].filter(name => isOfCluster || rights.allowsQuietly(subject, name))
         : [subjectName];
+    const visibleCauses = (name: string): readonly Cause[] => {
+      const all = causes.of({ type, name });
+      return rights.allowsQuietly(settings, isOfCluster ? undefined : name)
+        ? all
+        : withoutAdministration(all);
+    };
     return {
       errorCode: Errors.NONE,
       brokerTimestamp: runtime.clock.wallMs(),
       softwareVersion: VERSION,
       sinceTimestamp: causes.sinceMs,
       causes: names
-        .flatMap(name => causes.of({ type, name }).map(cause => ({ subjectName: name, ...cause })))
+        .flatMap(name => visibleCauses(name).map(cause => ({ subjectName: name, ...cause })))
         .sort((a, b) => a.atMs - b.atMs)
         .map(({ atMs, details, ...cause }) => ({
           ...cause,

@@ -46,6 +46,7 @@ export function protocolDocument(
     'Beside these, brokers serve `DescribeCauses` with the key 30000, which Apache Kafka does not have: `odradek why` reads',
     'by it what a broker has decided of late, and why. ApiVersions names it only to clients that call themselves `odradek`,',
     'since some others fail on a key that they do not know. It needs Describe on the topic, the group or the cluster.',
+    'Quotas, changes of the configuration and the clients that made a change need DescribeConfigs.',
     '',
     'The lists of one request have at most `socket.request.max.entries` entries in all, 100,000 by default. A request with',
     'more has no effect: its first 1,000 entries are answered INVALID_REQUEST, and the broker logs a warning. Requests that',

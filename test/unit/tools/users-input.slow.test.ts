@@ -92,6 +92,10 @@ describe('a JSON file', () => {
     ["{'a':1}", "file:1:2: expected a name in double quotes, and found '''"],
     ['{"a" 1}', "file:1:6: expected ':', and found '1'"],
     ['{"a":[1,{},[],"\\u00e4",-2.5e3,null', "file:1:35: expected ',' or ']', and found the end"],
+    [
+      '{"a":"C:\\data"}',
+      'file:1:6: this string lacks its closing quote, or has a wrong escape or a control character',
+    ],
     ['{} x', "file:1:4: expected the end, and found 'x'"],
   ])('that is broken gets a position: %j', async (content, message) => {
     expect(await run(line, content)).toMatchObject({
