@@ -1,10 +1,8 @@
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { projectRoot } from '../../support/project.ts';
 import { runCommand } from '../../support/run-command.ts';
 
-/** What `npm test` has built before. */
 const PACKAGE = join(projectRoot, 'dist/cluster/create-cluster.js');
 
 const PROGRAM = `
@@ -17,7 +15,7 @@ await one.close();
 await other.close();
 `;
 
-describe.runIf(existsSync(PACKAGE))('the package in a process of its user', () => {
+describe('the package in a process of its user', () => {
   test('runs two clusters at once, prints nothing, and lets the process end when both are closed', async () => {
     const args = ['--input-type=module', '--eval', PROGRAM, PACKAGE];
     // A handle that is left open lets this run into its time limit.

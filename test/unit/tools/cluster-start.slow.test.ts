@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
@@ -7,7 +7,6 @@ import { freePorts } from '../../support/free-ports.ts';
 import { projectRoot } from '../../support/project.ts';
 import { runCommand } from '../../support/run-command.ts';
 
-/** What `npm test` has built before. */
 const PROGRAM = join(projectRoot, 'dist/tools/odradek.js');
 
 let root: string;
@@ -54,7 +53,7 @@ async function heldBy(node: string): Promise<string> {
   return (await runCommand(process.execPath, args, { cwd: root, allowedExitCodes: [1] })).stderr;
 }
 
-describe.runIf(existsSync(PROGRAM))('odradek cluster start', () => {
+describe('odradek cluster start', () => {
   test('formats and starts the nodes of a directory, and stops them when it is told to', async () => {
     const ports = await writeConfigs();
     const child = spawn(process.execPath, [PROGRAM, 'cluster', 'start', 'nodes'], {

@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
@@ -9,7 +9,6 @@ import { AdminClient } from '../../../src/tools/admin/admin-client.ts';
 import { projectRoot } from '../../support/project.ts';
 import { runCommand } from '../../support/run-command.ts';
 
-/** What `npm test` has built before. */
 const PROGRAM = join(projectRoot, 'dist/tools/odradek.js');
 
 let root: string;
@@ -65,7 +64,7 @@ async function keys(...args: string[]): Promise<Map<string, Record<string, unkno
   return new Map(rows.map(row => [row.key, { ...row }]));
 }
 
-describe.runIf(existsSync(PROGRAM))('odradek config diff', { timeout: 60_000 }, () => {
+describe('odradek config diff', { timeout: 60_000 }, () => {
   test('shows file, running and cluster default side by side, and which of them counts', async () => {
     writeFile('num.partitions=7', 'log.retention.ms=9000', 'auto.create.topics.enable=TRUE');
     await set('', { 'log.retention.ms': '2000', 'log.cleaner.delete.retention.ms': '6000' });

@@ -19,7 +19,6 @@ import { freePorts } from '../../support/free-ports.ts';
 import { projectRoot } from '../../support/project.ts';
 import { type CommandResult, runCommand } from '../../support/run-command.ts';
 
-/** What `npm test` has built before. */
 const PROGRAM = join(projectRoot, 'dist/tools/odradek.js');
 const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qk';
 
@@ -103,7 +102,7 @@ function exitCode(child: ChildProcess): Promise<number | null> {
   return new Promise(resolve => child.on('exit', resolve));
 }
 
-describe.runIf(existsSync(PROGRAM))('the odradek command', () => {
+describe('the odradek command', () => {
   test('says what there is when it is called wrongly', async () => {
     writeFileSync(join(root, 'something'), '');
     expect(await odradek()).toMatchObject({

@@ -9,7 +9,6 @@ import { type Cluster, createCluster } from '../../../src/cluster/create-cluster
 import { projectRoot } from '../../support/project.ts';
 import { runCommand } from '../../support/run-command.ts';
 
-/** What `npm test` has built before. */
 const PROGRAM = join(projectRoot, 'dist/tools/odradek.js');
 const TOPIC = 2;
 const BROKER = 4;
@@ -29,7 +28,7 @@ function write(name: string, ...lines: string[]): string {
   return join(root, name);
 }
 
-describe.runIf(existsSync(PROGRAM))('a server whose policy cannot be used does not start', () => {
+describe('a server whose policy cannot be used does not start', () => {
   async function startError(...lines: string[]): Promise<string> {
     write(
       'server.properties',

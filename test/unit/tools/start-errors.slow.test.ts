@@ -10,7 +10,6 @@ import { runCommand } from '../../support/run-command.ts';
 
 /* What a user sees of nodes that cannot start as they are: real processes, and their output. */
 
-/** What `npm test` has built before. */
 const PROGRAM = join(projectRoot, 'dist/tools/odradek.js');
 const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qk';
 const OTHER_CLUSTER_ID = 'YX4_mcB2TT2zmpmrpbKiPQ';
@@ -115,7 +114,7 @@ function start(file: string): Started {
   };
 }
 
-describe.runIf(existsSync(PROGRAM))('a node that cannot start as it is', () => {
+describe('a node that cannot start as it is', () => {
   test('says which voters a quorum is missing, and why they cannot be reached', async () => {
     const node = start(await prepare(1, { voters: [1, 2, 3] }));
     await node.says(
@@ -164,7 +163,7 @@ describe.runIf(existsSync(PROGRAM))('a node that cannot start as it is', () => {
   });
 });
 
-describe.runIf(existsSync(PROGRAM))('advertised.listeners=auto', () => {
+describe('advertised.listeners=auto', () => {
   test('names to each client the address that it has dialled', async () => {
     const lines = 'advertised.listeners=auto\noffsets.topic.replication.factor=1';
     await start(await prepare(1, { host: '0.0.0.0', lines })).says('"msg":"started"');

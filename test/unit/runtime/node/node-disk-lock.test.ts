@@ -86,7 +86,7 @@ describe('the lock of a directory', () => {
     expect(holderOf(path)).toBe(process.pid);
   });
 
-  test.runIf(existsSync(BUILT))('is taken by one of many that find the same dead claim at once', async () => {
+  test('is taken by one of many that find the same dead claim at once', async () => {
     writeFileSync(path, `${deadPid()} - aaaaaaaaaaaaaaaa\n`);
     const contenders = Array.from({ length: 6 }, () => contend(path));
     const answers = await Promise.all(contenders.map(each => each.answer));

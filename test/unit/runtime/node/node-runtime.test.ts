@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { NodeExecutor } from '../../../../src/runtime/node/node-executor.ts';
 import { NodeRuntime } from '../../../../src/runtime/node/node-runtime.ts';
@@ -58,7 +57,7 @@ describe('NodeExecutor', () => {
     await expect(executor.run('double', 1)).rejects.toThrow('the executor is closed');
   });
 
-  test.runIf(existsSync(BUILT))('runs tasks in as many threads as it may start', async () => {
+  test('runs tasks in as many threads as it may start', async () => {
     const { NodeExecutor: Built } = (await import(BUILT.href)) as { NodeExecutor: typeof NodeExecutor };
     const executor = new Built(tasks, 2);
     const threads = await Promise.all(Array.from({ length: 8 }, () => executor.run('thread', 0)));

@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
@@ -8,7 +8,6 @@ import { freePorts } from '../../../support/free-ports.ts';
 import { projectRoot } from '../../../support/project.ts';
 import { runCommand } from '../../../support/run-command.ts';
 
-/** What `npm test` has built before. */
 const PROGRAM = join(projectRoot, 'dist/tools/odradek.js');
 
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
@@ -19,7 +18,7 @@ interface TopicView {
 }
 
 /** One file, three brokers. */
-describe.runIf(existsSync(PROGRAM))('odradek host', { timeout: 120_000 }, () => {
+describe('odradek host', { timeout: 120_000 }, () => {
   let root: string;
   let host: ChildProcess;
   let output = '';

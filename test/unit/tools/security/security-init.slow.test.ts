@@ -26,7 +26,6 @@ import { freePorts } from '../../../support/free-ports.ts';
 import { projectRoot } from '../../../support/project.ts';
 import { type CommandResult, runCommand } from '../../../support/run-command.ts';
 
-/** What `npm test` has built before. */
 const PROGRAM = join(projectRoot, 'dist/tools/odradek.js');
 
 let root: string;
@@ -112,7 +111,7 @@ async function topicsSeenBy(config: KafkaConfig): Promise<string[]> {
   }
 }
 
-describe.runIf(existsSync(PROGRAM))('odradek security init', { timeout: 60_000 }, () => {
+describe('odradek security init', { timeout: 60_000 }, () => {
   test('makes a cluster that only its users can use, from three plain configurations', async () => {
     await writeNodes(3);
     const result = await odradek('security', 'init', 'nodes', '--json');
