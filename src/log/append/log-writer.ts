@@ -12,9 +12,12 @@ export interface StagedAppends {
  */
 export type WriteMode = 'synchronous' | 'pooled' | 'adaptive';
 
+/** The most logs that are written in one turn. A write that must open its file first takes about 0.1 ms. */
+const LOGS_PER_TURN = 250;
+
 /**
  * Writes the staged appends of all logs of a broker at the end of each turn of the event loop, with one gathered write
- * per log.
+ * per log. If very many logs wait, the later ones are written in the next turns, in their order.
  */
 export class LogWriter {
   readonly mode: WriteMode;
@@ -61,10 +64,13 @@ export class LogWriter {
     this.queues = [];
     let done = 0;
     try {
-      while (done < queues.length) queues[done++]!.write();
+      while (done < queues.length && done < LOGS_PER_TURN) queues[done++]!.write();
     } finally {
-      // If a callback throws, write the remaining logs in the next turn.
-      for (; done < queues.length; done++) this.schedule(queues[done]!);
+      // Also if a callback throws, the remaining logs come first in the next turn.
+      if (done < queues.length) {
+        this.queues = queues.slice(done).concat(this.queues);
+        this.runSoon();
+      }
     }
   }
 }

@@ -13,8 +13,8 @@ import { defineHandler } from './handler.ts';
 type RequestedMarker = WriteTxnMarkersRequest['markers'][number];
 
 const ALL_REPLICAS = -1;
-/** The most markers in one turn of the event loop, which takes about 5 ms. */
-const MARKERS_PER_TURN = 500;
+/** The most markers in one turn of the event loop: about 1 ms of work, or 50 ms if each of them rolls a segment. */
+const MARKERS_PER_TURN = 100;
 
 /** Errors of a group coordinator that is not ready. They are returned as NOT_LEADER_OR_FOLLOWER, which is retried. */
 const NOT_READY: ReadonlySet<number> = new Set([

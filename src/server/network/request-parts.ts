@@ -15,7 +15,7 @@ type Struct = Readonly<Record<string, unknown>>;
 
 /** How the requests of one API are divided. */
 interface Division {
-  /** The list in the request. Where versions differ, the first one that has entries counts. */
+  /** The list in the request. If there are several, a request is divided only if just one of them has entries. */
   readonly lists: readonly string[];
   /** The list in the answer. The other fields of the answer are those of the last part. */
   readonly answerList: string;
@@ -71,15 +71,19 @@ const DIVISIONS: ReadonlyMap<number, Division> = new Map([
   [ApiKeys.DELETE_GROUPS, divided('groupsNames', 'results', 500, itself)],
   [ApiKeys.CREATE_ACLS, divided('creations', 'results', 500)],
   [ApiKeys.DELETE_ACLS, divided('filters', 'filterResults', 200)],
-  [ApiKeys.CREATE_TOPICS, unrepeated('topics', 'topics', 20, byName)],
+  [ApiKeys.CREATE_TOPICS, unrepeated('topics', 'topics', 10, byName)],
   [ApiKeys.CREATE_PARTITIONS, unrepeated('topics', 'results', 100, byName)],
   [
     ApiKeys.DELETE_TOPICS,
-    { ...unrepeated('topics', 'responses', 50, byNameOrId), lists: ['topics', 'topicNames'] },
+    { ...unrepeated('topics', 'responses', 20, byNameOrId), lists: ['topics', 'topicNames'] },
   ],
-  [ApiKeys.ALTER_CONFIGS, unrepeated('resources', 'responses', 200, byResource)],
-  [ApiKeys.INCREMENTAL_ALTER_CONFIGS, unrepeated('resources', 'responses', 200, byResource)],
+  [ApiKeys.ALTER_CONFIGS, unrepeated('resources', 'responses', 100, byResource)],
+  [ApiKeys.INCREMENTAL_ALTER_CONFIGS, unrepeated('resources', 'responses', 100, byResource)],
   [ApiKeys.ALTER_CLIENT_QUOTAS, unrepeated('entries', 'entries', 1500, byEntity)],
+  [
+    ApiKeys.ALTER_USER_SCRAM_CREDENTIALS,
+    { ...unrepeated('upsertions', 'results', 500, byName), lists: ['upsertions', 'deletions'] },
+  ],
 ]);
 
 /** The requests that serve `request` together; `undefined` if it is served as it is. */
@@ -88,7 +92,8 @@ export function partsOf(apiKey: number, request: unknown): readonly unknown[] | 
   if (division === undefined) return undefined;
   const body = request as Readonly<Record<string, readonly unknown[] | null>>;
   const list = division.lists.find(name => (body[name]?.length ?? 0) > SHORT_LIST);
-  if (list === undefined) return undefined;
+  if (list === undefined || division.lists.some(name => name !== list && body[name]!.length > 0))
+    return undefined;
   const entries = withoutRepeats(body[list]!, division);
   if (division.refusesRepeats && entries.length < body[list]!.length) return undefined;
   const parts: unknown[][] = [];

@@ -46,3 +46,14 @@ test('an append that throws loses no other', () => {
   endTurn();
   expect(events).toEqual(['before', 'after']);
 });
+
+test('very many logs are written in several turns, in their order', () => {
+  const { events, append, endTurn } = manualWriter();
+  const names = Array.from({ length: 300 }, (_, index) => `log ${index}`);
+  for (const name of names) append(name)();
+  endTurn();
+  expect(events).toEqual(names.slice(0, 250));
+  append('later')();
+  endTurn();
+  expect(events).toEqual([...names, 'later']);
+});
