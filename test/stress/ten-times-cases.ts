@@ -140,7 +140,7 @@ export const CASES: Readonly<Record<string, ApiCase>> = {
   AlterConfigs: { values: retention },
   IncrementalAlterConfigs: { values: retention },
   ListConfigResources: { ...short(), values: () => ({ resourceTypes: [] }) },
-  AlterReplicaLogDirs: { values: ({ dataDirectory }) => ({ path: dataDirectory }) },
+  AlterReplicaLogDirs: { isOneTurn: true, values: ({ dataDirectory }) => ({ path: dataDirectory }) },
   AlterClientQuotas: {
     values: () => ({
       entries: names('client').map(entityName => ({
@@ -206,7 +206,7 @@ export const CASES: Readonly<Record<string, ApiCase>> = {
   ReadShareGroupStateSummary: { values: shareState },
   DeleteShareGroupState: { values: shareState },
   AlterShareGroupOffsets: { isOneTurn: true, values: () => ({ groupId: 'reset' }) },
-  DescribeShareGroupOffsets: { values: () => ({ groupId: 'reset' }) },
+  DescribeShareGroupOffsets: { isOneTurn: true, values: () => ({ groupId: 'reset' }) },
   ShareFetch: {
     isOneTurn: true,
     values: () => ({

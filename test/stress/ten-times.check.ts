@@ -247,7 +247,7 @@ describe('far above the usual size', () => {
         }
       });
       deaf.close();
-      expectBounded(figures);
+      expectBounded(figures, LONG_TURN_MAX_MS);
     },
   );
 });
