@@ -195,7 +195,7 @@ describe('WriteTxnMarkers', () => {
     const timers = Object.create(runtime.timers, { soon: { value: soon } });
     const services = { ...broker.services, runtime: { ...runtime, timers } };
     const answer = await ask(writeTxnMarkers, services, TYPES, LAST_VERSION, { markers });
-    expect(turns).toBe(7);
+    expect(turns).toBe(36);
     expect(told(answer)).toHaveLength(3_600);
     expect(told(answer).filter(line => line.endsWith(': 0'))).toHaveLength(6);
     expect(partition().log!.logEndOffset).toBe(Number(before) + 3);
