@@ -439,7 +439,7 @@ export class ConsumerGroupManager {
     const { groupId } = group;
     const edit = new GroupEdit(group);
     for (const { memberId } of members) {
-      this.context.timer.cancel(sessionKey(groupId, memberId));
+      // The session timer stays: if the removal cannot be written, it removes the member later.
       this.context.timer.cancel(rebalanceKey(groupId, memberId));
     }
     const downgrade = this.downgrade(group, new Set(members.map(({ memberId }) => memberId)));

@@ -305,7 +305,7 @@ export class ShareGroupManager {
 
   private remove(group: ShareGroup, memberId: string): Result {
     const { groupId } = group;
-    this.context.timer.cancel(sessionKey(groupId, memberId));
+    // The session timer stays: if the removal cannot be written, it removes the member later.
     const edit: ShareGroupEdit = new GroupEdit(group);
     edit.write(...memberTombstones(groupId, memberId));
     this.raiseEpoch(edit, true);

@@ -444,7 +444,7 @@ export class StreamsGroupManager {
   private remove(group: StreamsGroup, { memberId }: StreamsMember): Result {
     const { groupId, metadata } = group;
     const epoch = group.epoch + 1;
-    this.context.timer.cancel(sessionKey(groupId, memberId));
+    // The session timer stays: if the removal cannot be written, it removes the member later.
     this.context.timer.cancel(rebalanceKey(groupId, memberId));
     const records: GroupRecord[] = [
       ...removalOf(groupId, memberId),
