@@ -82,6 +82,7 @@ function reasonFor(
 ): Reason {
   const { topic, partition, offset, end, member } = position;
   const { before, lastStable, throttled, watchMs } = seen;
+  const state = group.state.toLowerCase();
   const see = (question: string, subject: string): string =>
     `To see why, run: ${suggest(`odradek why ${question}`, [subject])}`;
   if (end === undefined) {
@@ -91,7 +92,6 @@ function reasonFor(
     if (group.members.length === 0)
       return { text: 'the group has no members', advice: 'Start a consumer of the group.' };
     const text = 'no member reads it';
-    const state = group.state.toLowerCase();
     if (state !== 'stable') return { text: `${text}: the group is ${state}`, advice: see('group', group.id) };
     const command = suggest('kafka-consumer-groups.sh --delete-offsets', [], { group: group.id, topic });
     return {
@@ -111,6 +111,9 @@ function reasonFor(
     return { text: `a quota holds ${who} back`, advice: see('throttled', member.clientId) };
   }
   const isStill = before?.offset === undefined || compare64(before.offset, offset) === 0;
+  if (isStill && state !== 'stable') {
+    return { text: `${who} waits for a rebalance: the group is ${state}`, advice: see('group', group.id) };
+  }
   if (isStill) {
     return {
       text: `${who} has committed nothing for ${watchMs} ms`,

@@ -4,7 +4,7 @@ import { silentLogger } from '../../../src/base/logger.ts';
 import { type Cluster, type ClusterOptions, createCluster } from '../../../src/cluster/create-cluster.ts';
 import { MetadataRequest, MetadataResponse } from '../../../src/protocol/messages/03-metadata.ts';
 import { NodeRuntime } from '../../../src/runtime/node/node-runtime.ts';
-import { ClusterClient, topLevel } from '../../../src/tools/admin/cluster-client.ts';
+import { CLIENT_ID, ClusterClient, topLevel } from '../../../src/tools/admin/cluster-client.ts';
 import { GroupMember } from '../../../src/tools/group/group-member.ts';
 import { runOdradek } from '../../../src/tools/odradek-command.ts';
 import { ProducerTransaction } from '../../../src/tools/records/producer-transaction.ts';
@@ -158,6 +158,26 @@ describe('why lag', () => {
     await odradek('group reset waiting --to 0 -t blocked --execute');
     await join('waiting', 'blocked');
     expect(await follow((await why('lag waiting --watch 0.1')).advice[0])).toContain('id blocker');
+  });
+
+  test('a rebalance leads to why group', async () => {
+    await odradek('produce contested a');
+    await odradek('group reset changing --to 0 -t contested --execute');
+    const first = await join('changing', 'contested');
+    const second = join('changing', 'contested');
+    await expect.poll(async () => (await why('lag changing --watch 0.1')).advice[0]).toContain('why group');
+    expect(await follow((await why('lag changing --watch 0.1')).advice[0])).toContain('has 2 members');
+    await Promise.all([first.join(['contested']), second]);
+  });
+
+  test('a quota leads to why throttled', async () => {
+    await odradek('topic create metered');
+    await odradek('group reset held --to 0 -t metered --execute');
+    await join('held', 'metered');
+    await odradek(`quota set producer_byte_rate=10000 --client ${CLIENT_ID}`);
+    await odradek(`produce metered ${'x'.repeat(102_000)}`);
+    await odradek(`quota unset producer_byte_rate --client ${CLIENT_ID}`);
+    expect(await follow((await why('lag held --watch 0.1')).advice[0])).toContain('may use 10000');
   });
 });
 
