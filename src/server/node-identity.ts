@@ -11,7 +11,7 @@ import { isDiskError } from '../log/log-environment.ts';
 import type { Disk, Runtime } from '../runtime/runtime.ts';
 import { describeUnownedData, findUnownedData } from './unowned-data.ts';
 
-/** In the directory of the metadata log: the paths of the other log directories that the node has used, one on a line. */
+/** Beside the metadata log: the paths of the other log directories that the node has used, one on a line. */
 const USED_LOG_DIRS_FILE = 'used-log-dirs';
 
 /** This node's identity, read from the `meta.properties` of its log directories. */
