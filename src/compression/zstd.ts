@@ -98,9 +98,12 @@ function wasmZstd(wasm: ZstdWasm): CodecImplementation {
 export const nativeZstd: CodecImplementation | undefined =
   'zstdDecompressSync' in zlib ? zlibZstd(zlib as unknown as ZlibWithZstd) : undefined;
 
-/** Compiles the WebAssembly module, which takes some milliseconds and cannot be done synchronously. */
+/** The package has one instance for the thread, and a second `init` breaks it. */
+const portable: { loaded?: Promise<CodecImplementation> } = {};
+
+/** Compiles the WebAssembly module once, which takes some milliseconds and cannot be done synchronously. */
 export async function loadPortableZstd(): Promise<CodecImplementation> {
   const wasm = requiredModule<ZstdWasm>('@bokuweb/zstd-wasm');
-  await wasm.init();
-  return wasmZstd(wasm);
+  portable.loaded ??= wasm.init().then(() => wasmZstd(wasm));
+  return await portable.loaded;
 }
