@@ -11,7 +11,11 @@ export default defineConfig({
   root: fileURLToPath(new URL('..', import.meta.url)),
   test: {
     projects: [
-      { extends: true, test: { name: 'quick', include: ['test/**/*.test.ts'], exclude: [SLOW] } },
+      // Loading the sources anew for each file would take most of the time. They keep no state but the memory pool.
+      {
+        extends: true,
+        test: { name: 'quick', isolate: false, include: ['test/**/*.test.ts'], exclude: [SLOW] },
+      },
       { extends: true, test: { name: 'slow', include: [SLOW] } },
     ],
     // Tests start processes and write files: two at a time are what a small machine can bear.

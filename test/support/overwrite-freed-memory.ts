@@ -1,4 +1,7 @@
 import { memoryPool } from '../../src/base/counted-memory.ts';
 
-// Who still reads memory that was released finds nonsense.
+// Code that reads memory after its release then finds nonsense.
 memoryPool.overwritesFreed = true;
+// Each test file begins with an empty pool. The first call only notes which buffers are spare.
+memoryPool.trim();
+memoryPool.trim();

@@ -135,6 +135,7 @@ export class TestBroker {
       onLogDirFailure: dir => this.replicaManager.onLogDirFailure(dir),
     });
     await this.logManager.startup();
+    this.logManager.startCleanup();
     this.replicaManager = new ReplicaManager(runtime, cluster.logger, this.logManager, {
       brokerId: id,
       topicConfig: () => cluster.logConfig,
