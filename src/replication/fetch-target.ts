@@ -98,7 +98,7 @@ export class FetchTarget implements PartitionWatcher {
   }
 }
 
-/** What was read of a target. Its owner sends the records or drops them, and then calls {@link releaseRead}. */
+/** The result of reading a target. Its owner sends the records or drops them, and then calls {@link releaseRead}. */
 export interface TargetRead {
   readonly target: FetchTarget;
   readonly result: FetchPartitionResult;

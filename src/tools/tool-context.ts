@@ -13,7 +13,7 @@ export interface ToolContext {
   readonly terminal: boolean;
   /** One line on the standard output. Commands get it from `withPlainText`, which escapes line ends within it. */
   print(line: string): void;
-  /** The same on the standard error output. */
+  /** One line on the standard error output, escaped as for {@link print}. */
   complain(line: string): void;
   /** Those of the process if left out. */
   readonly streams?: ToolStreams | undefined;

@@ -31,7 +31,7 @@ export class TopicsHash {
     return combined(found.map(topic => this.ofTopic(topic, cluster)));
   }
 
-  /** The same in steps, for topics that ascend by name. The hash is computed once for each array. */
+  /** The hash of topics that ascend by name, in steps. It is computed once for each array. */
   *ofList(topics: readonly TopicImage[], cluster: ClusterImage): Steps<Int64> {
     this.follow(cluster);
     const known = this.hashesOfLists.get(topics);

@@ -3,7 +3,6 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Properties;
 import java.util.concurrent.CountDownLatch;
-import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -41,7 +40,7 @@ public final class Main {
       ready.countDown();
       int received = 0;
       while (received < count) {
-        for (ConsumerRecord<byte[], byte[]> record : consumer.poll(Duration.ofMillis(1000))) {
+        for (int left = consumer.poll(Duration.ofMillis(1000)).count(); left > 0; left--) {
           latency[received] = System.nanoTime() - sentAt[received];
           received++;
         }
