@@ -48,6 +48,8 @@ export function testWorld(
       ['offsets.topic.replication.factor', `${replicationFactor}`],
       ['transaction.state.log.replication.factor', `${replicationFactor}`],
       ['transaction.state.log.min.isr', `${minInsyncReplicas}`],
+      ['share.coordinator.state.topic.replication.factor', `${replicationFactor}`],
+      ['share.coordinator.state.topic.min.isr', `${minInsyncReplicas}`],
       ['broker.heartbeat.interval.ms', '200'],
       ['unclean.leader.election.enable', 'false'],
       ['log.durability', durability],

@@ -36,6 +36,8 @@ test('each snippet is run by some test', () => {
   // Those of docs/AUTHENTICATION.md are read by sasl-config.test.ts and oauth-config.test.ts of test/unit/config.
   const read =
     /^listeners=(PLAINTEXT|BROKERS):|^security\.protocol=SASL_PLAINTEXT|^(listener\.name\.tokens|sasl)\..*oauthbearer/m;
+  // test/unit/server/stored-config.slow.test.ts starts a broker with these.
+  const providers = /^config\.providers=/m;
   // Those of docs/METRICS.md are what test/unit/server/metrics and test/clients/metrics.check.ts do.
   const metrics = /^metrics\.listener=|\/readyz|^rule_files|kafka-client-metrics\.sh/m;
   // Needs packages that are not installed here: request-tracer.test.ts of test/unit/server/metrics has others in their place.
@@ -58,6 +60,7 @@ test('each snippet is run by some test', () => {
     ({ text }) =>
       !elsewhere.test(text) &&
       !read.test(text) &&
+      !providers.test(text) &&
       !metrics.test(text) &&
       !traces.test(text) &&
       !service.test(text) &&

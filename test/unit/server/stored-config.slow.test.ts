@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, describe, expect, test } from 'vitest';
 import { Errors } from '../../../src/protocol/errors.ts';
+import { snippetWith } from '../../support/document-snippets.ts';
 import { segmentFiles } from '../../support/log-directory-files.ts';
 import { TestCluster, type TestNode, until } from '../../support/test-cluster.ts';
 import { machineWith } from '../config/config-of-text.ts';
@@ -68,8 +69,13 @@ describe('a broker that starts without its quorum', () => {
 
 describe('values that are stored for brokers', () => {
   const JAAS = 'listener.name.plaintext.plain.sasl.jaas.config';
-  const PROVIDER = { 'config.providers': 'file', 'config.providers.file.param.allowed.paths': '/secrets' };
-  const RETENTION = '${file:/secrets/values:retention}';
+  const PROVIDER = Object.fromEntries(
+    snippetWith('config.providers=file')
+      .trim()
+      .split('\n')
+      .map(line => line.split('=')),
+  );
+  const RETENTION = '${file:/etc/kafka/secrets/values:retention}';
 
   test('stay in force beside a bad one', async () => {
     const node = await startNode();
@@ -85,7 +91,11 @@ describe('values that are stored for brokers', () => {
   test('may be references, which are shown in place of their values', async () => {
     const node = await startNode();
     await createFilledTopic(node, 'orders');
-    await restartWith(node, PROVIDER, machineWith({ '/secrets/values': 'retention=123456789\nbad=hunter2' }));
+    await restartWith(
+      node,
+      PROVIDER,
+      machineWith({ '/etc/kafka/secrets/values': 'retention=123456789\nbad=hunter2' }),
+    );
     const set = (value: string) =>
       odradek(node, 'config', 'set', 'broker', 'all', `log.retention.ms=${value}`);
     expect((await set(RETENTION)).stderr).toBe('');
@@ -95,7 +105,7 @@ describe('values that are stored for brokers', () => {
     );
     expect(JSON.stringify(node.logger.entries.map(({ fields }) => fields['to']))).not.toContain('123456789');
 
-    expect((await set(RETENTION.replace('secrets', 'etc'))).stderr).toContain('allowed.paths leaves');
+    expect((await set(RETENTION.replace('secrets', 'other'))).stderr).toContain('allowed.paths leaves');
     const { stderr } = await set(RETENTION.replace('retention', 'bad'));
     expect(stderr).toContain('log.retention.ms');
     expect(stderr).not.toContain('hunter2');
@@ -114,7 +124,9 @@ describe('values that are stored for brokers', () => {
     expect(metrics).toContain('odradek_config_unreadable{key="log.retention.ms"} 1');
     expect(metrics).toContain('odradek_log_cleanup_suspended{topic="orders"} 1');
     for (const more of [['log.retention.ms'], ['retention.ms', '--topic', 'orders']]) {
-      expect((await odradek(node, 'why', 'config', ...more)).stdout).toContain('no file /secrets/values');
+      expect((await odradek(node, 'why', 'config', ...more)).stdout).toContain(
+        'no file /etc/kafka/secrets/values',
+      );
     }
 
     // The remedy that the warning names.
