@@ -26,7 +26,7 @@ import { tlsListener } from './tls-listener.ts';
  * ours divided by Apache Kafka's, or by that of an earlier version of ours. Only ratios of one run count: machines differ and are noisy.
  */
 const USAGE = `npm run bench -- [--only CASE]... [--rounds N] [--quick | --share X] [--json] [--broker odradek|apache-kafka]
---against release: beside the first release of Odradek instead of Apache Kafka
+--against release: beside the last release of Odradek instead of Apache Kafka
 --share X: as the full scale, with X times as many records and bytes; for a case that takes long
 cases: ${CASES.map(({ name }) => name).join(', ')}
 `;
@@ -141,7 +141,7 @@ function formatBar(row: FigureRow): string {
 function printRows(bench: AnyBenchCase, rows: readonly FigureRow[]): void {
   const lines = [`\n${bench.name}: ${bench.about}`];
   const isRelease = rows.some(({ release }) => release !== undefined);
-  const head = ['', isRelease ? 'first release' : 'Apache Kafka', 'Odradek', 'ratio', 'bar', ''];
+  const head = ['', isRelease ? 'last release' : 'Apache Kafka', 'Odradek', 'ratio', 'bar', ''];
   const table = rows.map(row => [
     `${row.figure} (${row.unit})`,
     formatNumber(row.apacheKafka ?? row.release),
@@ -201,7 +201,7 @@ async function main(): Promise<number> {
   if (values.broker !== 'odradek' && !cases.every(bench => 'runPart' in bench)) {
     launches.push(
       await (against === 'release'
-        ? releasedOdradek(RELEASES[0].commit)
+        ? releasedOdradek(RELEASES.at(-1)!.commit)
         : apacheKafka('4.4.0', SHIPPED_FLAGS)),
     );
   }
