@@ -25,7 +25,7 @@ const CORE = sources(
   ...['base', 'runtime', 'config', 'compression', 'protocol', 'record', 'log', 'raft', 'metadata', 'client'],
   ...['controller', 'replication', 'coordinator', 'server'],
 );
-const BROKER = [...CORE, ...sources('security', 'share')];
+const BROKER = [...CORE, ...sources('security', 'share-delivery')];
 const PRODUCT = [...BROKER, ...sources('tools', 'cluster'), 'bin/', 'config/'];
 /** Checks with real programs share the helpers of these folders. */
 const DRIVERS = tests('clients', 'oracle', 'failover');
@@ -172,7 +172,7 @@ const FULL = [
     name: 'bench',
     summary: 'each case of the bench once, small: that it runs, not how fast',
     limitMinutes: 15,
-    concerns: [...sources('client'), 'src/tools/admin/', 'src/tools/records/', ...tests('bench', 'clients')],
+    concerns: [...sources('client'), ...tests('bench', 'clients')],
     run: run => run('npm', ['run', 'bench', '--', '--quick', '--broker', 'odradek']),
   },
 ];

@@ -15,7 +15,7 @@ const RANKS: readonly (readonly string[])[] = [
   ['log', 'raft'],
   ['metadata', 'client'],
   ['controller', 'replication', 'coordinator'],
-  ['share'],
+  ['share-delivery'],
   ['server'],
   ['tools', 'console'],
   ['cluster'],

@@ -36,3 +36,12 @@ export function randomUuid(random: (size: number) => Buffer): Uuid {
     if (!uuid.startsWith('-')) return uuid;
   }
 }
+
+/** A random (version 4) UUID in its usual text form with dashes, as member ids have it. */
+export function randomUuidString(random: (size: number) => Buffer): string {
+  const bytes = Buffer.from(random(16));
+  bytes[6] = (bytes[6]! & 0x0f) | 0x40;
+  bytes[8] = (bytes[8]! & 0x3f) | 0x80;
+  const hex = bytes.toString('hex');
+  return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-${hex.slice(12, 16)}-${hex.slice(16, 20)}-${hex.slice(20)}`;
+}

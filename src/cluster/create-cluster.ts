@@ -38,7 +38,7 @@ export type {
   CreateTopicRequestMetadata,
 } from '../controller/policies.ts';
 export type { AclOperation } from '../server/handlers/access.ts';
-export type { LoginMechanism } from '../tools/security/secured-configuration.ts';
+export type { LoginMechanism } from '../tools/odradek/security/secured-configuration.ts';
 export type {
   ClientSettings,
   Cluster,

@@ -22,8 +22,8 @@ import type {
   GroupRequestContext,
   HeartbeatAnswer,
   LeaveGroupAnswer,
-} from './group/classic-group-manager.ts';
-import type { JoinGroupAnswer, SyncGroupAnswer } from './group/classic-group-member.ts';
+} from './group/classic/classic-group-manager.ts';
+import type { JoinGroupAnswer, SyncGroupAnswer } from './group/classic/classic-group-member.ts';
 import type { ConsumerGroupConfig } from './group/consumer/consumer-group-config.ts';
 import type {
   ConsumerGroupHeartbeatAnswer,
@@ -63,7 +63,7 @@ import { coordinatorPartitionOf } from './runtime/coordinator-partition.ts';
 import { CoordinatorRuntime } from './runtime/coordinator-runtime.ts';
 import type { OperationOutcome } from './runtime/coordinator-shard.ts';
 import type { PartitionReader, PartitionWriter } from './runtime/partition-writer.ts';
-import type { ShareStatePersister } from './share/share-state-persister.ts';
+import type { ShareStatePersister } from './share-state/share-state-persister.ts';
 
 export interface GroupCoordinatorOptions {
   readonly config: GroupCoordinatorConfig;

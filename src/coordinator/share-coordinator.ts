@@ -14,13 +14,13 @@ import { coordinatorPartitionOf } from './runtime/coordinator-partition.ts';
 import { CoordinatorRuntime } from './runtime/coordinator-runtime.ts';
 import type { CoordinatorResult } from './runtime/coordinator-shard.ts';
 import type { PartitionReader, PartitionWriter } from './runtime/partition-writer.ts';
-import type { ShareCoordinatorConfig } from './share/share-coordinator-config.ts';
+import type { ShareCoordinatorConfig } from './share-state/share-coordinator-config.ts';
 import {
   ShareCoordinatorShard,
   type SharePartitionStart,
   type StateAnswer,
-} from './share/share-coordinator-shard.ts';
-import { type ShareRecord, shareRecordSerde } from './share/share-records.ts';
+} from './share-state/share-coordinator-shard.ts';
+import { type ShareRecord, shareRecordSerde } from './share-state/share-records.ts';
 import {
   failedPartition,
   type SharePartitionResult,
@@ -29,8 +29,8 @@ import {
   type ShareStateApi,
   type ShareStateRequest,
   type ShareStateResponse,
-} from './share/share-state-apis.ts';
-import type { ShareStatePersister } from './share/share-state-persister.ts';
+} from './share-state/share-state-apis.ts';
+import type { ShareStatePersister } from './share-state/share-state-persister.ts';
 
 export interface ShareCoordinatorOptions {
   readonly config: ShareCoordinatorConfig;

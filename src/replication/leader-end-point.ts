@@ -1,5 +1,5 @@
 import type { MemoryReference } from '../base/counted-memory.ts';
-import type { HostAndPort, NetworkClient } from '../client/network-client.ts';
+import type { HostAndPort, NetworkClient } from '../client/connection/network-client.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import { FetchRequest, FetchResponse } from '../protocol/messages/01-fetch.ts';
 import { ListOffsetsRequest, ListOffsetsResponse } from '../protocol/messages/02-list-offsets.ts';

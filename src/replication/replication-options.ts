@@ -1,6 +1,6 @@
 import type { BrokerEpoch } from '../base/int64.ts';
 import type { Uuid } from '../base/uuid.ts';
-import type { HostAndPort } from '../client/network-client.ts';
+import type { HostAndPort } from '../client/connection/network-client.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { LogConfig } from '../config/log-config.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';

@@ -1,12 +1,12 @@
 import type { CauseJournal } from '../base/cause-journal.ts';
 import type { GroupCoordinator } from '../coordinator/group-coordinator.ts';
-import type { ShareStatePersister } from '../coordinator/share/share-state-persister.ts';
+import type { ShareStatePersister } from '../coordinator/share-state/share-state-persister.ts';
 import type { ShareCoordinator } from '../coordinator/share-coordinator.ts';
 import type { TransactionCoordinator } from '../coordinator/transaction-coordinator.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { CreateTopics } from './broker/auto-topic-creator.ts';
-import type { SharePartitionManager } from '../share/share-partition-manager.ts';
+import type { SharePartitionManager } from '../share-delivery/share-partition-manager.ts';
 import type { BrokerToControllerChannel } from './broker/broker-to-controller-channel.ts';
 import type { ForwardingManager } from './broker/forwarding-manager.ts';
 import type { RequestContext } from './network/request-context.ts';

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import type { Logger } from '../base/logger.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
-import { NetworkClient } from '../client/network-client.ts';
-import { SaslLogin } from '../client/sasl-login.ts';
+import { NetworkClient } from '../client/connection/network-client.ts';
+import { SaslLogin } from '../client/connection/sasl-login.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { HostAndPort } from '../config/listeners.ts';
 import { logConfigOf } from '../config/topic-config.ts';

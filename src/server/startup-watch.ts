@@ -1,6 +1,6 @@
 import type { Logger } from '../base/logger.ts';
-import { NetworkClient } from '../client/network-client.ts';
-import { SaslLogin } from '../client/sasl-login.ts';
+import { NetworkClient } from '../client/connection/network-client.ts';
+import { SaslLogin } from '../client/connection/sasl-login.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { HostAndPort } from '../config/listeners.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';

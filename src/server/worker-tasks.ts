@@ -1,8 +1,8 @@
 import { CLEANER_TASK, CLEANER_TASK_LOCATION } from '../log/cleaner/cleaner-task.ts';
 import { SCAN_BATCH_TASK, SCAN_BATCH_TASK_LOCATION } from '../log/append/large-batches.ts';
 import { READ_TLS_TASK, READ_TLS_TASK_LOCATION } from '../security/tls/read-tls-task.ts';
-import { READ_KEYS_TASK, READ_KEYS_TASK_LOCATION } from '../share/record-keys.ts';
-import { SELECT_RECORDS_TASK, SELECT_RECORDS_TASK_LOCATION } from '../share/record-selector.ts';
+import { READ_KEYS_TASK, READ_KEYS_TASK_LOCATION } from '../share-delivery/record-keys.ts';
+import { SELECT_RECORDS_TASK, SELECT_RECORDS_TASK_LOCATION } from '../share-delivery/record-selector.ts';
 import type { TaskLocation } from '../runtime/node/worker-task.ts';
 
 /** The tasks that worker threads of a server can run. */

@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { isUuid } from '../base/uuid.ts';
 import { parseHostAndPort } from '../config/listeners.ts';
 import type { ListedVoter } from './storage-formatter.ts';
-import { readTextFile, type ToolContext, ToolError } from './tool-context.ts';
+import { readTextFile, type ToolContext, ToolError } from './frame/tool-context.ts';
 
 /** The file with the arguments of `storage format` that all nodes of a cluster have in common. */
 export const FORMAT_ARGUMENTS_FILE = 'format.args';

@@ -3,12 +3,12 @@ import type { KafkaConfig } from '../config/kafka-config.ts';
 import { formatHostAndPort, type HostAndPort } from '../config/listeners.ts';
 import { type MetaProperties, readMetaProperties } from '../log/directories/meta-properties.ts';
 import { registeredNodes } from '../server/unowned-data.ts';
-import { readHostNote } from './host/host-note.ts';
-import { formattedIndexes, metadataDirectoryOf } from './host/host-plan.ts';
+import { readHostNote } from './odradek/host/host-note.ts';
+import { formattedIndexes, metadataDirectoryOf } from './odradek/host/host-plan.ts';
 import type { SupervisedNode } from './node-supervisor.ts';
 import { directoriesOf, refuseUnownedData } from './storage-formatter.ts';
-import { shellWord } from './suggested-command.ts';
-import { type ToolContext, ToolError } from './tool-context.ts';
+import { shellWord } from './frame/suggested-command.ts';
+import { type ToolContext, ToolError } from './frame/tool-context.ts';
 
 /*
  * A directory that is missing may be new, or on a disk that is not mounted. Commands that format by themselves ask here

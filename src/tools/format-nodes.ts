@@ -8,7 +8,7 @@ import type { SupervisedNode } from './node-supervisor.ts';
 import { parseScramArgument } from './scram-argument.ts';
 import { inUseError, notFormattedError } from './storage-errors.ts';
 import { FormatError, formatStorage, type InitialVoters } from './storage-formatter.ts';
-import { type ToolContext, ToolError } from './tool-context.ts';
+import { type ToolContext, ToolError } from './frame/tool-context.ts';
 
 /**
  * Formats the directories that are new, and returns the id of the cluster. A node that is added gets the cluster id of

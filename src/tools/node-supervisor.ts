@@ -1,8 +1,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { KafkaConfig } from '../config/kafka-config.ts';
-import { type LogFormat, SUPERVISED_VARIABLE } from './command/node-options.ts';
-import { hasColors, type ToolContext } from './tool-context.ts';
+import { type LogFormat, SUPERVISED_VARIABLE } from './frame/node-options.ts';
+import { hasColors, type ToolContext } from './frame/tool-context.ts';
 
 /** The operations on files of one node; each log directory has its share of them. */
 const POOL_THREADS = 16;

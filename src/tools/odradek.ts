@@ -3,10 +3,10 @@ import { hostname } from 'node:os';
 import { NodeRuntime } from '../runtime/node/node-runtime.ts';
 import { StandardOutput } from '../runtime/node/standard-output.ts';
 import { isSystemError } from '../runtime/system-error.ts';
-import { runQuickly } from './command/nouns.ts';
-import { complainLines } from './plain-text.ts';
-import { processStreams } from './records/process-streams.ts';
-import { type ToolContext, ToolError } from './tool-context.ts';
+import { runQuickly } from './odradek/nouns.ts';
+import { complainLines } from './frame/plain-text.ts';
+import { processStreams } from './frame/process-streams.ts';
+import { type ToolContext, ToolError } from './frame/tool-context.ts';
 
 /* The `odradek` command as a program. What is imported here is loaded by every command. */
 
@@ -54,16 +54,16 @@ async function run(args: readonly string[]): Promise<void> {
     return exit(await runNamedTool(context, args));
   }
   if (startsHere(args)) {
-    const { runHere } = await import('./start-here.ts');
+    const { runHere } = await import('./odradek/server/start-here.ts');
     return await runHere(context, args, exit);
   }
   if (args[0] === 'server' && args[1] === 'start') {
-    const { startQuickly } = await import('./server-command.ts');
+    const { startQuickly } = await import('./odradek/server/server-command.ts');
     if (await startQuickly(context, args.slice(2), exit)) return;
   }
   const exitCode = await runQuickly(context, args);
   if (exitCode !== undefined) return exit(exitCode);
-  const { runOdradek } = await import('./odradek-command.ts');
+  const { runOdradek } = await import('./odradek/odradek-command.ts');
   // yargs would take the version of the package in whose folder the program runs.
   const { version } = createRequire(import.meta.url)('../../package.json') as { version: string };
   await runOdradek(args, version, context, exit);

@@ -9,7 +9,7 @@ import {
   scramMechanism,
   scramSalt,
 } from '../security/sasl/scram-credential.ts';
-import { ToolError } from './tool-context.ts';
+import { ToolError } from './frame/tool-context.ts';
 
 const COMPONENTS: readonly string[] = ['name', 'password', 'salt', 'saltedpassword', 'iterations'];
 

@@ -1,5 +1,5 @@
 import { silentLogger } from '../../src/base/logger.ts';
-import { type HostAndPort, NetworkClient } from '../../src/client/network-client.ts';
+import { type HostAndPort, NetworkClient } from '../../src/client/connection/network-client.ts';
 import { Errors } from '../../src/protocol/errors.ts';
 import {
   FindCoordinatorRequest,

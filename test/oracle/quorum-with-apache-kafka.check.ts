@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { MemoryLogger, silentLogger } from '../../src/base/logger.ts';
 import { randomUuid } from '../../src/base/uuid.ts';
-import { type Api, NetworkClient } from '../../src/client/network-client.ts';
+import { type Api, NetworkClient } from '../../src/client/connection/network-client.ts';
 import { loadKafkaConfig } from '../../src/config/config-loader.ts';
 import { SUPPORTED_FEATURES } from '../../src/metadata/features.ts';
 import { Errors } from '../../src/protocol/errors.ts';

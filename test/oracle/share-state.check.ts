@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { shareRecordSerde } from '../../src/coordinator/share/share-records.ts';
-import { SHARE_STATE_APIS, type ShareStateApi } from '../../src/coordinator/share/share-state-apis.ts';
+import { shareRecordSerde } from '../../src/coordinator/share-state/share-records.ts';
+import { SHARE_STATE_APIS, type ShareStateApi } from '../../src/coordinator/share-state/share-state-apis.ts';
 import { MetadataRequest, MetadataResponse } from '../../src/protocol/messages/03-metadata.ts';
 import {
   FindCoordinatorRequest,

@@ -5,7 +5,10 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 const root = process.argv[2];
-const commandModule = join(root, 'dist/tools/odradek-command.js');
+/** Older releases have the module one folder higher. */
+const commandModule = ['odradek/odradek-command.js', 'odradek-command.js']
+  .map(path => join(root, 'dist/tools', path))
+  .find(existsSync);
 const { exit } = process;
 
 /** Runs the command in this process: a process for each of about a hundred commands would take half a minute. */
@@ -33,7 +36,7 @@ function helpOfProcess(path) {
 }
 
 async function commandsFrom(path) {
-  const help = existsSync(commandModule) ? await helpOfModule(path) : helpOfProcess(path);
+  const help = commandModule !== undefined ? await helpOfModule(path) : helpOfProcess(path);
   const options = [...help.matchAll(/^ +(?:-\w, )?(--[a-z][a-z-]*)/gm)].map(([, option]) => option);
   const command = ['odradek', ...path].join(' ');
   const below = [...help.matchAll(new RegExp(`^ +${command} ([a-z-]+)`, 'gm'))].map(([, name]) => name);

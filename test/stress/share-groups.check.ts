@@ -16,7 +16,7 @@ import {
 } from '../../src/protocol/messages/76-share-group-heartbeat.ts';
 import { ShareFetchRequest, ShareFetchResponse } from '../../src/protocol/messages/78-share-fetch.ts';
 import { RecordBatchBuilder } from '../../src/record/record-batch-builder.ts';
-import { AcknowledgeType } from '../../src/share/record-state.ts';
+import { AcknowledgeType } from '../../src/share-delivery/record-state.ts';
 import { BenchConnection, check, isComing, waitForCoordinators } from '../bench/bench-connection.ts';
 import { freePort } from '../support/free-ports.ts';
 import { scrape } from '../unit/server/metrics/scrape.ts';

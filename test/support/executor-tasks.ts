@@ -1,7 +1,7 @@
 import { CLEANER_TASK, cleanLogStep } from '../../src/log/cleaner/cleaner-task.ts';
 import { SCAN_BATCH_TASK, scanBatch } from '../../src/log/append/large-batches.ts';
-import { READ_KEYS_TASK, readKeysOfBatch } from '../../src/share/record-keys.ts';
-import { SELECT_RECORDS_TASK, selectRecords } from '../../src/share/record-selector.ts';
+import { READ_KEYS_TASK, readKeysOfBatch } from '../../src/share-delivery/record-keys.ts';
+import { SELECT_RECORDS_TASK, selectRecords } from '../../src/share-delivery/record-selector.ts';
 import type { Disk, ExecutorTask } from '../../src/runtime/runtime.ts';
 
 /** What the workers of a server know. */

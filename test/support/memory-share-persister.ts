@@ -1,5 +1,5 @@
 import type { Int64 } from '../../src/base/int64.ts';
-import type { ShareStatePersister } from '../../src/coordinator/share/share-state-persister.ts';
+import type { ShareStatePersister } from '../../src/coordinator/share-state/share-state-persister.ts';
 import { Errors } from '../../src/protocol/errors.ts';
 
 interface State {

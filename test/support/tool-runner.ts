@@ -1,8 +1,8 @@
 import { Readable } from 'node:stream';
 import { NodeRuntime } from '../../src/runtime/node/node-runtime.ts';
-import { runQuickly } from '../../src/tools/command/nouns.ts';
+import { runQuickly } from '../../src/tools/odradek/nouns.ts';
 import { runNamedTool } from '../../src/tools/kafka/tools.ts';
-import { type ToolContext, ToolError } from '../../src/tools/tool-context.ts';
+import { type ToolContext, ToolError } from '../../src/tools/frame/tool-context.ts';
 import type { CommandResult } from './run-command.ts';
 
 /** Runs a command of `odradek`, or one of Kafka's tools by its name, in this process. Arguments must be right. */

@@ -22,8 +22,8 @@ import {
   type GroupRequestContext,
   type HeartbeatAnswer,
   type LeaveGroupAnswer,
-} from './classic-group-manager.ts';
-import type { JoinGroupAnswer, Respond, SyncGroupAnswer } from './classic-group-member.ts';
+} from './classic/classic-group-manager.ts';
+import type { JoinGroupAnswer, Respond, SyncGroupAnswer } from './classic/classic-group-member.ts';
 import { ClassicMembers } from './consumer/classic-members.ts';
 import type { ConsumerGroup } from './consumer/consumer-group.ts';
 import {

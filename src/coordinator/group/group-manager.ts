@@ -6,8 +6,8 @@ import type { ListGroupsResponse } from '../../protocol/messages/16-list-groups.
 import { Errors } from '../../protocol/errors.ts';
 import type { Input } from '../../protocol/schema.ts';
 import type { CoordinatorShardContext } from '../runtime/coordinator-shard.ts';
-import { ClassicGroup } from './classic-group.ts';
-import { type ClassicGroupMember, EMPTY_BYTES } from './classic-group-member.ts';
+import { ClassicGroup } from './classic/classic-group.ts';
+import { type ClassicGroupMember, EMPTY_BYTES } from './classic/classic-group-member.ts';
 import { ConsumerGroup } from './consumer/consumer-group.ts';
 import type { GroupMetadataRecord, GroupRecord, ValueGroupRecord } from './group-records.ts';
 import { groupNotFound, groupOfOtherType } from './group-type.ts';

@@ -16,8 +16,8 @@ import type {
   CoordinatorShardContext,
   RecordPosition,
 } from '../runtime/coordinator-shard.ts';
-import type { ClassicGroup } from './classic-group.ts';
-import type { ClassicGroupManager } from './classic-group-manager.ts';
+import type { ClassicGroup } from './classic/classic-group.ts';
+import type { ClassicGroupManager } from './classic/classic-group-manager.ts';
 import type { ConsumerGroup } from './consumer/consumer-group.ts';
 import type { ConsumerGroupSurroundings } from './consumer/consumer-group-manager.ts';
 import { type CommittedPartition, validateCommit, validateFetch } from './consumer/offset-access.ts';

@@ -1,6 +1,6 @@
 import type { CoordinatorShardContext } from '../runtime/coordinator-shard.ts';
-import type { ClassicGroup } from './classic-group.ts';
-import type { ClassicRebalancer } from './classic-rebalancer.ts';
+import type { ClassicGroup } from './classic/classic-group.ts';
+import type { ClassicRebalancer } from './classic/classic-rebalancer.ts';
 import { assignedPartitionsOf } from './consumer-protocol.ts';
 import { logGroupCause } from './group-causes.ts';
 import type { GroupManager } from './group-manager.ts';

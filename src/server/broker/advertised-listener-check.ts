@@ -1,6 +1,6 @@
 import type { Logger } from '../../base/logger.ts';
-import { SOFTWARE } from '../../client/client-connection.ts';
-import { NetworkClient } from '../../client/network-client.ts';
+import { SOFTWARE } from '../../client/connection/client-connection.ts';
+import { NetworkClient } from '../../client/connection/network-client.ts';
 import type { HostAndPort } from '../../config/listeners.ts';
 import { Errors, errorName } from '../../protocol/errors.ts';
 import { ApiVersionsRequest, ApiVersionsResponse } from '../../protocol/messages/18-api-versions.ts';

@@ -1,5 +1,10 @@
 import type { Logger } from '../../base/logger.ts';
-import type { Api, HostAndPort, NetworkClient, VersionRange } from '../../client/network-client.ts';
+import type {
+  Api,
+  HostAndPort,
+  NetworkClient,
+  VersionRange,
+} from '../../client/connection/network-client.ts';
 import { Errors, errorName, KafkaError } from '../../protocol/errors.ts';
 import type { Infer, Input, Message } from '../../protocol/schema.ts';
 import type { Runtime } from '../../runtime/runtime.ts';

@@ -1,4 +1,4 @@
-import type { HostAndPort, NetworkClient } from '../../client/network-client.ts';
+import type { HostAndPort, NetworkClient } from '../../client/connection/network-client.ts';
 import type { EndOffset } from '../../coordinator/group/share/share-group-service.ts';
 import { type TopicPartition, topicPartitionKey } from '../../log/topic-partition.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';

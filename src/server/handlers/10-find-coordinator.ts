@@ -1,4 +1,4 @@
-import { isSharePartitionKey } from '../../coordinator/share/share-state-apis.ts';
+import { isSharePartitionKey } from '../../coordinator/share-state/share-state-apis.ts';
 import { NO_LEADER } from '../../metadata/partition-registration.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, errorName, KafkaError } from '../../protocol/errors.ts';

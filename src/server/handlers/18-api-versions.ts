@@ -1,4 +1,4 @@
-import { SOFTWARE_NAME } from '../../client/client-connection.ts';
+import { SOFTWARE_NAME } from '../../client/connection/client-connection.ts';
 import { ApiKeys } from '../../protocol/api-keys.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { ApiVersionsRequest, ApiVersionsResponse } from '../../protocol/messages/18-api-versions.ts';

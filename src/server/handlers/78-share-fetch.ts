@@ -1,8 +1,8 @@
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { ShareFetchRequest, ShareFetchResponse } from '../../protocol/messages/78-share-fetch.ts';
-import type { ShareFetchParams, ShareFetchResult } from '../../share/share-fetch.ts';
-import type { ShareTopicPartition } from '../../share/share-log.ts';
-import { FINAL_EPOCH, type ShareSession } from '../../share/share-session.ts';
+import type { ShareFetchParams, ShareFetchResult } from '../../share-delivery/share-fetch.ts';
+import type { ShareTopicPartition } from '../../share-delivery/share-log.ts';
+import { FINAL_EPOCH, type ShareSession } from '../../share-delivery/share-session.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import { defineHandler } from './handler.ts';

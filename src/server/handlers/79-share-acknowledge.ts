@@ -2,7 +2,7 @@ import {
   ShareAcknowledgeRequest,
   ShareAcknowledgeResponse,
 } from '../../protocol/messages/79-share-acknowledge.ts';
-import { FINAL_EPOCH } from '../../share/share-session.ts';
+import { FINAL_EPOCH } from '../../share-delivery/share-session.ts';
 import { defineHandler } from './handler.ts';
 import { acknowledgeAll, byTopic, LeaderHints, shareMember } from './share-acknowledgements.ts';
 

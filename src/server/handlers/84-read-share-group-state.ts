@@ -1,4 +1,4 @@
-import { failedAnswer } from '../../coordinator/share/share-state-apis.ts';
+import { failedAnswer } from '../../coordinator/share-state/share-state-apis.ts';
 import {
   ReadShareGroupStateRequest,
   ReadShareGroupStateResponse,

@@ -1,4 +1,4 @@
-import type { VersionRange } from '../../client/network-client.ts';
+import type { VersionRange } from '../../client/connection/network-client.ts';
 import type { Handler, ServedApi } from './served-api.ts';
 
 /**

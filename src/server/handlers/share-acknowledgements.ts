@@ -1,7 +1,7 @@
 import type { Offset } from '../../base/int64.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
-import { AcknowledgeType } from '../../share/record-state.ts';
+import { AcknowledgeType } from '../../share-delivery/record-state.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import { endpointForClient, leaderIdAndEpoch } from './partition-metadata.ts';
 import type { RequestContext } from '../network/request-context.ts';

@@ -1,6 +1,6 @@
 import { diff64, type Offset } from '../../base/int64.ts';
-import { NetworkClient } from '../../client/network-client.ts';
-import { SaslLogin } from '../../client/sasl-login.ts';
+import { NetworkClient } from '../../client/connection/network-client.ts';
+import { SaslLogin } from '../../client/connection/sasl-login.ts';
 import { type TopicPartition, topicPartitionKey } from '../../log/topic-partition.ts';
 import { NO_LEADER } from '../../metadata/partition-registration.ts';
 import { Errors } from '../../protocol/errors.ts';

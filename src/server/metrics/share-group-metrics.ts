@@ -2,7 +2,7 @@ import { metricLabels } from '../../base/metric-page.ts';
 import type { MetricSource } from '../../base/metrics-registry.ts';
 import type { ShareCoordinator } from '../../coordinator/share-coordinator.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
-import type { SharePartitionManager } from '../../share/share-partition-manager.ts';
+import type { SharePartitionManager } from '../../share-delivery/share-partition-manager.ts';
 import type { GroupLag } from './group-lag.ts';
 
 /** Clients choose the ids of groups: so many groups and topics are named. */

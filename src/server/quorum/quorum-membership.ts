@@ -1,7 +1,7 @@
 import { LimitedLogger, type Logger } from '../../base/logger.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
-import { SOFTWARE } from '../../client/client-connection.ts';
-import type { NetworkClient } from '../../client/network-client.ts';
+import { SOFTWARE } from '../../client/connection/client-connection.ts';
+import type { NetworkClient } from '../../client/connection/network-client.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import { FeatureName } from '../../metadata/features.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';

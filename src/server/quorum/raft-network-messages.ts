@@ -1,5 +1,5 @@
 import { METADATA_TOPIC_ID, type Uuid } from '../../base/uuid.ts';
-import type { Api } from '../../client/network-client.ts';
+import type { Api } from '../../client/connection/network-client.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { FetchRequest, FetchResponse } from '../../protocol/messages/01-fetch.ts';

@@ -1,7 +1,7 @@
 import { LimitedLogger, type Logger } from '../../base/logger.ts';
 import type { Uuid } from '../../base/uuid.ts';
-import { ConnectionRefusedError, NetworkClient } from '../../client/network-client.ts';
-import { SaslLogin } from '../../client/sasl-login.ts';
+import { ConnectionRefusedError, NetworkClient } from '../../client/connection/network-client.ts';
+import { SaslLogin } from '../../client/connection/sasl-login.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import type { HostAndPort } from '../../config/listeners.ts';
 import { errorName, Errors, KafkaError } from '../../protocol/errors.ts';

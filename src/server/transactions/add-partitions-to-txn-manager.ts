@@ -1,5 +1,5 @@
 import type { Logger } from '../../base/logger.ts';
-import type { HostAndPort, NetworkClient } from '../../client/network-client.ts';
+import type { HostAndPort, NetworkClient } from '../../client/connection/network-client.ts';
 import { topicPartitionKey } from '../../log/topic-partition.ts';
 import { Errors, errorCodeOf } from '../../protocol/errors.ts';
 import {

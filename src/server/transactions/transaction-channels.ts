@@ -1,6 +1,6 @@
 import type { Logger } from '../../base/logger.ts';
-import { NetworkClient } from '../../client/network-client.ts';
-import { SaslLogin } from '../../client/sasl-login.ts';
+import { NetworkClient } from '../../client/connection/network-client.ts';
+import { SaslLogin } from '../../client/connection/sasl-login.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import { Errors } from '../../protocol/errors.ts';

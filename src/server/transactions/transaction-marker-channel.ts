@@ -1,6 +1,6 @@
 import type { ProducerId } from '../../base/int64.ts';
 import type { Logger } from '../../base/logger.ts';
-import type { HostAndPort, NetworkClient } from '../../client/network-client.ts';
+import type { HostAndPort, NetworkClient } from '../../client/connection/network-client.ts';
 import type {
   MarkerOutcome,
   TransactionMarkers,

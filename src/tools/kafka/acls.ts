@@ -8,14 +8,19 @@ import {
   PatternType,
   WILDCARD,
 } from '../../security/acl/acl.ts';
-import { operationNamed, operationNames, OPERATIONS_OF, RESOURCE_OPTIONS } from '../admin/acl-names.ts';
-import { ANY_ACL, type AclFilter, createAcls, deleteAcls, listAcls } from '../admin/acls.ts';
-import type { ClusterClient } from '../admin/cluster-client.ts';
-import { withClient } from '../admin/with-cluster.ts';
-import { printLines } from '../output.ts';
-import { linesOf } from '../records/input-lines.ts';
-import { streamsOf } from '../records/process-streams.ts';
-import type { ToolContext } from '../tool-context.ts';
+import {
+  operationNamed,
+  operationNames,
+  OPERATIONS_OF,
+  RESOURCE_OPTIONS,
+} from '../../client/admin/acl-names.ts';
+import { ANY_ACL, type AclFilter, createAcls, deleteAcls, listAcls } from '../../client/admin/acls.ts';
+import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
+import { withClient } from '../frame/with-cluster.ts';
+import { printLines } from '../frame/output.ts';
+import { linesOf } from '../frame/input-lines.ts';
+import { streamsOf } from '../frame/process-streams.ts';
+import type { ToolContext } from '../frame/tool-context.ts';
 import { NODE_OPTIONS, nodeConnectionOf } from './common-options.ts';
 import { kafkaTool } from './kafka-tool.ts';
 import { ArgumentError, type ParsedOptions, UsageError } from './option-parser.ts';

@@ -1,10 +1,10 @@
 import { KafkaError } from '../../protocol/errors.ts';
-import type { ClusterClient } from '../admin/cluster-client.ts';
-import { type BrokerDescription, describeCluster } from '../admin/cluster-nodes.ts';
-import { askApiVersions } from '../admin/features.ts';
-import { withClient } from '../admin/with-cluster.ts';
-import { printLines } from '../output.ts';
-import type { ToolContext } from '../tool-context.ts';
+import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
+import { type BrokerDescription, describeCluster } from '../../client/cluster/cluster-nodes.ts';
+import { askApiVersions } from '../../client/admin/features.ts';
+import { withClient } from '../frame/with-cluster.ts';
+import { printLines } from '../frame/output.ts';
+import type { ToolContext } from '../frame/tool-context.ts';
 import { apiVersionsText } from './api-versions-text.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
 import { exceptionText, kafkaTool } from './kafka-tool.ts';

@@ -1,10 +1,15 @@
 import { randomUuid } from '../../base/uuid.ts';
 import { KafkaError } from '../../protocol/errors.ts';
-import type { ClusterClient } from '../admin/cluster-client.ts';
-import { alterConfigs, ConfigType, describeConfigs, listConfigResources } from '../admin/configs.ts';
-import { withClient } from '../admin/with-cluster.ts';
-import { printLines } from '../output.ts';
-import type { ToolContext } from '../tool-context.ts';
+import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
+import {
+  alterConfigs,
+  ConfigType,
+  describeConfigs,
+  listConfigResources,
+} from '../../client/admin/configs.ts';
+import { withClient } from '../frame/with-cluster.ts';
+import { printLines } from '../frame/output.ts';
+import type { ToolContext } from '../frame/tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
 import { joinedLines } from './java-text.ts';
 import { kafkaTool, reasonOf } from './kafka-tool.ts';

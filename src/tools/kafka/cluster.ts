@@ -1,8 +1,8 @@
 import { Errors, KafkaError } from '../../protocol/errors.ts';
-import { describeCluster } from '../admin/cluster-nodes.ts';
-import { unregisterBroker, unregisterController } from '../admin/unregister.ts';
-import { type AdminArguments, withClient } from '../admin/with-cluster.ts';
-import { type ToolContext, ToolError } from '../tool-context.ts';
+import { describeCluster } from '../../client/cluster/cluster-nodes.ts';
+import { unregisterBroker, unregisterController } from '../../client/admin/unregister.ts';
+import { type AdminArguments, withClient } from '../frame/with-cluster.ts';
+import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { printApiVersions } from './broker-api-versions.ts';
 import { type CommandTool, kafkaCommand } from './command-tool.ts';
 import { NODE_OPTIONS, nodeConnectionOf } from './common-options.ts';

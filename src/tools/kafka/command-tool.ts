@@ -1,7 +1,7 @@
-import { warnOfNoEffect } from '../no-effect.ts';
-import { printLines } from '../output.ts';
-import { complainLines } from '../plain-text.ts';
-import type { ToolContext } from '../tool-context.ts';
+import { warnOfNoEffect } from '../frame/no-effect.ts';
+import { printLines } from '../frame/output.ts';
+import { complainLines } from '../frame/plain-text.ts';
+import type { ToolContext } from '../frame/tool-context.ts';
 import { complainOf } from './kafka-tool.ts';
 import { ArgumentError, type OptionTable, optionsHelp, ParsedOptions } from './option-parser.ts';
 import { successorNote } from './removed-options.ts';

@@ -1,4 +1,4 @@
-import type { AdminArguments } from '../admin/with-cluster.ts';
+import type { AdminArguments } from '../frame/with-cluster.ts';
 import type { OptionSpec, ParsedOptions } from './option-parser.ts';
 
 /** How a tool is told where the cluster is. */

@@ -1,4 +1,4 @@
-import { ConfigType } from '../admin/configs.ts';
+import { ConfigType } from '../../client/admin/configs.ts';
 import { ArgumentError, type ParsedOptions } from './option-parser.ts';
 
 /** What `kafka-configs.sh` can configure, by the names that `--entity-type` takes. */

@@ -7,8 +7,8 @@ import {
   scramMechanism,
   scramSalt,
 } from '../../security/sasl/scram-credential.ts';
-import type { ClusterClient } from '../admin/cluster-client.ts';
-import { describeCluster, nodeAddress } from '../admin/cluster-nodes.ts';
+import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
+import { describeCluster, nodeAddress } from '../../client/cluster/cluster-nodes.ts';
 import {
   alterConfigs,
   type ConfigEntry,
@@ -16,13 +16,13 @@ import {
   describeConfigs,
   isOwn,
   listConfigResources,
-} from '../admin/configs.ts';
-import { alterQuotas, describeQuotas, type QuotaMatch } from '../admin/quotas.ts';
-import { alterScramCredentials, describeScramUsers } from '../admin/scram-users.ts';
-import { listTopics } from '../admin/topics.ts';
-import { withClient } from '../admin/with-cluster.ts';
-import { listGroups } from '../group/groups.ts';
-import type { ToolContext } from '../tool-context.ts';
+} from '../../client/admin/configs.ts';
+import { alterQuotas, describeQuotas, type QuotaMatch } from '../../client/admin/quotas.ts';
+import { alterScramCredentials, describeScramUsers } from '../../client/admin/scram-users.ts';
+import { listTopics } from '../../client/admin/topics.ts';
+import { withClient } from '../frame/with-cluster.ts';
+import { listGroups } from '../../client/admin/groups.ts';
+import type { ToolContext } from '../frame/tool-context.ts';
 import { NODE_OPTIONS, nodeConnectionOf } from './common-options.ts';
 import { ENTITY_OPTIONS, ENTITY_TYPES, entitiesOf, type Entity, type EntityType } from './config-entities.ts';
 import { doubleText } from './java-text.ts';
@@ -89,7 +89,7 @@ async function changesOf(context: ToolContext, options: Options): Promise<Map<st
   const changes = new Map<string, string | null>();
   const file = options.value('add-config-file');
   if (file !== undefined) {
-    const { readClientProperties } = await import('../admin/command-config.ts');
+    const { readClientProperties } = await import('../frame/command-config.ts');
     for (const [key, value] of readClientProperties(context, file)) changes.set(key, value);
   }
   for (const [key, value] of addedConfigs(options.value('add-config'))) changes.set(key, value);

@@ -1,14 +1,14 @@
 import { KafkaError } from '../../protocol/errors.ts';
-import type { ClusterClient } from '../admin/cluster-client.ts';
-import { listTopics } from '../admin/topics.ts';
-import { withClient } from '../admin/with-cluster.ts';
-import { consumeInGroup, type ConsumeOptions, consumePartitions } from '../records/consume.ts';
-import { EARLIEST, LATEST } from '../records/list-offsets.ts';
-import { PartitionWatch } from '../records/partition-watch.ts';
-import { outputFailure, streamsOf } from '../records/process-streams.ts';
-import { type Position, positionsAt } from '../records/record-reader.ts';
-import { TopicLeaders } from '../records/topic-leaders.ts';
-import { type ToolContext, ToolError } from '../tool-context.ts';
+import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
+import { listTopics } from '../../client/admin/topics.ts';
+import { withClient } from '../frame/with-cluster.ts';
+import { consumeInGroup, type ConsumeOptions, consumePartitions } from '../../client/consumer/consume.ts';
+import { EARLIEST, LATEST } from '../../client/cluster/list-offsets.ts';
+import { PartitionWatch } from '../../client/consumer/partition-watch.ts';
+import { outputFailure, streamsOf } from '../frame/process-streams.ts';
+import { type Position, positionsAt } from '../../client/consumer/record-reader.ts';
+import { TopicLeaders } from '../../client/cluster/topic-leaders.ts';
+import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import {
   CONSUMER_OUTPUT_OPTIONS,
   formatterOf,

@@ -1,5 +1,5 @@
-import { warnOfNoEffect } from '../no-effect.ts';
-import type { ToolContext } from '../tool-context.ts';
+import { warnOfNoEffect } from '../frame/no-effect.ts';
+import type { ToolContext } from '../frame/tool-context.ts';
 import { FORMATTER_PROPERTIES, type MessageFormatter, messageFormatter } from './message-formatter.ts';
 import { type ParsedOptions, UsageError } from './option-parser.ts';
 
@@ -26,7 +26,7 @@ export async function propertiesIn(
   path: string | undefined,
 ): Promise<Map<string, string>> {
   if (path === undefined) return new Map();
-  return (await import('../admin/command-config.ts')).readClientProperties(context, path);
+  return (await import('../frame/command-config.ts')).readClientProperties(context, path);
 }
 
 type FormatterOption =

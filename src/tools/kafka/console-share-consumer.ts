@@ -1,8 +1,8 @@
 import { KafkaError } from '../../protocol/errors.ts';
-import { withClient } from '../admin/with-cluster.ts';
-import { streamsOf } from '../records/process-streams.ts';
-import { AcknowledgeType, ShareConsumer, type SharedRecord } from '../records/share-consumer.ts';
-import { type ToolContext, ToolError } from '../tool-context.ts';
+import { withClient } from '../frame/with-cluster.ts';
+import { streamsOf } from '../frame/process-streams.ts';
+import { AcknowledgeType, ShareConsumer, type SharedRecord } from '../../client/consumer/share-consumer.ts';
+import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import {
   CONSUMER_OUTPUT_OPTIONS,
   formatterOf,

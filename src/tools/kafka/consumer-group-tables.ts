@@ -1,13 +1,13 @@
-import type { ClusterClient } from '../admin/cluster-client.ts';
-import { findCoordinator } from '../group/coordinator.ts';
+import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
+import { findCoordinator } from '../../client/cluster/coordinator.ts';
 import {
   type DescribedGroup,
   type DescribedMember,
   type GroupPosition,
   groupPositions,
-} from '../group/groups.ts';
-import { byTopic, type TopicPartition } from '../records/topic-leaders.ts';
-import type { ToolContext } from '../tool-context.ts';
+} from '../../client/admin/groups.ts';
+import { byTopic, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
+import type { ToolContext } from '../frame/tool-context.ts';
 import { printError, printNote, printRows } from './group-output.ts';
 
 /* The tables of `kafka-consumer-groups.sh --describe`. */

@@ -1,8 +1,8 @@
 import { Errors, errorName, KafkaError } from '../../protocol/errors.ts';
-import type { ClusterClient } from '../admin/cluster-client.ts';
-import { withClient } from '../admin/with-cluster.ts';
-import { commitOffsets, committedOffsets } from '../group/coordinator.ts';
-import { partitionsNamed } from '../group/group-commands.ts';
+import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
+import { withClient } from '../frame/with-cluster.ts';
+import { commitOffsets, committedOffsets } from '../../client/cluster/coordinator.ts';
+import { partitionsNamed } from '../odradek/group/group-commands.ts';
 import {
   deleteGroup,
   deleteOffsets,
@@ -10,12 +10,12 @@ import {
   isConsumerGroup,
   type ListedGroup,
   listGroups,
-} from '../group/groups.ts';
-import { planReset, withinLogs } from '../group/reset-offsets.ts';
-import { printLines } from '../output.ts';
-import type { Position } from '../records/record-reader.ts';
-import { partitionKey } from '../records/topic-leaders.ts';
-import { type ToolContext, ToolError } from '../tool-context.ts';
+} from '../../client/admin/groups.ts';
+import { planReset, withinLogs } from '../odradek/group/reset-offsets.ts';
+import { printLines } from '../frame/output.ts';
+import type { Position } from '../../client/consumer/record-reader.ts';
+import { partitionKey } from '../../client/cluster/topic-leaders.ts';
+import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
 import { printMembers, printOffsets, printState } from './consumer-group-tables.ts';
 import { printError, printRows } from './group-output.ts';

@@ -6,11 +6,11 @@ import {
   expireToken,
   type Principal,
   renewToken,
-} from '../admin/delegation-tokens.ts';
-import { withClient } from '../admin/with-cluster.ts';
-import { printLines } from '../output.ts';
-import { formatTime } from '../time.ts';
-import type { ToolContext } from '../tool-context.ts';
+} from '../../client/admin/delegation-tokens.ts';
+import { withClient } from '../frame/with-cluster.ts';
+import { printLines } from '../frame/output.ts';
+import { formatTime } from '../frame/time.ts';
+import type { ToolContext } from '../frame/tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
 import { kafkaTool } from './kafka-tool.ts';
 import { ArgumentError, type ParsedOptions } from './option-parser.ts';

@@ -1,6 +1,6 @@
 import { KafkaError } from '../../protocol/errors.ts';
-import { deleteRecords } from '../admin/delete-records.ts';
-import { withClient } from '../admin/with-cluster.ts';
+import { deleteRecords } from '../../client/admin/delete-records.ts';
+import { withClient } from '../frame/with-cluster.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
 import { exceptionText, kafkaTool } from './kafka-tool.ts';
 import { ArgumentError } from './option-parser.ts';

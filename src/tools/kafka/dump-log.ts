@@ -13,7 +13,7 @@ import type { DiskFile } from '../../runtime/runtime.ts';
 import { abortedLines, offsetEntries, producerLines, timeEntries } from '../dump/dump-index.ts';
 import { dumpLog } from '../dump/dump-log.ts';
 import type { RecordReader } from '../dump/record-texts.ts';
-import { readFile, type ToolContext, ToolError } from '../tool-context.ts';
+import { readFile, type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { kafkaTool } from './kafka-tool.ts';
 import { type ParsedOptions, withoutEffect } from './option-parser.ts';
 

@@ -1,10 +1,10 @@
 import type { RecordHeader } from '../../record/record.ts';
-import { awaitChangeSpread } from '../admin/change-spread.ts';
-import type { ClusterClient } from '../admin/cluster-client.ts';
-import { createTopics, listTopics } from '../admin/topics.ts';
-import { withClient } from '../admin/with-cluster.ts';
-import { measureLatency } from '../perf/measure-latency.ts';
-import type { ToolContext } from '../tool-context.ts';
+import { awaitChangeSpread } from '../../client/admin/change-spread.ts';
+import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
+import { createTopics, listTopics } from '../../client/admin/topics.ts';
+import { withClient } from '../frame/with-cluster.ts';
+import { measureLatency } from '../odradek/perf/measure-latency.ts';
+import type { ToolContext } from '../frame/tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
 import { kafkaTool } from './kafka-tool.ts';
 import { ArgumentError, type ParsedOptions, UsageError } from './option-parser.ts';

@@ -1,9 +1,9 @@
 import { FeatureName } from '../../metadata/features.ts';
 import { metadataVersionOf } from '../../metadata/metadata-version.ts';
-import { nodeAddress } from '../admin/cluster-nodes.ts';
-import { describeFeatures, FeatureChange, updateFeatures } from '../admin/features.ts';
-import { withClient } from '../admin/with-cluster.ts';
-import { type ToolContext, ToolError } from '../tool-context.ts';
+import { nodeAddress } from '../../client/cluster/cluster-nodes.ts';
+import { describeFeatures, FeatureChange, updateFeatures } from '../../client/admin/features.ts';
+import { withClient } from '../frame/with-cluster.ts';
+import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { type CommandTool, kafkaCommand } from './command-tool.ts';
 import { NODE_OPTIONS, nodeConnectionOf } from './common-options.ts';
 import { featureDependencies, levelsOf, parseLevel, releaseNamed, versionMapping } from './feature-levels.ts';

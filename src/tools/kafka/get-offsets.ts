@@ -1,9 +1,9 @@
 import { KafkaError } from '../../protocol/errors.ts';
-import { listTopics } from '../admin/topics.ts';
-import { parseBootstrapServers, withClient } from '../admin/with-cluster.ts';
-import { listOffsets, offsetTime } from '../records/list-offsets.ts';
-import { partitionKey, type TopicPartition } from '../records/topic-leaders.ts';
-import { ToolError } from '../tool-context.ts';
+import { listTopics } from '../../client/admin/topics.ts';
+import { parseBootstrapServers, withClient } from '../frame/with-cluster.ts';
+import { listOffsets, offsetTime } from '../../client/cluster/list-offsets.ts';
+import { partitionKey, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
+import { ToolError } from '../frame/tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
 import { exceptionText, kafkaTool } from './kafka-tool.ts';
 import { ArgumentError, type ParsedOptions, UsageError } from './option-parser.ts';

@@ -1,5 +1,5 @@
-import { printLines } from '../output.ts';
-import type { ToolContext } from '../tool-context.ts';
+import { printLines } from '../frame/output.ts';
+import type { ToolContext } from '../frame/tool-context.ts';
 
 /** Prints an error as the tools about groups do: on the standard output. */
 export function printError(context: ToolContext, message: string): void {

@@ -1,5 +1,5 @@
-import { withClient } from '../admin/with-cluster.ts';
-import { isConsumerGroup, listGroups, type ListedGroup } from '../group/groups.ts';
+import { withClient } from '../frame/with-cluster.ts';
+import { isConsumerGroup, listGroups, type ListedGroup } from '../../client/admin/groups.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
 import { kafkaTool } from './kafka-tool.ts';
 import { UsageError } from './option-parser.ts';

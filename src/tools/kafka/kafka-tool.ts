@@ -1,8 +1,8 @@
 import { errorName, Errors, KafkaError } from '../../protocol/errors.ts';
-import { RefusedError } from '../admin/cluster-client.ts';
-import { warnOfNoEffect } from '../no-effect.ts';
-import { complainLines } from '../plain-text.ts';
-import { type ToolContext, ToolError } from '../tool-context.ts';
+import { RefusedError } from '../../client/cluster/cluster-client.ts';
+import { warnOfNoEffect } from '../frame/no-effect.ts';
+import { complainLines } from '../frame/plain-text.ts';
+import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { ArgumentError, type OptionTable, optionsHelp, ParsedOptions, UsageError } from './option-parser.ts';
 
 /** The release of Apache Kafka whose flags and outputs the tools have, as `--version` prints it. */

@@ -1,8 +1,8 @@
 import { Errors, KafkaError } from '../../protocol/errors.ts';
-import { type ElectionResult, ElectionType, electLeaders } from '../admin/elections.ts';
-import { withClient } from '../admin/with-cluster.ts';
-import { partitionKey, type TopicPartition } from '../records/topic-leaders.ts';
-import type { ToolContext } from '../tool-context.ts';
+import { type ElectionResult, ElectionType, electLeaders } from '../../client/admin/elections.ts';
+import { withClient } from '../frame/with-cluster.ts';
+import { partitionKey, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
+import type { ToolContext } from '../frame/tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
 import { exceptionText, kafkaTool } from './kafka-tool.ts';
 import { ArgumentError, type ParsedOptions } from './option-parser.ts';

@@ -1,5 +1,5 @@
 import type { RecordHeader, RecordInput } from '../../record/record.ts';
-import { cutBytes, splitBytes } from '../records/input-lines.ts';
+import { cutBytes, splitBytes } from '../frame/input-lines.ts';
 
 /** The properties that {@link LineMessageReader} reads. */
 export const READER_PROPERTIES: readonly string[] = [

@@ -1,8 +1,8 @@
 import { Errors } from '../../protocol/errors.ts';
-import { describeCluster } from '../admin/cluster-nodes.ts';
-import { describeLogDirs } from '../admin/log-dirs.ts';
-import { withClient } from '../admin/with-cluster.ts';
-import { partitionKey } from '../records/topic-leaders.ts';
+import { describeCluster } from '../../client/cluster/cluster-nodes.ts';
+import { describeLogDirs } from '../../client/admin/log-dirs.ts';
+import { withClient } from '../frame/with-cluster.ts';
+import { partitionKey } from '../../client/cluster/topic-leaders.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
 import { exceptionName, kafkaTool } from './kafka-tool.ts';
 import { ArgumentError } from './option-parser.ts';

@@ -1,6 +1,6 @@
 import { TimestampType } from '../../record/record.ts';
-import type { ReadRecord } from '../records/fetched-records.ts';
-import { ToolError } from '../tool-context.ts';
+import type { ReadRecord } from '../../client/consumer/fetched-records.ts';
+import { ToolError } from '../frame/tool-context.ts';
 import { doubleText, floatText } from './java-text.ts';
 import { UsageError } from './option-parser.ts';
 

@@ -2,18 +2,18 @@ import { type Uuid, isUuid, ZERO_UUID } from '../../base/uuid.ts';
 import { sub64 } from '../../base/int64.ts';
 import { parseHostAndPort } from '../../config/listeners.ts';
 import { KafkaError } from '../../protocol/errors.ts';
-import type { ClusterClient } from '../admin/cluster-client.ts';
-import { describeCluster } from '../admin/cluster-nodes.ts';
+import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
+import { describeCluster } from '../../client/cluster/cluster-nodes.ts';
 import {
   addVoter,
   describeQuorum,
   type QuorumReplica,
   type QuorumState,
   removeVoter,
-} from '../admin/quorum.ts';
-import { unregisterController } from '../admin/unregister.ts';
-import { withClient } from '../admin/with-cluster.ts';
-import { type ToolContext, ToolError } from '../tool-context.ts';
+} from '../../client/admin/quorum.ts';
+import { unregisterController } from '../../client/admin/unregister.ts';
+import { withClient } from '../frame/with-cluster.ts';
+import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { type CommandTool, kafkaCommand } from './command-tool.ts';
 import { NODE_OPTIONS, nodeConnectionOf } from './common-options.ts';
 import { propertiesIn } from './console-options.ts';
@@ -150,7 +150,7 @@ const addController = kafkaCommand({
 
 /** The controller that a configuration is of, with the id of its metadata directory. */
 async function voterIn(context: ToolContext, path: string) {
-  const { readClientProperties } = await import('../admin/command-config.ts');
+  const { readClientProperties } = await import('../frame/command-config.ts');
   const { readMetaProperties } = await import('../../log/directories/meta-properties.ts');
   const values = readClientProperties(context, path);
   const advice = 'Is this a valid controller configuration file?';

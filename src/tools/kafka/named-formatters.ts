@@ -3,7 +3,7 @@ import * as groupRecords from '../../protocol/records/group-records.ts';
 import * as shareRecords from '../../protocol/records/share-records.ts';
 import * as transactionRecords from '../../protocol/records/transaction-records.ts';
 import { CoordinatorJson } from '../dump/coordinator-json.ts';
-import { ToolError } from '../tool-context.ts';
+import { ToolError } from '../frame/tool-context.ts';
 import { type MessageFormatter, messageFormatter } from './message-formatter.ts';
 import { UsageError } from './option-parser.ts';
 

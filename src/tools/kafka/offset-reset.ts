@@ -1,7 +1,7 @@
-import type { ResetTarget } from '../group/reset-offsets.ts';
-import { EARLIEST, LATEST } from '../records/list-offsets.ts';
-import { parseDuration, parseTime } from '../time.ts';
-import type { ToolContext } from '../tool-context.ts';
+import type { ResetTarget } from '../odradek/group/reset-offsets.ts';
+import { EARLIEST, LATEST } from '../../client/cluster/list-offsets.ts';
+import { parseDuration, parseTime } from '../frame/time.ts';
+import type { ToolContext } from '../frame/tool-context.ts';
 import { type OptionSpec, type ParsedOptions, UsageError } from './option-parser.ts';
 
 /** The options of `--reset-offsets`, which the tools for groups have in common. */

@@ -1,6 +1,6 @@
 import type { Offset } from '../../base/int64.ts';
-import type { Position } from '../records/record-reader.ts';
-import { readTextFile, type ToolContext, ToolError } from '../tool-context.ts';
+import type { Position } from '../../client/consumer/record-reader.ts';
+import { readTextFile, type ToolContext, ToolError } from '../frame/tool-context.ts';
 
 /* The CSV file of `--reset-offsets`: `topic,partition,offset` or `group,topic,partition,offset` in each line. */
 

@@ -1,6 +1,6 @@
-import { jsonProblem } from '../json-problem.ts';
-import { partitionKey, type TopicPartition } from '../records/topic-leaders.ts';
-import { readTextFile, type ToolContext } from '../tool-context.ts';
+import { jsonProblem } from '../frame/json-problem.ts';
+import { partitionKey, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
+import { readTextFile, type ToolContext } from '../frame/tool-context.ts';
 import { ArgumentError } from './option-parser.ts';
 
 type Fields = Readonly<Record<string, unknown>>;

@@ -1,12 +1,12 @@
 import { randomUuid } from '../../base/uuid.ts';
 import { prepareCodecs } from '../../compression/codecs.ts';
 import { compressionTypeOf } from '../../compression/compression-type.ts';
-import { withClient } from '../admin/with-cluster.ts';
-import { type LoadSummary, LoadStats } from '../perf/load-stats.ts';
-import { produceLoad, randomValues } from '../perf/produce-load.ts';
-import { streamsOf } from '../records/process-streams.ts';
-import { ProducerTransaction } from '../records/producer-transaction.ts';
-import { readTextFile, type ToolContext, ToolError } from '../tool-context.ts';
+import { withClient } from '../frame/with-cluster.ts';
+import { type LoadSummary, LoadStats } from '../odradek/perf/load-stats.ts';
+import { produceLoad, randomValues } from '../odradek/perf/produce-load.ts';
+import { streamsOf } from '../frame/process-streams.ts';
+import { ProducerTransaction } from '../../client/producer/producer-transaction.ts';
+import { readTextFile, type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { kafkaCommand, type PlainTool } from './command-tool.ts';
 import { type ParsedOptions, withoutEffect } from './option-parser.ts';
 
@@ -161,7 +161,7 @@ async function propertiesOf(context: ToolContext, options: Options): Promise<Map
   const wrong = words.find(word => !/^[^=]+=[^=]+$/.test(word));
   if (wrong !== undefined) throw new ToolError(`Invalid property: ${wrong}`);
   if (file === undefined) return options.properties('producer-props', 'command-property');
-  const { readClientProperties } = await import('../admin/command-config.ts');
+  const { readClientProperties } = await import('../frame/command-config.ts');
   const read = readClientProperties(context, file);
   return new Map([...read, ...options.properties('producer-props', 'command-property')]);
 }

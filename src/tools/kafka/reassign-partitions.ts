@@ -1,8 +1,12 @@
 import { ReplicaPlacer } from '../../controller/replica-placer.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
-import type { ClusterClient } from '../admin/cluster-client.ts';
-import { describeCluster } from '../admin/cluster-nodes.ts';
-import { alterReassignments, listReassignments, type Reassignment } from '../admin/reassignments.ts';
+import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
+import { describeCluster } from '../../client/cluster/cluster-nodes.ts';
+import {
+  alterReassignments,
+  listReassignments,
+  type Reassignment,
+} from '../../client/admin/reassignments.ts';
 import {
   clearBrokerThrottles,
   clearTopicThrottles,
@@ -10,12 +14,12 @@ import {
   type PartitionMove,
   throttleDirectories,
   throttleMoves,
-} from '../admin/replication-throttles.ts';
-import { listTopics } from '../admin/topics.ts';
-import { withClient } from '../admin/with-cluster.ts';
-import { printLines } from '../output.ts';
-import { partitionKey, type TopicPartition } from '../records/topic-leaders.ts';
-import { type ToolContext, ToolError } from '../tool-context.ts';
+} from '../../client/admin/replication-throttles.ts';
+import { listTopics } from '../../client/admin/topics.ts';
+import { withClient } from '../frame/with-cluster.ts';
+import { printLines } from '../frame/output.ts';
+import { partitionKey, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
+import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { NODE_OPTIONS, nodeConnectionOf } from './common-options.ts';
 import { joinedLines } from './java-text.ts';
 import { exceptionText, kafkaTool, reasonOf } from './kafka-tool.ts';

@@ -1,5 +1,5 @@
-import { partitionKey, type TopicPartition } from '../records/topic-leaders.ts';
-import type { ToolContext } from '../tool-context.ts';
+import { partitionKey, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
+import type { ToolContext } from '../frame/tool-context.ts';
 import { ArgumentError } from './option-parser.ts';
 import { duplicatesIn, readPartitions } from './partitions-file.ts';
 

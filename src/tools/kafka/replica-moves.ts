@@ -1,8 +1,8 @@
-import type { ClusterClient } from '../admin/cluster-client.ts';
-import { describeCluster } from '../admin/cluster-nodes.ts';
-import { describeLogDirs, moveReplicas } from '../admin/log-dirs.ts';
-import { partitionKey } from '../records/topic-leaders.ts';
-import { type ToolContext, ToolError } from '../tool-context.ts';
+import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
+import { describeCluster } from '../../client/cluster/cluster-nodes.ts';
+import { describeLogDirs, moveReplicas } from '../../client/admin/log-dirs.ts';
+import { partitionKey } from '../../client/cluster/topic-leaders.ts';
+import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import type { ReplicaMove } from './reassignment-file.ts';
 
 /** How far a replica is on its way to another directory of its broker. */

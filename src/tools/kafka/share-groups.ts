@@ -1,10 +1,10 @@
 import { Errors, KafkaError } from '../../protocol/errors.ts';
-import type { ClusterClient } from '../admin/cluster-client.ts';
-import { withClient } from '../admin/with-cluster.ts';
-import { findCoordinator } from '../group/coordinator.ts';
-import { partitionsNamed } from '../group/group-commands.ts';
-import { deleteGroup, listGroups } from '../group/groups.ts';
-import { planReset, type ResetTarget, withinLogs } from '../group/reset-offsets.ts';
+import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
+import { withClient } from '../frame/with-cluster.ts';
+import { findCoordinator } from '../../client/cluster/coordinator.ts';
+import { partitionsNamed } from '../odradek/group/group-commands.ts';
+import { deleteGroup, listGroups } from '../../client/admin/groups.ts';
+import { planReset, type ResetTarget, withinLogs } from '../odradek/group/reset-offsets.ts';
 import {
   deleteShareOffsets,
   describeShareGroup,
@@ -13,13 +13,13 @@ import {
   setShareOffsets,
   type ShareOffset,
   shareOffsets,
-} from '../group/share-groups.ts';
-import { printLines } from '../output.ts';
-import { EARLIEST, LATEST } from '../records/list-offsets.ts';
-import type { Position } from '../records/record-reader.ts';
-import { byTopic, partitionKey, type TopicPartition } from '../records/topic-leaders.ts';
-import { parseTime } from '../time.ts';
-import { type ToolContext, ToolError } from '../tool-context.ts';
+} from '../../client/admin/share-groups.ts';
+import { printLines } from '../frame/output.ts';
+import { EARLIEST, LATEST } from '../../client/cluster/list-offsets.ts';
+import type { Position } from '../../client/consumer/record-reader.ts';
+import { byTopic, partitionKey, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
+import { parseTime } from '../frame/time.ts';
+import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
 import { printError, printNote, printRows } from './group-output.ts';
 import { exceptionName, kafkaTool, reasonOf } from './kafka-tool.ts';

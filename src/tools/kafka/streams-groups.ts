@@ -1,18 +1,22 @@
 import { sub64 } from '../../base/int64.ts';
 import { errorName, Errors, KafkaError } from '../../protocol/errors.ts';
-import type { ClusterClient } from '../admin/cluster-client.ts';
-import { deleteTopics } from '../admin/topics.ts';
-import { withClient } from '../admin/with-cluster.ts';
-import { commitOffsets, committedOffsets, findCoordinator } from '../group/coordinator.ts';
-import { partitionsNamed } from '../group/group-commands.ts';
-import { deleteGroup, deleteOffsets, type ListedGroup, listGroups } from '../group/groups.ts';
-import { planReset, withinLogs } from '../group/reset-offsets.ts';
-import { describeStreamsGroup, type StreamsGroup, type StreamsTasks } from '../group/streams-groups.ts';
-import { printLines } from '../output.ts';
-import { EARLIEST, LATEST, listOffsets } from '../records/list-offsets.ts';
-import type { Position } from '../records/record-reader.ts';
-import { partitionKey, type TopicPartition } from '../records/topic-leaders.ts';
-import { type ToolContext, ToolError } from '../tool-context.ts';
+import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
+import { deleteTopics } from '../../client/admin/topics.ts';
+import { withClient } from '../frame/with-cluster.ts';
+import { commitOffsets, committedOffsets, findCoordinator } from '../../client/cluster/coordinator.ts';
+import { partitionsNamed } from '../odradek/group/group-commands.ts';
+import { deleteGroup, deleteOffsets, type ListedGroup, listGroups } from '../../client/admin/groups.ts';
+import { planReset, withinLogs } from '../odradek/group/reset-offsets.ts';
+import {
+  describeStreamsGroup,
+  type StreamsGroup,
+  type StreamsTasks,
+} from '../../client/admin/streams-groups.ts';
+import { printLines } from '../frame/output.ts';
+import { EARLIEST, LATEST, listOffsets } from '../../client/cluster/list-offsets.ts';
+import type { Position } from '../../client/consumer/record-reader.ts';
+import { partitionKey, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
+import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
 import { printError } from './group-output.ts';
 import { exceptionName, kafkaTool, reasonOf } from './kafka-tool.ts';

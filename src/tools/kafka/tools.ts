@@ -1,5 +1,5 @@
-import { withPlainText } from '../plain-text.ts';
-import { type ToolContext, ToolError } from '../tool-context.ts';
+import { withPlainText } from '../frame/plain-text.ts';
+import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { type CommandTool, type PlainTool, runCommandTool, runPlainTool } from './command-tool.ts';
 import { type KafkaTool, runKafkaTool } from './kafka-tool.ts';
 

@@ -1,4 +1,4 @@
-import { ToolError } from '../tool-context.ts';
+import { ToolError } from '../frame/tool-context.ts';
 
 /**
  * The names that an option of Kafka's tools stands for: a regular expression for the whole name, where a comma separates

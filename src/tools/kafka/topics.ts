@@ -1,8 +1,8 @@
 import { isUuid, type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
-import type { ClusterClient } from '../admin/cluster-client.ts';
-import { type ConfigEntry, ConfigType, describeConfigs, isSet } from '../admin/configs.ts';
-import { listReassignments, type Reassignment } from '../admin/reassignments.ts';
+import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
+import { type ConfigEntry, ConfigType, describeConfigs, isSet } from '../../client/admin/configs.ts';
+import { listReassignments, type Reassignment } from '../../client/admin/reassignments.ts';
 import {
   createPartitions,
   createTopics,
@@ -11,10 +11,10 @@ import {
   listTopics,
   type TopicPartitionState,
   type TopicState,
-} from '../admin/topics.ts';
-import { withClient } from '../admin/with-cluster.ts';
-import { printLines } from '../output.ts';
-import { type ToolContext, ToolError } from '../tool-context.ts';
+} from '../../client/admin/topics.ts';
+import { withClient } from '../frame/with-cluster.ts';
+import { printLines } from '../frame/output.ts';
+import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
 import { joinedLines } from './java-text.ts';
 import { exceptionName, kafkaTool, reasonOf } from './kafka-tool.ts';

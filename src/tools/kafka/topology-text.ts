@@ -1,4 +1,4 @@
-import type { StreamsTopologyDescription } from '../group/streams-groups.ts';
+import type { StreamsTopologyDescription } from '../../client/admin/streams-groups.ts';
 
 type Node = StreamsTopologyDescription['subtopologies'][number]['nodes'][number];
 

@@ -1,6 +1,6 @@
 import { Errors, KafkaError } from '../../protocol/errors.ts';
-import type { ClusterClient } from '../admin/cluster-client.ts';
-import { listTopics } from '../admin/topics.ts';
+import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
+import { listTopics } from '../../client/admin/topics.ts';
 import {
   abortInPartition,
   describeProducers,
@@ -9,10 +9,10 @@ import {
   listTransactions,
   type ProducerState,
   terminateTransaction,
-} from '../admin/transactions.ts';
-import { withClient } from '../admin/with-cluster.ts';
-import { partitionKey, type TopicPartition } from '../records/topic-leaders.ts';
-import { type ToolContext, ToolError } from '../tool-context.ts';
+} from '../../client/admin/transactions.ts';
+import { withClient } from '../frame/with-cluster.ts';
+import { partitionKey, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
+import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { type CommandTool, kafkaCommand } from './command-tool.ts';
 import { connectionOf } from './common-options.ts';
 import { tabbedTable } from './java-text.ts';

@@ -1,10 +1,10 @@
-import { withClient } from '../admin/with-cluster.ts';
-import { consumeInGroup } from '../records/consume.ts';
-import type { ReadRecord } from '../records/fetched-records.ts';
-import { EARLIEST, LATEST } from '../records/list-offsets.ts';
-import { outputFailure, streamsOf } from '../records/process-streams.ts';
-import { partitionKey } from '../records/topic-leaders.ts';
-import { type ToolContext, ToolError } from '../tool-context.ts';
+import { withClient } from '../frame/with-cluster.ts';
+import { consumeInGroup } from '../../client/consumer/consume.ts';
+import type { ReadRecord } from '../../client/consumer/fetched-records.ts';
+import { EARLIEST, LATEST } from '../../client/cluster/list-offsets.ts';
+import { outputFailure, streamsOf } from '../frame/process-streams.ts';
+import { partitionKey } from '../../client/cluster/topic-leaders.ts';
+import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { kafkaCommand, type PlainTool } from './command-tool.ts';
 import { withoutEffect } from './option-parser.ts';
 import { eventLine, eventPrinter, VERIFIABLE_OPTIONS, verifiableConnection } from './verifiable-events.ts';

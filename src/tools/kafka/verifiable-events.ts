@@ -1,5 +1,5 @@
-import type { AdminArguments } from '../admin/with-cluster.ts';
-import { type ToolContext, ToolError } from '../tool-context.ts';
+import type { AdminArguments } from '../frame/with-cluster.ts';
+import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import type { ParsedOptions } from './option-parser.ts';
 
 export const VERIFIABLE_OPTIONS = {

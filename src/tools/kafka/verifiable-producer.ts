@@ -1,7 +1,7 @@
 import { KafkaError } from '../../protocol/errors.ts';
-import { withClient } from '../admin/with-cluster.ts';
-import { streamsOf } from '../records/process-streams.ts';
-import { RecordProducer } from '../records/record-producer.ts';
+import { withClient } from '../frame/with-cluster.ts';
+import { streamsOf } from '../frame/process-streams.ts';
+import { RecordProducer } from '../../client/producer/record-producer.ts';
 import { kafkaCommand, type PlainTool } from './command-tool.ts';
 import { exceptionName, reasonOf } from './kafka-tool.ts';
 import { eventPrinter, VERIFIABLE_OPTIONS, verifiableConnection } from './verifiable-events.ts';

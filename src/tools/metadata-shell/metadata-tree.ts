@@ -5,7 +5,7 @@ import type { TopicImage } from '../../metadata/topics-image.ts';
 import { SCRAM_MECHANISMS } from '../../security/sasl/scram-credential.ts';
 import { nameIn } from '../../security/acl/acl.ts';
 import { doubleText } from '../kafka/java-text.ts';
-import { formatTime } from '../time.ts';
+import { formatTime } from '../frame/time.ts';
 import {
   aclText,
   brokerText,

@@ -7,7 +7,7 @@ import {
 } from '../../../src/protocol/messages/79-share-acknowledge.ts';
 import type { Infer } from '../../../src/protocol/schema.ts';
 import { batchesOf } from '../../../src/record/record-batch.ts';
-import { AcknowledgeType } from '../../../src/share/record-state.ts';
+import { AcknowledgeType } from '../../../src/share-delivery/record-state.ts';
 import type { History, PartitionKey } from '../checkers/history.ts';
 import { LOCK_MS, SHARED_TOPIC, unfinishedRecords } from '../checkers/share-groups.ts';
 import type { ClusterClient, KnownPartition } from './cluster-client.ts';

@@ -2,13 +2,13 @@ import { MemoryLogger } from '../../../src/base/logger.ts';
 import {
   DEFAULT_SHARE_COORDINATOR_CONFIG,
   type ShareCoordinatorConfig,
-} from '../../../src/coordinator/share/share-coordinator-config.ts';
-import { type ShareRecord, shareRecordSerde } from '../../../src/coordinator/share/share-records.ts';
+} from '../../../src/coordinator/share-state/share-coordinator-config.ts';
+import { type ShareRecord, shareRecordSerde } from '../../../src/coordinator/share-state/share-records.ts';
 import type {
   SharePartitionResult,
   ShareStateApi,
   ShareStateResponse,
-} from '../../../src/coordinator/share/share-state-apis.ts';
+} from '../../../src/coordinator/share-state/share-state-apis.ts';
 import { ShareCoordinator } from '../../../src/coordinator/share-coordinator.ts';
 import type { MetadataImage } from '../../../src/metadata/metadata-image.ts';
 import { errorName } from '../../../src/protocol/errors.ts';

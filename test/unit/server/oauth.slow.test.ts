@@ -19,7 +19,7 @@ import {
 } from '../../../src/protocol/messages/44-incremental-alter-configs.ts';
 import { NodeRuntime } from '../../../src/runtime/node/node-runtime.ts';
 import { OAuthBearerClient } from '../../../src/security/oauth/oauth-bearer.ts';
-import { runOdradek } from '../../../src/tools/odradek-command.ts';
+import { runOdradek } from '../../../src/tools/odradek/odradek-command.ts';
 import { TestBroker } from '../../support/test-broker.ts';
 import { TestCluster } from '../../support/test-cluster.ts';
 import { AUDIENCE, ISSUER, TokenIssuer } from '../../support/token-issuer.ts';

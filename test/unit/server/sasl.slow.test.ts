@@ -23,8 +23,8 @@ import {
   scramMechanism,
 } from '../../../src/security/sasl/scram-credential.ts';
 import { NodeRuntime } from '../../../src/runtime/node/node-runtime.ts';
-import { runOdradek } from '../../../src/tools/odradek-command.ts';
-import type { ToolContext } from '../../../src/tools/tool-context.ts';
+import { runOdradek } from '../../../src/tools/odradek/odradek-command.ts';
+import type { ToolContext } from '../../../src/tools/frame/tool-context.ts';
 import { TestBroker } from '../../support/test-broker.ts';
 import { framed } from './fake-network.ts';
 import { askOnce, RawClient } from './raw-client.ts';

@@ -7,7 +7,7 @@ import {
   AclResourceType,
   PatternType,
 } from '../../../src/security/acl/acl.ts';
-import { runOdradek } from '../../../src/tools/odradek-command.ts';
+import { runOdradek } from '../../../src/tools/odradek/odradek-command.ts';
 import { askOnce } from '../server/raw-client.ts';
 import { snippetWith } from '../../support/document-snippets.ts';
 import { TestBroker } from '../../support/test-broker.ts';

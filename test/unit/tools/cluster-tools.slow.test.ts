@@ -4,11 +4,11 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { silentLogger } from '../../../src/base/logger.ts';
 import { type Cluster, type ClusterOptions, createCluster } from '../../../src/cluster/create-cluster.ts';
 import { NodeRuntime } from '../../../src/runtime/node/node-runtime.ts';
-import { AdminClient, type ConfigResource } from '../../../src/tools/admin/admin-client.ts';
-import { decommission } from '../../../src/tools/admin/decommission.ts';
-import { rebalance } from '../../../src/tools/admin/rebalance.ts';
-import { printStatus } from '../../../src/tools/admin/status.ts';
-import type { ToolContext } from '../../../src/tools/tool-context.ts';
+import { AdminClient, type ConfigResource } from '../../../src/client/admin/admin-client.ts';
+import { decommission } from '../../../src/tools/odradek/cluster/decommission.ts';
+import { rebalance } from '../../../src/tools/odradek/cluster/rebalance.ts';
+import { printStatus } from '../../../src/tools/odradek/cluster/status.ts';
+import type { ToolContext } from '../../../src/tools/frame/tool-context.ts';
 import { createTopicsWithLeaders } from '../../support/kafkajs-topics.ts';
 
 const runtime = new NodeRuntime();

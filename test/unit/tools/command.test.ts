@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import yargs from 'yargs';
-import { type Command, command, quickArguments } from '../../../src/tools/command/command.ts';
+import { type Command, command, quickArguments } from '../../../src/tools/frame/command.ts';
 
 const example: Command = command({
   usage: 'move <topic> [partition] [brokers..]',

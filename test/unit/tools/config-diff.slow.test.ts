@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { silentLogger } from '../../../src/base/logger.ts';
 import { type Cluster, createCluster } from '../../../src/cluster/create-cluster.ts';
 import { NodeRuntime } from '../../../src/runtime/node/node-runtime.ts';
-import { AdminClient } from '../../../src/tools/admin/admin-client.ts';
+import { AdminClient } from '../../../src/client/admin/admin-client.ts';
 import { projectRoot } from '../../support/project.ts';
 import { runCommand } from '../../support/run-command.ts';
 

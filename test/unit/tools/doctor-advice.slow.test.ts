@@ -5,7 +5,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { NodeRuntime } from '../../../src/runtime/node/node-runtime.ts';
 import type { ConnectOptions, Network, Runtime } from '../../../src/runtime/runtime.ts';
 import { WORKER_TASKS } from '../../../src/server/worker-tasks.ts';
-import type { Finding } from '../../../src/tools/doctor/finding.ts';
+import type { Finding } from '../../../src/tools/odradek/doctor/finding.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { CertificateAuthority, type Issued } from '../../support/certificate-authority.ts';
 import { freePort } from '../../support/free-ports.ts';

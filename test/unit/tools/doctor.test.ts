@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { NodeRuntime } from '../../../src/runtime/node/node-runtime.ts';
 import type { Runtime } from '../../../src/runtime/runtime.ts';
-import type { Finding } from '../../../src/tools/doctor/finding.ts';
+import type { Finding } from '../../../src/tools/odradek/doctor/finding.ts';
 import { CertificateAuthority } from '../../support/certificate-authority.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { TestBroker } from '../../support/test-broker.ts';

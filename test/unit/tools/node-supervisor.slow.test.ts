@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { NodeSupervisor, prefixedOutput } from '../../../src/tools/node-supervisor.ts';
-import type { ToolContext } from '../../../src/tools/tool-context.ts';
+import type { ToolContext } from '../../../src/tools/frame/tool-context.ts';
 import { ManualRuntime } from '../../support/manual-runtime.ts';
 import { projectRoot } from '../../support/project.ts';
 import { testConfig } from '../controller/support/controller-harness.ts';

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { NodeRuntime } from '../../../src/runtime/node/node-runtime.ts';
-import { runOdradek } from '../../../src/tools/odradek-command.ts';
-import type { ToolContext } from '../../../src/tools/tool-context.ts';
+import { runOdradek } from '../../../src/tools/odradek/odradek-command.ts';
+import type { ToolContext } from '../../../src/tools/frame/tool-context.ts';
 import { projectRoot } from '../../support/project.ts';
 import { runCommand } from '../../support/run-command.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { formatTime, parseDuration, parseTime } from '../../../src/tools/time.ts';
+import { formatTime, parseDuration, parseTime } from '../../../src/tools/frame/time.ts';
 
 test.each([
   '1970-01-01T00:00Z',

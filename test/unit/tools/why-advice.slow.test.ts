@@ -4,11 +4,11 @@ import { silentLogger } from '../../../src/base/logger.ts';
 import { type Cluster, type ClusterOptions, createCluster } from '../../../src/cluster/create-cluster.ts';
 import { MetadataRequest, MetadataResponse } from '../../../src/protocol/messages/03-metadata.ts';
 import { NodeRuntime } from '../../../src/runtime/node/node-runtime.ts';
-import { CLIENT_ID, ClusterClient, topLevel } from '../../../src/tools/admin/cluster-client.ts';
-import { GroupMember } from '../../../src/tools/group/group-member.ts';
-import { runOdradek } from '../../../src/tools/odradek-command.ts';
-import { ProducerTransaction } from '../../../src/tools/records/producer-transaction.ts';
-import { RecordProducer } from '../../../src/tools/records/record-producer.ts';
+import { CLIENT_ID, ClusterClient, topLevel } from '../../../src/client/cluster/cluster-client.ts';
+import { GroupMember } from '../../../src/client/consumer/group-member.ts';
+import { runOdradek } from '../../../src/tools/odradek/odradek-command.ts';
+import { ProducerTransaction } from '../../../src/client/producer/producer-transaction.ts';
+import { RecordProducer } from '../../../src/client/producer/record-producer.ts';
 import { wordsOfAdvice } from '../../support/suggested-commands.ts';
 import { runTool } from '../../support/tool-runner.ts';
 

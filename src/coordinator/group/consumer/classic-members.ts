@@ -9,11 +9,15 @@ import {
   emptyResult,
   type Steps,
 } from '../../runtime/coordinator-shard.ts';
-import type { GroupRequestContext, HeartbeatAnswer, LeaveGroupAnswer } from '../classic-group-manager.ts';
-import type { JoinGroupAnswer, Respond, SyncGroupAnswer } from '../classic-group-member.ts';
+import type {
+  GroupRequestContext,
+  HeartbeatAnswer,
+  LeaveGroupAnswer,
+} from '../classic/classic-group-manager.ts';
+import type { JoinGroupAnswer, Respond, SyncGroupAnswer } from '../classic/classic-group-member.ts';
 import { decodeSubscription } from '../consumer-protocol.ts';
 import type { GroupRecord } from '../group-records.ts';
-import { randomUuidString } from '../member-id.ts';
+import { randomUuidString } from '../../../base/uuid.ts';
 import { partitionsOf, topicPartitionsOf } from './assignment.ts';
 import type { ConsumerGroup } from './consumer-group.ts';
 import type { ConsumerGroupManager, ConsumerGroupSurroundings } from './consumer-group-manager.ts';
@@ -65,7 +69,9 @@ export class ClassicMembers {
       throw new KafkaError(Errors.INCONSISTENT_GROUP_PROTOCOL, 'the migration of groups is disabled');
     }
     const isUnknown = request.memberId === '';
-    const memberId = isUnknown ? randomUuidString(this.context.runtime) : request.memberId;
+    const memberId = isUnknown
+      ? randomUuidString(size => this.context.runtime.random.bytes(size))
+      : request.memberId;
     this.manager.refuseIfFull(group, memberId, groupInstanceId);
     if (!supportsProtocols(group, request)) throw new KafkaError(Errors.INCONSISTENT_GROUP_PROTOCOL);
     if (isUnknown && groupInstanceId === null && context.apiVersion >= KNOWN_MEMBER_ID_MIN_VERSION) {

@@ -13,14 +13,14 @@ import {
   emptyResult,
   type Steps,
 } from '../../runtime/coordinator-shard.ts';
-import type { ClassicGroup } from '../classic-group.ts';
-import type { GroupRequestContext } from '../classic-group-manager.ts';
+import type { ClassicGroup } from '../classic/classic-group.ts';
+import type { GroupRequestContext } from '../classic/classic-group-manager.ts';
 import { elapsedMs } from '../elapsed-time.ts';
 import { logGroupCause, memberFields } from '../group-causes.ts';
 import type { GroupManager } from '../group-manager.ts';
 import type { GroupRecord } from '../group-records.ts';
 import { groupNotFound, groupOfOtherType } from '../group-type.ts';
-import { randomUuidString } from '../member-id.ts';
+import { randomUuidString } from '../../../base/uuid.ts';
 import {
   NO_ASSIGNMENT,
   partitionsOf,
@@ -164,7 +164,10 @@ export class ConsumerGroupManager {
     if (memberEpoch === LEFT || memberEpoch === LEFT_FOR_A_WHILE) return yield* this.leave(request);
     const upgraded = this.groups.findClassic(groupId);
     const edit = this.open(groupId, memberEpoch === 0);
-    const memberId = request.memberId === '' ? randomUuidString(this.context.runtime) : request.memberId;
+    const memberId =
+      request.memberId === ''
+        ? randomUuidString(size => this.context.runtime.random.bytes(size))
+        : request.memberId;
     this.refuseIfFull(edit.group, memberId, instanceId);
     const former =
       instanceId === null

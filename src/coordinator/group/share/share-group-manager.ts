@@ -17,7 +17,7 @@ import {
   emptyResult,
   type Steps,
 } from '../../runtime/coordinator-shard.ts';
-import type { GroupRequestContext } from '../classic-group-manager.ts';
+import type { GroupRequestContext } from '../classic/classic-group-manager.ts';
 import { type Assignment, sameAssignment, topicPartitionsOf } from '../consumer/assignment.ts';
 import { LEFT, sameStrings } from '../consumer/consumer-member.ts';
 import { GroupEdit } from '../consumer/group-edit.ts';

@@ -14,8 +14,8 @@ import type { AlterShareGroupOffsetsRequest } from '../../../protocol/messages/9
 import type { DeleteShareGroupOffsetsRequest } from '../../../protocol/messages/92-delete-share-group-offsets.ts';
 import type { Input } from '../../../protocol/schema.ts';
 import type { OperationOutcome } from '../../runtime/coordinator-shard.ts';
-import type { ShareStatePersister } from '../../share/share-state-persister.ts';
-import type { GroupRequestContext } from '../classic-group-manager.ts';
+import type { ShareStatePersister } from '../../share-state/share-state-persister.ts';
+import type { GroupRequestContext } from '../classic/classic-group-manager.ts';
 import { LEFT } from '../consumer/consumer-member.ts';
 import { refuseEmpty } from '../consumer/heartbeat-validation.ts';
 import type { GroupRecord } from '../group-records.ts';

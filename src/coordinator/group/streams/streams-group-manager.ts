@@ -14,7 +14,7 @@ import {
   emptyResult,
   type Steps,
 } from '../../runtime/coordinator-shard.ts';
-import type { GroupRequestContext } from '../classic-group-manager.ts';
+import type { GroupRequestContext } from '../classic/classic-group-manager.ts';
 import { sameWithEpochs } from '../consumer/assignment.ts';
 import { LEFT, LEFT_FOR_A_WHILE, MemberState } from '../consumer/consumer-member.ts';
 import { GroupEdit } from '../consumer/group-edit.ts';

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { silentLogger } from '../../../../src/base/logger.ts';
-import type { HostAndPort, NetworkClient } from '../../../../src/client/network-client.ts';
+import type { HostAndPort, NetworkClient } from '../../../../src/client/connection/network-client.ts';
 import { Errors, KafkaError } from '../../../../src/protocol/errors.ts';
 import {
   AllocateProducerIdsRequest,

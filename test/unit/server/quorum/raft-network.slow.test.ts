@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { randomUuid, ZERO_UUID } from '../../../../src/base/uuid.ts';
 import { silentLogger } from '../../../../src/base/logger.ts';
-import { NetworkClient } from '../../../../src/client/network-client.ts';
+import { NetworkClient } from '../../../../src/client/connection/network-client.ts';
 import { Errors } from '../../../../src/protocol/errors.ts';
 import { FetchRequest, FetchResponse } from '../../../../src/protocol/messages/01-fetch.ts';
 import { VoteRequest, VoteResponse } from '../../../../src/protocol/messages/52-vote.ts';

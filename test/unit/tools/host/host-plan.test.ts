@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { loadKafkaConfig } from '../../../../src/config/config-loader.ts';
 import type { KafkaConfig } from '../../../../src/config/kafka-config.ts';
 import { parsePropertiesFile } from '../../../../src/config/properties-file.ts';
-import { planHost } from '../../../../src/tools/host/host-plan.ts';
+import { planHost } from '../../../../src/tools/odradek/host/host-plan.ts';
 
 const FILE = `process.roles=broker,controller
 node.id=1

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { ReadRecord } from '../../../../src/tools/records/fetched-records.ts';
-import { jsonLine, recordFormat, recordOfJson } from '../../../../src/tools/records/record-lines.ts';
+import type { ReadRecord } from '../../../../src/client/consumer/fetched-records.ts';
+import { jsonLine, recordFormat, recordOfJson } from '../../../../src/tools/odradek/records/record-lines.ts';
 
 const record: ReadRecord = {
   topic: 'orders',

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { NodeRuntime } from '../../../../src/runtime/node/node-runtime.ts';
 import { WORKER_TASKS } from '../../../../src/server/worker-tasks.ts';
-import { runOdradek } from '../../../../src/tools/odradek-command.ts';
+import { runOdradek } from '../../../../src/tools/odradek/odradek-command.ts';
 
 /* odradek security on the files of a cluster that does not run. */
 

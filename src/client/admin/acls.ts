@@ -1,0 +1,83 @@
+import { DescribeAclsRequest, DescribeAclsResponse } from '../../protocol/messages/29-describe-acls.ts';
+import { CreateAclsRequest, CreateAclsResponse } from '../../protocol/messages/30-create-acls.ts';
+import { DeleteAclsRequest, DeleteAclsResponse } from '../../protocol/messages/31-delete-acls.ts';
+import {
+  type Acl,
+  AclOperationCode,
+  AclPermission,
+  AclResourceType,
+  PatternType,
+} from '../../security/acl/acl.ts';
+import { type ClusterClient, failOn, topLevel } from '../cluster/cluster-client.ts';
+
+/** Which ACLs are meant. `null` and the ANY of each table stand for all values. */
+export interface AclFilter {
+  readonly resourceType: number;
+  readonly resourceName: string | null;
+  readonly patternType: number;
+  readonly principal: string | null;
+  readonly host: string | null;
+  readonly operation: number;
+  readonly permissionType: number;
+}
+
+export const ANY_ACL: AclFilter = {
+  resourceType: AclResourceType.ANY,
+  resourceName: null,
+  patternType: PatternType.ANY,
+  principal: null,
+  host: null,
+  operation: AclOperationCode.ANY,
+  permissionType: AclPermission.ANY,
+};
+
+/** Rejects with SECURITY_DISABLED where the cluster has no authorizer. */
+export async function listAcls(client: ClusterClient, filter: AclFilter = ANY_ACL): Promise<Acl[]> {
+  const { resources } = await client.ask(
+    'list the ACLs',
+    { request: DescribeAclsRequest, response: DescribeAclsResponse },
+    requestOf(filter),
+    topLevel,
+  );
+  return resources.flatMap(({ resourceType, resourceName, patternType, acls }) =>
+    acls.map(acl => ({ resourceType, resourceName, patternType, ...acl })),
+  );
+}
+
+export async function createAcls(client: ClusterClient, acls: readonly Acl[]): Promise<void> {
+  const { results } = await client.ask(
+    'create ACLs',
+    { request: CreateAclsRequest, response: CreateAclsResponse },
+    { creations: acls.map(({ patternType, ...acl }) => ({ ...acl, resourcePatternType: patternType })) },
+    () => undefined,
+  );
+  for (const { errorCode, errorMessage } of results) failOn('create the ACL', { errorCode, errorMessage });
+}
+
+/** Deletes what one of the filters matches, and returns it. */
+export async function deleteAcls(client: ClusterClient, filters: readonly AclFilter[]): Promise<Acl[]> {
+  const { filterResults } = await client.ask(
+    'delete ACLs',
+    { request: DeleteAclsRequest, response: DeleteAclsResponse },
+    { filters: filters.map(requestOf) },
+    () => undefined,
+  );
+  return filterResults.flatMap(({ errorCode, errorMessage, matchingAcls }) => {
+    failOn('delete ACLs', { errorCode, errorMessage });
+    return matchingAcls.map(({ errorCode: code, errorMessage: message, ...acl }) => {
+      failOn('delete the ACL', { errorCode: code, errorMessage: message });
+      return acl;
+    });
+  });
+}
+
+function requestOf({ resourceType, resourceName, patternType, principal, host, ...rest }: AclFilter) {
+  return {
+    resourceTypeFilter: resourceType,
+    resourceNameFilter: resourceName,
+    patternTypeFilter: patternType,
+    principalFilter: principal,
+    hostFilter: host,
+    ...rest,
+  };
+}

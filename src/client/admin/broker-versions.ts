@@ -1,0 +1,35 @@
+import type { HostAndPort } from '../connection/network-client.ts';
+import { KafkaError } from '../../protocol/errors.ts';
+import {
+  DescribeCausesRequest,
+  DescribeCausesResponse,
+} from '../../protocol/messages/30000-describe-causes.ts';
+import { type ClusterClient, topLevel } from '../cluster/cluster-client.ts';
+
+/**
+ * Asks a broker for its version and its time. Returns `undefined` if it does not tell them: it is down, it is Apache
+ * Kafka, or the client lacks the right to describe the cluster.
+ */
+export async function describeBroker(
+  client: ClusterClient,
+  id: number,
+  { host, port }: HostAndPort,
+): Promise<DescribeCausesResponse | undefined> {
+  const api = { request: DescribeCausesRequest, response: DescribeCausesResponse };
+  const body = { subjectType: 'broker', subjectName: String(id) };
+  try {
+    return await client.askAt({ host, port }, `describe broker ${id}`, api, body, topLevel);
+  } catch (error) {
+    if (error instanceof KafkaError) return undefined;
+    throw error;
+  }
+}
+
+/** The version of Odradek that a broker runs; `null` if it does not tell. */
+export async function versionOf(
+  client: ClusterClient,
+  id: number,
+  address: HostAndPort,
+): Promise<string | null> {
+  return (await describeBroker(client, id, address))?.softwareVersion || null;
+}

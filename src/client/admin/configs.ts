@@ -1,0 +1,127 @@
+import type { HostAndPort } from '../connection/network-client.ts';
+import {
+  DescribeConfigsRequest,
+  DescribeConfigsResponse,
+} from '../../protocol/messages/32-describe-configs.ts';
+import {
+  IncrementalAlterConfigsRequest,
+  IncrementalAlterConfigsResponse,
+} from '../../protocol/messages/44-incremental-alter-configs.ts';
+import {
+  ListConfigResourcesRequest,
+  ListConfigResourcesResponse,
+} from '../../protocol/messages/74-list-config-resources.ts';
+import type { Infer } from '../../protocol/schema.ts';
+import { type ClusterClient, failOn, topLevel } from '../cluster/cluster-client.ts';
+
+/** Kafka's numbers for what a configuration can be of. */
+export const ConfigType = { topic: 2, broker: 4, brokerLogger: 8, clientMetrics: 16, group: 32 } as const;
+export type ConfigType = (typeof ConfigType)[keyof typeof ConfigType];
+
+/** Kafka's number for a value that nobody has set. */
+const DEFAULT_SOURCE = 5;
+const SET = 0;
+const DELETE = 1;
+
+export type ConfigEntry = Infer<typeof DescribeConfigsResponse>['results'][number]['configs'][number];
+
+/** Whether somebody has set the value: for this resource, for all of its kind, or in the file of the broker. */
+export function isSet({ configSource }: ConfigEntry): boolean {
+  return configSource !== DEFAULT_SOURCE;
+}
+
+/** Kafka's numbers for values that were set for just the resource. */
+const OWN_SOURCES: Readonly<Record<ConfigType, number>> = {
+  [ConfigType.topic]: 1,
+  [ConfigType.broker]: 2,
+  [ConfigType.brokerLogger]: 6,
+  [ConfigType.clientMetrics]: 7,
+  [ConfigType.group]: 8,
+};
+const ALL_BROKERS_SOURCE = 3;
+
+/** Whether somebody has set the value for just this resource; '' is the default of all brokers. */
+export function isOwn(type: ConfigType, name: string, { configSource }: ConfigEntry): boolean {
+  const isOfAll = type === ConfigType.broker && name === '';
+  return configSource === (isOfAll ? ALL_BROKERS_SOURCE : OWN_SOURCES[type]);
+}
+
+/** The names of all resources of a type that have a configuration of their own. */
+export async function listConfigResources(client: ClusterClient, type: ConfigType): Promise<string[]> {
+  const { configResources } = await client.ask(
+    'list configurations',
+    { request: ListConfigResourcesRequest, response: ListConfigResourcesResponse },
+    // The first version lists those of client metrics only.
+    type === ConfigType.clientMetrics
+      ? version => (version >= 1 ? { resourceTypes: [type] } : {})
+      : { resourceTypes: [type] },
+    topLevel,
+  );
+  return configResources.map(({ resourceName }) => resourceName).sort();
+}
+
+/** The configurations of resources of one type, by name. Those of a broker must be asked `from` that broker. */
+export async function describeConfigs(
+  client: ClusterClient,
+  type: ConfigType,
+  names: readonly string[],
+  {
+    from,
+    synonyms = false,
+    documentation = false,
+  }: { from?: HostAndPort | undefined; synonyms?: boolean; documentation?: boolean } = {},
+): Promise<Map<string, readonly ConfigEntry[]>> {
+  if (names.length === 0) return new Map();
+  const { results } = await client.askAt(
+    from,
+    'describe configurations',
+    { request: DescribeConfigsRequest, response: DescribeConfigsResponse },
+    {
+      resources: names.map(resourceName => ({
+        resourceType: type,
+        resourceName,
+        configurationKeys: null,
+      })),
+      includeSynonyms: synonyms,
+      includeDocumentation: documentation,
+    },
+    () => undefined,
+  );
+  for (const { resourceName, errorCode, errorMessage } of results) {
+    failOn(`describe the configuration of ${resourceName}`, { errorCode, errorMessage });
+  }
+  return new Map(results.map(({ resourceName, configs }) => [resourceName, configs]));
+}
+
+/** Changes keys of one resource; `null` takes a key back to its default. */
+export async function alterConfigs(
+  client: ClusterClient,
+  type: ConfigType,
+  name: string,
+  changes: ReadonlyMap<string, string | null>,
+  from?: HostAndPort,
+): Promise<void> {
+  const { responses } = await client.askAt(
+    from,
+    'change configurations',
+    { request: IncrementalAlterConfigsRequest, response: IncrementalAlterConfigsResponse },
+    {
+      resources: [
+        {
+          resourceType: type,
+          resourceName: name,
+          configs: Array.from(changes, ([key, value]) => ({
+            name: key,
+            configOperation: value === null ? DELETE : SET,
+            value,
+          })),
+        },
+      ],
+      validateOnly: false,
+    },
+    () => undefined,
+  );
+  for (const { errorCode, errorMessage } of responses) {
+    failOn(`change the configuration of ${name}`, { errorCode, errorMessage });
+  }
+}

@@ -1,0 +1,124 @@
+import {
+  CreateDelegationTokenRequest,
+  CreateDelegationTokenResponse,
+} from '../../protocol/messages/38-create-delegation-token.ts';
+import {
+  RenewDelegationTokenRequest,
+  RenewDelegationTokenResponse,
+} from '../../protocol/messages/39-renew-delegation-token.ts';
+import {
+  ExpireDelegationTokenRequest,
+  ExpireDelegationTokenResponse,
+} from '../../protocol/messages/40-expire-delegation-token.ts';
+import {
+  DescribeDelegationTokenRequest,
+  DescribeDelegationTokenResponse,
+} from '../../protocol/messages/41-describe-delegation-token.ts';
+import type { Int64 } from '../../base/int64.ts';
+import { type ClusterClient, topLevel } from '../cluster/cluster-client.ts';
+
+/** A principal of Kafka: `User` and `alice`. */
+export interface Principal {
+  readonly principalType: string;
+  readonly principalName: string;
+}
+
+/** Times are ms since 1970. */
+export interface DelegationToken {
+  readonly id: string;
+  readonly hmac: Buffer;
+  /** `Type:name`, like the others. */
+  readonly owner: string;
+  readonly requester: string;
+  readonly renewers: readonly string[];
+  readonly issued: Int64;
+  readonly expires: Int64;
+  readonly lastPossible: Int64;
+}
+
+function text({ principalType, principalName }: Principal): string {
+  return `${principalType}:${principalName}`;
+}
+
+/** `maxLifetimeMs`: -1 for what the brokers allow. Without an owner it is whoever asks. */
+export async function createToken(
+  client: ClusterClient,
+  renewers: readonly Principal[],
+  maxLifetimeMs: number,
+  owner?: Principal,
+): Promise<DelegationToken> {
+  const answer = await client.ask(
+    'create a delegation token',
+    { request: CreateDelegationTokenRequest, response: CreateDelegationTokenResponse },
+    version => ({
+      renewers: [...renewers],
+      maxLifetimeMs,
+      ...(version >= 3
+        ? {
+            ownerPrincipalType: owner?.principalType ?? null,
+            ownerPrincipalName: owner?.principalName ?? null,
+          }
+        : {}),
+    }),
+    topLevel,
+  );
+  return {
+    id: answer.tokenId,
+    hmac: answer.hmac,
+    owner: text(answer),
+    requester: `${answer.tokenRequesterPrincipalType}:${answer.tokenRequesterPrincipalName}`,
+    renewers: renewers.map(text),
+    issued: answer.issueTimestampMs,
+    expires: answer.expiryTimestampMs,
+    lastPossible: answer.maxTimestampMs,
+  };
+}
+
+/** Gives when the token expires now. */
+export async function renewToken(client: ClusterClient, hmac: Buffer, renewPeriodMs: number): Promise<Int64> {
+  const { expiryTimestampMs } = await client.ask(
+    'renew the delegation token',
+    { request: RenewDelegationTokenRequest, response: RenewDelegationTokenResponse },
+    { hmac, renewPeriodMs },
+    topLevel,
+  );
+  return expiryTimestampMs;
+}
+
+/** Gives when the token expires now. `expiryTimePeriodMs`: -1 for at once. */
+export async function expireToken(
+  client: ClusterClient,
+  hmac: Buffer,
+  expiryTimePeriodMs: number,
+): Promise<Int64> {
+  const { expiryTimestampMs } = await client.ask(
+    'expire the delegation token',
+    { request: ExpireDelegationTokenRequest, response: ExpireDelegationTokenResponse },
+    { hmac, expiryTimePeriodMs },
+    topLevel,
+  );
+  return expiryTimestampMs;
+}
+
+/** The tokens of some owners, or all that whoever asks may see. */
+export async function describeTokens(
+  client: ClusterClient,
+  owners: readonly Principal[],
+): Promise<DelegationToken[]> {
+  const { tokens } = await client.ask(
+    'describe delegation tokens',
+    { request: DescribeDelegationTokenRequest, response: DescribeDelegationTokenResponse },
+    { owners: owners.length === 0 ? null : [...owners] },
+    topLevel,
+  );
+  return tokens.map(token => ({
+    id: token.tokenId,
+    hmac: token.hmac,
+    owner: text(token),
+    requester: `${token.tokenRequesterPrincipalType}:${token.tokenRequesterPrincipalName}`,
+    renewers: token.renewers.map(text),
+    issued: token.issueTimestamp,
+    expires: token.expiryTimestamp,
+    lastPossible: token.maxTimestamp,
+  }));
+}

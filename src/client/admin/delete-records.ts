@@ -1,0 +1,54 @@
+import type { Offset } from '../../base/int64.ts';
+import { Errors, KafkaError } from '../../protocol/errors.ts';
+import { DeleteRecordsRequest, DeleteRecordsResponse } from '../../protocol/messages/21-delete-records.ts';
+import { byTopic, partitionKey, TopicLeaders, type TopicPartition } from '../cluster/topic-leaders.ts';
+import { type ClusterClient, RefusedError, REQUEST_TIMEOUT_MS } from '../cluster/cluster-client.ts';
+
+/** The first offset that stays. */
+export interface DeletionPoint extends TopicPartition {
+  /** -1 for the end: nothing stays that is committed now. */
+  readonly offset: Offset;
+}
+
+/** Deletes the records before an offset. Gives the first offset that each partition has then, or why it failed. */
+export async function deleteRecords(
+  client: ClusterClient,
+  points: readonly DeletionPoint[],
+): Promise<Map<string, Offset | KafkaError>> {
+  const results = new Map<string, Offset | KafkaError>();
+  const leaders = new TopicLeaders(client, [...new Set(points.map(({ topic }) => topic))]);
+  try {
+    await leaders.refresh();
+  } catch (error) {
+    // One topic that does not exist: the others are not touched then.
+    if (!(error instanceof KafkaError)) throw error;
+    return new Map(points.map(({ topic, partition }) => [partitionKey(topic, partition), error]));
+  }
+  const { groups, homeless } = leaders.group(points);
+  for (const point of homeless)
+    results.set(partitionKey(point.topic, point.partition), leaders.whyNone(point));
+  await Promise.all(
+    groups.map(async ({ leader, items }) => {
+      const { topics } = await client.send(
+        'delete records',
+        leader,
+        { request: DeleteRecordsRequest, response: DeleteRecordsResponse },
+        {
+          topics: Array.from(byTopic(items), ([name, each]) => ({
+            name,
+            partitions: each.map(({ partition, offset }) => ({ partitionIndex: partition, offset })),
+          })),
+          timeoutMs: REQUEST_TIMEOUT_MS,
+        },
+      );
+      for (const { name, partitions } of topics) {
+        for (const { partitionIndex, lowWatermark, errorCode } of partitions) {
+          const key = partitionKey(name, partitionIndex);
+          const failure = new RefusedError(errorCode, `delete records of ${key}`, undefined);
+          results.set(key, errorCode === Errors.NONE ? lowWatermark : failure);
+        }
+      }
+    }),
+  );
+  return results;
+}

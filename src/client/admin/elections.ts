@@ -1,0 +1,43 @@
+import { Errors, type KafkaError } from '../../protocol/errors.ts';
+import { ElectLeadersRequest, ElectLeadersResponse } from '../../protocol/messages/43-elect-leaders.ts';
+import { byTopic, type TopicPartition } from '../cluster/topic-leaders.ts';
+import { type ClusterClient, RefusedError, REQUEST_TIMEOUT_MS, topLevel } from '../cluster/cluster-client.ts';
+
+/** Kafka's numbers for kinds of elections. */
+export const ElectionType = { PREFERRED: 0, UNCLEAN: 1 } as const;
+export type ElectionType = (typeof ElectionType)[keyof typeof ElectionType];
+
+export interface ElectionResult extends TopicPartition {
+  /** `undefined` if there is a new leader; ELECTION_NOT_NEEDED if the right one led already. */
+  readonly error: KafkaError | undefined;
+}
+
+/**
+ * Elects the first replica of partitions, or, with UNCLEAN, a replica that may lack records where none leads.
+ * `undefined` for all partitions that need it.
+ */
+export async function electLeaders(
+  client: ClusterClient,
+  type: ElectionType,
+  partitions: readonly TopicPartition[] | undefined,
+): Promise<ElectionResult[]> {
+  const topicPartitions =
+    partitions &&
+    Array.from(byTopic(partitions), ([topic, each]) => ({
+      topic,
+      partitions: each.map(({ partition }) => partition),
+    }));
+  const { replicaElectionResults } = await client.ask(
+    'elect leaders',
+    { request: ElectLeadersRequest, response: ElectLeadersResponse },
+    { electionType: type, topicPartitions: topicPartitions ?? null, timeoutMs: REQUEST_TIMEOUT_MS },
+    topLevel,
+  );
+  return replicaElectionResults.flatMap(({ topic, partitionResult }) =>
+    partitionResult.map(({ partitionId, errorCode, errorMessage }) => {
+      const what = `elect a leader of ${topic}-${partitionId}`;
+      const error = new RefusedError(errorCode, what, errorMessage ?? undefined);
+      return { topic, partition: partitionId, error: errorCode === Errors.NONE ? undefined : error };
+    }),
+  );
+}

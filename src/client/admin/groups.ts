@@ -1,0 +1,259 @@
+import { type Int64, type Offset, sub64 } from '../../base/int64.ts';
+import { Errors, KafkaError } from '../../protocol/errors.ts';
+import { DescribeGroupsRequest, DescribeGroupsResponse } from '../../protocol/messages/15-describe-groups.ts';
+import { ListGroupsRequest, ListGroupsResponse } from '../../protocol/messages/16-list-groups.ts';
+import { DeleteGroupsRequest, DeleteGroupsResponse } from '../../protocol/messages/42-delete-groups.ts';
+import { OffsetDeleteRequest, OffsetDeleteResponse } from '../../protocol/messages/47-offset-delete.ts';
+import {
+  ConsumerGroupDescribeRequest,
+  ConsumerGroupDescribeResponse,
+} from '../../protocol/messages/69-consumer-group-describe.ts';
+import { type ClusterClient, topLevel } from '../cluster/cluster-client.ts';
+import { LATEST, listOffsets } from '../cluster/list-offsets.ts';
+import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-leaders.ts';
+import { askCoordinator, committedOffsets } from '../cluster/coordinator.ts';
+import { assignedPartitions } from '../consumer/group-member.ts';
+import { describeStreamsGroup } from './streams-groups.ts';
+
+export interface ListedGroup {
+  readonly id: string;
+  /** `consumer` for consumers; empty for a group that only has offsets. */
+  readonly protocolType: string;
+  /** `Stable`, `Empty` and so on; empty if the broker does not tell. */
+  readonly state: string;
+  /** `Classic`, `Consumer`, `Share`, `Streams`. */
+  readonly type: string;
+}
+
+export interface DescribedMember {
+  readonly memberId: string;
+  readonly instanceId: string | null;
+  readonly clientId: string;
+  readonly host: string;
+  readonly partitions: readonly TopicPartition[];
+  /** Only in a group of the consumer protocol. */
+  readonly progress?: MemberProgress;
+}
+
+/** How far a member has followed the assignment of its group (KIP-848). */
+export interface MemberProgress {
+  readonly epoch: number;
+  /** The partitions that it is to have. */
+  readonly target: readonly TopicPartition[];
+  /** False for a member that still speaks the classic protocol; `undefined` if the broker does not tell. */
+  readonly isUpgraded: boolean | undefined;
+}
+
+export interface DescribedGroup {
+  readonly id: string;
+  readonly state: string;
+  readonly assignor: string;
+  readonly members: readonly DescribedMember[];
+  /** Classic groups have neither. */
+  readonly epoch?: number;
+  readonly assignmentEpoch?: number;
+}
+
+/** How far a group is in a partition. */
+export interface GroupPosition extends TopicPartition {
+  /** `undefined` if it has committed nothing. */
+  readonly offset: Offset | undefined;
+  /** The leader epoch that was committed with the offset, if any. */
+  readonly leaderEpoch?: number | undefined;
+  /** `undefined` if the partition has no leader that could tell. */
+  readonly end: Offset | undefined;
+  /** Records that the group has not taken yet; `undefined` if one of the two is not known. */
+  readonly lag: Int64 | undefined;
+  /** The member that reads the partition. */
+  readonly member: DescribedMember | undefined;
+}
+
+/** All groups, by id. Each broker tells those that it coordinates. */
+export async function listGroups(client: ClusterClient): Promise<ListedGroup[]> {
+  const brokers = await client.brokers();
+  const answers = await Promise.all(
+    [...brokers.values()].map(broker =>
+      client.askAt(
+        broker,
+        'list the groups',
+        { request: ListGroupsRequest, response: ListGroupsResponse },
+        {},
+        topLevel,
+      ),
+    ),
+  );
+  const groups = answers.flatMap(({ groups: own }) =>
+    own.map(({ groupId, protocolType, groupState, groupType }) => ({
+      id: groupId,
+      protocolType,
+      state: groupState,
+      type: groupType === '' ? 'Classic' : groupType,
+    })),
+  );
+  return groups.sort((a, b) => (a.id < b.id ? -1 : 1));
+}
+
+/** Whether consumers make up the group, or somebody has committed offsets in its name. */
+export function isConsumerGroup({ type, protocolType }: ListedGroup): boolean {
+  const kind = type.toLowerCase();
+  return kind === 'consumer' || (kind === 'classic' && (protocolType === 'consumer' || protocolType === ''));
+}
+
+/** Errors with which a broker says that a group is not of the type that it was asked for: another one is tried. */
+const NOT_OF_848: ReadonlySet<number> = new Set([Errors.GROUP_ID_NOT_FOUND, Errors.UNSUPPORTED_VERSION]);
+
+/** A group of consumers or streams with its members. Rejects with GROUP_ID_NOT_FOUND if it does not exist. */
+export async function describeGroup(client: ClusterClient, id: string): Promise<DescribedGroup> {
+  try {
+    return await describeNewGroup(client, id);
+  } catch (error) {
+    if (!isOfOtherType(error)) throw error;
+  }
+  try {
+    return await describeClassicGroup(client, id);
+  } catch (error) {
+    if (!isOfOtherType(error)) throw error;
+    return await describeStreamsGroup(client, id).catch(other => {
+      throw isOfOtherType(other) ? error : other;
+    });
+  }
+}
+
+function isOfOtherType(error: unknown): boolean {
+  return error instanceof KafkaError && NOT_OF_848.has(error.code);
+}
+
+async function describeClassicGroup(client: ClusterClient, id: string): Promise<DescribedGroup> {
+  const answer = await askCoordinator(
+    client,
+    id,
+    `describe group ${id}`,
+    { request: DescribeGroupsRequest, response: DescribeGroupsResponse },
+    { groups: [id] },
+    ({ groups: [group] }) => {
+      // Before version 6 a group that does not exist is a dead one.
+      const isMissing = group?.errorCode === Errors.NONE && group.groupState === 'Dead';
+      return isMissing ? { errorCode: Errors.GROUP_ID_NOT_FOUND } : group;
+    },
+  );
+  const group = answer.groups[0]!;
+  return {
+    id,
+    state: group.groupState,
+    assignor: group.protocolData,
+    members: group.members.map(member => ({
+      memberId: member.memberId,
+      instanceId: member.groupInstanceId,
+      clientId: member.clientId,
+      host: member.clientHost,
+      partitions: group.protocolType === 'consumer' ? assignedPartitions(member.memberAssignment) : [],
+    })),
+  };
+}
+
+async function describeNewGroup(client: ClusterClient, id: string): Promise<DescribedGroup> {
+  const { groups } = await askCoordinator(
+    client,
+    id,
+    `describe group ${id}`,
+    { request: ConsumerGroupDescribeRequest, response: ConsumerGroupDescribeResponse },
+    { groupIds: [id], includeAuthorizedOperations: false },
+    response => response.groups[0],
+  );
+  const group = groups[0]!;
+  return {
+    id,
+    state: group.groupState,
+    assignor: group.assignorName,
+    epoch: group.groupEpoch,
+    assignmentEpoch: group.assignmentEpoch,
+    members: group.members.map(member => ({
+      memberId: member.memberId,
+      instanceId: member.instanceId,
+      clientId: member.clientId,
+      host: member.clientHost,
+      partitions: partitionsOf(member.assignment),
+      progress: {
+        epoch: member.memberEpoch,
+        target: partitionsOf(member.targetAssignment),
+        isUpgraded: member.memberType < 0 ? undefined : member.memberType > 0,
+      },
+    })),
+  };
+}
+
+function partitionsOf({
+  topicPartitions,
+}: ConsumerGroupDescribeResponse['groups'][number]['members'][number]['assignment']): TopicPartition[] {
+  return topicPartitions.flatMap(({ topicName, partitions }) =>
+    partitions.map(partition => ({ topic: topicName, partition })),
+  );
+}
+
+/** How far a group is in every partition that it reads or has read, by topic and number. */
+export async function groupPositions(
+  client: ClusterClient,
+  { id, members }: DescribedGroup,
+): Promise<GroupPosition[]> {
+  const committed = await committedOffsets(client, id);
+  const readers = new Map(
+    members.flatMap(member =>
+      member.partitions.map(each => [partitionKey(each.topic, each.partition), { ...each, member }] as const),
+    ),
+  );
+  const partitions = [...new Map<string, TopicPartition>([...committed, ...readers]).entries()];
+  const ends = await listOffsets(
+    client,
+    partitions.map(([, { topic, partition }]) => ({ topic, partition, timestamp: LATEST })),
+  );
+  const positions = partitions.map(([key, { topic, partition }]): GroupPosition => {
+    const { offset, leaderEpoch: epoch = -1 } = committed.get(key) ?? {};
+    const leaderEpoch = epoch < 0 ? undefined : epoch;
+    const found = ends.get(key);
+    const end = found === undefined || found instanceof KafkaError ? undefined : found.offset;
+    const lag = offset === undefined || end === undefined ? undefined : sub64(end, offset);
+    return { topic, partition, offset, leaderEpoch, end, lag, member: readers.get(key)?.member };
+  });
+  return positions.sort((a, b) =>
+    a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1,
+  );
+}
+
+/** Deletes a group that has no members, with its offsets. */
+export async function deleteGroup(client: ClusterClient, id: string): Promise<void> {
+  await askCoordinator(
+    client,
+    id,
+    `delete group ${id}`,
+    { request: DeleteGroupsRequest, response: DeleteGroupsResponse },
+    { groupsNames: [id] },
+    response => response.results[0],
+  );
+}
+
+/** Forgets what a group has committed in partitions. Resolves to the error code of each, by {@link partitionKey}. */
+export async function deleteOffsets(
+  client: ClusterClient,
+  id: string,
+  partitions: readonly TopicPartition[],
+): Promise<Map<string, number>> {
+  const answer = await askCoordinator(
+    client,
+    id,
+    `delete offsets of group ${id}`,
+    { request: OffsetDeleteRequest, response: OffsetDeleteResponse },
+    {
+      groupId: id,
+      topics: Array.from(byTopic(partitions), ([name, own]) => ({
+        name,
+        partitions: own.map(({ partition }) => ({ partitionIndex: partition })),
+      })),
+    },
+    topLevel,
+  );
+  return new Map(
+    answer.topics.flatMap(({ name, partitions: own }) =>
+      own.map(({ partitionIndex, errorCode }) => [partitionKey(name, partitionIndex), errorCode] as const),
+    ),
+  );
+}

@@ -1,0 +1,98 @@
+import { Errors } from '../../protocol/errors.ts';
+import {
+  AlterReplicaLogDirsRequest,
+  AlterReplicaLogDirsResponse,
+} from '../../protocol/messages/34-alter-replica-log-dirs.ts';
+import {
+  DescribeLogDirsRequest,
+  DescribeLogDirsResponse,
+} from '../../protocol/messages/35-describe-log-dirs.ts';
+import { byTopic, type TopicPartition } from '../cluster/topic-leaders.ts';
+import { type ClusterClient, failOn } from '../cluster/cluster-client.ts';
+import type { BrokerDescription } from '../cluster/cluster-nodes.ts';
+
+export interface ReplicaInfo extends TopicPartition {
+  readonly size: number | bigint;
+  /** How many records it is behind: the leader, or the copy that it is to replace. */
+  readonly offsetLag: number | bigint;
+  /** It is being copied from another directory of the broker, and will replace the replica there. */
+  readonly isFuture: boolean;
+}
+
+export interface LogDirDescription {
+  readonly path: string;
+  /** NONE, or why it cannot be used. */
+  readonly errorCode: number;
+  /** -1 if the broker does not tell. */
+  readonly totalBytes: number | bigint;
+  readonly usableBytes: number | bigint;
+  readonly isCordoned: boolean;
+  readonly replicas: readonly ReplicaInfo[];
+}
+
+/** The log directories of one broker. */
+export async function describeLogDirs(
+  client: ClusterClient,
+  { id, host, port }: Pick<BrokerDescription, 'id' | 'host' | 'port'>,
+): Promise<LogDirDescription[]> {
+  const what = `ask broker ${id} for its log directories`;
+  const answer = await client.send(
+    what,
+    { host, port },
+    { request: DescribeLogDirsRequest, response: DescribeLogDirsResponse },
+    { topics: null },
+  );
+  failOn(what, answer);
+  return answer.results.map(({ logDir, topics, ...directory }) => ({
+    ...directory,
+    path: logDir,
+    replicas: topics.flatMap(({ name, partitions }) =>
+      partitions.map(each => ({
+        topic: name,
+        partition: each.partitionIndex,
+        size: each.partitionSize,
+        offsetLag: each.offsetLag,
+        isFuture: each.isFutureKey,
+      })),
+    ),
+  }));
+}
+
+/** A replica of a broker, and the directory there that it is to be in. */
+export interface ReplicaPlace extends TopicPartition {
+  readonly directory: string;
+}
+
+/** Starts to move replicas of one broker between its directories. Gives those that it has begun with. */
+export async function moveReplicas<T extends ReplicaPlace>(
+  client: ClusterClient,
+  { id, host, port }: Pick<BrokerDescription, 'id' | 'host' | 'port'>,
+  places: readonly T[],
+): Promise<T[]> {
+  const directories = new Map<string, T[]>();
+  for (const place of places) {
+    directories.set(place.directory, [...(directories.get(place.directory) ?? []), place]);
+  }
+  const { results } = await client.send(
+    `move replicas of broker ${id}`,
+    { host, port },
+    { request: AlterReplicaLogDirsRequest, response: AlterReplicaLogDirsResponse },
+    {
+      dirs: Array.from(directories, ([path, each]) => ({
+        path,
+        topics: Array.from(byTopic(each), ([name, items]) => ({
+          name,
+          partitions: items.map(({ partition }) => partition),
+        })),
+      })),
+    },
+  );
+  return results.flatMap(({ topicName, partitions }) =>
+    partitions.flatMap(({ partitionIndex, errorCode }) => {
+      // It is being moved to this broker, and not there yet.
+      if (errorCode === Errors.REPLICA_NOT_AVAILABLE) return [];
+      failOn(`move replica ${topicName}-${partitionIndex} of broker ${id}`, { errorCode });
+      return places.filter(({ topic, partition }) => topic === topicName && partition === partitionIndex);
+    }),
+  );
+}

@@ -1,0 +1,71 @@
+import { Errors, KafkaError } from '../../protocol/errors.ts';
+import { DescribeQuorumRequest, DescribeQuorumResponse } from '../../protocol/messages/55-describe-quorum.ts';
+import { AddRaftVoterRequest, AddRaftVoterResponse } from '../../protocol/messages/80-add-raft-voter.ts';
+import {
+  RemoveRaftVoterRequest,
+  RemoveRaftVoterResponse,
+} from '../../protocol/messages/81-remove-raft-voter.ts';
+import type { Infer } from '../../protocol/schema.ts';
+import { type ClusterClient, REQUEST_TIMEOUT_MS, topLevel } from '../cluster/cluster-client.ts';
+
+const METADATA_TOPIC = '__cluster_metadata';
+
+type Answer = Infer<typeof DescribeQuorumResponse>;
+
+/** A node that follows the metadata log. */
+export type QuorumReplica = Answer['topics'][number]['partitions'][number]['currentVoters'][number];
+
+/** The metadata quorum as its leader sees it. */
+export interface QuorumState {
+  readonly leaderId: number;
+  readonly leaderEpoch: number;
+  readonly highWatermark: number | bigint;
+  readonly voters: readonly QuorumReplica[];
+  readonly observers: readonly QuorumReplica[];
+  /** The addresses of controllers, by id. */
+  readonly listeners: ReadonlyMap<number, Answer['nodes'][number]['listeners']>;
+}
+
+export async function describeQuorum(client: ClusterClient): Promise<QuorumState> {
+  const what = 'describe the metadata quorum';
+  const answer = await client.ask(
+    what,
+    { request: DescribeQuorumRequest, response: DescribeQuorumResponse },
+    { topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }] },
+    response => (response.errorCode === Errors.NONE ? response.topics[0]?.partitions[0] : response),
+  );
+  const partition = answer.topics[0]?.partitions[0];
+  if (partition === undefined) {
+    throw new KafkaError(Errors.UNKNOWN_SERVER_ERROR, `${what}: the answer is empty`);
+  }
+  const { leaderId, leaderEpoch, highWatermark, currentVoters: voters, observers } = partition;
+  const listeners = new Map(answer.nodes.map(node => [node.nodeId, node.listeners]));
+  return { leaderId, leaderEpoch, highWatermark, voters, observers, listeners };
+}
+
+type NewVoter = Pick<AddRaftVoterRequest, 'voterId' | 'voterDirectoryId' | 'listeners'>;
+
+/** Makes a running controller a voter of a quorum whose voters are in its log (KIP-853). */
+export async function addVoter(client: ClusterClient, voter: NewVoter): Promise<void> {
+  await client.ask(
+    `add voter ${voter.voterId} to the metadata quorum`,
+    { request: AddRaftVoterRequest, response: AddRaftVoterResponse },
+    { ...voter, clusterId: null, timeoutMs: REQUEST_TIMEOUT_MS },
+    topLevel,
+  );
+}
+
+/** Takes a voter out of such a quorum. `clusterId` is checked if it is given. */
+export async function removeVoter(
+  client: ClusterClient,
+  id: number,
+  directoryId: string,
+  clusterId: string | null = null,
+): Promise<void> {
+  await client.ask(
+    `remove voter ${id} from the metadata quorum`,
+    { request: RemoveRaftVoterRequest, response: RemoveRaftVoterResponse },
+    { clusterId, voterId: id, voterDirectoryId: directoryId },
+    topLevel,
+  );
+}

@@ -1,0 +1,76 @@
+import {
+  DescribeClientQuotasRequest,
+  DescribeClientQuotasResponse,
+} from '../../protocol/messages/48-describe-client-quotas.ts';
+import {
+  AlterClientQuotasRequest,
+  AlterClientQuotasResponse,
+} from '../../protocol/messages/49-alter-client-quotas.ts';
+import { type ClusterClient, failOn, topLevel } from '../cluster/cluster-client.ts';
+
+/** Names by type: `user`, `client-id` or `ip`. `null` is the default of a type. */
+export type QuotaEntity = ReadonlyMap<string, string | null>;
+
+export interface EntityQuotas {
+  readonly entity: QuotaEntity;
+  readonly values: ReadonlyMap<string, number>;
+}
+
+/** A type of entity that quotas must be of. */
+export interface QuotaMatch {
+  readonly type: string;
+  /** `null` for the default, `undefined` for whatever it is. */
+  readonly name: string | null | undefined;
+}
+
+const EXACT = 0;
+const DEFAULT = 1;
+const SPECIFIED = 2;
+
+/** Quotas whose entities have all of the types in `matches`; and no others, if there are any and `onlyThese` is set. */
+export async function describeQuotas(
+  client: ClusterClient,
+  matches: readonly QuotaMatch[],
+  { onlyThese = true } = {},
+): Promise<EntityQuotas[]> {
+  const { entries } = await client.ask(
+    'describe quotas',
+    { request: DescribeClientQuotasRequest, response: DescribeClientQuotasResponse },
+    {
+      components: matches.map(({ type, name }) => ({
+        entityType: type,
+        matchType: name === undefined ? SPECIFIED : name === null ? DEFAULT : EXACT,
+        match: name ?? null,
+      })),
+      strict: onlyThese && matches.length > 0,
+    },
+    topLevel,
+  );
+  return (entries ?? []).map(({ entity, values }) => ({
+    entity: new Map(entity.map(({ entityType, entityName }) => [entityType, entityName])),
+    values: new Map(values.map(({ key, value }) => [key, value])),
+  }));
+}
+
+/** Sets quotas of one entity; `null` removes one. */
+export async function alterQuotas(
+  client: ClusterClient,
+  entity: QuotaEntity,
+  changes: ReadonlyMap<string, number | null>,
+): Promise<void> {
+  const { entries } = await client.ask(
+    'change quotas',
+    { request: AlterClientQuotasRequest, response: AlterClientQuotasResponse },
+    {
+      entries: [
+        {
+          entity: Array.from(entity, ([entityType, entityName]) => ({ entityType, entityName })),
+          ops: Array.from(changes, ([key, value]) => ({ key, value: value ?? 0, remove: value === null })),
+        },
+      ],
+      validateOnly: false,
+    },
+    () => undefined,
+  );
+  for (const { errorCode, errorMessage } of entries) failOn('change the quotas', { errorCode, errorMessage });
+}

@@ -1,0 +1,81 @@
+import { Errors, type KafkaError } from '../../protocol/errors.ts';
+import {
+  AlterPartitionReassignmentsRequest,
+  AlterPartitionReassignmentsResponse,
+} from '../../protocol/messages/45-alter-partition-reassignments.ts';
+import {
+  ListPartitionReassignmentsRequest,
+  ListPartitionReassignmentsResponse,
+} from '../../protocol/messages/46-list-partition-reassignments.ts';
+import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-leaders.ts';
+import { type ClusterClient, RefusedError, REQUEST_TIMEOUT_MS, topLevel } from '../cluster/cluster-client.ts';
+
+export interface Reassignment {
+  readonly topic: string;
+  readonly partition: number;
+  /** All replicas while it lasts: the ones that stay, that come and that go. */
+  readonly replicas: readonly number[];
+  readonly adding: readonly number[];
+  readonly removing: readonly number[];
+}
+
+/** The partitions whose replicas are being moved. */
+export async function listReassignments(client: ClusterClient): Promise<Reassignment[]> {
+  const answer = await client.ask(
+    'list the reassignments',
+    { request: ListPartitionReassignmentsRequest, response: ListPartitionReassignmentsResponse },
+    { topics: null, timeoutMs: REQUEST_TIMEOUT_MS },
+    topLevel,
+  );
+  return answer.topics.flatMap(({ name, partitions }) =>
+    partitions.map(each => ({
+      topic: name,
+      partition: each.partitionIndex,
+      replicas: each.replicas,
+      adding: each.addingReplicas,
+      removing: each.removingReplicas,
+    })),
+  );
+}
+
+/** The replicas that a partition is to have; `null` ends its reassignment. */
+export interface ReplicaTarget extends TopicPartition {
+  readonly replicas: readonly number[] | null;
+}
+
+/**
+ * Gives partitions new lists of replicas, which are copied after this has resolved. Gives the refusals by
+ * {@link partitionKey}.
+ */
+export async function alterReassignments(
+  client: ClusterClient,
+  targets: readonly ReplicaTarget[],
+  { mayChangeFactor = true } = {},
+): Promise<Map<string, KafkaError>> {
+  const topics = Array.from(byTopic(targets), ([name, each]) => ({
+    name,
+    partitions: each.map(({ partition, replicas }) => ({
+      partitionIndex: partition,
+      replicas: replicas && [...replicas],
+    })),
+  }));
+  const answer = await client.ask(
+    'reassign partitions',
+    { request: AlterPartitionReassignmentsRequest, response: AlterPartitionReassignmentsResponse },
+    {
+      topics,
+      timeoutMs: REQUEST_TIMEOUT_MS,
+      ...(mayChangeFactor ? {} : { allowReplicationFactorChange: false }),
+    },
+    topLevel,
+  );
+  const refusals = new Map<string, KafkaError>();
+  for (const { name, partitions } of answer.responses) {
+    for (const { partitionIndex, errorCode, errorMessage } of partitions) {
+      if (errorCode === Errors.NONE) continue;
+      const key = partitionKey(name, partitionIndex);
+      refusals.set(key, new RefusedError(errorCode, `reassign ${key}`, errorMessage ?? undefined));
+    }
+  }
+  return refusals;
+}

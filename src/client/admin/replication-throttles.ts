@@ -1,0 +1,79 @@
+import type { ClusterClient } from '../cluster/cluster-client.ts';
+import { describeCluster } from '../cluster/cluster-nodes.ts';
+import { alterConfigs, ConfigType } from './configs.ts';
+import type { Reassignment } from './reassignments.ts';
+
+export const LEADER_RATE = 'leader.replication.throttled.rate';
+export const FOLLOWER_RATE = 'follower.replication.throttled.rate';
+const DIRECTORY_RATE = 'replica.alter.log.dirs.io.max.bytes.per.second';
+export const LEADER_REPLICAS = 'leader.replication.throttled.replicas';
+export const FOLLOWER_REPLICAS = 'follower.replication.throttled.replicas';
+
+/** A move of a partition: from the brokers that have it to those that get it. */
+export interface PartitionMove {
+  readonly topic: string;
+  readonly partition: number;
+  readonly sources: readonly number[];
+  readonly destinations: readonly number[];
+}
+
+/** What a reassignment that goes on already moves. */
+export function moveOf({ topic, partition, replicas, adding }: Reassignment): PartitionMove {
+  return { topic, partition, sources: replicas.filter(id => !adding.includes(id)), destinations: adding };
+}
+
+/** Limits what moves use of the network: `rate` bytes a second for each broker, in each direction. */
+export async function throttleMoves(
+  client: ClusterClient,
+  moves: readonly PartitionMove[],
+  rate: number,
+): Promise<void> {
+  const listed = (topic: string, brokers: (move: PartitionMove) => readonly number[]): string =>
+    moves
+      .filter(move => move.topic === topic)
+      .flatMap(move => brokers(move).map(id => `${move.partition}:${id}`))
+      .sort()
+      .join(',');
+  for (const topic of new Set(moves.map(move => move.topic))) {
+    const replicas = new Map([
+      [LEADER_REPLICAS, listed(topic, ({ sources }) => sources)],
+      [FOLLOWER_REPLICAS, listed(topic, ({ destinations }) => destinations)],
+    ]);
+    await alterConfigs(client, ConfigType.topic, topic, replicas);
+  }
+  const brokers = new Set(moves.flatMap(({ sources, destinations }) => [...sources, ...destinations]));
+  const rates = new Map([LEADER_RATE, FOLLOWER_RATE].map(key => [key, String(rate)]));
+  await alterBrokers(client, brokers, rates);
+}
+
+/** Limits what moves between directories of brokers use of their disks, in bytes a second. */
+export async function throttleDirectories(
+  client: ClusterClient,
+  brokers: Iterable<number>,
+  rate: number,
+): Promise<void> {
+  await alterBrokers(client, brokers, new Map([[DIRECTORY_RATE, String(rate)]]));
+}
+
+export async function clearBrokerThrottles(client: ClusterClient, brokers: Iterable<number>): Promise<void> {
+  const keys = new Map([LEADER_RATE, FOLLOWER_RATE, DIRECTORY_RATE].map(key => [key, null]));
+  await alterBrokers(client, brokers, keys);
+}
+
+export async function clearTopicThrottles(client: ClusterClient, topics: Iterable<string>): Promise<void> {
+  const keys = new Map([LEADER_REPLICAS, FOLLOWER_REPLICAS].map(key => [key, null]));
+  for (const topic of topics) await alterConfigs(client, ConfigType.topic, topic, keys);
+}
+
+async function alterBrokers(
+  client: ClusterClient,
+  ids: Iterable<number>,
+  changes: ReadonlyMap<string, string | null>,
+): Promise<void> {
+  const { brokers } = await describeCluster(client, { withFenced: false });
+  for (const id of ids) {
+    // Apache Kafka's brokers take changes of their own configuration only. One that is down is changed through another.
+    const own = brokers.find(each => each.id === id);
+    await alterConfigs(client, ConfigType.broker, String(id), changes, own);
+  }
+}

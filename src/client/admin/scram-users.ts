@@ -1,0 +1,48 @@
+import { Errors } from '../../protocol/errors.ts';
+import {
+  DescribeUserScramCredentialsRequest,
+  DescribeUserScramCredentialsResponse,
+} from '../../protocol/messages/50-describe-user-scram-credentials.ts';
+import {
+  AlterUserScramCredentialsRequest,
+  AlterUserScramCredentialsResponse,
+} from '../../protocol/messages/51-alter-user-scram-credentials.ts';
+import { type ClusterClient, failOn, topLevel } from '../cluster/cluster-client.ts';
+
+export interface ScramUserDescription {
+  readonly user: string;
+  readonly credentials: readonly { readonly mechanism: number; readonly iterations: number }[];
+}
+
+/** The SCRAM credentials of users, of all of them without `names`. Users without any are left out. */
+export async function describeScramUsers(
+  client: ClusterClient,
+  names?: readonly string[],
+): Promise<ScramUserDescription[]> {
+  const { results } = await client.ask(
+    'describe the SCRAM credentials of users',
+    { request: DescribeUserScramCredentialsRequest, response: DescribeUserScramCredentialsResponse },
+    { users: names === undefined || names.length === 0 ? null : names.map(name => ({ name })) },
+    topLevel,
+  );
+  return results.flatMap(({ user, errorCode, errorMessage, credentialInfos }) => {
+    if (errorCode === Errors.RESOURCE_NOT_FOUND) return [];
+    failOn(`describe the SCRAM credentials of ${user}`, { errorCode, errorMessage });
+    return [{ user, credentials: credentialInfos }];
+  });
+}
+
+/** Makes users of SCRAM, gives them new passwords, or takes credentials from them. */
+export async function alterScramCredentials(
+  client: ClusterClient,
+  upsertions: AlterUserScramCredentialsRequest['upsertions'],
+  deletions: AlterUserScramCredentialsRequest['deletions'] = [],
+): Promise<void> {
+  const { results } = await client.ask(
+    'change the SCRAM credentials of users',
+    { request: AlterUserScramCredentialsRequest, response: AlterUserScramCredentialsResponse },
+    { deletions, upsertions },
+    () => undefined,
+  );
+  for (const { user, ...result } of results) failOn(`change the SCRAM credentials of ${user}`, result);
+}

@@ -1,0 +1,193 @@
+import type { Int64, Offset } from '../../base/int64.ts';
+import { Errors, KafkaError } from '../../protocol/errors.ts';
+import {
+  ShareGroupDescribeRequest,
+  ShareGroupDescribeResponse,
+} from '../../protocol/messages/77-share-group-describe.ts';
+import {
+  DescribeShareGroupOffsetsRequest,
+  DescribeShareGroupOffsetsResponse,
+} from '../../protocol/messages/90-describe-share-group-offsets.ts';
+import {
+  AlterShareGroupOffsetsRequest,
+  AlterShareGroupOffsetsResponse,
+} from '../../protocol/messages/91-alter-share-group-offsets.ts';
+import {
+  DeleteShareGroupOffsetsRequest,
+  DeleteShareGroupOffsetsResponse,
+} from '../../protocol/messages/92-delete-share-group-offsets.ts';
+import { type ClusterClient, type Failure, failOn, topLevel } from '../cluster/cluster-client.ts';
+import { LATEST, listOffsets } from '../cluster/list-offsets.ts';
+import type { Position } from '../consumer/record-reader.ts';
+import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-leaders.ts';
+import { askCoordinator } from '../cluster/coordinator.ts';
+import type { GroupPosition, ListedGroup } from './groups.ts';
+
+export interface DescribedShareMember {
+  readonly memberId: string;
+  readonly clientId: string;
+  readonly host: string;
+  readonly epoch: number;
+  readonly partitions: readonly TopicPartition[];
+}
+
+export interface DescribedShareGroup {
+  readonly id: string;
+  readonly state: string;
+  readonly epoch: number;
+  readonly assignmentEpoch: number;
+  readonly members: readonly DescribedShareMember[];
+}
+
+/** The place of a share group in a partition. */
+export interface ShareOffset extends TopicPartition {
+  /** The first record that the group has not finished; `undefined` if it has not begun. */
+  readonly offset: Offset | undefined;
+  readonly leaderEpoch: number;
+  /** The number of records that the group has not finished; `undefined` if the broker does not know it. */
+  readonly lag: Int64 | undefined;
+}
+
+/** Errors of brokers that have no share group with an id, or none at all. */
+const NO_SHARE_GROUP: ReadonlySet<number> = new Set([Errors.GROUP_ID_NOT_FOUND, Errors.UNSUPPORTED_VERSION]);
+
+export function isShareGroup({ type }: ListedGroup): boolean {
+  return type.toLowerCase() === 'share';
+}
+
+/** A share group with its members. Rejects with GROUP_ID_NOT_FOUND if it does not exist, or is of another type. */
+export async function describeShareGroup(client: ClusterClient, id: string): Promise<DescribedShareGroup> {
+  const { groups } = await askCoordinator(
+    client,
+    id,
+    `describe group ${id}`,
+    { request: ShareGroupDescribeRequest, response: ShareGroupDescribeResponse },
+    { groupIds: [id], includeAuthorizedOperations: false },
+    response => response.groups[0],
+  );
+  const group = groups[0]!;
+  return {
+    id,
+    state: group.groupState,
+    epoch: group.groupEpoch,
+    assignmentEpoch: group.assignmentEpoch,
+    members: group.members.map(({ memberId, clientId, clientHost, memberEpoch, assignment }) => ({
+      memberId,
+      clientId,
+      host: clientHost,
+      epoch: memberEpoch,
+      partitions: assignment.topicPartitions.flatMap(({ topicName, partitions }) =>
+        partitions.map(partition => ({ topic: topicName, partition })),
+      ),
+    })),
+  };
+}
+
+/** The place of a share group in every partition that it has begun with, by topic and number. */
+export async function shareOffsets(client: ClusterClient, id: string): Promise<ShareOffset[]> {
+  const what = `read the offsets of group ${id}`;
+  const { groups } = await askCoordinator(
+    client,
+    id,
+    what,
+    { request: DescribeShareGroupOffsetsRequest, response: DescribeShareGroupOffsetsResponse },
+    { groups: [{ groupId: id, topics: null }] },
+    response => response.groups[0],
+  );
+  const offsets = groups[0]!.topics.flatMap(({ topicName, partitions }) =>
+    partitions.map(({ partitionIndex, startOffset, leaderEpoch, lag, errorCode, errorMessage }) => {
+      failOn(what, { errorCode, errorMessage });
+      return {
+        topic: topicName,
+        partition: partitionIndex,
+        offset: startOffset === -1 ? undefined : startOffset,
+        leaderEpoch,
+        lag: lag === -1 ? undefined : lag,
+      };
+    }),
+  );
+  return offsets.sort((a, b) =>
+    a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1,
+  );
+}
+
+/** {@link describeShareGroup}, or `undefined` if no share group has the id. */
+export async function findShareGroup(
+  client: ClusterClient,
+  id: string,
+): Promise<DescribedShareGroup | undefined> {
+  try {
+    return await describeShareGroup(client, id);
+  } catch (error) {
+    if (error instanceof KafkaError && NO_SHARE_GROUP.has(error.code)) return undefined;
+    throw error;
+  }
+}
+
+/** The place of a share group in partitions, as of other groups. A member is named where a partition has only one. */
+export async function sharePositions(
+  client: ClusterClient,
+  { id, members }: DescribedShareGroup,
+): Promise<GroupPosition[]> {
+  const offsets = await shareOffsets(client, id);
+  const ends = await listOffsets(
+    client,
+    offsets.map(({ topic, partition }) => ({ topic, partition, timestamp: LATEST })),
+  );
+  return offsets.map(({ topic, partition, offset, lag }) => {
+    const found = ends.get(partitionKey(topic, partition));
+    const end = found === undefined || found instanceof KafkaError ? undefined : found.offset;
+    const [first, ...others] = members.filter(({ partitions }) =>
+      partitions.some(each => each.topic === topic && each.partition === partition),
+    );
+    const member = first === undefined || others.length > 0 ? undefined : { ...first, instanceId: null };
+    return { topic, partition, offset, end, lag, member };
+  });
+}
+
+/** Sets where a share group without members begins. */
+export async function setShareOffsets(
+  client: ClusterClient,
+  id: string,
+  positions: readonly Position[],
+): Promise<void> {
+  if (positions.length === 0) return;
+  const firstFailure = ({ responses }: AlterShareGroupOffsetsResponse): Failure | undefined =>
+    responses.flatMap(({ partitions }) => partitions).find(({ errorCode }) => errorCode !== Errors.NONE);
+  await askCoordinator(
+    client,
+    id,
+    `set offsets of group ${id}`,
+    { request: AlterShareGroupOffsetsRequest, response: AlterShareGroupOffsetsResponse },
+    {
+      groupId: id,
+      topics: Array.from(byTopic(positions), ([topicName, items]) => ({
+        topicName,
+        partitions: items.map(({ partition, offset }) => ({
+          partitionIndex: partition,
+          startOffset: offset,
+        })),
+      })),
+    },
+    response => topLevel(response) ?? firstFailure(response),
+  );
+}
+
+/** A share group without members forgets its place in topics. Resolves to the error of each topic. */
+export async function deleteShareOffsets(
+  client: ClusterClient,
+  id: string,
+  topics: readonly string[],
+): Promise<Map<string, Failure>> {
+  const { responses } = await askCoordinator(
+    client,
+    id,
+    `delete offsets of group ${id}`,
+    { request: DeleteShareGroupOffsetsRequest, response: DeleteShareGroupOffsetsResponse },
+    { groupId: id, topics: topics.map(topicName => ({ topicName })) },
+    topLevel,
+  );
+  return new Map(
+    responses.map(({ topicName, errorCode, errorMessage }) => [topicName, { errorCode, errorMessage }]),
+  );
+}

@@ -1,0 +1,213 @@
+import type { Uuid } from '../../base/uuid.ts';
+import { Errors, KafkaError } from '../../protocol/errors.ts';
+import { MetadataRequest, MetadataResponse } from '../../protocol/messages/03-metadata.ts';
+import { CreateTopicsRequest, CreateTopicsResponse } from '../../protocol/messages/19-create-topics.ts';
+import { DeleteTopicsRequest, DeleteTopicsResponse } from '../../protocol/messages/20-delete-topics.ts';
+import {
+  CreatePartitionsRequest,
+  CreatePartitionsResponse,
+} from '../../protocol/messages/37-create-partitions.ts';
+import {
+  DescribeTopicPartitionsRequest,
+  DescribeTopicPartitionsResponse,
+} from '../../protocol/messages/75-describe-topic-partitions.ts';
+import type { Infer, Input } from '../../protocol/schema.ts';
+import { type ClusterClient, failOn, REQUEST_TIMEOUT_MS, topLevel } from '../cluster/cluster-client.ts';
+
+/** Lists hold broker ids. */
+export interface TopicPartitionState {
+  readonly partition: number;
+  /** -1 if there is none. */
+  readonly leader: number;
+  readonly replicas: readonly number[];
+  readonly isr: readonly number[];
+  /** Eligible leader replicas (KIP-966): out of the ISR, but complete. `undefined` if the broker does not tell. */
+  readonly elr: readonly number[] | undefined;
+  /** The ELR before an unclean shutdown took replicas out of it. */
+  readonly lastKnownElr: readonly number[] | undefined;
+}
+
+export interface TopicState {
+  readonly name: string;
+  readonly id: Uuid;
+  readonly isInternal: boolean;
+  /** By number. */
+  readonly partitions: readonly TopicPartitionState[];
+}
+
+/** A topic to be created. What is left out is the cluster's default. */
+export interface NewTopic {
+  readonly name: string;
+  readonly partitions?: number | undefined;
+  readonly replicationFactor?: number | undefined;
+  /** The replicas of each partition, in place of the two numbers. */
+  readonly assignment?: readonly (readonly number[])[] | undefined;
+  readonly configs?: ReadonlyMap<string, string>;
+}
+
+/** Partitions in one answer of DescribeTopicPartitions. */
+const PAGE = 2000;
+const DEFAULT = -1;
+
+/** All topics by name, without the ELR of partitions. */
+export async function listTopics(client: ClusterClient): Promise<TopicState[]> {
+  const answer = await client.ask(
+    'list the topics',
+    { request: MetadataRequest, response: MetadataResponse },
+    { topics: null, allowAutoTopicCreation: false },
+    topLevel,
+  );
+  return answer.topics.map(topicOfMetadata).sort(byName);
+}
+
+/** Topics with all that is known of their partitions. Rejects if one of them does not exist. */
+export async function describeTopics(
+  client: ClusterClient,
+  names: readonly string[],
+  page = PAGE,
+): Promise<TopicState[]> {
+  if (names.length === 0) return [];
+  try {
+    return await describeByPages(client, names, page);
+  } catch (error) {
+    if (!(error instanceof KafkaError) || error.code !== Errors.UNSUPPORTED_VERSION) throw error;
+  }
+  const answer = await client.ask(
+    'describe topics',
+    { request: MetadataRequest, response: MetadataResponse },
+    { topics: names.map(name => ({ name })), allowAutoTopicCreation: false },
+    topLevel,
+  );
+  for (const { name, errorCode } of answer.topics) failOn(`describe topic ${name}`, { errorCode });
+  return answer.topics.map(topicOfMetadata).sort(byName);
+}
+
+async function describeByPages(
+  client: ClusterClient,
+  names: readonly string[],
+  page: number,
+): Promise<TopicState[]> {
+  const topics = new Map<string, TopicState & { readonly partitions: TopicPartitionState[] }>();
+  let cursor: Input<typeof DescribeTopicPartitionsRequest>['cursor'] = null;
+  do {
+    const answer: DescribeTopicPartitionsResponse = await client.ask(
+      'describe topics',
+      { request: DescribeTopicPartitionsRequest, response: DescribeTopicPartitionsResponse },
+      { topics: [...names].sort().map(name => ({ name })), responsePartitionLimit: page, cursor },
+      () => undefined,
+    );
+    for (const { name, topicId, isInternal, errorCode, partitions } of answer.topics) {
+      failOn(`describe topic ${name}`, { errorCode });
+      const topic = topics.get(name!) ?? { name: name!, id: topicId, isInternal, partitions: [] };
+      topics.set(name!, topic);
+      for (const each of partitions) {
+        topic.partitions.push({
+          partition: each.partitionIndex,
+          leader: each.leaderId,
+          replicas: each.replicaNodes,
+          isr: each.isrNodes,
+          elr: each.eligibleLeaderReplicas ?? [],
+          lastKnownElr: each.lastKnownElr ?? [],
+        });
+      }
+    }
+    cursor = answer.nextCursor;
+  } while (cursor !== null);
+  for (const { partitions } of topics.values()) partitions.sort((a, b) => a.partition - b.partition);
+  return [...topics.values()].sort(byName);
+}
+
+function topicOfMetadata(topic: Infer<typeof MetadataResponse>['topics'][number]): TopicState {
+  const partitions = topic.partitions.map(each => ({
+    partition: each.partitionIndex,
+    leader: each.leaderId,
+    replicas: each.replicaNodes,
+    isr: each.isrNodes,
+    elr: undefined,
+    lastKnownElr: undefined,
+  }));
+  return {
+    name: topic.name!,
+    id: topic.topicId,
+    isInternal: topic.isInternal,
+    partitions: partitions.sort((a, b) => a.partition - b.partition),
+  };
+}
+
+/** Creates topics; `validateOnly` only checks whether they could be. Gives what each one got. */
+export async function createTopics(
+  client: ClusterClient,
+  topics: readonly NewTopic[],
+  { validateOnly = false } = {},
+): Promise<void> {
+  const answer = await client.ask(
+    'create topics',
+    { request: CreateTopicsRequest, response: CreateTopicsResponse },
+    {
+      topics: topics.map(({ name, partitions, replicationFactor, assignment, configs }) => ({
+        name,
+        numPartitions: partitions ?? DEFAULT,
+        replicationFactor: replicationFactor ?? DEFAULT,
+        assignments: (assignment ?? []).map((brokerIds, partitionIndex) => ({
+          partitionIndex,
+          brokerIds: [...brokerIds],
+        })),
+        configs: Array.from(configs ?? [], ([key, value]) => ({ name: key, value })),
+      })),
+      timeoutMs: REQUEST_TIMEOUT_MS,
+      validateOnly,
+    },
+    () => undefined,
+  );
+  for (const { name, errorCode, errorMessage } of answer.topics) {
+    failOn(`create topic ${name}`, { errorCode, errorMessage });
+  }
+}
+
+/** Gives topics more partitions: `count` in all. `assignment` has the replicas of the new ones. */
+export async function createPartitions(
+  client: ClusterClient,
+  topics: readonly {
+    readonly name: string;
+    readonly count: number;
+    readonly assignment?: readonly (readonly number[])[] | undefined;
+  }[],
+): Promise<void> {
+  const answer = await client.ask(
+    'create partitions',
+    { request: CreatePartitionsRequest, response: CreatePartitionsResponse },
+    {
+      topics: topics.map(({ name, count, assignment }) => ({
+        name,
+        count,
+        assignments: assignment?.map(brokerIds => ({ brokerIds: [...brokerIds] })) ?? null,
+      })),
+      timeoutMs: REQUEST_TIMEOUT_MS,
+      validateOnly: false,
+    },
+    () => undefined,
+  );
+  for (const { name, errorCode, errorMessage } of answer.results) {
+    failOn(`give topic ${name} more partitions`, { errorCode, errorMessage });
+  }
+}
+
+export async function deleteTopics(client: ClusterClient, names: readonly string[]): Promise<void> {
+  const answer = await client.ask(
+    'delete topics',
+    { request: DeleteTopicsRequest, response: DeleteTopicsResponse },
+    version =>
+      version >= 6
+        ? { topics: names.map(name => ({ name })), timeoutMs: REQUEST_TIMEOUT_MS }
+        : { topicNames: [...names], timeoutMs: REQUEST_TIMEOUT_MS },
+    () => undefined,
+  );
+  for (const { name, errorCode, errorMessage } of answer.responses) {
+    failOn(`delete topic ${name}`, { errorCode, errorMessage });
+  }
+}
+
+function byName(a: { readonly name: string }, b: { readonly name: string }): number {
+  if (a.name === b.name) return 0;
+  return a.name < b.name ? -1 : 1;
+}

@@ -1,0 +1,253 @@
+import { Errors, KafkaError } from '../../protocol/errors.ts';
+import {
+  InitProducerIdRequest,
+  InitProducerIdResponse,
+} from '../../protocol/messages/22-init-producer-id.ts';
+import {
+  WriteTxnMarkersRequest,
+  WriteTxnMarkersResponse,
+} from '../../protocol/messages/27-write-txn-markers.ts';
+import {
+  DescribeProducersRequest,
+  DescribeProducersResponse,
+} from '../../protocol/messages/61-describe-producers.ts';
+import {
+  DescribeTransactionsRequest,
+  DescribeTransactionsResponse,
+} from '../../protocol/messages/65-describe-transactions.ts';
+import {
+  ListTransactionsRequest,
+  ListTransactionsResponse,
+} from '../../protocol/messages/66-list-transactions.ts';
+import type { Infer } from '../../protocol/schema.ts';
+import { askCoordinator, CoordinatorKind, findCoordinator } from '../cluster/coordinator.ts';
+import { byTopic, partitionKey, TopicLeaders, type TopicPartition } from '../cluster/topic-leaders.ts';
+import { type ClusterClient, failOn, REQUEST_TIMEOUT_MS, topLevel } from '../cluster/cluster-client.ts';
+import { describeCluster, nodeAddress } from '../cluster/cluster-nodes.ts';
+
+type TransactionState = Infer<typeof DescribeTransactionsResponse>['transactionStates'][number];
+export type ProducerState = Infer<
+  typeof DescribeProducersResponse
+>['topics'][number]['partitions'][number]['activeProducers'][number];
+
+export interface ListedTransaction {
+  readonly transactionalId: string;
+  readonly producerId: number | bigint;
+  readonly state: string;
+  /** The broker that coordinates it. */
+  readonly coordinator: number;
+}
+
+export interface TransactionFilter {
+  /** Only transactions that have been open for so long; negative for all. */
+  readonly olderThanMs?: number | undefined;
+  /** A regular expression of RE2 for transactional ids. */
+  readonly pattern?: string | undefined;
+  readonly producerIds?: readonly (number | bigint)[];
+}
+
+/** The transactional ids that the cluster knows, by coordinator and id. */
+export async function listTransactions(
+  client: ClusterClient,
+  { olderThanMs, pattern, producerIds = [] }: TransactionFilter = {},
+): Promise<ListedTransaction[]> {
+  const { brokers } = await describeCluster(client, { withFenced: false });
+  const answers = await Promise.all(
+    brokers.map(async broker => {
+      const { transactionStates } = await client.askAt(
+        broker,
+        `list the transactions of broker ${broker.id}`,
+        { request: ListTransactionsRequest, response: ListTransactionsResponse },
+        {
+          stateFilters: [],
+          producerIdFilters: [...producerIds],
+          ...(olderThanMs === undefined ? {} : { durationFilter: olderThanMs }),
+          ...(pattern === undefined ? {} : { transactionalIdPattern: pattern }),
+        },
+        topLevel,
+      );
+      return transactionStates.map(({ transactionalId, producerId, transactionState }) => ({
+        transactionalId,
+        producerId,
+        state: transactionState,
+        coordinator: broker.id,
+      }));
+    }),
+  );
+  return answers.flat().sort((a, b) => {
+    if (a.coordinator !== b.coordinator) return a.coordinator - b.coordinator;
+    return a.transactionalId < b.transactionalId ? -1 : 1;
+  });
+}
+
+export interface DescribedTransaction extends TransactionState {
+  readonly coordinator: number;
+  readonly partitions: readonly TopicPartition[];
+}
+
+/** Rejects with TRANSACTIONAL_ID_NOT_FOUND if nobody has used the id. */
+export async function describeTransaction(client: ClusterClient, id: string): Promise<DescribedTransaction> {
+  const { transactionStates } = await askCoordinator(
+    client,
+    id,
+    `describe the transaction of ${id}`,
+    { request: DescribeTransactionsRequest, response: DescribeTransactionsResponse },
+    { transactionalIds: [id] },
+    response => response.transactionStates[0],
+    { kind: CoordinatorKind.TRANSACTION },
+  );
+  const [state] = transactionStates;
+  if (state === undefined) throw new KafkaError(Errors.TRANSACTIONAL_ID_NOT_FOUND);
+  const { id: coordinator } = await findCoordinator(client, id, CoordinatorKind.TRANSACTION);
+  const partitions = state.topics.flatMap(({ topic, partitions: numbers }) =>
+    numbers.map(partition => ({ topic, partition })),
+  );
+  return { ...state, coordinator, partitions };
+}
+
+/** The producers that a broker remembers for each partition, by {@link partitionKey}: the leader, or the one named. */
+export async function describeProducers(
+  client: ClusterClient,
+  partitions: readonly TopicPartition[],
+  brokerId?: number,
+): Promise<Map<string, readonly ProducerState[]>> {
+  const leaders = new TopicLeaders(client, [...new Set(partitions.map(({ topic }) => topic))]);
+  await leaders.refresh();
+  const { groups, homeless } = leaders.group(partitions);
+  const asked =
+    brokerId === undefined ? groups : [{ leader: await running(client, brokerId), items: partitions }];
+  if (brokerId === undefined && homeless.length > 0) throw leaders.whyNone(homeless[0]!);
+  const found = new Map<string, readonly ProducerState[]>();
+  for (const { leader, items } of asked) {
+    const { topics } = await client.send(
+      'describe producers',
+      leader,
+      { request: DescribeProducersRequest, response: DescribeProducersResponse },
+      {
+        topics: Array.from(byTopic(items), ([name, each]) => ({
+          name,
+          partitionIndexes: each.map(({ partition }) => partition),
+        })),
+      },
+    );
+    for (const { name, partitions: answers } of topics) {
+      for (const { partitionIndex, errorCode, errorMessage, activeProducers } of answers) {
+        const key = partitionKey(name, partitionIndex);
+        failOn(`describe the producers of ${key}`, { errorCode, errorMessage });
+        found.set(key, activeProducers);
+      }
+    }
+  }
+  return found;
+}
+
+async function running(client: ClusterClient, id: number) {
+  const address = await nodeAddress(client, id);
+  if (address === undefined) {
+    throw new KafkaError(Errors.BROKER_NOT_AVAILABLE, `broker ${id} is not running, or does not exist`);
+  }
+  return address;
+}
+
+/** Ends what a producer has open in one partition, as if its coordinator had said so. */
+export async function abortInPartition(
+  client: ClusterClient,
+  { topic, partition }: TopicPartition,
+  producer: Pick<ProducerState, 'producerId' | 'producerEpoch' | 'coordinatorEpoch'>,
+): Promise<void> {
+  const leaders = new TopicLeaders(client, [topic]);
+  await leaders.refresh();
+  const leader = leaders.leaderOf({ topic, partition });
+  if (leader === undefined) throw leaders.whyNone({ topic, partition });
+  const what = `abort the transaction in ${partitionKey(topic, partition)}`;
+  const { markers } = await client.send(
+    what,
+    leader,
+    { request: WriteTxnMarkersRequest, response: WriteTxnMarkersResponse },
+    {
+      markers: [
+        {
+          ...producer,
+          transactionResult: false,
+          topics: [{ name: topic, partitionIndexes: [partition] }],
+        },
+      ],
+    },
+  );
+  for (const { errorCode } of markers.flatMap(each => each.topics.flatMap(({ partitions }) => partitions))) {
+    failOn(what, { errorCode });
+  }
+}
+
+/** Aborts the open transaction of an id, and shuts its producer out. */
+export async function terminateTransaction(client: ClusterClient, id: string): Promise<void> {
+  await takeTransactionalId(client, id, `end the transaction of ${id}`, REQUEST_TIMEOUT_MS);
+}
+
+/** Becomes the producer of a transactional id, in place of any earlier one. `what` completes "cannot ...". */
+export function takeTransactionalId(
+  client: ClusterClient,
+  id: string,
+  what: string,
+  transactionTimeoutMs: number,
+): Promise<InitProducerIdResponse> {
+  return askCoordinator(
+    client,
+    id,
+    what,
+    { request: InitProducerIdRequest, response: InitProducerIdResponse },
+    { transactionalId: id, transactionTimeoutMs },
+    topLevel,
+    { kind: CoordinatorKind.TRANSACTION },
+  );
+}
+
+/** A transaction that nobody will end, and that readers of committed records wait for. */
+export interface HangingTransaction extends TopicPartition {
+  readonly producer: ProducerState;
+}
+
+const BATCH = 500;
+
+/** Looks for transactions that are older than `timeoutMs`, and that their coordinator knows nothing of. */
+export async function findHanging(
+  client: ClusterClient,
+  partitions: readonly TopicPartition[],
+  timeoutMs: number,
+  brokerId?: number,
+): Promise<HangingTransaction[]> {
+  const now = client.runtime.clock.wallMs();
+  const old: HangingTransaction[] = [];
+  for (let start = 0; start < partitions.length; start += BATCH) {
+    const batch = partitions.slice(start, start + BATCH);
+    const producers = await describeProducers(client, batch, brokerId);
+    for (const { topic, partition } of batch) {
+      for (const producer of producers.get(partitionKey(topic, partition)) ?? []) {
+        const isOld = now - Number(producer.lastTimestamp) > timeoutMs;
+        if (producer.currentTxnStartOffset >= 0 && isOld) old.push({ topic, partition, producer });
+      }
+    }
+  }
+  if (old.length === 0) return [];
+  const producerIds = [...new Set(old.map(({ producer }) => producer.producerId))];
+  const listed = await listTransactions(client, { producerIds });
+  const ids = new Map(listed.map(({ producerId, transactionalId }) => [String(producerId), transactionalId]));
+  const written = new Map<string, ReadonlySet<string>>();
+  for (const id of new Set(ids.values())) written.set(id, await partitionsBeingWritten(client, id));
+  return old.filter(({ topic, partition, producer }) => {
+    const id = ids.get(String(producer.producerId));
+    // What the coordinator still writes to, or has to write a marker to, will end by itself.
+    return id === undefined || !written.get(id)!.has(partitionKey(topic, partition));
+  });
+}
+
+async function partitionsBeingWritten(client: ClusterClient, id: string): Promise<ReadonlySet<string>> {
+  try {
+    const { partitions } = await describeTransaction(client, id);
+    return new Set(partitions.map(({ topic, partition }) => partitionKey(topic, partition)));
+  } catch (error) {
+    const isUnknown = error instanceof KafkaError && error.code === Errors.TRANSACTIONAL_ID_NOT_FOUND;
+    if (!isUnknown) throw error;
+    return new Set();
+  }
+}

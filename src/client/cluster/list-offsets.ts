@@ -1,0 +1,114 @@
+import type { Offset, Timestamp } from '../../base/int64.ts';
+import { Errors, isRetriable, KafkaError } from '../../protocol/errors.ts';
+import { ListOffsetsRequest, ListOffsetsResponse } from '../../protocol/messages/02-list-offsets.ts';
+import { type ClusterClient, RefusedError } from './cluster-client.ts';
+import { byTopic, partitionKey, TopicLeaders, type TopicPartition } from './topic-leaders.ts';
+
+/** Kafka's numbers in the place of a timestamp. */
+export const LATEST = -1;
+export const EARLIEST = -2;
+
+/** The numbers that stand for a place in a partition, by the names that commands have for them. */
+const PLACES: ReadonlyMap<string, number> = new Map([
+  ['latest', LATEST],
+  ['earliest', EARLIEST],
+  ['max-timestamp', -3],
+  ['earliest-local', -4],
+  ['latest-tiered', -5],
+  ['earliest-pending-upload', -6],
+]);
+
+export function offsetTime(name: string): number | undefined {
+  return PLACES.get(name);
+}
+
+export interface OffsetQuery extends TopicPartition {
+  /** The first record with this time or a later one, ms; or {@link LATEST}, {@link EARLIEST}, or another of Kafka's. */
+  readonly timestamp: Timestamp;
+}
+
+export interface FoundOffset {
+  /** -1 if there is no such record. */
+  readonly offset: Offset;
+  readonly timestamp: Timestamp;
+}
+
+const PATIENCE_MS = 15_000;
+const READ_UNCOMMITTED = 0;
+const READ_COMMITTED = 1;
+
+/**
+ * Asks the leaders of partitions for offsets. What cannot be answered is a `KafkaError` in the place of an offset, under
+ * {@link partitionKey}. Leaders that are being elected are waited for.
+ */
+export async function listOffsets(
+  client: ClusterClient,
+  queries: readonly OffsetQuery[],
+  { onlyCommitted = false } = {},
+): Promise<Map<string, FoundOffset | KafkaError>> {
+  const found = new Map<string, FoundOffset | KafkaError>();
+  const deadlineMs = client.runtime.clock.monotonicMs() + PATIENCE_MS;
+  const leaders = new TopicLeaders(client, [...new Set(queries.map(({ topic }) => topic))]);
+  let open = queries;
+  for (;;) {
+    await leaders.refresh();
+    const { groups, homeless } = leaders.group(open);
+    for (const item of homeless) found.set(partitionKey(item.topic, item.partition), leaders.whyNone(item));
+    await Promise.all(
+      groups.map(async ({ leader, items }) => {
+        const answers = await offsetsAt(client, leader, items, onlyCommitted).catch((error: unknown) => {
+          if (!(error instanceof KafkaError)) throw error;
+          return items.map(({ topic, partition }) => [partitionKey(topic, partition), error] as const);
+        });
+        for (const [key, answer] of answers) found.set(key, answer);
+      }),
+    );
+    open = queries.filter(({ topic, partition }) => {
+      const answer = found.get(partitionKey(topic, partition));
+      const isPassing = answer instanceof KafkaError && isRetriable(answer.code);
+      return isPassing && answer.code !== Errors.UNKNOWN_TOPIC_OR_PARTITION;
+    });
+    if (open.length === 0 || client.runtime.clock.monotonicMs() >= deadlineMs) return found;
+    await client.pause();
+  }
+}
+
+async function offsetsAt(
+  client: ClusterClient,
+  leader: Parameters<ClusterClient['send']>[1],
+  queries: readonly OffsetQuery[],
+  onlyCommitted: boolean,
+): Promise<(readonly [string, FoundOffset | KafkaError])[]> {
+  const { topics } = await client.send(
+    'look up offsets',
+    leader,
+    { request: ListOffsetsRequest, response: ListOffsetsResponse },
+    {
+      replicaId: -1,
+      isolationLevel: onlyCommitted ? READ_COMMITTED : READ_UNCOMMITTED,
+      topics: Array.from(byTopic(queries), ([name, items]) => ({
+        name,
+        partitions: items.map(({ partition, timestamp }) => ({ partitionIndex: partition, timestamp })),
+      })),
+    },
+    { minVersion: versionFor(queries) },
+  );
+  return topics.flatMap(({ name, partitions }) =>
+    partitions.map(({ partitionIndex, errorCode, offset, timestamp }) => {
+      const key = partitionKey(name, partitionIndex);
+      const answer =
+        errorCode === Errors.NONE
+          ? { offset, timestamp }
+          : new RefusedError(errorCode, `look up offsets of ${key}`, undefined);
+      return [key, answer] as const;
+    }),
+  );
+}
+
+/** Older versions take the numbers of newer places for times. */
+function versionFor(queries: readonly OffsetQuery[]): number {
+  const lowest = Number(
+    queries.reduce((least, { timestamp }) => (timestamp < least ? timestamp : least), 0 as Timestamp),
+  );
+  return [1, 1, 1, 7, 8, 9, 11][-lowest] ?? 1;
+}

@@ -1,0 +1,125 @@
+import type { HostAndPort } from '../connection/network-client.ts';
+import { Errors, type KafkaError } from '../../protocol/errors.ts';
+import { MetadataRequest, MetadataResponse } from '../../protocol/messages/03-metadata.ts';
+import { type ClusterClient, failOn, RefusedError, topLevel } from './cluster-client.ts';
+
+export interface TopicPartition {
+  readonly topic: string;
+  readonly partition: number;
+}
+
+/** How long a topic that is being created, or a partition without a leader, is waited for. */
+const PATIENCE_MS = 30_000;
+
+/** Errors of a topic that pass: it has just been created, or its leaders are being elected. */
+const PASSING: ReadonlySet<number> = new Set([
+  Errors.LEADER_NOT_AVAILABLE,
+  Errors.UNKNOWN_TOPIC_OR_PARTITION,
+]);
+
+/** Where the leaders of topics are. */
+export class TopicLeaders {
+  private readonly client: ClusterClient;
+  private readonly topics: readonly string[];
+  private readonly mayCreate: boolean;
+  private leaders = new Map<string, HostAndPort | undefined>();
+  private known: TopicPartition[] = [];
+
+  /** `mayCreate`: a topic that does not exist is created if the brokers do so on demand. */
+  constructor(client: ClusterClient, topics: readonly string[], { mayCreate = false } = {}) {
+    this.client = client;
+    this.topics = topics;
+    this.mayCreate = mayCreate;
+  }
+
+  /** All partitions, by topic and number. */
+  get partitions(): readonly TopicPartition[] {
+    return this.known;
+  }
+
+  /** `undefined` if the partition has no leader now, or does not exist. */
+  leaderOf({ topic, partition }: TopicPartition): HostAndPort | undefined {
+    return this.leaders.get(partitionKey(topic, partition));
+  }
+
+  /** Why a partition has no leader to ask. */
+  whyNone({ topic, partition }: TopicPartition): KafkaError {
+    const exists = this.leaders.has(partitionKey(topic, partition));
+    const code = exists ? Errors.LEADER_NOT_AVAILABLE : Errors.UNKNOWN_TOPIC_OR_PARTITION;
+    return new RefusedError(code, `use ${partitionKey(topic, partition)}`, undefined);
+  }
+
+  /** Asks for the leaders again. Waits for topics that are being created; rejects if one does not exist. */
+  async refresh(): Promise<void> {
+    if (this.topics.length === 0) return;
+    const { clock } = this.client.runtime;
+    const deadlineMs = clock.monotonicMs() + PATIENCE_MS;
+    for (;;) {
+      const answer = await this.client.ask(
+        'find the leaders of partitions',
+        { request: MetadataRequest, response: MetadataResponse },
+        { topics: this.topics.map(name => ({ name })), allowAutoTopicCreation: this.mayCreate },
+        topLevel,
+      );
+      const failed = answer.topics.find(({ errorCode }) => errorCode !== Errors.NONE);
+      if (failed === undefined) {
+        this.take(answer);
+        return;
+      }
+      const mayPass = this.mayCreate && PASSING.has(failed.errorCode) && clock.monotonicMs() < deadlineMs;
+      if (!mayPass) failOn(`use topic ${failed.name}`, failed);
+      await this.client.pause(100);
+    }
+  }
+
+  private take({ brokers, topics }: MetadataResponse): void {
+    const addresses = new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]));
+    const found = topics.flatMap(({ name, partitions }) =>
+      partitions.map(({ partitionIndex, leaderId }) => ({
+        topic: name!,
+        partition: partitionIndex,
+        address: addresses.get(leaderId),
+      })),
+    );
+    found.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
+    this.leaders = new Map(
+      found.map(({ topic, partition, address }) => [partitionKey(topic, partition), address]),
+    );
+    this.known = found.map(({ topic, partition }) => ({ topic, partition }));
+  }
+
+  /** Groups things of partitions by leader. Those without a leader come back as `homeless`. */
+  group<T extends TopicPartition>(
+    items: readonly T[],
+  ): { readonly groups: { readonly leader: HostAndPort; readonly items: T[] }[]; readonly homeless: T[] } {
+    const groups = new Map<string, { leader: HostAndPort; items: T[] }>();
+    const homeless: T[] = [];
+    for (const item of items) {
+      const leader = this.leaderOf(item);
+      if (leader === undefined) {
+        homeless.push(item);
+        continue;
+      }
+      const key = `${leader.host}:${leader.port}`;
+      const group = groups.get(key) ?? { leader, items: [] };
+      groups.set(key, group);
+      group.items.push(item);
+    }
+    return { groups: [...groups.values()], homeless };
+  }
+}
+
+export function partitionKey(topic: string, partition: number): string {
+  return `${topic}-${partition}`;
+}
+
+/** `topics: [{name, partitions}]`, as most requests have it. */
+export function byTopic<T extends TopicPartition>(items: readonly T[]): Map<string, T[]> {
+  const topics = new Map<string, T[]>();
+  for (const item of items) {
+    const others = topics.get(item.topic);
+    if (others === undefined) topics.set(item.topic, [item]);
+    else others.push(item);
+  }
+  return topics;
+}

@@ -1,0 +1,225 @@
+import { ByteReader } from '../../base/byte-reader.ts';
+import { ByteWriter } from '../../base/byte-writer.ts';
+import { codecOf } from '../../protocol/codec.ts';
+import { Errors, KafkaError } from '../../protocol/errors.ts';
+import { JoinGroupRequest, JoinGroupResponse } from '../../protocol/messages/11-join-group.ts';
+import { HeartbeatRequest, HeartbeatResponse } from '../../protocol/messages/12-heartbeat.ts';
+import { LeaveGroupRequest, LeaveGroupResponse } from '../../protocol/messages/13-leave-group.ts';
+import { SyncGroupRequest, SyncGroupResponse } from '../../protocol/messages/14-sync-group.ts';
+import { ConsumerProtocolAssignment, ConsumerProtocolSubscription } from '../../protocol/records/data.ts';
+import type { Infer, Input, Message } from '../../protocol/schema.ts';
+import { type ClusterClient, topLevel } from '../cluster/cluster-client.ts';
+import { byTopic, TopicLeaders, type TopicPartition } from '../cluster/topic-leaders.ts';
+import { askCoordinator, type MemberIdentity } from '../cluster/coordinator.ts';
+
+const SESSION_MS = 30_000;
+const REBALANCE_MS = 30_000;
+const HEARTBEAT_MS = 3_000;
+/** Others in the group may have a longer time to come back: JoinGroup is answered when all have. */
+const JOIN_MS = 6 * 60_000;
+const PROTOCOL_TYPE = 'consumer';
+/** Every consumer of Kafka knows it, so that the tool can share a group with them. */
+const ASSIGNOR = 'range';
+
+/** Errors after which a member joins again, with its id or as a new one. */
+const REJOIN: ReadonlySet<number> = new Set([
+  Errors.REBALANCE_IN_PROGRESS,
+  Errors.ILLEGAL_GENERATION,
+  Errors.UNKNOWN_MEMBER_ID,
+  Errors.MEMBER_ID_REQUIRED,
+]);
+
+/** Whether the error says that the group has gone on without this member, or is changing. */
+export function isRebalance(error: unknown): boolean {
+  return error instanceof KafkaError && REJOIN.has(error.code);
+}
+
+export interface MemberOptions {
+  readonly sessionTimeoutMs?: number | undefined;
+  /** Makes it a static member (KIP-345), which keeps its place when it ends. */
+  readonly instanceId?: string | undefined;
+}
+
+/**
+ * A member of a consumer group, in the classic protocol.
+ *
+ * ```text
+ *  join ──► assigned ── heartbeat: the group changes ──► join
+ *                └──── leave
+ * ```
+ */
+export class GroupMember {
+  private readonly client: ClusterClient;
+  private readonly group: string;
+  private readonly sessionTimeoutMs: number;
+  private readonly groupInstanceId: string | null;
+  private member: MemberIdentity = { memberId: '', generation: -1 };
+  private nextHeartbeatMs = 0;
+
+  constructor(client: ClusterClient, group: string, { sessionTimeoutMs, instanceId }: MemberOptions = {}) {
+    this.client = client;
+    this.group = group;
+    this.sessionTimeoutMs = sessionTimeoutMs ?? SESSION_MS;
+    this.groupInstanceId = instanceId ?? null;
+  }
+
+  /** For commits. */
+  get identity(): MemberIdentity {
+    return this.member;
+  }
+
+  /** Takes part in a rebalance, and resolves to the partitions that this member gets. */
+  async join(topics: readonly string[]): Promise<readonly TopicPartition[]> {
+    for (;;) {
+      try {
+        const partitions = await this.tryToJoin(topics);
+        this.nextHeartbeatMs = this.client.runtime.clock.monotonicMs() + HEARTBEAT_MS;
+        return partitions;
+      } catch (error) {
+        if (!isRebalance(error)) throw error;
+        if ((error as KafkaError).code === Errors.UNKNOWN_MEMBER_ID) {
+          this.member = { memberId: '', generation: -1 };
+        }
+      }
+    }
+  }
+
+  private async tryToJoin(topics: readonly string[]): Promise<readonly TopicPartition[]> {
+    const metadata = encode(ConsumerProtocolSubscription, { topics: [...topics] });
+    const joined: JoinGroupResponse = await askCoordinator(
+      this.client,
+      this.group,
+      `join group ${this.group}`,
+      { request: JoinGroupRequest, response: JoinGroupResponse },
+      {
+        groupId: this.group,
+        sessionTimeoutMs: this.sessionTimeoutMs,
+        groupInstanceId: this.groupInstanceId,
+        rebalanceTimeoutMs: REBALANCE_MS,
+        memberId: this.member.memberId,
+        protocolType: PROTOCOL_TYPE,
+        protocols: [{ name: ASSIGNOR, metadata }],
+      },
+      response => {
+        // The first answer only gives the id to join with.
+        if (response.memberId !== '') this.member = { memberId: response.memberId, generation: -1 };
+        return response;
+      },
+      { minVersion: 1, timeoutMs: JOIN_MS },
+    );
+    this.member = { memberId: joined.memberId, generation: joined.generationId };
+    const isLeader = joined.leader === joined.memberId && !joined.skipAssignment;
+    const synced = await askCoordinator(
+      this.client,
+      this.group,
+      `get partitions from group ${this.group}`,
+      { request: SyncGroupRequest, response: SyncGroupResponse },
+      {
+        groupId: this.group,
+        generationId: joined.generationId,
+        memberId: joined.memberId,
+        groupInstanceId: this.groupInstanceId,
+        protocolType: PROTOCOL_TYPE,
+        protocolName: ASSIGNOR,
+        assignments: isLeader ? await this.assign(joined.members) : [],
+      },
+      topLevel,
+      { timeoutMs: JOIN_MS },
+    );
+    return assignedPartitions(synced.assignment);
+  }
+
+  private async assign(
+    members: JoinGroupResponse['members'],
+  ): Promise<Input<typeof SyncGroupRequest>['assignments']> {
+    const subscriptions = new Map(
+      members.map(({ memberId, metadata }) => [
+        memberId,
+        decode(ConsumerProtocolSubscription, metadata).topics,
+      ]),
+    );
+    const leaders = new TopicLeaders(this.client, [...new Set([...subscriptions.values()].flat())], {
+      mayCreate: true,
+    });
+    await leaders.refresh();
+    return Array.from(rangeAssignment(subscriptions, leaders.partitions), ([memberId, partitions]) => ({
+      memberId,
+      assignment: encode(ConsumerProtocolAssignment, {
+        assignedPartitions: Array.from(byTopic(partitions), ([topic, own]) => ({
+          topic,
+          partitions: own.map(({ partition }) => partition),
+        })),
+      }),
+    }));
+  }
+
+  /** Tells the group that this member is there, when it is time to. Rejects as {@link isRebalance} if it must join. */
+  async heartbeat(): Promise<void> {
+    const nowMs = this.client.runtime.clock.monotonicMs();
+    if (nowMs < this.nextHeartbeatMs) return;
+    this.nextHeartbeatMs = nowMs + HEARTBEAT_MS;
+    const { memberId, generation } = this.member;
+    await askCoordinator(
+      this.client,
+      this.group,
+      `stay in group ${this.group}`,
+      { request: HeartbeatRequest, response: HeartbeatResponse },
+      { groupId: this.group, generationId: generation, memberId, groupInstanceId: this.groupInstanceId },
+      topLevel,
+    );
+  }
+
+  async leave(): Promise<void> {
+    if (this.groupInstanceId !== null) return;
+    const { memberId } = this.member;
+    await askCoordinator(
+      this.client,
+      this.group,
+      `leave group ${this.group}`,
+      { request: LeaveGroupRequest, response: LeaveGroupResponse },
+      version =>
+        version >= 3 ? { groupId: this.group, members: [{ memberId }] } : { groupId: this.group, memberId },
+      topLevel,
+    );
+  }
+}
+
+/** The partitions in the assignment of a member, which has no bytes if there are none. */
+export function assignedPartitions(assignment: Buffer): TopicPartition[] {
+  if (assignment.length === 0) return [];
+  return decode(ConsumerProtocolAssignment, assignment).assignedPartitions.flatMap(({ topic, partitions }) =>
+    partitions.map(partition => ({ topic, partition })),
+  );
+}
+
+/** Gives each member, in the order of their ids, a range of the partitions of each topic that it wants. */
+export function rangeAssignment(
+  subscriptions: ReadonlyMap<string, readonly string[]>,
+  partitions: readonly TopicPartition[],
+): Map<string, TopicPartition[]> {
+  const assignment = new Map<string, TopicPartition[]>([...subscriptions.keys()].map(id => [id, []]));
+  for (const [topic, own] of byTopic(partitions)) {
+    const members = [...subscriptions.keys()].filter(id => subscriptions.get(id)!.includes(topic)).sort();
+    let at = 0;
+    for (const [index, id] of members.entries()) {
+      const count = Math.floor(own.length / members.length) + (index < own.length % members.length ? 1 : 0);
+      assignment.get(id)!.push(...own.slice(at, at + count));
+      at += count;
+    }
+  }
+  return assignment;
+}
+
+/** `version int16`, then the message in that version: 0, which all clients read. */
+function encode<M extends Message>(message: M, value: Input<M>): Buffer {
+  const writer = new ByteWriter();
+  writer.int16(0);
+  codecOf(message, 0).encode(writer, value as never);
+  return writer.concat();
+}
+
+function decode<M extends Message>(message: M, bytes: Buffer): Infer<M> {
+  const reader = new ByteReader(bytes);
+  const version = Math.min(Math.max(0, reader.int16()), message.maxVersion);
+  return codecOf(message, version).decode(reader) as Infer<M>;
+}

@@ -1,0 +1,49 @@
+import { KafkaError } from '../../protocol/errors.ts';
+import type { ClusterClient } from '../cluster/cluster-client.ts';
+import { partitionKey, TopicLeaders, type TopicPartition } from '../cluster/topic-leaders.ts';
+
+/** How often a reader looks for new partitions, unless it is told otherwise. */
+const PERIOD_MS = 5_000;
+
+/** Notices the topics and partitions that are created while a tool reads. */
+export class PartitionWatch {
+  /** The topics as of the last look. */
+  topics: readonly string[] = [];
+  private readonly client: ClusterClient;
+  private readonly findTopics: () => Promise<readonly string[]>;
+  private readonly periodMs: number;
+  private readonly known = new Set<string>();
+  private lookedMs = 0;
+
+  /** `findTopics` gives the topics that are to be read now. */
+  constructor(client: ClusterClient, findTopics: () => Promise<readonly string[]>, periodMs = PERIOD_MS) {
+    this.client = client;
+    this.findTopics = findTopics;
+    this.periodMs = periodMs;
+  }
+
+  /** Returns the partitions that no earlier look has found. Rejects with `KafkaError` if a topic does not exist. */
+  async look({ mayCreate = false } = {}): Promise<TopicPartition[]> {
+    this.lookedMs = this.client.runtime.clock.monotonicMs();
+    const topics = await this.findTopics();
+    const leaders = new TopicLeaders(this.client, topics, { mayCreate });
+    await leaders.refresh();
+    this.topics = topics;
+    const added = leaders.partitions.filter(
+      each => !this.known.has(partitionKey(each.topic, each.partition)),
+    );
+    for (const { topic, partition } of added) this.known.add(partitionKey(topic, partition));
+    return added;
+  }
+
+  /** As {@link look} when the period is over; finds nothing before, or if the cluster cannot tell now. */
+  async lookIfDue(): Promise<TopicPartition[]> {
+    if (this.client.runtime.clock.monotonicMs() - this.lookedMs < this.periodMs) return [];
+    try {
+      return await this.look();
+    } catch (error) {
+      if (error instanceof KafkaError) return [];
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,237 @@
+import type { Offset } from '../../base/int64.ts';
+import type { CompressionType } from '../../compression/compression-type.ts';
+import { Errors, isRetriable, KafkaError } from '../../protocol/errors.ts';
+import { ProduceRequest, ProduceResponse } from '../../protocol/messages/00-produce.ts';
+import {
+  InitProducerIdRequest,
+  InitProducerIdResponse,
+} from '../../protocol/messages/22-init-producer-id.ts';
+import {
+  incrementSequence,
+  NO_PRODUCER_EPOCH,
+  NO_PRODUCER_ID,
+  NO_SEQUENCE,
+  type RecordInput,
+} from '../../record/record.ts';
+import { RecordBatchBuilder } from '../../record/record-batch-builder.ts';
+import { type ClusterClient, failOn, RefusedError, topLevel } from '../cluster/cluster-client.ts';
+import { partitionForKey } from './partitioner.ts';
+import type { ProducerIdentity, ProducerTransaction } from './producer-transaction.ts';
+import { TopicLeaders, type TopicPartition } from '../cluster/topic-leaders.ts';
+
+export interface ProducerOptions {
+  /** -1, the default: all replicas in sync have the records before they count as written. 1: the leader has. */
+  readonly acks?: -1 | 1;
+  readonly compression?: CompressionType;
+  /** How long one call of `send` tries, ms. */
+  readonly timeoutMs?: number;
+  /** Given: records are written in its transactions, which the caller commits. */
+  readonly transaction?: ProducerTransaction | undefined;
+  /** Given: called for each record that is refused for its size or content. The others are still written. */
+  readonly onRefused?: ((record: RecordInput, error: KafkaError) => void) | undefined;
+}
+
+/** Where a record goes: to a partition of the caller's, or to that of its key. */
+export interface RoutedRecord extends RecordInput {
+  readonly partition?: number | undefined;
+}
+
+/** Records that are written one after the other. */
+export interface WrittenBatch extends TopicPartition {
+  readonly records: readonly RecordInput[];
+  /** Of the first one; -1 if the broker has not told it. */
+  readonly firstOffset: Offset;
+}
+
+interface Batch extends TopicPartition {
+  readonly records: readonly RecordInput[];
+}
+
+/** Uncompressed. Less than any sensible `max.message.bytes`; a smaller one is met by halves. */
+const BATCH_BYTES = 128 * 1024;
+const PATIENCE_MS = 30_000;
+/** With topic ids from 13 on. */
+const LAST_VERSION_WITH_NAMES = 12;
+/** From 12 on the broker adds partitions to a transaction, and expects a new epoch for each (KIP-890). */
+const LAST_VERSION_OF_ADDED = 11;
+/** Just below the default of `socket.request.max.bytes`: a broker answers a larger request by closing the connection. */
+const REQUEST_MAX_BYTES = 100 * 1024 * 1024 - 1024;
+
+const TOO_LARGE: ReadonlySet<number> = new Set([Errors.MESSAGE_TOO_LARGE, Errors.RECORD_LIST_TOO_LARGE]);
+/** Errors for which one record of a batch can be the cause. */
+const OF_ONE_RECORD: ReadonlySet<number> = new Set([
+  ...TOO_LARGE,
+  Errors.INVALID_RECORD,
+  Errors.INVALID_TIMESTAMP,
+]);
+
+/**
+ * Writes records to one topic, in their order, and each once: the producer is idempotent where the cluster lets it be.
+ */
+export class RecordProducer {
+  private readonly client: ClusterClient;
+  private readonly topic: string;
+  private readonly options: ProducerOptions;
+  private readonly leaders: TopicLeaders;
+  private identity: ProducerIdentity | undefined;
+  /** The next sequence by partition. */
+  private readonly sequences = new Map<number, number>();
+  /** Of records without a key: they go round, one partition for each call of {@link send}. */
+  private turn: number;
+
+  constructor(client: ClusterClient, topic: string, options: ProducerOptions = {}) {
+    this.client = client;
+    this.topic = topic;
+    this.options = options;
+    this.leaders = new TopicLeaders(client, [topic], { mayCreate: true });
+    this.turn = client.runtime.random.bytes(4).readUInt32BE();
+  }
+
+  /** The number of partitions of the topic, which is created if the brokers do so on demand. */
+  async partitionCount(): Promise<number> {
+    if (this.identity === undefined) await this.start();
+    return this.leaders.partitions.length;
+  }
+
+  /** Resolves when all records are written, to where they are. Rejects with `KafkaError`; some may be written then. */
+  async send(records: readonly RoutedRecord[]): Promise<WrittenBatch[]> {
+    if (this.identity === undefined) await this.start();
+    const partitions = new Map<number, RecordInput[]>();
+    const count = this.leaders.partitions.length;
+    for (const record of records) {
+      const { key, partition } = record;
+      const own = partition ?? (key === null ? this.turn % count : partitionForKey(key, count));
+      const others = partitions.get(own);
+      if (others === undefined) partitions.set(own, [record]);
+      else others.push(record);
+    }
+    this.turn++;
+    await this.options.transaction?.include([...partitions.keys()]);
+    const written = await Promise.all(
+      Array.from(partitions, ([partition, own]) => this.sendTo(partition, own)),
+    );
+    return written.flat();
+  }
+
+  private async start(): Promise<void> {
+    await this.leaders.refresh();
+    const { acks, transaction } = this.options;
+    this.identity = (await transaction?.start()) ?? { id: NO_PRODUCER_ID, epoch: NO_PRODUCER_EPOCH };
+    if (acks === 1 || transaction !== undefined) return;
+    try {
+      const { producerId, producerEpoch } = await this.client.ask(
+        'get a producer id',
+        { request: InitProducerIdRequest, response: InitProducerIdResponse },
+        { transactionalId: null, transactionTimeoutMs: PATIENCE_MS },
+        topLevel,
+      );
+      this.identity = { id: producerId, epoch: producerEpoch };
+    } catch (error) {
+      // Who may not have an id can write without one.
+      const isRefused = error instanceof KafkaError && !isRetriable(error.code);
+      if (!isRefused) throw error;
+    }
+  }
+
+  private async sendTo(partition: number, records: readonly RecordInput[]): Promise<WrittenBatch[]> {
+    const written: WrittenBatch[] = [];
+    let first = 0;
+    let bytes = 0;
+    for (const [index, { key, value }] of records.entries()) {
+      const size = (key?.length ?? 0) + (value?.length ?? 0);
+      if (index > first && bytes + size > BATCH_BYTES) {
+        const full = { topic: this.topic, partition, records: records.slice(first, index) };
+        written.push(...(await this.sendBatch(full)));
+        first = index;
+        bytes = 0;
+      }
+      bytes += size;
+    }
+    const rest = { topic: this.topic, partition, records: records.slice(first) };
+    return [...written, ...(await this.sendBatch(rest))];
+  }
+
+  private async sendBatch(batch: Batch): Promise<WrittenBatch[]> {
+    const { records, partition } = batch;
+    const bytes = this.encode(batch);
+    const { clock } = this.client.runtime;
+    const deadlineMs = clock.monotonicMs() + (this.options.timeoutMs ?? PATIENCE_MS);
+    for (;;) {
+      const error = await this.attempt(batch, bytes);
+      if (!(error instanceof KafkaError) || error.code === Errors.DUPLICATE_SEQUENCE_NUMBER) {
+        this.sequences.set(partition, incrementSequence(this.sequences.get(partition) ?? 0, records.length));
+        return [{ ...batch, firstOffset: error instanceof KafkaError ? -1 : error }];
+      }
+      const { onRefused } = this.options;
+      const isSkippable = onRefused !== undefined && OF_ONE_RECORD.has(error.code);
+      if (isSkippable && records.length === 1) {
+        onRefused(records[0]!, error);
+        return [];
+      }
+      if ((isSkippable || TOO_LARGE.has(error.code)) && records.length > 1) {
+        const middle = records.length >> 1;
+        const before = await this.sendBatch({ ...batch, records: records.slice(0, middle) });
+        return [...before, ...(await this.sendBatch({ ...batch, records: records.slice(middle) }))];
+      }
+      const isLast = clock.monotonicMs() >= deadlineMs || error.code === Errors.UNKNOWN_TOPIC_OR_PARTITION;
+      if (!isRetriable(error.code) || isLast) throw error;
+      await this.client.pause(100);
+      await this.leaders.refresh();
+    }
+  }
+
+  /** The batch as it is sent, the same bytes each time: a broker knows by their sequence that it has them already. */
+  private encode({ records, partition }: Batch): Buffer {
+    const { id, epoch } = this.identity!;
+    const isIdempotent = id !== NO_PRODUCER_ID;
+    const builder = new RecordBatchBuilder({
+      compression: this.options.compression ?? 0,
+      producerId: id,
+      producerEpoch: epoch,
+      isTransactional: this.options.transaction !== undefined,
+      baseSequence: isIdempotent ? (this.sequences.get(partition) ?? 0) : NO_SEQUENCE,
+    });
+    for (const record of records) builder.append(record);
+    return builder.build();
+  }
+
+  /** Gives the offset of the first record, or what went wrong. */
+  private async attempt(batch: Batch, bytes: Buffer): Promise<KafkaError | Offset> {
+    const leader = this.leaders.leaderOf(batch);
+    if (leader === undefined) return this.leaders.whyNone(batch);
+    const what = `write to ${batch.topic}-${batch.partition}`;
+    if (bytes.length > REQUEST_MAX_BYTES) {
+      return new RefusedError(
+        Errors.MESSAGE_TOO_LARGE,
+        what,
+        `${bytes.length} bytes do not fit into a request`,
+      );
+    }
+    const { acks = -1, transaction } = this.options;
+    try {
+      const { responses } = await this.client.send(
+        what,
+        leader,
+        { request: ProduceRequest, response: ProduceResponse },
+        {
+          transactionalId: transaction?.transactionalId ?? null,
+          acks,
+          timeoutMs: 10_000,
+          topicData: [{ name: batch.topic, partitionData: [{ index: batch.partition, records: bytes }] }],
+        },
+        {
+          minVersion: 3,
+          maxVersion: transaction === undefined ? LAST_VERSION_WITH_NAMES : LAST_VERSION_OF_ADDED,
+        },
+      );
+      const answer = responses[0]?.partitionResponses[0];
+      if (answer === undefined)
+        throw new KafkaError(Errors.UNKNOWN_SERVER_ERROR, `cannot ${what}: no answer`);
+      failOn(what, answer);
+      return answer.baseOffset;
+    } catch (error) {
+      if (error instanceof KafkaError) return error;
+      throw error;
+    }
+  }
+}

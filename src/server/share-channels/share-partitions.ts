@@ -1,0 +1,90 @@
+import type { Logger } from '../../base/logger.ts';
+import type { NetworkClient } from '../../client/connection/network-client.ts';
+import type { DynamicBrokerConfig } from '../../config/dynamic-broker-config.ts';
+import type { ShareStatePersister } from '../../coordinator/share-state/share-state-persister.ts';
+import { ConfigResourceType } from '../../metadata/config-resource.ts';
+import { FeatureName } from '../../metadata/features.ts';
+import type { MetadataImage } from '../../metadata/metadata-image.ts';
+import { brokerEndPoint } from '../../replication/replication-options.ts';
+import type { ReplicaManager } from '../../replication/replica-manager.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
+import { DeadLetterQueue } from '../../share-delivery/dead-letter-queue.ts';
+import { type ShareGroupConfig, shareGroupConfig } from '../../share-delivery/share-group-config.ts';
+import { SharePartitionManager } from '../../share-delivery/share-partition-manager.ts';
+import type { BrokerToControllerChannel } from '../broker/broker-to-controller-channel.ts';
+import { DeadLetterChannel } from './dead-letter-channel.ts';
+import { ReplicaShareLogs } from './replica-share-logs.ts';
+
+/** The level of `share.version` from which on share groups have dead-letter topics (KIP-1191). */
+const DEAD_LETTERS_SINCE = 2;
+
+export interface SharePartitionsOptions {
+  readonly nodeId: number;
+  readonly dynamicConfig: DynamicBrokerConfig;
+  readonly metadata: () => MetadataImage;
+  readonly replicaManager: ReplicaManager;
+  readonly persister: ShareStatePersister;
+  readonly controllerChannel: BrokerToControllerChannel;
+  /** The name of the listener on which brokers reach each other. */
+  readonly interBrokerListenerName: string;
+  /** Connections to other brokers, which must not be used for anything else. They are closed with the partitions. */
+  readonly client: NetworkClient;
+}
+
+/** Creates the part of a broker that delivers records to share groups. */
+export function createSharePartitions(
+  runtime: Runtime,
+  parentLogger: Logger,
+  options: SharePartitionsOptions,
+): SharePartitionManager {
+  const logger = parentLogger.child('share');
+  const { nodeId, dynamicConfig, metadata, replicaManager, persister, client } = options;
+  const secret = runtime.random.bytes(8);
+  return new SharePartitionManager({
+    runtime,
+    logger,
+    persister,
+    logs: new ReplicaShareLogs(replicaManager),
+    deadLetters: new DeadLetterQueue(
+      runtime,
+      logger,
+      new DeadLetterChannel({
+        nodeId,
+        config: () => dynamicConfig.current,
+        metadata,
+        topicConfig: topic => dynamicConfig.logConfig(metadata().configs.topic(topic)),
+        replicaManager,
+        controllerChannel: options.controllerChannel,
+        addressOf: id => brokerEndPoint(metadata(), id, options.interBrokerListenerName),
+        client,
+      }),
+    ),
+    config: groupConfigs(dynamicConfig, metadata),
+    maxSessions: () => dynamicConfig.current.int('group.share.max.share.sessions'),
+    keySecret: [secret.readInt32BE(0), secret.readInt32BE(4)],
+  });
+}
+
+/** The configuration of groups. It is made once for each change of a group, of the broker or of the features. */
+function groupConfigs(
+  dynamicConfig: DynamicBrokerConfig,
+  metadata: () => MetadataImage,
+): (groupId: string) => ShareGroupConfig {
+  let basis: readonly unknown[] = [];
+  let known = new Map<string, ShareGroupConfig>();
+  return groupId => {
+    const { configs, features } = metadata();
+    const { current } = dynamicConfig;
+    if (basis[0] !== configs || basis[1] !== features || basis[2] !== current) {
+      basis = [configs, features, current];
+      known = new Map();
+    }
+    let config = known.get(groupId);
+    if (config === undefined) {
+      const hasDeadLetters = features.level(FeatureName.SHARE_VERSION) >= DEAD_LETTERS_SINCE;
+      config = shareGroupConfig(current, configs.values(ConfigResourceType.GROUP, groupId), hasDeadLetters);
+      known.set(groupId, config);
+    }
+    return config;
+  };
+}

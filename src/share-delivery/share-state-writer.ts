@@ -1,0 +1,170 @@
+import { add64, max64, type Offset } from '../base/int64.ts';
+import type { ShareStatePersister } from '../coordinator/share-state/share-state-persister.ts';
+import { Errors, KafkaError } from '../protocol/errors.ts';
+import type { InFlightRecords } from './in-flight-records.ts';
+import type { StateBatch } from './record-state.ts';
+import type { ShareTopicPartition } from './share-log.ts';
+
+/** Called when a change is stored, or with the reason why it is not. */
+export type StoredCallback = (error: KafkaError | undefined) => void;
+
+interface PendingWrite {
+  readonly batches: readonly StateBatch[];
+  /**
+   * The change has taken effect already. Others may have changed the same records since, so that nothing behind it may
+   * be in the same request.
+   */
+  readonly isSettled: boolean;
+  readonly onStored: StoredCallback | undefined;
+}
+
+export interface ShareStateWriterOptions {
+  readonly groupId: string;
+  readonly partition: ShareTopicPartition;
+  readonly persister: ShareStatePersister;
+  /** The offset to which the offsets of {@link StateBatch} are relative. */
+  readonly origin: Offset;
+  readonly stateEpoch: number;
+  readonly leaderEpoch: () => number;
+  readonly records: InFlightRecords;
+  /** The batches that the share coordinator has already. */
+  readonly loaded: readonly StateBatch[];
+}
+
+/**
+ * Stores state changes of one share partition in their order. One request is in flight at a time; what comes meanwhile
+ * goes into the next one, so that many acknowledgements cost few requests.
+ */
+export class ShareStateWriter {
+  private readonly options: ShareStateWriterOptions;
+  private waiting: PendingWrite[] = [];
+  private isWriting = false;
+  /** The start offset of the last request. */
+  private sentStart: Offset;
+  /** The last state that the share coordinator confirmed. `end` is the offset after its last record. */
+  private confirmed: { readonly start: Offset; readonly end: Offset; readonly leaderEpoch: number };
+
+  constructor(options: ShareStateWriterOptions) {
+    this.options = options;
+    const { origin, loaded, leaderEpoch } = options;
+    this.sentStart = origin;
+    const end = add64(origin, (loaded.at(-1)?.last ?? -1) + 1);
+    this.confirmed = { start: origin, end, leaderEpoch: leaderEpoch() };
+  }
+
+  get isIdle(): boolean {
+    return !this.isWriting && this.waiting.length === 0;
+  }
+
+  /** Stores a change that takes effect when `onStored` is called without an error. */
+  write(batches: readonly StateBatch[], onStored: StoredCallback): void {
+    this.waiting.push({ batches, isSettled: false, onStored });
+    this.writeNext();
+  }
+
+  /** Stores a change that has taken effect already. */
+  writeSettled(batches: readonly StateBatch[], onStored?: StoredCallback): void {
+    this.waiting.push({ batches, isSettled: true, onStored });
+    this.writeNext();
+  }
+
+  /**
+   * Whether the stored state is no longer this writer's: the group's offsets were reset or deleted. Two resets can have
+   * the same state epoch, so the offsets are compared, too. Returns false if the share coordinator does not answer.
+   */
+  async isReplaced(): Promise<boolean> {
+    const { groupId, persister, stateEpoch } = this.options;
+    const { topicId, partition } = this.options.partition;
+    // A read with a newer leader epoch would fence a write that is in flight.
+    const { start, end, leaderEpoch } = this.confirmed;
+    const { results } = await persister.read({
+      groupId,
+      topics: [{ topicId, partitions: [{ partition, leaderEpoch }] }],
+    });
+    const stored = results[0]?.partitions[0];
+    // INVALID_REQUEST: the coordinator has no state of the partition.
+    if (stored?.errorCode !== Errors.NONE) return stored?.errorCode === Errors.INVALID_REQUEST;
+    const { startOffset, stateBatches } = stored;
+    const isOwnStart = startOffset >= start && startOffset <= this.sentStart;
+    return stored.stateEpoch !== stateEpoch || !isOwnStart || endOf(startOffset, stateBatches) < end;
+  }
+
+  private writeNext(): void {
+    if (this.isWriting || this.waiting.length === 0) return;
+    const settledAt = this.waiting.findIndex(({ isSettled }) => isSettled);
+    const writes = this.waiting.splice(0, settledAt < 0 ? this.waiting.length : settledAt + 1);
+    this.isWriting = true;
+    void this.send(writes.flatMap(({ batches }) => batches)).then(error => {
+      this.isWriting = false;
+      for (const { onStored } of writes) onStored?.(error);
+      this.writeNext();
+    });
+  }
+
+  private async send(changes: readonly StateBatch[]): Promise<KafkaError | undefined> {
+    const { groupId, partition, persister, origin, stateEpoch, records } = this.options;
+    const leaderEpoch = this.options.leaderEpoch();
+    const { startOffset, deliveryCompleteCount } = records;
+    const start = (this.sentStart = add64(origin, startOffset));
+    const stateBatches = changes
+      .filter(({ last }) => last >= startOffset)
+      .map(({ first, last, state, deliveryCount }) => ({
+        firstOffset: add64(origin, Math.max(first, startOffset)),
+        lastOffset: add64(origin, last),
+        deliveryState: state,
+        deliveryCount,
+      }));
+    const { results } = await persister.write({
+      groupId,
+      topics: [
+        {
+          topicId: partition.topicId,
+          partitions: [
+            {
+              partition: partition.partition,
+              stateEpoch,
+              leaderEpoch,
+              startOffset: start,
+              deliveryCompleteCount,
+              stateBatches,
+            },
+          ],
+        },
+      ],
+    });
+    const error = persisterError(results[0]?.partitions[0]);
+    if (error !== undefined) return error;
+    this.confirmed = { start, end: max64(this.confirmed.end, endOf(start, stateBatches)), leaderEpoch };
+    return undefined;
+  }
+}
+
+/** The offset after the last record of `batches`, and at least `start`. */
+function endOf(start: Offset, batches: readonly { readonly lastOffset: Offset }[]): Offset {
+  return batches.reduce((end, { lastOffset }) => max64(end, add64(lastOffset, 1)), start);
+}
+
+const RETRIED_ELSEWHERE: ReadonlySet<number> = new Set([
+  Errors.NOT_COORDINATOR,
+  Errors.COORDINATOR_NOT_AVAILABLE,
+  Errors.COORDINATOR_LOAD_IN_PROGRESS,
+]);
+const FENCED: ReadonlySet<number> = new Set([Errors.FENCED_LEADER_EPOCH, Errors.FENCED_STATE_EPOCH]);
+const TOLD: ReadonlySet<number> = new Set([Errors.GROUP_ID_NOT_FOUND, Errors.UNKNOWN_TOPIC_OR_PARTITION]);
+
+/** The error of a share coordinator as Kafka tells it to consumers; `undefined` for none. */
+export function persisterError(
+  result: { readonly errorCode: number; readonly errorMessage: string | null } | undefined,
+): KafkaError | undefined {
+  if (result === undefined)
+    return new KafkaError(
+      Errors.UNKNOWN_SERVER_ERROR,
+      'the share coordinator did not answer for the partition',
+    );
+  const { errorCode, errorMessage } = result;
+  if (errorCode === Errors.NONE) return undefined;
+  const message = errorMessage ?? undefined;
+  if (RETRIED_ELSEWHERE.has(errorCode)) return new KafkaError(Errors.COORDINATOR_NOT_AVAILABLE, message);
+  if (FENCED.has(errorCode)) return new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, message);
+  return new KafkaError(TOLD.has(errorCode) ? errorCode : Errors.UNKNOWN_SERVER_ERROR, message);
+}

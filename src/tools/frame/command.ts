@@ -1,0 +1,125 @@
+import { type ParseArgsConfig, parseArgs } from 'node:util';
+import type { ArgumentsCamelCase, InferredOptionTypes, Options, PositionalOptions } from 'yargs';
+import type { ToolContext } from './tool-context.ts';
+
+type OptionTable = Readonly<Record<string, Options>>;
+type PositionalTable = Readonly<Record<string, PositionalOptions>>;
+
+/** The arguments of a command, with the names of options in camel case. */
+export type CommandArguments<O extends OptionTable, P extends PositionalTable> = ArgumentsCamelCase<
+  InferredOptionTypes<O> & InferredOptionTypes<P>
+>;
+
+/** A subcommand of a noun: `list` of `odradek topic list`. */
+export interface Command {
+  /** The name, then `<one>`, `[one]`, `<many..>` or `[many..]`. */
+  readonly usage: string;
+  readonly summary: string;
+  readonly options: OptionTable;
+  readonly positionals: PositionalTable;
+  /** Resolves to the exit code. */
+  run(context: ToolContext, args: never): Promise<number>;
+}
+
+/** Declares a command, so that `run` gets arguments of the types that its options have. */
+export function command<const O extends OptionTable, const P extends PositionalTable>(definition: {
+  readonly usage: string;
+  readonly summary: string;
+  readonly options: O;
+  readonly positionals?: P;
+  run(context: ToolContext, args: CommandArguments<O, P>): Promise<number>;
+}): Command {
+  return { positionals: {}, ...definition };
+}
+
+/** The command that `args` begin with. */
+export function commandNamed(commands: readonly Command[], name: string | undefined): Command | undefined {
+  return commands.find(({ usage }) => usage.split(' ')[0] === name);
+}
+
+/** Words that yargs reads in its own way: `-b=x`, and a value after an option that needs none. */
+const ONLY_FOR_YARGS = /^(-[a-zA-Z]=.*|true|false)$/;
+
+/**
+ * Parses `args`, which follow the name of the command, without yargs: loading it takes longer than most commands do.
+ * Returns `undefined` unless every argument is plainly right. Yargs then finds out what is wrong, or prints the help.
+ */
+export function quickArguments(
+  { usage, options, positionals }: Pick<Command, 'usage' | 'options' | 'positionals'>,
+  args: readonly string[],
+): Readonly<Record<string, unknown>> | undefined {
+  const beforeOperands = args.includes('--') ? args.slice(0, args.indexOf('--')) : args;
+  if (beforeOperands.some(word => ONLY_FOR_YARGS.test(word))) return undefined;
+  const parsed = parseQuickly(options, args);
+  if (parsed === undefined) return undefined;
+  const values: Record<string, unknown> = {};
+  for (const [name, option] of Object.entries(options)) {
+    const given = parsed.values[name];
+    const value = given === undefined ? option.default : typed(option, given);
+    if (given === undefined ? option.demandOption === true : !isPlain(option, value)) return undefined;
+    values[camelCase(name)] = value;
+  }
+  const placed = placeWords(usage, positionals, parsed.positionals);
+  return placed && { ...values, ...placed };
+}
+
+type Given = string | boolean | (string | boolean)[];
+
+function parseQuickly(
+  options: OptionTable,
+  args: readonly string[],
+): { values: Readonly<Record<string, Given | undefined>>; positionals: readonly string[] } | undefined {
+  const config: NonNullable<ParseArgsConfig['options']> = {};
+  for (const [name, { type, array = false, alias }] of Object.entries(options)) {
+    config[name] = { type: type === 'boolean' ? 'boolean' : 'string', multiple: array };
+    if (alias !== undefined) config[name].short = String(alias);
+  }
+  try {
+    return parseArgs({ args: [...args], options: config, allowPositionals: true });
+  } catch (error) {
+    if (error instanceof TypeError) return undefined;
+    throw error;
+  }
+}
+
+function typed({ type }: Options, given: Given): unknown {
+  return type === 'number' && given !== '' ? Number(given) : given;
+}
+
+function isPlain({ type, choices }: Options, value: unknown): boolean {
+  return [value].flat().every(each => {
+    const isChoice = choices === undefined || choices.includes(each as string);
+    return typeof each === type && each !== '' && !Number.isNaN(each) && isChoice;
+  });
+}
+
+/** Gives words to the positionals of a usage; `undefined` if there are too few or too many. */
+function placeWords(
+  usage: string,
+  positionals: PositionalTable,
+  words: readonly string[],
+): Record<string, unknown> | undefined {
+  const placed: Record<string, unknown> = {};
+  let at = 0;
+  for (const [, open, name, many] of usage.matchAll(/([<[])([a-z-]+)(\.\.)?[>\]]/g)) {
+    const isNeeded = open === '<';
+    if (isNeeded && at >= words.length) return undefined;
+    if (many !== undefined) {
+      placed[name!] = words.slice(at);
+      at = words.length;
+    } else {
+      const word = words[at++];
+      const { type, choices } = positionals[name!]!;
+      if (word !== undefined && choices?.includes(word as never) === false) return undefined;
+      const isNumber = type === 'number';
+      if (isNumber && word !== undefined && !/^\d{1,15}$/.test(word)) return undefined;
+      placed[name!] = isNumber && word !== undefined ? Number(word) : word;
+    }
+  }
+  return words.length > at ? undefined : placed;
+}
+
+/** `bootstrap-server` as `bootstrapServer`. */
+export function camelCase(name: string): string {
+  return name.replace(/-([a-z])/g, (_, letter: string) => letter.toUpperCase());
+}

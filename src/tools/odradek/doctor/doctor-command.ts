@@ -1,0 +1,39 @@
+import { ADMIN_OPTIONS, clusterAddress } from '../../frame/with-cluster.ts';
+import { command } from '../../frame/command.ts';
+import { heading, printJson, printTable } from '../../frame/output.ts';
+import { examineCluster } from './cluster-checks.ts';
+
+export const doctorCommand = command({
+  usage: 'doctor [server]',
+  summary: 'find out why a client cannot use a cluster',
+  positionals: {
+    server: {
+      type: 'string',
+      describe: 'host:port of a broker, or several with commas between; default: localhost:9092',
+    },
+  },
+  options: {
+    'command-config': ADMIN_OPTIONS['command-config'],
+    json: { type: 'boolean', default: false, describe: 'Print JSON' },
+  },
+  async run(context, { server = ADMIN_OPTIONS['bootstrap-server'].default, commandConfig, json }) {
+    const { bootstrap, security } = await clusterAddress(context, { bootstrapServer: server, commandConfig });
+    const findings = await examineCluster(context.runtime, bootstrap, security);
+    const isWell = findings.every(({ result }) => result !== 'failed');
+    if (json) {
+      printJson(context, { ok: isWell, findings });
+      return isWell ? 0 : 1;
+    }
+    printTable(
+      context,
+      ['check', 'of', 'result', 'detail'],
+      findings.map(({ check, target, result, detail }) => [check, target, result, detail]),
+    );
+    const advice = [...new Set(findings.flatMap(each => each.advice ?? []))];
+    context.print('');
+    if (advice.length === 0) context.print('A client with these settings can use the cluster.');
+    else context.print(heading(context, 'What to do'));
+    for (const each of advice) context.print(`- ${each}`);
+    return isWell ? 0 : 1;
+  },
+});

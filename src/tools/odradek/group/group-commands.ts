@@ -1,0 +1,235 @@
+import type { Int64 } from '../../../base/int64.ts';
+import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
+import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
+import { type Command, command } from '../../frame/command.ts';
+import { heading, printJson, printTable } from '../../frame/output.ts';
+import { EARLIEST, LATEST } from '../../../client/cluster/list-offsets.ts';
+import { partitionNamed } from '../../frame/partition-name.ts';
+import { partitionKey, TopicLeaders, type TopicPartition } from '../../../client/cluster/topic-leaders.ts';
+import { parseTime } from '../../frame/time.ts';
+import { ToolError } from '../../frame/tool-context.ts';
+import { commitOffsets, committedOffsets } from '../../../client/cluster/coordinator.ts';
+import { deleteGroup, describeGroup, groupPositions, listGroups } from '../../../client/admin/groups.ts';
+import { planReset, type ResetTarget } from './reset-offsets.ts';
+import {
+  findShareGroup,
+  setShareOffsets,
+  shareOffsets,
+  sharePositions,
+} from '../../../client/admin/share-groups.ts';
+
+const GROUPS = { groups: { type: 'string', array: true, demandOption: true, describe: 'Ids' } } as const;
+
+const list = command({
+  usage: 'list',
+  summary: 'show the groups and their states',
+  options: READ_OPTIONS,
+  async run(context, args) {
+    const groups = await withCluster(context, args, listGroups);
+    if (args.json) printJson(context, groups);
+    else if (groups.length === 0) context.print('There are no groups.');
+    else {
+      printTable(
+        context,
+        ['group', 'type', 'protocol', 'state'],
+        groups.map(({ id, type, protocolType, state }) => [
+          id,
+          type.toLowerCase(),
+          protocolType,
+          state.toLowerCase(),
+        ]),
+      );
+    }
+    return 0;
+  },
+});
+
+const describe = command({
+  usage: 'describe <groups..>',
+  summary: 'show how far groups are behind, and who reads what',
+  positionals: GROUPS,
+  options: READ_OPTIONS,
+  async run(context, args) {
+    const described = await withCluster(context, args, client =>
+      Promise.all(
+        args.groups.map(async id => {
+          const { group, partitions } = await groupAndPositions(client, id);
+          return { ...group, lag: totalLag(partitions.map(({ lag }) => lag)), partitions };
+        }),
+      ),
+    );
+    if (args.json) {
+      const members = described.map(group => ({
+        ...group,
+        partitions: group.partitions.map(({ member, ...each }) => ({ ...each, memberId: member?.memberId })),
+      }));
+      printJson(context, members);
+      return 0;
+    }
+    for (const [index, { id, state, members, lag, partitions }] of described.entries()) {
+      if (index > 0) context.print('');
+      const count = members.length === 1 ? '1 member' : `${members.length} members`;
+      context.print(heading(context, `${id}: ${state.toLowerCase()}, ${count}, ${lag} records behind`));
+      printTable(
+        context,
+        ['topic', 'partition', 'committed', 'end', 'lag', 'client', 'host'],
+        partitions.map(each => [
+          each.topic,
+          each.partition,
+          String(each.offset ?? '-'),
+          String(each.end ?? '-'),
+          String(each.lag ?? '-'),
+          each.member?.clientId ?? '-',
+          each.member?.host ?? '-',
+        ]),
+      );
+    }
+    return 0;
+  },
+});
+
+/** A group of any type. Rejects with GROUP_ID_NOT_FOUND if it does not exist. */
+async function groupAndPositions(client: ClusterClient, id: string) {
+  const shareGroup = await findShareGroup(client, id);
+  if (shareGroup !== undefined)
+    return { group: shareGroup, partitions: await sharePositions(client, shareGroup) };
+  const group = await describeGroup(client, id);
+  return { group, partitions: await groupPositions(client, group) };
+}
+
+/** The present offsets of a group of any type, by {@link partitionKey}, and what sets them. */
+async function offsetsOf(client: ClusterClient, group: string) {
+  if ((await findShareGroup(client, group)) === undefined)
+    return { present: await committedOffsets(client, group), set: commitOffsets };
+  const offsets = await shareOffsets(client, group);
+  const present = new Map(
+    offsets.map(({ offset, ...each }) => [
+      partitionKey(each.topic, each.partition),
+      { ...each, offset: offset ?? 0 },
+    ]),
+  );
+  return { present, set: setShareOffsets };
+}
+
+function totalLag(lags: readonly (Int64 | undefined)[]): number {
+  return lags.reduce<number>((sum, lag) => sum + Number(lag ?? 0), 0);
+}
+
+const reset = command({
+  usage: 'reset <group>',
+  summary: 'change where a group without members goes on; shows the plan unless --execute is given',
+  positionals: { group: { type: 'string', demandOption: true, describe: 'The id' } },
+  options: {
+    ...READ_OPTIONS,
+    to: {
+      type: 'string',
+      demandOption: true,
+      describe:
+        'beginning (earliest), end (latest), an offset, a time as 2026-01-31T08:00Z, or +N or -N records from where it is (--to=-N)',
+    },
+    topic: {
+      alias: 't',
+      type: 'string',
+      array: true,
+      nargs: 1,
+      default: [] as string[],
+      describe: 'topic, topic-0 or topic:0,1; any number of times. Default: all that the group has read',
+    },
+    execute: { type: 'boolean', default: false, describe: 'Do it' },
+  },
+  async run(context, args) {
+    const { group } = args;
+    const target = targetOf(args.to);
+    const plan = await withCluster(context, args, async client => {
+      const { present, set } = await offsetsOf(client, group);
+      const partitions =
+        args.topic.length === 0
+          ? [...present.values()]
+          : await partitionsNamed(client, await withColons(client, args.topic));
+      if (partitions.length === 0) {
+        throw new ToolError(`group ${group} has read nothing: name topics with --topic`);
+      }
+      const positions = await planReset(client, async () => present, partitions, target);
+      if (args.execute) await set(client, group, positions);
+      return positions.map(each => ({
+        ...each,
+        from: present.get(partitionKey(each.topic, each.partition))?.offset,
+      }));
+    });
+    if (args.json) {
+      printJson(context, plan);
+      return 0;
+    }
+    printTable(
+      context,
+      ['topic', 'partition', 'from', 'to'],
+      plan.map(each => [each.topic, each.partition, String(each.from ?? '-'), String(each.offset)]),
+    );
+    context.print(args.execute ? `Reset ${group}` : 'Nothing has been changed: --execute does it.');
+    return 0;
+  },
+});
+
+function targetOf(text: string): ResetTarget {
+  if (text === 'beginning' || text === 'earliest') return { kind: 'time', timestamp: EARLIEST };
+  if (text === 'end' || text === 'latest') return { kind: 'time', timestamp: LATEST };
+  if (/^[+-]\d{1,15}$/.test(text)) return { kind: 'shift', by: Number(text) };
+  if (/^\d{1,15}$/.test(text)) return { kind: 'offset', offset: Number(text) };
+  const timestamp = parseTime(text);
+  if (timestamp !== undefined) return { kind: 'time', timestamp };
+  throw new ToolError(`--to ${text}: it must be beginning, end, an offset, a time, +N or -N`);
+}
+
+/** Rewrites `topic-0` and `topic/0` as `topic:0`. */
+function withColons(client: ClusterClient, words: readonly string[]): Promise<string[]> {
+  return Promise.all(
+    words.map(async word => {
+      if (word.includes(':')) return word;
+      const { topic, partition } = await partitionNamed(client, word);
+      return partition === undefined ? topic : `${topic}:${partition}`;
+    }),
+  );
+}
+
+/** `topic` for all of its partitions, `topic:0,1` for some. */
+export async function partitionsNamed(
+  client: ClusterClient,
+  words: readonly string[],
+): Promise<TopicPartition[]> {
+  const wanted = words.map(word => {
+    const [topic, numbers, more] = word.split(':');
+    if (
+      more !== undefined ||
+      topic === '' ||
+      (numbers !== undefined && !/^\d{1,9}(,\d{1,9})*$/.test(numbers))
+    ) {
+      throw new ToolError(`--topic ${word}: it must be a topic, or topic:0,1 for some of its partitions`);
+    }
+    return { topic: topic!, partitions: numbers?.split(',').map(Number) };
+  });
+  const whole = wanted.filter(({ partitions }) => partitions === undefined).map(({ topic }) => topic);
+  const leaders = new TopicLeaders(client, whole);
+  await leaders.refresh();
+  const some = wanted.flatMap(({ topic, partitions = [] }) =>
+    partitions.map(partition => ({ topic, partition })),
+  );
+  return [...some, ...leaders.partitions];
+}
+
+const remove = command({
+  usage: 'delete <groups..>',
+  summary: 'delete groups without members, and what they have committed',
+  positionals: GROUPS,
+  options: ADMIN_OPTIONS,
+  async run(context, args) {
+    await withCluster(context, args, async client => {
+      for (const id of args.groups) {
+        await deleteGroup(client, id);
+        context.print(`Deleted ${id}`);
+      }
+    });
+    return 0;
+  },
+});
+
+export const GROUP_COMMANDS: readonly Command[] = [list, describe, reset, remove];

@@ -1,0 +1,119 @@
+import { VERSION } from '../../../base/version.ts';
+import { type AdminClient, partitionName } from '../../../client/admin/admin-client.ts';
+import { versionOf } from '../../../client/admin/broker-versions.ts';
+import { isSilent, minInsyncReplicasOf } from '../cluster/status.ts';
+import { withAdmin } from '../../frame/with-admin.ts';
+import type { SupervisedNode } from '../../node-supervisor.ts';
+import { stopProcesses } from '../server/server-stop.ts';
+import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
+import { addressesOf, type HostAccess, isInSync, processOf, supervisorOf, waitFor } from './host-nodes.ts';
+
+const STOP_SECONDS = 120;
+
+/**
+ * Stops the nodes that run one after the other, each when the cluster can do without it, and waits until their
+ * supervisor has started each again and all its replicas are in sync. The first node, which may be the controller, is
+ * the last.
+ */
+export async function restartInTurn(
+  context: ToolContext,
+  nodes: readonly SupervisedNode[],
+  { commandConfig, timeout }: HostAccess,
+): Promise<void> {
+  const running = nodes.filter(node => processOf(context, node) !== undefined);
+  if (running.length === 0)
+    throw new ToolError("none of the brokers runs: start them with 'odradek host start'");
+  if (supervisorOf(context, nodes[0]!) === undefined) {
+    throw new ToolError(
+      "the brokers run without 'odradek host start', or under an earlier version of it, so nothing would start this " +
+        'version in their place. Stop what runs them and start it again; for a service: systemctl restart odradek',
+    );
+  }
+  await withAdmin(context, { bootstrapServer: addressesOf(running), commandConfig }, async admin => {
+    for (const node of running.toReversed()) {
+      const { nodeId } = node.config;
+      await waitFor(context, timeout, `broker ${nodeId} is not in sync`, () => isInSync(admin, node));
+      await waitUntilSpare(context, admin, node, nodes, timeout);
+      const before = processOf(context, node);
+      await stopProcesses(context, before === undefined ? [] : [before], 'SIGTERM', STOP_SECONDS);
+      const isBack = async (): Promise<boolean> => {
+        const now = processOf(context, node);
+        return now !== undefined && now !== before && (await isInSync(admin, node));
+      };
+      await waitFor(context, timeout, `broker ${nodeId} has not come back, or is not in sync`, isBack);
+      context.print(`Broker ${nodeId} is in sync again`);
+      await checkVersion(context, admin, node);
+    }
+  });
+}
+
+async function waitUntilSpare(
+  context: ToolContext,
+  admin: AdminClient,
+  { config }: SupervisedNode,
+  nodes: readonly SupervisedNode[],
+  seconds: number,
+): Promise<void> {
+  let reason: string | undefined;
+  const problem = (): string =>
+    `broker ${config.nodeId} is not restarted: ${reason ?? 'the cluster does not answer'}`;
+  await waitFor(context, seconds, problem, async () => {
+    // A broker that has just died is in the ISRs for some seconds more.
+    const dead = nodes.filter(node => processOf(context, node) === undefined).map(node => node.config.nodeId);
+    const found =
+      (await partitionThatNeeds(admin, config.nodeId, dead)) ??
+      (config.processRoles.has('controller') ? await quorumThatNeeds(admin, config.nodeId) : undefined);
+    if (found !== undefined && reason === undefined) context.print(`Broker ${config.nodeId} waits: ${found}`);
+    reason = found ?? reason;
+    return found === undefined;
+  });
+}
+
+/**
+ * Names a partition that would have fewer than `min.insync.replicas` in sync without broker `id`, because another
+ * replica is behind. Partitions that need all their replicas pause with any restart, so waiting does not help them.
+ */
+async function partitionThatNeeds(
+  admin: AdminClient,
+  id: number,
+  dead: readonly number[],
+): Promise<string | undefined> {
+  const weakened = (await admin.partitions())
+    .map(each => ({ ...each, isr: each.isr.filter(replica => !dead.includes(replica)) }))
+    .filter(({ isr, replicas }) => isr.includes(id) && isr.length < replicas.length);
+  const minimums = await minInsyncReplicasOf(admin, weakened);
+  const needing = weakened.find(({ topic, isr }) => isr.length <= minimums.get(topic)!);
+  if (needing === undefined) return undefined;
+  const { topic, partition, replicas, isr } = needing;
+  const behind = replicas.filter(replica => !isr.includes(replica));
+  return `${partitionName(topic, partition)} needs it until broker ${behind.join(', ')} is in sync`;
+}
+
+/** Says so if the quorum would lose its majority without voter `id`, because another voter is silent. */
+async function quorumThatNeeds(admin: AdminClient, id: number): Promise<string | undefined> {
+  const { voters } = await admin.quorum();
+  // A voter that has been down since the last election has no time of a fetch.
+  const silent = voters
+    .filter(voter => voter.id !== id && (voter.silentMs < 0 || isSilent(voter)))
+    .map(voter => voter.id);
+  const keepsMajority = 2 * (voters.length - silent.length - 1) > voters.length;
+  if (silent.length === 0 || keepsMajority || voters.every(voter => voter.id !== id)) return undefined;
+  return `the metadata quorum needs it until controller ${silent.join(', ')} runs`;
+}
+
+/** A restart by a new version is an upgrade, which has failed if the old version has started again. */
+async function checkVersion(
+  context: ToolContext,
+  admin: AdminClient,
+  { config }: SupervisedNode,
+): Promise<void> {
+  const version = await versionOf(admin, config.nodeId, config.advertisedListeners[0]!);
+  if (version === null)
+    context.complain(`Broker ${config.nodeId} does not tell its version: it is not checked`);
+  if (version === null || version === VERSION) return;
+  throw new ToolError(
+    `broker ${config.nodeId} runs version ${version} again, and this command is version ${VERSION}; the other brokers ` +
+      "go on as they are. Brokers start from the path by which 'odradek host start' was called: let that path lead " +
+      'to this version, then run this again',
+  );
+}

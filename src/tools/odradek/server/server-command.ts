@@ -1,0 +1,268 @@
+import type { Argv } from 'yargs';
+import { memoryPool } from '../../../base/counted-memory.ts';
+import { LimitedLogger, type LogFields, type Logger } from '../../../base/logger.ts';
+import { LoggingController } from '../../../base/logging-controller.ts';
+import { randomUuid } from '../../../base/uuid.ts';
+import { formatConfigMessage } from '../../../config/config-message.ts';
+import type { KafkaConfig } from '../../../config/kafka-config.ts';
+import { MetaPropertiesError, readMetaProperties } from '../../../log/directories/meta-properties.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
+import { NodeRuntime, type NodeRuntimeOptions } from '../../../runtime/node/node-runtime.ts';
+import { createPinoLogger } from '../../../runtime/node/pino-logger.ts';
+import { LockedError } from '../../../runtime/runtime.ts';
+import type { KafkaRaftServer } from '../../../server/kafka-raft-server.ts';
+import { quickArguments } from '../../frame/command.ts';
+import {
+  LOG_FORMAT_OPTION,
+  LOG_LEVEL_OPTION,
+  LOG_LEVELS,
+  type LogFormat,
+  SUPERVISED_VARIABLE,
+} from '../../frame/node-options.ts';
+import type { SupervisedNode } from '../../node-supervisor.ts';
+import { loadPolicies } from '../../policy-loader.ts';
+import { inUseError, notFormattedError } from '../../storage-errors.ts';
+import { directoriesOf, formatStorage, refuseUnownedData } from '../../storage-formatter.ts';
+import { metadataDirectoryOf } from '../host/host-plan.ts';
+import { loadConfig, OVERRIDE_OPTION } from '../../frame/configuration-files.ts';
+import { hasColors, type ToolContext, ToolError } from '../../frame/tool-context.ts';
+
+const startSyntax = ({ terminal }: ToolContext) =>
+  ({
+    usage: 'start <config>',
+    positionals: { config: { type: 'string', demandOption: true, describe: 'The configuration file' } },
+    options: {
+      override: OVERRIDE_OPTION,
+      'format-if-new': {
+        type: 'boolean',
+        default: false,
+        describe: 'Format the storage if none of it is formatted',
+      },
+      'log-level': LOG_LEVEL_OPTION,
+      'log-format': { ...LOG_FORMAT_OPTION, default: terminal ? 'text' : 'json' },
+    },
+  }) as const;
+
+/** `odradek server start` without yargs, which is slow to load. Resolves to false if yargs has to look at `words`. */
+export async function startQuickly(
+  context: ToolContext,
+  words: readonly string[],
+  done: (exitCode: number) => void,
+): Promise<boolean> {
+  const args = quickArguments(startSyntax(context), words);
+  if (args !== undefined) await startFromFile(context, args as never, done);
+  return args !== undefined;
+}
+
+async function startFromFile(
+  context: ToolContext,
+  args: StartOptions & { readonly config: string; readonly override: readonly string[] },
+  done: (exitCode: number) => void,
+): Promise<void> {
+  const file = { path: args.config, overrides: args.override };
+  await startServer(context, loadConfig(context, file.path, file.overrides), { ...args, file }, done);
+}
+
+/** `odradek server start|stop`. A server that runs ends the process by itself; other ends go to `done`. */
+export function serverCommand(yargs: Argv, context: ToolContext, done: (exitCode: number) => void): Argv {
+  const start = startSyntax(context);
+  return yargs
+    .command(
+      start.usage,
+      'start a node',
+      args => args.positional('config', start.positionals.config).options(start.options),
+      args => startFromFile(context, args, done),
+    )
+    .command(
+      'stop [node]',
+      'stop the node of a configuration or data directory, or all nodes of this user on this machine',
+      args =>
+        args
+          .positional('node', {
+            type: 'string',
+            alias: 'config',
+            describe: 'Its configuration file, or one of its directories',
+          })
+          .option('all', { type: 'boolean', describe: 'Stop all nodes of this user on this machine' })
+          .option('node-id', { type: 'string', describe: 'Stop those of them that have this node.id' })
+          .option('process-role', {
+            type: 'string',
+            describe: 'Stop those of them that have these process.roles',
+          })
+          .option('signal', { type: 'string', default: 'TERM', describe: 'The signal to send' })
+          .option('timeout', { type: 'string', default: '60', describe: 'Seconds to wait for the end of it' })
+          // Without a choice all nodes are stopped, so no argument may get lost on its way.
+          .requiresArg(['config', 'node-id', 'process-role', 'signal', 'timeout']),
+      async args => {
+        const [, , ...unread] = args._;
+        if (unread.length > 0) throw new ToolError(`Unknown argument: ${unread.join(', ')}`);
+        // It needs yargs, which a start does not load.
+        const { stopServers } = await import('./server-stop.ts');
+        done(await stopServers(context, args));
+      },
+    )
+    .demandCommand(1, 'a subcommand is needed: start or stop')
+    .strict();
+}
+
+export interface StartOptions {
+  readonly formatIfNew: boolean;
+  /** A key of {@link LOG_LEVELS}. */
+  readonly logLevel: string;
+  readonly logFormat: LogFormat;
+  /** Where the configuration comes from, if it is a file. */
+  readonly file?: Omit<SupervisedNode, 'config'>;
+}
+
+/** Starts a node, which then ends the process by itself. Resolves to whether it runs. */
+export async function startServer(
+  context: ToolContext,
+  { config, warnings }: ReturnType<typeof loadConfig>,
+  options: StartOptions,
+  done: (exitCode: number) => void,
+): Promise<boolean> {
+  // Set by tests of this project.
+  if (context.environment['ODRADEK_OVERWRITE_FREED_MEMORY'] === '1') memoryPool.overwritesFreed = true;
+  const logging = new LoggingController(
+    createPinoLogger({ terminal: options.logFormat === 'text', colors: hasColors(context) }),
+    LOG_LEVELS.get(options.logLevel)!,
+  );
+  const logger = logging.root;
+  for (const warning of warnings) logger.warn(formatConfigMessage(warning));
+  let isStopping = (): boolean => false;
+  try {
+    const policies = await loadPolicies(context.runtime, logger, config, context.workingDirectory);
+    await prepareStorage(context, config, logger, options);
+    const isSupervised = context.environment[SUPERVISED_VARIABLE] === '1';
+    if (!isSupervised && options.file !== undefined)
+      await warnOfHost(context, logger, { ...options.file, config });
+    // Other commands need not load the server.
+    const { KafkaRaftServer } = await import('../../../server/kafka-raft-server.ts');
+    const { WORKER_TASKS } = await import('../../../server/worker-tasks.ts');
+    const { requestSpans } = await import('../../../server/metrics/request-spans.ts');
+    const server = new KafkaRaftServer(serverRuntime(logger, WORKER_TASKS), config, logger, {
+      logging,
+      policies,
+      spans: await requestSpans(context.runtime.clock, logger, config.nodeId),
+    });
+    isStopping = stopOnSignals(server, logger, isSupervised, done);
+    process.on('uncaughtException', error => {
+      logger.error('an unexpected error', { error });
+      done(1);
+    });
+    await server.start();
+    server.failed.then(() => server.stop()).then(() => done(1));
+    return true;
+  } catch (error) {
+    // A stop ends a start under way, and says itself how it went.
+    if (!isStopping()) throw startFailure(error);
+    return false;
+  }
+}
+
+const ACCEPT_LOG_PERIOD_MS = 10_000;
+
+/** The effects of the server; connections that cannot be taken (no descriptors are left) are logged. */
+function serverRuntime(logger: Logger, tasks: NonNullable<NodeRuntimeOptions['tasks']>): NodeRuntime {
+  const runtime: NodeRuntime = new NodeRuntime({
+    tasks,
+    onAcceptError: error =>
+      limited.warn('accept', 'a connection could not be taken', { error: error.message }),
+  });
+  const limited = new LimitedLogger(logger, () => runtime.clock.monotonicMs(), ACCEPT_LOG_PERIOD_MS);
+  return runtime;
+}
+
+/** Formats storage that is new if that is wanted, and otherwise says how to. */
+async function prepareStorage(
+  context: ToolContext,
+  config: KafkaConfig,
+  logger: Logger,
+  { formatIfNew, file }: StartOptions,
+): Promise<void> {
+  const directories = directoriesOf(config);
+  if (directories.some(directory => readMetaProperties(context.runtime.disk, directory) !== undefined))
+    return;
+  refuseUnownedData(context.runtime, config, directories, false);
+  if (file !== undefined) {
+    const { refuseLostDirectories, refuseSecondCluster } = await import('../../format-guard.ts');
+    refuseLostDirectories(context, [{ ...file, config }]);
+    refuseSecondCluster(context, [{ ...file, config }]);
+  }
+  if (!formatIfNew) throw notFormattedError(config);
+  const clusterId = randomUuid(size => context.runtime.random.bytes(size));
+  formatStorage(context.runtime, config, {
+    clusterId,
+    initialVoters: { kind: config.quorumVoters.length > 0 ? 'fixed' : 'standalone' },
+    ignoreFormatted: true,
+  });
+  logger.info('formatted new storage', { directories, clusterId });
+}
+
+/** Warns if this is the first broker of a host, and replicas of the others stay offline. */
+async function warnOfHost(context: ToolContext, logger: Logger, first: SupervisedNode): Promise<void> {
+  if (!first.config.processRoles.has('broker')) return;
+  if (context.runtime.disk.statSync(metadataDirectoryOf(first.config, 1)) === undefined) return;
+  const { formattedNodes, hasReplicas, processOf } = await import('../host/host-nodes.ts');
+  const brokers = formattedNodes(context, { config: first.path, override: first.overrides })
+    .filter(node => node.config.nodeId !== first.config.nodeId)
+    .filter(node => hasReplicas(context, node) && processOf(context, node) === undefined)
+    .map(({ config }) => config.nodeId);
+  if (brokers.length === 0) return;
+  logger.warn('other brokers of this host are not started, and their replicas are offline', {
+    brokers,
+    advice: `to move the replicas here, run once: odradek host start -c ${first.path} --brokers 1 --resize`,
+  });
+}
+
+/** Failures with a cause outside the program get a message without a stack. */
+function startFailure(error: unknown): unknown {
+  if (error instanceof LockedError) return inUseError(error);
+  if (error instanceof MetaPropertiesError || error instanceof KafkaError)
+    return new ToolError(error.message);
+  const { code, message } = error as { code?: unknown; message: string };
+  // The system's errors name what was tried and where.
+  if (typeof code === 'string' && /^E[A-Z0-9]+$/.test(code)) return new ToolError(message);
+  return error;
+}
+
+/**
+ * The first signal stops cleanly; a second one ends the process at once. The end of the supervisor stops cleanly too.
+ * Returns a function that tells whether the server is stopping.
+ */
+function stopOnSignals(
+  server: KafkaRaftServer,
+  logger: Logger,
+  isSupervised: boolean,
+  done: (exitCode: number) => void,
+): () => boolean {
+  let stopping = false;
+  let isSignalled = false;
+  const stop = (cause: LogFields): void => {
+    if (stopping) return;
+    stopping = true;
+    logger.info('stopping', cause);
+    server.stop().then(
+      () => done(0),
+      (error: unknown) => {
+        logger.error('the stop failed', { error });
+        done(1);
+      },
+    );
+  };
+  const onSignal = (signal: NodeJS.Signals): void => {
+    if (isSignalled) {
+      logger.warn('ended in the middle of the stop', { signal });
+      done(1);
+    }
+    isSignalled = true;
+    stop({ signal });
+  };
+  process.on('SIGTERM', onSignal);
+  process.on('SIGINT', onSignal);
+  if (isSupervised) {
+    const onEnd = (): void => stop({ reason: 'the supervisor has ended' });
+    process.stdin.on('end', onEnd).on('error', onEnd).resume();
+  }
+  return () => stopping;
+}

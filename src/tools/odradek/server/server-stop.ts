@@ -1,0 +1,169 @@
+import { constants } from 'node:os';
+import { join, resolve } from 'node:path';
+import yargs from 'yargs';
+import type { KafkaConfig } from '../../../config/kafka-config.ts';
+import { LOCK_FILE } from '../../../log/log-file-names.ts';
+import { LockedError } from '../../../runtime/runtime.ts';
+import { loadConfig, OVERRIDE_OPTION } from '../../frame/configuration-files.ts';
+import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
+
+/** Which nodes to stop, and how. */
+export interface StopOptions {
+  /** A configuration file or a data directory. */
+  readonly node: string | undefined;
+  /** All nodes are stopped also without it, if nothing else chooses any. */
+  readonly all: boolean | undefined;
+  /** Counts more than `processRole`, as in Apache Kafka. */
+  readonly nodeId: string | undefined;
+  /** As `process.roles` has it. */
+  readonly processRole: string | undefined;
+  /** With or without `SIG`. */
+  readonly signal: string;
+  /** In seconds. */
+  readonly timeout: string;
+}
+
+const POLL_MS = 50;
+
+/** Stops nodes and waits for their end. Resolves with the exit code: 1 if none ran. */
+export async function stopServers(context: ToolContext, options: StopOptions): Promise<number> {
+  const name = `SIG${options.signal.toUpperCase().replace(/^SIG/, '')}` as NodeJS.Signals;
+  if (!(name in constants.signals))
+    throw new ToolError(`--signal ${options.signal}: there is no such signal`);
+  if (!/^\d+(\.\d+)?$/.test(options.timeout))
+    throw new ToolError('--timeout: it must be a number of seconds');
+  if (!/^\d+$/.test(options.nodeId ?? '0')) throw new ToolError('--node-id: it must be a number');
+  if ((await stopProcesses(context, chosenProcesses(context, options), name, Number(options.timeout))) > 0)
+    return 0;
+  context.complain('No odradek server to stop');
+  return 1;
+}
+
+/** Sends a signal to processes and waits for their end. Resolves with the number of those that ran. */
+export async function stopProcesses(
+  context: ToolContext,
+  pids: readonly number[],
+  name: NodeJS.Signals,
+  seconds: number,
+): Promise<number> {
+  const running = pids.filter(pid => signal(pid, name));
+  const deadline = context.runtime.clock.monotonicMs() + seconds * 1000;
+  for (const pid of running) {
+    while (signal(pid, 0)) {
+      if (context.runtime.clock.monotonicMs() >= deadline) {
+        throw new ToolError(`process ${pid} has not ended within ${seconds} s`);
+      }
+      await new Promise<void>(resolveRest => context.runtime.timers.after(POLL_MS, resolveRest));
+    }
+    context.print(`Stopped process ${pid}`);
+  }
+  return running.length;
+}
+
+function chosenProcesses(context: ToolContext, { node, all, nodeId, processRole }: StopOptions): number[] {
+  if (node === '') throw new ToolError('the name of the configuration or directory is empty');
+  const ofAll = all === true || nodeId !== undefined || processRole !== undefined;
+  if (node !== undefined) {
+    if (ofAll)
+      throw new ToolError('give either a configuration or directory, or --all, --node-id, --process-role');
+    const isDirectory = context.runtime.disk.statSync(resolve(context.workingDirectory, node))?.isDirectory;
+    if (isDirectory === true) return holders(context, [resolve(context.workingDirectory, node)]);
+    const { config } = loadConfig(context, node);
+    return holders(context, [config.metadataLogDir, ...config.logDirs]);
+  }
+  if (all === false && !ofAll) {
+    throw new ToolError(
+      'say which node: its configuration file, one of its directories, or --all for all of yours',
+    );
+  }
+  const isChosen = ({ pid, words }: RunningServer): boolean => {
+    if (nodeId === undefined && processRole === undefined) return true;
+    const config = configOf(context, pid, words);
+    if (config === undefined) return false;
+    if (nodeId !== undefined) return config.nodeId === Number(nodeId);
+    const roles = new Set(processRole!.split(',').map(role => role.trim()));
+    return roles.size === config.processRoles.size && [...config.processRoles].every(role => roles.has(role));
+  };
+  return runningServers(context)
+    .filter(isChosen)
+    .map(({ pid }) => pid);
+}
+
+/** The process that holds the directories of a node, in a list; none if it does not run. */
+export function holders(context: ToolContext, directories: readonly string[]): number[] {
+  for (const directory of directories) {
+    const pid = holderOf(context, join(directory, LOCK_FILE));
+    if (pid !== undefined) return [pid];
+  }
+  return [];
+}
+
+/** The process that holds a lock file. */
+export function holderOf({ runtime: { disk } }: ToolContext, path: string): number | undefined {
+  if (disk.statSync(path) === undefined) return undefined;
+  try {
+    disk.lockSync(path).release();
+    return undefined;
+  } catch (error) {
+    if (error instanceof LockedError) return error.holderPid;
+    // For example, the user may not write there: it is not known whether a process runs.
+    throw error;
+  }
+}
+
+interface RunningServer {
+  readonly pid: number;
+  /** Its command line behind `server start`. */
+  readonly words: readonly string[];
+}
+
+/** Servers among the processes of this machine, where the system lists them as Linux does. */
+function runningServers(context: ToolContext): RunningServer[] {
+  const { disk } = context.runtime;
+  if (disk.statSync('/proc/self/cmdline') === undefined) {
+    throw new ToolError('this system lists no processes: give the configuration file of the server to stop');
+  }
+  const servers: RunningServer[] = [];
+  for (const { name } of disk.readDirectorySync('/proc')) {
+    if (!/^\d+$/.test(name) || Number(name) === process.pid) continue;
+    try {
+      const words = disk.readFileSync(`/proc/${name}/cmdline`).toString().replace(/\0$/, '').split('\0');
+      const at = words.findIndex(word => /(^|\/)odradek(\.mjs|\.js)?$/.test(word));
+      if (at >= 0 && words[at + 1] === 'server' && words[at + 2] === 'start') {
+        servers.push({ pid: Number(name), words: words.slice(at + 3) });
+      }
+    } catch {
+      // It has ended meanwhile.
+    }
+  }
+  return servers;
+}
+
+/** The configuration that a running server was started with; `undefined` if it cannot be read any more. */
+function configOf(context: ToolContext, pid: number, words: readonly string[]): KafkaConfig | undefined {
+  const { _: paths, override } = yargs([...words])
+    .help(false)
+    .version(false)
+    .boolean('format-if-new')
+    .option('override', OVERRIDE_OPTION)
+    .parseSync();
+  // Where the process was started, as the system shows it to others.
+  const workingDirectory = `/proc/${pid}/cwd`;
+  try {
+    return loadConfig({ ...context, workingDirectory }, String(paths[0]), override).config;
+  } catch (error) {
+    if (!(error instanceof ToolError)) throw error;
+    context.complain(`process ${pid} is left alone: its configuration cannot be read: ${error.message}`);
+    return undefined;
+  }
+}
+
+/** Whether the process was there to get the signal; 0 only asks. */
+function signal(pid: number, name: NodeJS.Signals | 0): boolean {
+  try {
+    process.kill(pid, name);
+    return true;
+  } catch (error) {
+    return (error as { code?: string }).code === 'EPERM' && name === 0;
+  }
+}

@@ -1,0 +1,212 @@
+import { Errors, KafkaError } from '../../../protocol/errors.ts';
+import { alterConfigs, ConfigType, describeConfigs, isSet } from '../../../client/admin/configs.ts';
+import {
+  createPartitions,
+  createTopics,
+  deleteTopics,
+  describeTopics,
+  listTopics,
+  type TopicPartitionState,
+} from '../../../client/admin/topics.ts';
+import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
+import { type Command, command } from '../../frame/command.ts';
+import { heading, printJson, printTable } from '../../frame/output.ts';
+import { ToolError } from '../../frame/tool-context.ts';
+import { keyValues } from '../../frame/key-values.ts';
+
+const TOPICS = { topics: { type: 'string', array: true, demandOption: true, describe: 'Names' } } as const;
+
+const CONFIG_OPTION = {
+  type: 'string',
+  array: true,
+  nargs: 1,
+  default: [] as string[],
+  describe: 'key=value of its configuration; any number of times',
+} as const;
+
+const list = command({
+  usage: 'list',
+  summary: 'show the topics, their partitions and replicas, and what is wrong with them',
+  options: {
+    ...READ_OPTIONS,
+    internal: { type: 'boolean', default: false, describe: "Show the cluster's own topics too" },
+  },
+  async run(context, args) {
+    const all = await withCluster(context, args, listTopics);
+    const topics = all.filter(({ isInternal }) => args.internal || !isInternal);
+    const lines = topics.map(({ name, id, isInternal, partitions }) => ({
+      name,
+      id,
+      isInternal,
+      partitions: partitions.length,
+      replicationFactor: partitions[0]?.replicas.length ?? 0,
+      withoutLeader: partitions.filter(({ leader }) => leader < 0).length,
+      underReplicated: partitions.filter(({ isr, replicas }) => isr.length < replicas.length).length,
+    }));
+    if (args.json) {
+      printJson(context, lines);
+    } else if (lines.length === 0) {
+      context.print("There are no topics. 'odradek topic create NAME' makes one.");
+    } else {
+      printTable(
+        context,
+        ['topic', 'partitions', 'replicas', 'state'],
+        lines.map(each => [each.name, each.partitions, each.replicationFactor, stateOf(each)]),
+      );
+    }
+    return 0;
+  },
+});
+
+function stateOf(topic: { readonly withoutLeader: number; readonly underReplicated: number }): string {
+  if (topic.withoutLeader > 0) return `${topic.withoutLeader} without a leader`;
+  return topic.underReplicated > 0 ? `${topic.underReplicated} not in sync` : 'ok';
+}
+
+const describe = command({
+  usage: 'describe <topics..>',
+  summary: 'show the partitions of topics, and what is set in their configurations',
+  positionals: TOPICS,
+  options: READ_OPTIONS,
+  async run(context, args) {
+    const { topics, configs } = await withCluster(context, args, async client => ({
+      topics: await describeTopics(client, args.topics),
+      configs: await describeConfigs(client, ConfigType.topic, args.topics),
+    }));
+    const described = topics.map(topic => ({
+      ...topic,
+      configs: Object.fromEntries(
+        (configs.get(topic.name) ?? []).filter(isSet).map(({ name, value }) => [name, value]),
+      ),
+    }));
+    if (args.json) {
+      printJson(context, described);
+      return 0;
+    }
+    for (const [index, topic] of described.entries()) {
+      if (index > 0) context.print('');
+      context.print(heading(context, `${topic.name} (id ${topic.id})`));
+      for (const [name, value] of Object.entries(topic.configs)) context.print(`${name}=${value}`);
+      printTable(
+        context,
+        ['partition', 'leader', 'replicas', 'in sync', 'state'],
+        topic.partitions.map(each => [
+          each.partition,
+          each.leader < 0 ? 'none' : each.leader,
+          each.replicas.join(','),
+          each.isr.join(','),
+          partitionState(each),
+        ]),
+      );
+    }
+    return 0;
+  },
+});
+
+function partitionState({ leader, replicas, isr, elr }: TopicPartitionState): string {
+  const missing = replicas.filter(id => !isr.includes(id)).join(', ');
+  if (leader < 0) {
+    const complete = (elr ?? []).join(', ');
+    return complete === '' ? 'no leader' : `no leader: start broker ${complete}`;
+  }
+  return missing === '' ? 'ok' : `not in sync: ${missing}`;
+}
+
+const create = command({
+  usage: 'create <topics..>',
+  summary: 'create topics',
+  positionals: TOPICS,
+  options: {
+    ...ADMIN_OPTIONS,
+    partitions: { alias: 'p', type: 'number', describe: "Default: the cluster's num.partitions" },
+    replicas: { alias: 'r', type: 'number', describe: "Default: the cluster's default.replication.factor" },
+    config: { ...CONFIG_OPTION, alias: 'c' },
+    'if-not-exists': { type: 'boolean', default: false, describe: 'Leave topics alone that are there' },
+  },
+  async run(context, args) {
+    const { partitions, replicas: replicationFactor } = args;
+    checkCount('--partitions', partitions);
+    checkCount('--replicas', replicationFactor);
+    const configs = keyValues('--config', args.config);
+    await withCluster(context, args, async client => {
+      for (const name of args.topics) {
+        try {
+          await createTopics(client, [{ name, partitions, replicationFactor, configs }]);
+          context.print(`Created ${name}`);
+        } catch (error) {
+          const isThere = error instanceof KafkaError && error.code === Errors.TOPIC_ALREADY_EXISTS;
+          if (!isThere || !args.ifNotExists) throw error;
+          context.print(`${name} is there already`);
+        }
+      }
+    });
+    return 0;
+  },
+});
+
+function checkCount(option: string, count: number | undefined): void {
+  if (count === undefined || (Number.isInteger(count) && count > 0 && count <= 0x7fff_ffff)) return;
+  throw new ToolError(`${option}: it must be a whole number from 1 on`);
+}
+
+const alter = command({
+  usage: 'alter <topics..>',
+  summary: 'give topics more partitions, or another configuration',
+  positionals: TOPICS,
+  options: {
+    ...ADMIN_OPTIONS,
+    partitions: { alias: 'p', type: 'number', describe: 'How many there will be; never fewer than now' },
+    config: { ...CONFIG_OPTION, alias: 'c' },
+    'delete-config': {
+      type: 'string',
+      array: true,
+      nargs: 1,
+      default: [] as string[],
+      describe: 'A key that goes back to its default; any number of times',
+    },
+  },
+  async run(context, args) {
+    const { partitions } = args;
+    checkCount('--partitions', partitions);
+    const changes = new Map<string, string | null>(keyValues('--config', args.config));
+    for (const key of args.deleteConfig) changes.set(key, null);
+    if (partitions === undefined && changes.size === 0) {
+      throw new ToolError('nothing to change: give --partitions, --config or --delete-config');
+    }
+    await withCluster(context, args, async client => {
+      for (const name of args.topics) {
+        if (changes.size > 0) await alterConfigs(client, ConfigType.topic, name, changes);
+        if (partitions !== undefined) await createPartitions(client, [{ name, count: partitions }]);
+        context.print(`Changed ${name}`);
+      }
+    });
+    return 0;
+  },
+});
+
+const remove = command({
+  usage: 'delete <topics..>',
+  summary: 'delete topics and all that is in them',
+  positionals: TOPICS,
+  options: {
+    ...ADMIN_OPTIONS,
+    'if-exists': { type: 'boolean', default: false, describe: 'It is no error if a topic is not there' },
+  },
+  async run(context, args) {
+    await withCluster(context, args, async client => {
+      for (const name of args.topics) {
+        try {
+          await deleteTopics(client, [name]);
+          context.print(`Deleted ${name}`);
+        } catch (error) {
+          const isGone = error instanceof KafkaError && error.code === Errors.UNKNOWN_TOPIC_OR_PARTITION;
+          if (!isGone || !args.ifExists) throw error;
+          context.print(`There is no ${name}`);
+        }
+      }
+    });
+    return 0;
+  },
+});
+
+export const TOPIC_COMMANDS: readonly Command[] = [list, describe, create, alter, remove];

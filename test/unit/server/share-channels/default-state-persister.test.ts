@@ -1,0 +1,127 @@
+import { expect, test } from 'vitest';
+import { MemoryLogger } from '../../../../src/base/logger.ts';
+import type { NetworkClient } from '../../../../src/client/connection/network-client.ts';
+import type {
+  SharePartitionResult,
+  ShareStateRequest,
+  ShareStateResponse,
+} from '../../../../src/coordinator/share-state/share-state-apis.ts';
+import type { ShareStatePersister } from '../../../../src/coordinator/share-state/share-state-persister.ts';
+import { Errors, errorName, KafkaError } from '../../../../src/protocol/errors.ts';
+import { DefaultStatePersister } from '../../../../src/server/share-channels/default-state-persister.ts';
+import { ManualRuntime } from '../../../support/manual-runtime.ts';
+
+const TOPIC_ID = 'dHR0dHR0dHR0dHR0dHR0dA';
+const HERE = 1;
+
+/** A persister on broker 1, and share coordinators that answer with the next of the given codes, then without error. */
+class Harness {
+  readonly clock = new ManualRuntime();
+  /** `broker API group partitions` of each request. */
+  readonly asked: string[] = [];
+  readonly codes: number[] = [];
+  coordinatorOf: (key: string) => number | undefined = () => 2;
+  readonly persister: DefaultStatePersister;
+
+  constructor() {
+    const client = {
+      send: async ({ port }: { port: number }, api: { request: { name: string } }, body: ShareStateRequest) =>
+        this.answer(port, api.request.name.replace(/ShareGroupStateRequest$/, ''), body),
+      close: () => {},
+    };
+    const coordinator = { delete: async (body: ShareStateRequest) => this.answer(HERE, 'Delete', body) };
+    this.persister = new DefaultStatePersister(this.clock, new MemoryLogger(), {
+      nodeId: HERE,
+      coordinatorOf: key => this.coordinatorOf(key),
+      addressOf: id => ({ host: 'h', port: id }),
+      hasPartition: (topicId, partition) => topicId === TOPIC_ID && partition < 10,
+      client: client as unknown as NetworkClient,
+      coordinator: () => coordinator as unknown as ShareStatePersister,
+    });
+  }
+
+  private answer(brokerId: number, name: string, { groupId, topics }: ShareStateRequest): ShareStateResponse {
+    const partitions = topics.flatMap(each => each.partitions.map(({ partition }) => partition));
+    this.asked.push(`${brokerId} ${name} ${groupId} ${partitions.join()}`);
+    const errorCode = this.codes.shift() ?? Errors.NONE;
+    if (errorCode === Errors.NETWORK_EXCEPTION) throw new KafkaError(errorCode);
+    const result = (partition: number) => ({ partition, errorCode, errorMessage: null });
+    return {
+      results: topics.map(each => ({
+        topicId: each.topicId,
+        partitions: each.partitions.map(({ partition }) => result(partition)),
+      })),
+    };
+  }
+
+  /** Deletes the states of partitions; prints their results in order. */
+  async delete(partitions: readonly number[], groupId = 'g'): Promise<string[]> {
+    const request = {
+      groupId,
+      topics: [{ topicId: TOPIC_ID, partitions: partitions.map(partition => ({ partition })) }],
+    };
+    const { results } = await this.persister.delete(request);
+    return results.flatMap(each => each.partitions.map(print));
+  }
+}
+
+function print({ partition, errorCode }: SharePartitionResult): string {
+  return `${partition} ${errorName(errorCode)}`;
+}
+
+test('the calls of a turn to one coordinator share a request for each API and group', async () => {
+  const h = new Harness();
+  h.coordinatorOf = key => (key.endsWith(':3') ? HERE : key.endsWith(':2') ? 4 : 2);
+  const first = h.delete([0, 1, 2, 3]);
+  const again = h.delete([1, 5]);
+  const other = h.delete([0], 'other');
+  await h.clock.settle();
+  expect(h.asked.sort()).toEqual([
+    '1 Delete g 3',
+    '2 Delete g 0,1,5',
+    '2 Delete g 1',
+    '2 Delete other 0',
+    '4 Delete g 2',
+  ]);
+  expect(await first).toEqual(['0 NONE', '1 NONE', '2 NONE', '3 NONE']);
+  expect([await again, await other]).toEqual([['1 NONE', '5 NONE'], ['0 NONE']]);
+});
+
+test('a call follows its coordinator to another broker', async () => {
+  const h = new Harness();
+  h.codes.push(Errors.NOT_COORDINATOR, Errors.NETWORK_EXCEPTION, Errors.COORDINATOR_LOAD_IN_PROGRESS);
+  const answer = h.delete([0]);
+  await h.clock.settle();
+  h.coordinatorOf = () => 3;
+  for (let i = 0; i < 5; i++) await h.clock.pass(1_000);
+  expect(await answer).toEqual(['0 NONE']);
+  expect(h.asked).toEqual(['2 Delete g 0', '3 Delete g 0', '3 Delete g 0', '3 Delete g 0']);
+});
+
+test('a refusal is passed on; a topic that the coordinator does not know yet is asked for again', async () => {
+  const h = new Harness();
+  h.codes.push(Errors.FENCED_STATE_EPOCH);
+  const refused = h.delete([0]);
+  await h.clock.settle();
+  expect(await refused).toEqual(['0 FENCED_STATE_EPOCH']);
+  h.codes.push(Errors.UNKNOWN_TOPIC_OR_PARTITION);
+  const late = h.delete([0]);
+  await h.clock.pass(1_000);
+  expect(await late).toEqual(['0 NONE']);
+  h.codes.push(Errors.UNKNOWN_TOPIC_OR_PARTITION);
+  const unknown = h.delete([99]);
+  await h.clock.settle();
+  expect(await unknown).toEqual(['99 UNKNOWN_TOPIC_OR_PARTITION']);
+});
+
+test('without a coordinator a call ends in time, and at once when the broker stops', async () => {
+  const h = new Harness();
+  h.coordinatorOf = () => undefined;
+  const answer = h.delete([0, 1]);
+  for (let i = 0; i < 15; i++) await h.clock.pass(1_000);
+  expect(await answer).toEqual(['0 COORDINATOR_NOT_AVAILABLE', '1 COORDINATOR_NOT_AVAILABLE']);
+  const last = h.delete([0]);
+  h.persister.close();
+  expect(await last).toEqual(['0 COORDINATOR_NOT_AVAILABLE']);
+  expect(h.clock.pendingTimers).toBe(0);
+});

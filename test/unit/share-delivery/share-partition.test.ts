@@ -1,0 +1,188 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { CompressionType } from '../../../src/compression/compression-type.ts';
+import { Errors } from '../../../src/protocol/errors.ts';
+import { batchesOf } from '../../../src/record/record-batch.ts';
+import type { ShareFetchParams } from '../../../src/share-delivery/share-fetch.ts';
+import { AcknowledgeType } from '../../../src/share-delivery/record-state.ts';
+import { GROUP, recordsOf, ShareWorld, type TestMember, TOPIC_ID } from './share-harness.ts';
+
+const { ACCEPT } = AcknowledgeType;
+
+let world: ShareWorld;
+let ann: TestMember;
+let ben: TestMember;
+
+beforeEach(() => {
+  world = new ShareWorld();
+  ann = world.member('ann');
+  ben = world.member('ben');
+});
+
+function reset(startOffset: number, stateEpoch: number) {
+  const partitions = [{ partition: 0, stateEpoch, startOffset }];
+  return world.persister.initialize({ groupId: GROUP, topics: [{ topicId: TOPIC_ID, partitions }] });
+}
+
+async function unload(member: TestMember): Promise<void> {
+  await member.leave();
+  await world.runtime.settle();
+  expect(world.manager.partitionCount).toBe(0);
+}
+
+describe('a stored state beyond the end of the log', () => {
+  beforeEach(async () => {
+    for (const value of 'abcdef') world.log.append([value]);
+    await ann.fetch();
+  });
+
+  it('does not skip records that are written between two loads', async () => {
+    await ann.acknowledge(ACCEPT, 0, 5);
+    await unload(ann);
+    world.log.loseFrom(2);
+    expect(await ann.fetch()).toEqual([]);
+    await unload(ann);
+    for (const value of 'uvwxyz') world.log.append([value]);
+    expect(await ann.fetch()).toEqual(['2:u', '3:v', '4:w', '5:x', '6:y', '7:z']);
+  });
+
+  it('does not skip records that the new leader took before the first load', async () => {
+    await ann.acknowledge(ACCEPT, 0, 5);
+    await unload(ann);
+    world.log.loseFrom(2);
+    world.log.append(['x']);
+    expect(await ann.fetch()).toEqual(['2:x']);
+  });
+
+  it('keeps the acknowledgements of the remaining records only', async () => {
+    await ann.acknowledge(ACCEPT, 1, 5);
+    await unload(ann);
+    world.log.loseFrom(3);
+    await ann.fetch();
+    await unload(ann);
+    world.log.append(['x']);
+    expect(await ann.fetch()).toEqual(['0:a:3', '3:x']);
+  });
+
+  it('hands out nothing until the correction is stored', async () => {
+    await ann.acknowledge(ACCEPT, 0, 5);
+    await unload(ann);
+    world.log.loseFrom(2);
+    world.log.append(['x']);
+    world.persister.failure = Errors.NOT_COORDINATOR;
+    expect(await ann.fetch()).toEqual([`error ${Errors.COORDINATOR_NOT_AVAILABLE}`]);
+    world.persister.failure = Errors.NONE;
+    expect(await ann.fetch()).toEqual(['2:x']);
+  });
+});
+
+describe('a waiting fetch ends without records', () => {
+  it.each<[string, () => unknown]>([
+    ['is closed', () => ann.leave()],
+    ['loses its connection', () => ann.disconnect()],
+    ['is replaced', () => ann.join()],
+    ['gets its final request', () => world.manager.acknowledgeSession(GROUP, 'ann', -1)],
+  ])('when its session %s', async (_name, end) => {
+    ben.join();
+    const waiting = ann.begin({ maxWaitMs: 60_000 });
+    await world.runtime.settle();
+    await end();
+    world.log.append(['a']);
+    await world.runtime.settle();
+    expect(waiting.result).toEqual([]);
+    expect(await ben.fetch()).toEqual(['0:a']);
+  });
+
+  it('when its session has ended before it begins', async () => {
+    world.log.append(['a']);
+    ann.join().disconnect();
+    expect(await ann.fetch()).toEqual([]);
+    expect(world.manager.partitionCount).toBe(0);
+  });
+
+  it('and leaves no partition in memory', async () => {
+    ann.begin({ maxWaitMs: 60_000 });
+    await world.runtime.settle();
+    await unload(ann);
+  });
+});
+
+describe('a reset takes effect while a session keeps the partition in memory', () => {
+  beforeEach(async () => {
+    await reset(0, 1);
+    world.log.append(['a']);
+    world.log.append(['b']);
+    await ann.fetch();
+    await ann.acknowledge(ACCEPT, 0, 1);
+  });
+
+  it.each([
+    ['in a new state epoch', 2],
+    ['in the same state epoch', 1],
+  ])('for a new session, %s', async (_name, stateEpoch) => {
+    await reset(1, stateEpoch);
+    expect(await ben.fetch()).toEqual(['1:b']);
+    await ben.acknowledge(ACCEPT, 1);
+  });
+
+  it('back to the stored start offset, in the same state epoch', async () => {
+    await reset(0, 1);
+    expect(await ben.fetch()).toEqual(['0:a', '1:b']);
+  });
+
+  it('before records that it skips are handed out', async () => {
+    world.log.append(['c']);
+    world.log.append(['d']);
+    await reset(3, 2);
+    expect(await ben.fetch()).toEqual(['3:d']);
+  });
+
+  it('for the old session within 10 s', async () => {
+    await reset(1, 2);
+    await world.runtime.pass(10_000);
+    expect(await ann.fetch()).toEqual(['1:b']);
+  });
+});
+
+describe('a fetch that acquires a part of a batch', () => {
+  const VALUE = 'v'.repeat(1_000);
+
+  /** The acquired records, and the batches of the answer. */
+  async function fetch(params: Partial<ShareFetchParams> = {}) {
+    const pending = ann.begin(params);
+    await world.runtime.settle();
+    const results = pending.result!;
+    const batches = results.flatMap(({ records = [] }) => records.flatMap(each => [...batchesOf(each)]));
+    return { acquired: recordsOf(results), batches, sent: batches.flatMap(batch => [...batch.records()]) };
+  }
+
+  it.each([
+    ['uncompressed', CompressionType.NONE, 900],
+    ['compressed', CompressionType.GZIP, 900],
+    ['compressed and large', CompressionType.GZIP, 3_000],
+  ])('gets only these records with key order: %s', async (_name, compression, count) => {
+    world.config.set('share.key.order.enable', 'true');
+    const records = Array.from({ length: count }, (_, i) => `${i === 7 ? 'y' : 'x'}=${VALUE}`);
+    world.log.append(records, { compression, producerId: 5, producerEpoch: 1, baseSequence: 10 });
+    const original = [...world.log.batches[0]!.records()];
+    const first = await fetch();
+    expect(first.sent.map(({ offset }) => offset)).toEqual([0, 7]);
+    expect(first.sent).toEqual([original[0], original[7]]);
+    expect(first.batches.map(batch => [batch.isValid(), batch.lastOffset])).toEqual([[true, count - 1]]);
+    await ann.acknowledge(ACCEPT, 0);
+    expect((await fetch()).sent).toEqual([original[1]]);
+  });
+
+  it('gets only these records with a strict limit, if they are few', async () => {
+    world.log.append(Array(100).fill(VALUE));
+    expect((await fetch({ isStrict: true, maxRecords: 2 })).sent).toHaveLength(2);
+    expect((await fetch({ isStrict: true, maxRecords: 90 })).sent).toHaveLength(100);
+  });
+
+  it('gets a damaged batch unchanged, so that the consumer finds the damage', async () => {
+    world.config.set('share.key.order.enable', 'true');
+    world.log.append([`x=${VALUE}`, `x=${VALUE}`]);
+    const { bytes } = world.log.batches[0]!;
+    bytes[100]! ^= 1;
+    expect((await fetch()).batches.map(batch => batch.bytes)).toEqual([bytes]);
+  });
+});
