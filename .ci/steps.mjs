@@ -26,7 +26,7 @@ const CORE = sources(
   ...['controller', 'replication', 'coordinator', 'server'],
 );
 const BROKER = [...CORE, ...sources('security', 'share-delivery')];
-const PRODUCT = [...BROKER, ...sources('tools', 'cluster'), 'bin/', 'config/'];
+const PRODUCT = [...BROKER, ...sources('nodes', 'findings', 'tools', 'cluster'), 'bin/', 'config/'];
 /** Checks with real programs share the helpers of these folders. */
 const DRIVERS = tests('clients', 'oracle', 'failover');
 
@@ -81,7 +81,7 @@ const GATE = [
     name: 'package',
     summary: 'the package, installed outside the checkout',
     limitMinutes: 10,
-    concerns: [...sources('tools', 'cluster'), 'bin/', 'config/', 'test/released/package-install'],
+    concerns: [...sources('nodes', 'findings', 'tools', 'cluster'), 'bin/', 'config/', 'test/released/package-install'],
     ...checks({ paths: ['test/released/package-install'] }),
   },
 ];

@@ -14,9 +14,10 @@ const RANKS: readonly (readonly string[])[] = [
   ['record', 'security'],
   ['log', 'raft'],
   ['metadata', 'client'],
-  ['controller', 'replication', 'coordinator'],
+  ['controller', 'replication', 'coordinator', 'findings'],
   ['share-delivery'],
   ['server'],
+  ['nodes'],
   ['tools', 'console'],
   ['cluster'],
 ];

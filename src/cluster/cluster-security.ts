@@ -13,12 +13,8 @@ import {
   javaSettings,
   kafkajsSettings,
   librdkafkaSettings,
-} from '../tools/odradek/security/client-settings.ts';
-import {
-  type Login,
-  loginEntry,
-  type LoginMechanism,
-} from '../tools/odradek/security/secured-configuration.ts';
+} from '../nodes/security/client-settings.ts';
+import { type Login, loginEntry, type LoginMechanism } from '../nodes/security/secured-configuration.ts';
 import type { ClientSettings, ClusterOptions, SecurityOptions, UserOptions } from './cluster.ts';
 import { clientListener, HOST } from './node-plan.ts';
 import { checkOneOf, checkOptions, shown } from './option-check.ts';

@@ -1,8 +1,8 @@
 import type { Logger } from '../base/logger.ts';
 import type { Errors } from '../protocol/errors.ts';
 import type { AclOperation } from '../server/handlers/access.ts';
-import type { KafkajsSettings } from '../tools/odradek/security/client-settings.ts';
-import type { LoginMechanism } from '../tools/odradek/security/secured-configuration.ts';
+import type { KafkajsSettings } from '../nodes/security/client-settings.ts';
+import type { LoginMechanism } from '../nodes/security/secured-configuration.ts';
 
 /* The face of a cluster that runs in this process: what its users see. */
 

@@ -10,8 +10,8 @@ import { Errors, KafkaError } from '../protocol/errors.ts';
 import { NodeRuntime } from '../runtime/node/node-runtime.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { WORKER_TASKS } from '../server/worker-tasks.ts';
-import { loadPolicies } from '../tools/policy-loader.ts';
-import { formatStorage } from '../tools/storage-formatter.ts';
+import { loadPolicies } from '../nodes/policy-loader.ts';
+import { formatStorage } from '../nodes/format/storage-formatter.ts';
 import type { ClientSettings, Cluster, ClusterOptions, ErrorName, FailNextOptions, Node } from './cluster.ts';
 import { ClusterNode } from './cluster-node.ts';
 import { type ClusterSecurity, securityOf } from './cluster-security.ts';
@@ -38,7 +38,7 @@ export type {
   CreateTopicRequestMetadata,
 } from '../controller/policies.ts';
 export type { AclOperation } from '../server/handlers/access.ts';
-export type { LoginMechanism } from '../tools/odradek/security/secured-configuration.ts';
+export type { LoginMechanism } from '../nodes/security/secured-configuration.ts';
 export type {
   ClientSettings,
   Cluster,

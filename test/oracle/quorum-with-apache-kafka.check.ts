@@ -26,7 +26,7 @@ import {
 import type { Infer, Input, Message } from '../../src/protocol/schema.ts';
 import { NodeRuntime } from '../../src/runtime/node/node-runtime.ts';
 import { KafkaRaftServer } from '../../src/server/kafka-raft-server.ts';
-import { formatStorage, type InitialVoters } from '../../src/tools/storage-formatter.ts';
+import { formatStorage, type InitialVoters } from '../../src/nodes/format/storage-formatter.ts';
 import { apacheKafka, runKafkaTool } from '../support/apache-kafka.ts';
 import { type BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
 import { freePort } from '../support/free-ports.ts';

@@ -4,7 +4,7 @@ import type { KafkaConfig } from '../../src/config/kafka-config.ts';
 import type { LogEnvironment } from '../../src/log/log-environment.ts';
 import { FeatureName } from '../../src/metadata/features.ts';
 import { KafkaRaftServer } from '../../src/server/kafka-raft-server.ts';
-import { formatStorage, type InitialVoters } from '../../src/tools/storage-formatter.ts';
+import { formatStorage, type InitialVoters } from '../../src/nodes/format/storage-formatter.ts';
 import type { NodeServer } from './node-server.ts';
 import type { SimDisk } from './sim-disk.ts';
 import { SimLogger } from './sim-logger.ts';

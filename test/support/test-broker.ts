@@ -12,7 +12,7 @@ import type { ControllerServices } from '../../src/server/controller-services.ts
 import { KafkaRaftServer, type KafkaRaftServerOptions } from '../../src/server/kafka-raft-server.ts';
 import type { RequestInterceptor } from '../../src/server/network/request-router.ts';
 import { WORKER_TASKS } from '../../src/server/worker-tasks.ts';
-import { formatStorage } from '../../src/tools/storage-formatter.ts';
+import { formatStorage } from '../../src/nodes/format/storage-formatter.ts';
 
 export interface TestBrokerOptions {
   /** Keys of `server.properties` that differ from {@link DEFAULTS}. */

@@ -8,8 +8,8 @@ import type { KafkaConfig } from '../../src/config/kafka-config.ts';
 import { NodeRuntime } from '../../src/runtime/node/node-runtime.ts';
 import { KafkaRaftServer } from '../../src/server/kafka-raft-server.ts';
 import { WORKER_TASKS } from '../../src/server/worker-tasks.ts';
-import { parseScramArgument } from '../../src/tools/scram-argument.ts';
-import { formatStorage } from '../../src/tools/storage-formatter.ts';
+import { parseScramArgument } from '../../src/nodes/format/scram-argument.ts';
+import { formatStorage } from '../../src/nodes/format/storage-formatter.ts';
 import { freePorts } from './free-ports.ts';
 
 const HOST = '127.0.0.1';

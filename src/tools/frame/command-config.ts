@@ -4,7 +4,7 @@ import { SaslLogin } from '../../client/connection/sasl-login.ts';
 import { parseSaslCredentials, type SaslCredentials } from '../../config/sasl-config.ts';
 import type { TlsSettings } from '../../runtime/runtime.ts';
 import { readListenerTls, TLS_FILE_KEYS, TlsProblem } from '../../security/tls/listener-tls.ts';
-import { readPropertiesFile } from './configuration-files.ts';
+import { readPropertiesFile } from '../../nodes/configuration-files.ts';
 import { type ToolContext, ToolError } from './tool-context.ts';
 import type { ConnectionSecurity } from '../../client/cluster/cluster-client.ts';
 

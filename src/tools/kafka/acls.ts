@@ -21,9 +21,9 @@ import { printLines } from '../frame/output.ts';
 import { linesOf } from '../frame/input-lines.ts';
 import { streamsOf } from '../frame/process-streams.ts';
 import type { ToolContext } from '../frame/tool-context.ts';
-import { NODE_OPTIONS, nodeConnectionOf } from './common-options.ts';
-import { kafkaTool } from './kafka-tool.ts';
-import { ArgumentError, type ParsedOptions, UsageError } from './option-parser.ts';
+import { NODE_OPTIONS, nodeConnectionOf } from './common/common-options.ts';
+import { kafkaTool } from './common/kafka-tool.ts';
+import { ArgumentError, type ParsedOptions, UsageError } from './common/option-parser.ts';
 
 const OPTIONS = {
   ...NODE_OPTIONS,

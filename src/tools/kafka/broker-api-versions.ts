@@ -6,8 +6,8 @@ import { withClient } from '../frame/with-cluster.ts';
 import { printLines } from '../frame/output.ts';
 import type { ToolContext } from '../frame/tool-context.ts';
 import { apiVersionsText } from './api-versions-text.ts';
-import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
-import { exceptionText, kafkaTool } from './kafka-tool.ts';
+import { CONNECTION_OPTIONS, connectionOf } from './common/common-options.ts';
+import { exceptionText, kafkaTool } from './common/kafka-tool.ts';
 
 /** Prints the APIs of each node, after its address. */
 export async function printApiVersions(context: ToolContext, client: ClusterClient): Promise<void> {

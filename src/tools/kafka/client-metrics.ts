@@ -10,10 +10,10 @@ import {
 import { withClient } from '../frame/with-cluster.ts';
 import { printLines } from '../frame/output.ts';
 import type { ToolContext } from '../frame/tool-context.ts';
-import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
-import { joinedLines } from './java-text.ts';
-import { kafkaTool, reasonOf } from './kafka-tool.ts';
-import { ArgumentError, type ParsedOptions, UsageError } from './option-parser.ts';
+import { CONNECTION_OPTIONS, connectionOf } from './common/common-options.ts';
+import { joinedLines } from './common/java-text.ts';
+import { kafkaTool, reasonOf } from './common/kafka-tool.ts';
+import { ArgumentError, type ParsedOptions, UsageError } from './common/option-parser.ts';
 
 const OPTIONS = {
   ...CONNECTION_OPTIONS,

@@ -5,8 +5,8 @@ import { type AdminArguments, withClient } from '../frame/with-cluster.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { printApiVersions } from './broker-api-versions.ts';
 import { type CommandTool, kafkaCommand } from './command-tool.ts';
-import { NODE_OPTIONS, nodeConnectionOf } from './common-options.ts';
-import type { ParsedOptions } from './option-parser.ts';
+import { NODE_OPTIONS, nodeConnectionOf } from './common/common-options.ts';
+import type { ParsedOptions } from './common/option-parser.ts';
 
 const OPTIONS = {
   ...NODE_OPTIONS,

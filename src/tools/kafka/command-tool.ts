@@ -2,8 +2,8 @@ import { warnOfNoEffect } from '../frame/no-effect.ts';
 import { printLines } from '../frame/output.ts';
 import { complainLines } from '../frame/plain-text.ts';
 import type { ToolContext } from '../frame/tool-context.ts';
-import { complainOf } from './kafka-tool.ts';
-import { ArgumentError, type OptionTable, optionsHelp, ParsedOptions } from './option-parser.ts';
+import { complainOf } from './common/kafka-tool.ts';
+import { ArgumentError, type OptionTable, optionsHelp, ParsedOptions } from './common/option-parser.ts';
 import { successorNote } from './removed-options.ts';
 
 /** What stands after the name of a tool, or after that of a subcommand. */

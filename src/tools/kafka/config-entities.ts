@@ -1,5 +1,5 @@
 import { ConfigType } from '../../client/admin/configs.ts';
-import { ArgumentError, type ParsedOptions } from './option-parser.ts';
+import { ArgumentError, type ParsedOptions } from './common/option-parser.ts';
 
 /** What `kafka-configs.sh` can configure, by the names that `--entity-type` takes. */
 export const ENTITY_TYPES = {

@@ -23,11 +23,11 @@ import { listTopics } from '../../client/admin/topics.ts';
 import { withClient } from '../frame/with-cluster.ts';
 import { listGroups } from '../../client/admin/groups.ts';
 import type { ToolContext } from '../frame/tool-context.ts';
-import { NODE_OPTIONS, nodeConnectionOf } from './common-options.ts';
+import { NODE_OPTIONS, nodeConnectionOf } from './common/common-options.ts';
 import { ENTITY_OPTIONS, ENTITY_TYPES, entitiesOf, type Entity, type EntityType } from './config-entities.ts';
-import { doubleText } from './java-text.ts';
-import { kafkaTool } from './kafka-tool.ts';
-import { ArgumentError, type ParsedOptions, withoutEffect } from './option-parser.ts';
+import { doubleText } from './common/java-text.ts';
+import { kafkaTool } from './common/kafka-tool.ts';
+import { ArgumentError, type ParsedOptions, withoutEffect } from './common/option-parser.ts';
 
 const OPTIONS = {
   ...NODE_OPTIONS,

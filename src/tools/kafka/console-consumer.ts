@@ -16,9 +16,9 @@ import {
   propertiesIn,
   refuseBoth,
 } from './console-options.ts';
-import { exceptionName, kafkaTool, reasonOf } from './kafka-tool.ts';
+import { exceptionName, kafkaTool, reasonOf } from './common/kafka-tool.ts';
 import type { MessageFormatter } from './message-formatter.ts';
-import { type ParsedOptions, UsageError } from './option-parser.ts';
+import { type ParsedOptions, UsageError } from './common/option-parser.ts';
 
 const OPTIONS = {
   'bootstrap-server': { argument: 'host:port,...', describe: 'REQUIRED: brokers to connect to.' },

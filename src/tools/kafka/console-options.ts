@@ -1,7 +1,7 @@
 import { warnOfNoEffect } from '../frame/no-effect.ts';
 import type { ToolContext } from '../frame/tool-context.ts';
 import { FORMATTER_PROPERTIES, type MessageFormatter, messageFormatter } from './message-formatter.ts';
-import { type ParsedOptions, UsageError } from './option-parser.ts';
+import { type ParsedOptions, UsageError } from './common/option-parser.ts';
 
 /** The words of Kafka's console consumers for an output that fails. */
 export const OUTPUT_FAILED = 'Unable to write to standard out, closing consumer.';

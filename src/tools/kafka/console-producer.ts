@@ -9,9 +9,9 @@ import { streamsOf } from '../frame/process-streams.ts';
 import { RecordProducer } from '../../client/producer/record-producer.ts';
 import type { ToolContext } from '../frame/tool-context.ts';
 import { propertiesIn, refuseBoth } from './console-options.ts';
-import { exceptionText, kafkaTool } from './kafka-tool.ts';
+import { exceptionText, kafkaTool } from './common/kafka-tool.ts';
 import { LineError, LineMessageReader, READER_PROPERTIES } from './line-message-reader.ts';
-import { type ParsedOptions, UsageError, withoutEffect } from './option-parser.ts';
+import { type ParsedOptions, UsageError, withoutEffect } from './common/option-parser.ts';
 
 const LINE_READER = 'org.apache.kafka.tools.LineMessageReader';
 

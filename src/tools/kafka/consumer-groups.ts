@@ -11,18 +11,18 @@ import {
   type ListedGroup,
   listGroups,
 } from '../../client/admin/groups.ts';
-import { planReset, withinLogs } from '../odradek/group/reset-offsets.ts';
+import { planReset, withinLogs } from '../../client/consumer/reset-offsets.ts';
 import { printLines } from '../frame/output.ts';
 import type { Position } from '../../client/consumer/record-reader.ts';
 import { partitionKey } from '../../client/cluster/topic-leaders.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
-import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
+import { CONNECTION_OPTIONS, connectionOf } from './common/common-options.ts';
 import { printMembers, printOffsets, printState } from './consumer-group-tables.ts';
 import { printError, printRows } from './group-output.ts';
-import { exceptionName, kafkaTool, reasonOf } from './kafka-tool.ts';
+import { exceptionName, kafkaTool, reasonOf } from './common/kafka-tool.ts';
 import { RESET_OPTIONS, RESET_SCENARIOS, resetTargetOf } from './offset-reset.ts';
 import { offsetsLine, positionsInFile } from './offsets-file.ts';
-import { type ParsedOptions, UsageError, withoutEffect } from './option-parser.ts';
+import { type ParsedOptions, UsageError, withoutEffect } from './common/option-parser.ts';
 
 const OPTIONS = {
   ...CONNECTION_OPTIONS,

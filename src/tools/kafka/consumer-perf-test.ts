@@ -1,15 +1,15 @@
 import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
 import { listTopics } from '../../client/admin/topics.ts';
 import { withClient } from '../frame/with-cluster.ts';
-import { consumeLoad } from '../odradek/perf/consume-load.ts';
+import { consumeLoad } from '../../client/perf/consume-load.ts';
 import { EARLIEST, LATEST } from '../../client/cluster/list-offsets.ts';
 import { streamsOf } from '../frame/process-streams.ts';
-import { formatTime } from '../frame/time.ts';
+import { formatTime } from '../../base/time-text.ts';
 import type { ToolContext } from '../frame/tool-context.ts';
-import { CONNECTION_OPTIONS } from './common-options.ts';
+import { CONNECTION_OPTIONS } from './common/common-options.ts';
 import { refuseBoth } from './console-options.ts';
-import { kafkaTool } from './kafka-tool.ts';
-import { type ParsedOptions, UsageError, withoutEffect } from './option-parser.ts';
+import { kafkaTool } from './common/kafka-tool.ts';
+import { type ParsedOptions, UsageError, withoutEffect } from './common/option-parser.ts';
 import { nameFilter } from './topic-filter.ts';
 
 const OPTIONS = {

@@ -9,11 +9,11 @@ import {
 } from '../../client/admin/delegation-tokens.ts';
 import { withClient } from '../frame/with-cluster.ts';
 import { printLines } from '../frame/output.ts';
-import { formatTime } from '../frame/time.ts';
+import { formatTime } from '../../base/time-text.ts';
 import type { ToolContext } from '../frame/tool-context.ts';
-import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
-import { kafkaTool } from './kafka-tool.ts';
-import { ArgumentError, type ParsedOptions } from './option-parser.ts';
+import { CONNECTION_OPTIONS, connectionOf } from './common/common-options.ts';
+import { kafkaTool } from './common/kafka-tool.ts';
+import { ArgumentError, type ParsedOptions } from './common/option-parser.ts';
 
 const OPTIONS = {
   ...CONNECTION_OPTIONS,

@@ -1,9 +1,9 @@
 import { KafkaError } from '../../protocol/errors.ts';
 import { deleteRecords } from '../../client/admin/delete-records.ts';
 import { withClient } from '../frame/with-cluster.ts';
-import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
-import { exceptionText, kafkaTool } from './kafka-tool.ts';
-import { ArgumentError } from './option-parser.ts';
+import { CONNECTION_OPTIONS, connectionOf } from './common/common-options.ts';
+import { exceptionText, kafkaTool } from './common/kafka-tool.ts';
+import { ArgumentError } from './common/option-parser.ts';
 import { duplicatesIn, numberField, readPartitions } from './partitions-file.ts';
 
 /** `kafka-delete-records.sh` */

@@ -10,12 +10,12 @@ import {
   TRANSACTION_INDEX_SUFFIX,
 } from '../../log/log-file-names.ts';
 import type { DiskFile } from '../../runtime/runtime.ts';
-import { abortedLines, offsetEntries, producerLines, timeEntries } from '../dump/dump-index.ts';
-import { dumpLog } from '../dump/dump-log.ts';
-import type { RecordReader } from '../dump/record-texts.ts';
+import { abortedLines, offsetEntries, producerLines, timeEntries } from './dump/dump-index.ts';
+import { dumpLog } from './dump/dump-log.ts';
+import type { RecordReader } from './dump/record-texts.ts';
 import { readFile, type ToolContext, ToolError } from '../frame/tool-context.ts';
-import { kafkaTool } from './kafka-tool.ts';
-import { type ParsedOptions, withoutEffect } from './option-parser.ts';
+import { kafkaTool } from './common/kafka-tool.ts';
+import { type ParsedOptions, withoutEffect } from './common/option-parser.ts';
 
 const STRING_DECODER = 'org.apache.kafka.tools.api.StringDecoder';
 
@@ -76,12 +76,12 @@ async function textsOf(options: Options): Promise<RecordReader | undefined> {
   if (options.has('remote-log-metadata-decoder')) {
     throw new ToolError('--remote-log-metadata-decoder: records of __remote_log_metadata cannot be read');
   }
-  const readers = await import('../dump/record-texts.ts');
+  const readers = await import('./dump/record-texts.ts');
   if (options.has('offsets-decoder')) return readers.groupTexts;
   if (options.has('transaction-log-decoder')) return readers.transactionTexts;
   if (options.has('share-group-state-decoder')) return readers.shareTexts;
   if (options.has('cluster-metadata-decoder')) {
-    return (await import('../dump/metadata-texts.ts')).metadataTexts;
+    return (await import('./dump/metadata-texts.ts')).metadataTexts;
   }
   const wantsTexts = (['print-data-log', 'key-decoder-class', 'value-decoder-class'] as const).some(name =>
     options.has(name),

@@ -3,11 +3,11 @@ import { awaitChangeSpread } from '../../client/admin/change-spread.ts';
 import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
 import { createTopics, listTopics } from '../../client/admin/topics.ts';
 import { withClient } from '../frame/with-cluster.ts';
-import { measureLatency } from '../odradek/perf/measure-latency.ts';
+import { measureLatency } from '../../client/perf/measure-latency.ts';
 import type { ToolContext } from '../frame/tool-context.ts';
-import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
-import { kafkaTool } from './kafka-tool.ts';
-import { ArgumentError, type ParsedOptions, UsageError } from './option-parser.ts';
+import { CONNECTION_OPTIONS, connectionOf } from './common/common-options.ts';
+import { kafkaTool } from './common/kafka-tool.ts';
+import { ArgumentError, type ParsedOptions, UsageError } from './common/option-parser.ts';
 
 const OPTIONS = {
   ...CONNECTION_OPTIONS,

@@ -5,10 +5,16 @@ import { describeFeatures, FeatureChange, updateFeatures } from '../../client/ad
 import { withClient } from '../frame/with-cluster.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { type CommandTool, kafkaCommand } from './command-tool.ts';
-import { NODE_OPTIONS, nodeConnectionOf } from './common-options.ts';
-import { featureDependencies, levelsOf, parseLevel, releaseNamed, versionMapping } from './feature-levels.ts';
-import { reasonOf } from './kafka-tool.ts';
-import type { ParsedOptions } from './option-parser.ts';
+import { NODE_OPTIONS, nodeConnectionOf } from './common/common-options.ts';
+import {
+  featureDependencies,
+  levelsOf,
+  parseLevel,
+  releaseNamed,
+  versionMapping,
+} from '../../nodes/format/feature-levels.ts';
+import { reasonOf } from './common/kafka-tool.ts';
+import type { ParsedOptions } from './common/option-parser.ts';
 
 const describe = kafkaCommand({
   about: 'Show the features of the cluster and their levels',

@@ -4,9 +4,9 @@ import { parseBootstrapServers, withClient } from '../frame/with-cluster.ts';
 import { listOffsets, offsetTime } from '../../client/cluster/list-offsets.ts';
 import { partitionKey, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
 import { ToolError } from '../frame/tool-context.ts';
-import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
-import { exceptionText, kafkaTool } from './kafka-tool.ts';
-import { ArgumentError, type ParsedOptions, UsageError } from './option-parser.ts';
+import { CONNECTION_OPTIONS, connectionOf } from './common/common-options.ts';
+import { exceptionText, kafkaTool } from './common/kafka-tool.ts';
+import { ArgumentError, type ParsedOptions, UsageError } from './common/option-parser.ts';
 import { nameFilter } from './topic-filter.ts';
 
 const OPTIONS = {

@@ -1,8 +1,8 @@
 import { withClient } from '../frame/with-cluster.ts';
 import { isConsumerGroup, listGroups, type ListedGroup } from '../../client/admin/groups.ts';
-import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
-import { kafkaTool } from './kafka-tool.ts';
-import { UsageError } from './option-parser.ts';
+import { CONNECTION_OPTIONS, connectionOf } from './common/common-options.ts';
+import { kafkaTool } from './common/kafka-tool.ts';
+import { UsageError } from './common/option-parser.ts';
 
 const TYPES = ['classic', 'consumer', 'share', 'streams'];
 const KINDS = ['consumer', 'share', 'streams'] as const;

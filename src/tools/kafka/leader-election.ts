@@ -3,9 +3,9 @@ import { type ElectionResult, ElectionType, electLeaders } from '../../client/ad
 import { withClient } from '../frame/with-cluster.ts';
 import { partitionKey, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
 import type { ToolContext } from '../frame/tool-context.ts';
-import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
-import { exceptionText, kafkaTool } from './kafka-tool.ts';
-import { ArgumentError, type ParsedOptions } from './option-parser.ts';
+import { CONNECTION_OPTIONS, connectionOf } from './common/common-options.ts';
+import { exceptionText, kafkaTool } from './common/kafka-tool.ts';
+import { ArgumentError, type ParsedOptions } from './common/option-parser.ts';
 import { duplicatesIn, readPartitions } from './partitions-file.ts';
 
 const OPTIONS = {

@@ -3,9 +3,9 @@ import { describeCluster } from '../../client/cluster/cluster-nodes.ts';
 import { describeLogDirs } from '../../client/admin/log-dirs.ts';
 import { withClient } from '../frame/with-cluster.ts';
 import { partitionKey } from '../../client/cluster/topic-leaders.ts';
-import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
-import { exceptionName, kafkaTool } from './kafka-tool.ts';
-import { ArgumentError } from './option-parser.ts';
+import { CONNECTION_OPTIONS, connectionOf } from './common/common-options.ts';
+import { exceptionName, kafkaTool } from './common/kafka-tool.ts';
+import { ArgumentError } from './common/option-parser.ts';
 
 /** `kafka-log-dirs.sh` */
 export const logDirsTool = kafkaTool({

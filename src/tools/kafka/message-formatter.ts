@@ -1,8 +1,8 @@
 import { TimestampType } from '../../record/record.ts';
 import type { ReadRecord } from '../../client/consumer/fetched-records.ts';
 import { ToolError } from '../frame/tool-context.ts';
-import { doubleText, floatText } from './java-text.ts';
-import { UsageError } from './option-parser.ts';
+import { doubleText, floatText } from './common/java-text.ts';
+import { UsageError } from './common/option-parser.ts';
 
 /** Gives the bytes that are printed for a record. Throws {@link ToolError} for one that it cannot read. */
 export type MessageFormatter = (record: ReadRecord) => Buffer;

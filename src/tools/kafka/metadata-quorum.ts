@@ -15,10 +15,10 @@ import { unregisterController } from '../../client/admin/unregister.ts';
 import { withClient } from '../frame/with-cluster.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { type CommandTool, kafkaCommand } from './command-tool.ts';
-import { NODE_OPTIONS, nodeConnectionOf } from './common-options.ts';
+import { NODE_OPTIONS, nodeConnectionOf } from './common/common-options.ts';
 import { propertiesIn } from './console-options.ts';
-import { tabbedTable } from './java-text.ts';
-import { exceptionText } from './kafka-tool.ts';
+import { tabbedTable } from './common/java-text.ts';
+import { exceptionText } from './common/kafka-tool.ts';
 
 const DRY_RUN = { describe: 'Only say what would be done.' } as const;
 

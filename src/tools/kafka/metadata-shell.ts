@@ -1,12 +1,12 @@
 import { resolve } from 'node:path';
 import { MalformedError } from '../../base/byte-reader.ts';
-import { metadataTree } from '../metadata-shell/metadata-tree.ts';
-import { readMetadata } from '../metadata-shell/read-metadata.ts';
-import { runShellCommand, type ShellState } from '../metadata-shell/shell-commands.ts';
+import { metadataTree } from './metadata-shell/metadata-tree.ts';
+import { readMetadata } from './metadata-shell/read-metadata.ts';
+import { runShellCommand, type ShellState } from './metadata-shell/shell-commands.ts';
 import { linesOf } from '../frame/input-lines.ts';
 import { streamsOf } from '../frame/process-streams.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
-import { kafkaTool } from './kafka-tool.ts';
+import { kafkaTool } from './common/kafka-tool.ts';
 
 /** `kafka-metadata-shell.sh` */
 export const metadataShellTool = kafkaTool({

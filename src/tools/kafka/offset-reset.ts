@@ -1,8 +1,8 @@
-import type { ResetTarget } from '../odradek/group/reset-offsets.ts';
+import type { ResetTarget } from '../../client/consumer/reset-offsets.ts';
 import { EARLIEST, LATEST } from '../../client/cluster/list-offsets.ts';
-import { parseDuration, parseTime } from '../frame/time.ts';
+import { parseDuration, parseTime } from '../../base/time-text.ts';
 import type { ToolContext } from '../frame/tool-context.ts';
-import { type OptionSpec, type ParsedOptions, UsageError } from './option-parser.ts';
+import { type OptionSpec, type ParsedOptions, UsageError } from './common/option-parser.ts';
 
 /** The options of `--reset-offsets`, which the tools for groups have in common. */
 export const RESET_OPTIONS = {

@@ -1,7 +1,7 @@
 import { jsonProblem } from '../frame/json-problem.ts';
 import { partitionKey, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
 import { readTextFile, type ToolContext } from '../frame/tool-context.ts';
-import { ArgumentError } from './option-parser.ts';
+import { ArgumentError } from './common/option-parser.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 

@@ -2,13 +2,13 @@ import { randomUuid } from '../../base/uuid.ts';
 import { prepareCodecs } from '../../compression/codecs.ts';
 import { compressionTypeOf } from '../../compression/compression-type.ts';
 import { withClient } from '../frame/with-cluster.ts';
-import { type LoadSummary, LoadStats } from '../odradek/perf/load-stats.ts';
-import { produceLoad, randomValues } from '../odradek/perf/produce-load.ts';
+import { type LoadSummary, LoadStats } from '../../client/perf/load-stats.ts';
+import { produceLoad, randomValues } from '../../client/perf/produce-load.ts';
 import { streamsOf } from '../frame/process-streams.ts';
 import { ProducerTransaction } from '../../client/producer/producer-transaction.ts';
 import { readTextFile, type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { kafkaCommand, type PlainTool } from './command-tool.ts';
-import { type ParsedOptions, withoutEffect } from './option-parser.ts';
+import { type ParsedOptions, withoutEffect } from './common/option-parser.ts';
 
 const EXACTLY_ONE = 'One of --record-size, --payload-file and --payload-monotonic is needed.';
 

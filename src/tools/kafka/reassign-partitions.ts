@@ -20,10 +20,10 @@ import { withClient } from '../frame/with-cluster.ts';
 import { printLines } from '../frame/output.ts';
 import { partitionKey, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
-import { NODE_OPTIONS, nodeConnectionOf } from './common-options.ts';
-import { joinedLines } from './java-text.ts';
-import { exceptionText, kafkaTool, reasonOf } from './kafka-tool.ts';
-import { ArgumentError, type ParsedOptions, UsageError } from './option-parser.ts';
+import { NODE_OPTIONS, nodeConnectionOf } from './common/common-options.ts';
+import { joinedLines } from './common/java-text.ts';
+import { exceptionText, kafkaTool, reasonOf } from './common/kafka-tool.ts';
+import { ArgumentError, type ParsedOptions, UsageError } from './common/option-parser.ts';
 import { readList, stringField } from './partitions-file.ts';
 import {
   checkPlan,

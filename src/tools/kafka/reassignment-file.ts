@@ -1,6 +1,6 @@
 import { partitionKey, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
 import type { ToolContext } from '../frame/tool-context.ts';
-import { ArgumentError } from './option-parser.ts';
+import { ArgumentError } from './common/option-parser.ts';
 import { duplicatesIn, readPartitions } from './partitions-file.ts';
 
 /** Where a partition is to be. */

@@ -4,7 +4,7 @@ import { withClient } from '../frame/with-cluster.ts';
 import { findCoordinator } from '../../client/cluster/coordinator.ts';
 import { partitionsNamed } from '../odradek/group/group-commands.ts';
 import { deleteGroup, listGroups } from '../../client/admin/groups.ts';
-import { planReset, type ResetTarget, withinLogs } from '../odradek/group/reset-offsets.ts';
+import { planReset, type ResetTarget, withinLogs } from '../../client/consumer/reset-offsets.ts';
 import {
   deleteShareOffsets,
   describeShareGroup,
@@ -18,13 +18,13 @@ import { printLines } from '../frame/output.ts';
 import { EARLIEST, LATEST } from '../../client/cluster/list-offsets.ts';
 import type { Position } from '../../client/consumer/record-reader.ts';
 import { byTopic, partitionKey, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
-import { parseTime } from '../frame/time.ts';
+import { parseTime } from '../../base/time-text.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
-import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
+import { CONNECTION_OPTIONS, connectionOf } from './common/common-options.ts';
 import { printError, printNote, printRows } from './group-output.ts';
-import { exceptionName, kafkaTool, reasonOf } from './kafka-tool.ts';
+import { exceptionName, kafkaTool, reasonOf } from './common/kafka-tool.ts';
 import { positionsInFile } from './offsets-file.ts';
-import { type ParsedOptions, UsageError, withoutEffect } from './option-parser.ts';
+import { type ParsedOptions, UsageError, withoutEffect } from './common/option-parser.ts';
 
 const OPTIONS = {
   ...CONNECTION_OPTIONS,

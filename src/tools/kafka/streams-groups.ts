@@ -6,7 +6,7 @@ import { withClient } from '../frame/with-cluster.ts';
 import { commitOffsets, committedOffsets, findCoordinator } from '../../client/cluster/coordinator.ts';
 import { partitionsNamed } from '../odradek/group/group-commands.ts';
 import { deleteGroup, deleteOffsets, type ListedGroup, listGroups } from '../../client/admin/groups.ts';
-import { planReset, withinLogs } from '../odradek/group/reset-offsets.ts';
+import { planReset, withinLogs } from '../../client/consumer/reset-offsets.ts';
 import {
   describeStreamsGroup,
   type StreamsGroup,
@@ -17,12 +17,12 @@ import { EARLIEST, LATEST, listOffsets } from '../../client/cluster/list-offsets
 import type { Position } from '../../client/consumer/record-reader.ts';
 import { partitionKey, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
-import { CONNECTION_OPTIONS, connectionOf } from './common-options.ts';
+import { CONNECTION_OPTIONS, connectionOf } from './common/common-options.ts';
 import { printError } from './group-output.ts';
-import { exceptionName, kafkaTool, reasonOf } from './kafka-tool.ts';
+import { exceptionName, kafkaTool, reasonOf } from './common/kafka-tool.ts';
 import { RESET_OPTIONS, RESET_SCENARIOS, resetTargetOf } from './offset-reset.ts';
 import { offsetsLine, positionsInFile } from './offsets-file.ts';
-import { type ParsedOptions, UsageError, withoutEffect } from './option-parser.ts';
+import { type ParsedOptions, UsageError, withoutEffect } from './common/option-parser.ts';
 import { topologyLines } from './topology-text.ts';
 
 const OPTIONS = {

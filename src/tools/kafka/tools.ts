@@ -1,7 +1,7 @@
 import { withPlainText } from '../frame/plain-text.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { type CommandTool, type PlainTool, runCommandTool, runPlainTool } from './command-tool.ts';
-import { type KafkaTool, runKafkaTool } from './kafka-tool.ts';
+import { type KafkaTool, runKafkaTool } from './common/kafka-tool.ts';
 
 type Tool = KafkaTool | CommandTool | PlainTool;
 

@@ -14,10 +14,10 @@ import { withClient } from '../frame/with-cluster.ts';
 import { partitionKey, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { type CommandTool, kafkaCommand } from './command-tool.ts';
-import { connectionOf } from './common-options.ts';
-import { tabbedTable } from './java-text.ts';
-import { reasonOf } from './kafka-tool.ts';
-import type { ParsedOptions } from './option-parser.ts';
+import { connectionOf } from './common/common-options.ts';
+import { tabbedTable } from './common/java-text.ts';
+import { reasonOf } from './common/kafka-tool.ts';
+import type { ParsedOptions } from './common/option-parser.ts';
 
 const SHARED = {
   'bootstrap-server': { argument: 'host:port,...', isRequired: true, describe: 'Brokers to connect to.' },

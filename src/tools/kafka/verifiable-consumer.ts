@@ -6,7 +6,7 @@ import { outputFailure, streamsOf } from '../frame/process-streams.ts';
 import { partitionKey } from '../../client/cluster/topic-leaders.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { kafkaCommand, type PlainTool } from './command-tool.ts';
-import { withoutEffect } from './option-parser.ts';
+import { withoutEffect } from './common/option-parser.ts';
 import { eventLine, eventPrinter, VERIFIABLE_OPTIONS, verifiableConnection } from './verifiable-events.ts';
 
 /** `kafka-verifiable-consumer.sh` */

@@ -1,6 +1,6 @@
 import type { AdminArguments } from '../frame/with-cluster.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
-import type { ParsedOptions } from './option-parser.ts';
+import type { ParsedOptions } from './common/option-parser.ts';
 
 export const VERIFIABLE_OPTIONS = {
   'bootstrap-server': { argument: 'host:port,...', isRequired: true, describe: 'Brokers to connect to.' },

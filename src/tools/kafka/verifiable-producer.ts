@@ -3,7 +3,7 @@ import { withClient } from '../frame/with-cluster.ts';
 import { streamsOf } from '../frame/process-streams.ts';
 import { RecordProducer } from '../../client/producer/record-producer.ts';
 import { kafkaCommand, type PlainTool } from './command-tool.ts';
-import { exceptionName, reasonOf } from './kafka-tool.ts';
+import { exceptionName, reasonOf } from './common/kafka-tool.ts';
 import { eventPrinter, VERIFIABLE_OPTIONS, verifiableConnection } from './verifiable-events.ts';
 
 /** `kafka-verifiable-producer.sh` */

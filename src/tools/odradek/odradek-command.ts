@@ -1,6 +1,6 @@
 import yargs from 'yargs';
 import { declareCommands } from './nouns.ts';
-import { withArgumentFiles } from '../format-arguments.ts';
+import { withArgumentFiles } from '../../nodes/format/format-arguments.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 
 /**

@@ -46,7 +46,7 @@ test('each snippet is run by some test', () => {
   const service = /^systemctl enable/m;
   // Commands that are steps of .ci/run, or have tests on other ports.
   const commands = /^(npm (start|test|run (cluster|simulate)).*\n)+$/;
-  // That of `acl why` is run by test/unit/tools/acl-why.test.ts.
+  // That of `acl why` is run by test/unit/tools/odradek/acl/acl-why.test.ts.
   const here = [
     /^import /m,
     /^\/\/ policies\//,

@@ -8,7 +8,7 @@ import { loadKafkaConfig } from '../../../src/config/config-loader.ts';
 import { parsePropertiesFile } from '../../../src/config/properties-file.ts';
 import { Errors } from '../../../src/protocol/errors.ts';
 import { NodeRuntime } from '../../../src/runtime/node/node-runtime.ts';
-import { formatStorage } from '../../../src/tools/storage-formatter.ts';
+import { formatStorage } from '../../../src/nodes/format/storage-formatter.ts';
 import { answersMetadata } from '../../support/broker-process.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { projectRoot } from '../../support/project.ts';

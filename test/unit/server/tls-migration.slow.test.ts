@@ -9,7 +9,7 @@ import type { KafkaConfig } from '../../../src/config/kafka-config.ts';
 import { NodeRuntime } from '../../../src/runtime/node/node-runtime.ts';
 import { KafkaRaftServer } from '../../../src/server/kafka-raft-server.ts';
 import { WORKER_TASKS } from '../../../src/server/worker-tasks.ts';
-import { formatStorage } from '../../../src/tools/storage-formatter.ts';
+import { formatStorage } from '../../../src/nodes/format/storage-formatter.ts';
 import { CertificateAuthority } from '../../support/certificate-authority.ts';
 import { freePorts } from '../../support/free-ports.ts';
 

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { MemoryLogger } from '../../../src/base/logger.ts';
 import { MetaPropertiesError } from '../../../src/log/directories/meta-properties.ts';
 import { NodeRuntime } from '../../../src/runtime/node/node-runtime.ts';
-import { formatStorage } from '../../../src/tools/storage-formatter.ts';
+import { formatStorage } from '../../../src/nodes/format/storage-formatter.ts';
 import { TestBroker } from '../../support/test-broker.ts';
 
 const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qk';

@@ -16,7 +16,7 @@ import {
 import { operationName, RESOURCE_OPTIONS, resourceTypeName } from '../../../client/admin/acl-names.ts';
 import type { AdminClient } from '../../../client/admin/admin-client.ts';
 import { printJson, printLines } from '../../frame/output.ts';
-import { shellWord } from '../../frame/suggested-command.ts';
+import { shellWord } from '../../../findings/suggested-command.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 
 /** What somebody wants to do. */

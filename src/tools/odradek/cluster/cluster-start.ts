@@ -1,10 +1,10 @@
 import { join, resolve } from 'node:path';
-import { loadConfig } from '../../frame/configuration-files.ts';
-import { formatNodes } from '../../format-nodes.ts';
-import { NodeSupervisor, prefixedOutput, type SupervisedNode } from '../../node-supervisor.ts';
+import { loadConfig } from '../../../nodes/configuration-files.ts';
+import { formatNodes } from '../../../nodes/format/format-nodes.ts';
+import { NodeSupervisor, prefixedOutput, type SupervisedNode } from '../../../nodes/node-supervisor.ts';
 import { printSecuredCluster } from '../security/secured-cluster-report.ts';
-import { ADMIN_FILE } from '../security/secured-files.ts';
-import { initSecurity } from '../security/security-init.ts';
+import { ADMIN_FILE } from '../../../nodes/security/secured-files.ts';
+import { initSecurity } from '../../../nodes/security/security-init.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 
 /** Of the cluster of `--secure`. */

@@ -9,7 +9,7 @@ import { type ConfigMessage, formatConfigMessage, formatSource } from '../../../
 import { type KeyStatus, noEffect } from '../../../config/key-definition.ts';
 import { HIDDEN, withoutSecrets } from '../../../config/secret-text.ts';
 import { unreadListenerKeys } from '../../../config/unread-listener-keys.ts';
-import { configInput } from '../../frame/configuration-files.ts';
+import { configInput } from '../../../nodes/configuration-files.ts';
 import { printJson } from '../../frame/output.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 import { checkTls } from './check-tls.ts';

@@ -193,7 +193,7 @@ const diff = command({
   async run(context, args) {
     const { diffConfig } = await import('./diff-config.ts');
     const { inspectKafkaConfig } = await import('../../../config/config-loader.ts');
-    const { configInput } = await import('../../frame/configuration-files.ts');
+    const { configInput } = await import('../../../nodes/configuration-files.ts');
     const report = inspectKafkaConfig(configInput(context, args.config, args.override));
     await withAdmin(context, args, admin => diffConfig(context, admin, report, args));
     return 0;

@@ -1,7 +1,7 @@
 import { ADMIN_OPTIONS, clusterAddress } from '../../frame/with-cluster.ts';
 import { command } from '../../frame/command.ts';
 import { heading, printJson, printTable } from '../../frame/output.ts';
-import { examineCluster } from './cluster-checks.ts';
+import { examineCluster } from '../../../findings/doctor/cluster-checks.ts';
 
 export const doctorCommand = command({
   usage: 'doctor [server]',

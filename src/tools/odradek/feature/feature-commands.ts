@@ -2,7 +2,7 @@ import { describeFeatures, FeatureChange, updateFeatures } from '../../../client
 import { ADMIN_OPTIONS, READ_OPTIONS, toolErrorOf, withCluster } from '../../frame/with-cluster.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { keyValues } from '../../frame/key-values.ts';
-import { levelsOf, releaseNamed } from '../../kafka/feature-levels.ts';
+import { levelsOf, releaseNamed } from '../../../nodes/format/feature-levels.ts';
 import { printJson, printTable } from '../../frame/output.ts';
 import { ToolError } from '../../frame/tool-context.ts';
 

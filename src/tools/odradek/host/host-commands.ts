@@ -5,9 +5,9 @@ import { formatHostAndPort } from '../../../config/listeners.ts';
 import { checkLimits, MOVE_OPTIONS } from '../cluster/move-limits.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { LOG_FORMAT_OPTION, LOG_LEVEL_OPTION } from '../../frame/node-options.ts';
-import { loadConfig, OVERRIDE_OPTION } from '../../frame/configuration-files.ts';
-import { formatNodes } from '../../format-nodes.ts';
-import { NodeSupervisor, prefixedOutput, type SupervisedNode } from '../../node-supervisor.ts';
+import { loadConfig, OVERRIDE_OPTION } from '../../../nodes/configuration-files.ts';
+import { formatNodes } from '../../../nodes/format/format-nodes.ts';
+import { NodeSupervisor, prefixedOutput, type SupervisedNode } from '../../../nodes/node-supervisor.ts';
 import { stopProcesses } from '../server/server-stop.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { jsonContext, jsonOutput } from './host-log.ts';
@@ -21,10 +21,10 @@ import {
   supervisorLockOf,
   supervisorOf,
 } from './host-nodes.ts';
-import { writeHostNote } from './host-note.ts';
-import { BROKERS_MAX, loneHostOverrides } from './host-plan.ts';
+import { writeHostNote } from '../../../nodes/host/host-note.ts';
+import { BROKERS_MAX, loneHostOverrides } from '../../../nodes/host/host-plan.ts';
 import { resizeHost } from './host-resize.ts';
-import { sharesOf } from './host-shares.ts';
+import { sharesOf } from '../../../nodes/host/host-shares.ts';
 import { printHostStatus } from './host-status.ts';
 import { restartInTurn } from './rolling-restart.ts';
 

@@ -1,6 +1,6 @@
 import type { LogLevel } from '../../../base/logger.ts';
-import type { NodeOutput } from '../../node-supervisor.ts';
-import { formatTime } from '../../frame/time.ts';
+import type { NodeOutput } from '../../../nodes/node-supervisor.ts';
+import { formatTime } from '../../../base/time-text.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 
 /* The output of `odradek host start` as one JSON object a line, with the fields that a node logs. */

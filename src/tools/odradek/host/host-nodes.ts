@@ -4,11 +4,11 @@ import { parseLogDirectoryName } from '../../../log/log-file-names.ts';
 import { InternalTopic } from '../../../metadata/topic-name.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { AdminClient } from '../../../client/admin/admin-client.ts';
-import { loadConfig } from '../../frame/configuration-files.ts';
-import type { SupervisedNode } from '../../node-supervisor.ts';
+import { loadConfig } from '../../../nodes/configuration-files.ts';
+import type { SupervisedNode } from '../../../nodes/node-supervisor.ts';
 import { holderOf, holders } from '../server/server-stop.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
-import { formattedIndexes, HostPlanError, planHost } from './host-plan.ts';
+import { formattedIndexes, HostPlanError, planHost } from '../../../nodes/host/host-plan.ts';
 
 /* What the commands of a host find out about its brokers. */
 

@@ -8,7 +8,7 @@ import { ReassignmentExecutor } from '../cluster/reassignment-executor.ts';
 import { planFewerReplicas } from '../../../client/reassignment/reassignment-planner.ts';
 import { rebalance } from '../cluster/rebalance.ts';
 import { withAdmin } from '../../frame/with-admin.ts';
-import type { NodeSupervisor, SupervisedNode } from '../../node-supervisor.ts';
+import type { NodeSupervisor, SupervisedNode } from '../../../nodes/node-supervisor.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 import { addressesOf, type HostAccess, isInSync, waitFor } from './host-nodes.ts';
 

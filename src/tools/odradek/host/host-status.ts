@@ -3,7 +3,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import type { AdminClient } from '../../../client/admin/admin-client.ts';
 import { versionOf } from '../../../client/admin/broker-versions.ts';
 import { withAdmin } from '../../frame/with-admin.ts';
-import type { SupervisedNode } from '../../node-supervisor.ts';
+import type { SupervisedNode } from '../../../nodes/node-supervisor.ts';
 import { printJson, printTable } from '../../frame/output.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 import { addressesOf, hasReplicas, isInSync, processOf, supervisorOf } from './host-nodes.ts';

@@ -3,7 +3,7 @@ import { type AdminClient, partitionName } from '../../../client/admin/admin-cli
 import { versionOf } from '../../../client/admin/broker-versions.ts';
 import { isSilent, minInsyncReplicasOf } from '../cluster/status.ts';
 import { withAdmin } from '../../frame/with-admin.ts';
-import type { SupervisedNode } from '../../node-supervisor.ts';
+import type { SupervisedNode } from '../../../nodes/node-supervisor.ts';
 import { stopProcesses } from '../server/server-stop.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { addressesOf, type HostAccess, isInSync, processOf, supervisorOf, waitFor } from './host-nodes.ts';

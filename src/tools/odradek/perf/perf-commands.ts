@@ -6,10 +6,10 @@ import { printJson, printTable } from '../../frame/output.ts';
 import { EARLIEST } from '../../../client/cluster/list-offsets.ts';
 import { streamsOf } from '../../frame/process-streams.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
-import { consumeLoad } from './consume-load.ts';
-import { LoadStats } from './load-stats.ts';
-import { measureLatency } from './measure-latency.ts';
-import { produceLoad, randomValues } from './produce-load.ts';
+import { consumeLoad } from '../../../client/perf/consume-load.ts';
+import { LoadStats } from '../../../client/perf/load-stats.ts';
+import { measureLatency } from '../../../client/perf/measure-latency.ts';
+import { produceLoad, randomValues } from '../../../client/perf/produce-load.ts';
 
 const COUNT = { alias: 'n', type: 'number', describe: 'How many records' } as const;
 const SIZE = { alias: 's', type: 'number', default: 1024, describe: 'Bytes of each value' } as const;

@@ -1,7 +1,7 @@
 import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
 import { ADMIN_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { command } from '../../frame/command.ts';
-import { parseTime } from '../../frame/time.ts';
+import { parseTime } from '../../../base/time-text.ts';
 import { ToolError } from '../../frame/tool-context.ts';
 import { consumeInGroup, type ConsumeOptions, consumePartitions } from '../../../client/consumer/consume.ts';
 import { EARLIEST, LATEST } from '../../../client/cluster/list-offsets.ts';

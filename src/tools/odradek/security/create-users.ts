@@ -1,8 +1,8 @@
 import type { AdminClient } from '../../../client/admin/admin-client.ts';
-import { clusterFormatArguments, FORMAT_ARGUMENTS_FILE } from '../../format-arguments.ts';
-import { parseScramUser } from '../../scram-argument.ts';
+import { clusterFormatArguments, FORMAT_ARGUMENTS_FILE } from '../../../nodes/format/format-arguments.ts';
+import { parseScramUser } from '../../../nodes/format/scram-argument.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
-import { checkFinished } from './secured-files.ts';
+import { checkFinished } from '../../../nodes/security/secured-files.ts';
 
 /** Creates the users of `format.args` in a running cluster. A new cluster gets them with its storage. */
 export async function createUsers(

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { CONTROLLER_ARGUMENTS_FILE, FORMAT_ARGUMENTS_FILE } from '../../format-arguments.ts';
+import { CONTROLLER_ARGUMENTS_FILE, FORMAT_ARGUMENTS_FILE } from '../../../nodes/format/format-arguments.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 import {
   javaSettings,
@@ -7,9 +7,9 @@ import {
   kafkajsSettings,
   librdkafkaSettings,
   settingLines,
-} from './client-settings.ts';
-import { ADMIN_FILE } from './secured-files.ts';
-import type { SecuredCluster, SecuredNode } from './security-init.ts';
+} from '../../../nodes/security/client-settings.ts';
+import { ADMIN_FILE } from '../../../nodes/security/secured-files.ts';
+import type { SecuredCluster, SecuredNode } from '../../../nodes/security/security-init.ts';
 
 /** What `odradek security init --json` prints. */
 export function securedClusterJson(cluster: SecuredCluster): unknown {

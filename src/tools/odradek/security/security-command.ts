@@ -1,10 +1,14 @@
 import type { Argv } from 'yargs';
 import { ADMIN_OPTIONS, withAdmin } from '../../frame/with-admin.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
-import { addNode } from './add-node.ts';
+import { addNode } from '../../../nodes/security/add-node.ts';
 import { createUsers } from './create-users.ts';
-import { dropOldAuthorities, renewAuthority, renewNodes } from './renew-certificates.ts';
-import { initSecurity } from './security-init.ts';
+import {
+  dropOldAuthorities,
+  renewAuthority,
+  renewNodes,
+} from '../../../nodes/security/renew-certificates.ts';
+import { initSecurity } from '../../../nodes/security/security-init.ts';
 import { printSecuredCluster, securedClusterJson } from './secured-cluster-report.ts';
 
 const DIRECTORY_OPTION = {

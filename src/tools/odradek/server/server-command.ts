@@ -19,12 +19,12 @@ import {
   type LogFormat,
   SUPERVISED_VARIABLE,
 } from '../../frame/node-options.ts';
-import type { SupervisedNode } from '../../node-supervisor.ts';
-import { loadPolicies } from '../../policy-loader.ts';
-import { inUseError, notFormattedError } from '../../storage-errors.ts';
-import { directoriesOf, formatStorage, refuseUnownedData } from '../../storage-formatter.ts';
-import { metadataDirectoryOf } from '../host/host-plan.ts';
-import { loadConfig, OVERRIDE_OPTION } from '../../frame/configuration-files.ts';
+import type { SupervisedNode } from '../../../nodes/node-supervisor.ts';
+import { loadPolicies } from '../../../nodes/policy-loader.ts';
+import { inUseError, notFormattedError } from '../../../nodes/format/storage-errors.ts';
+import { directoriesOf, formatStorage, refuseUnownedData } from '../../../nodes/format/storage-formatter.ts';
+import { metadataDirectoryOf } from '../../../nodes/host/host-plan.ts';
+import { loadConfig, OVERRIDE_OPTION } from '../../../nodes/configuration-files.ts';
 import { hasColors, type ToolContext, ToolError } from '../../frame/tool-context.ts';
 
 const startSyntax = ({ terminal }: ToolContext) =>
@@ -185,7 +185,9 @@ async function prepareStorage(
     return;
   refuseUnownedData(context.runtime, config, directories, false);
   if (file !== undefined) {
-    const { refuseLostDirectories, refuseSecondCluster } = await import('../../format-guard.ts');
+    const { refuseLostDirectories, refuseSecondCluster } = await import(
+      '../../../nodes/format/format-guard.ts'
+    );
     refuseLostDirectories(context, [{ ...file, config }]);
     refuseSecondCluster(context, [{ ...file, config }]);
   }

@@ -4,7 +4,7 @@ import yargs from 'yargs';
 import type { KafkaConfig } from '../../../config/kafka-config.ts';
 import { LOCK_FILE } from '../../../log/log-file-names.ts';
 import { LockedError } from '../../../runtime/runtime.ts';
-import { loadConfig, OVERRIDE_OPTION } from '../../frame/configuration-files.ts';
+import { loadConfig, OVERRIDE_OPTION } from '../../../nodes/configuration-files.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 
 /** Which nodes to stop, and how. */

@@ -1,10 +1,15 @@
 import type { Argv } from 'yargs';
 import { METADATA_TOPIC_ID, randomUuid, ZERO_UUID } from '../../../base/uuid.ts';
 import { MetaPropertiesError, readMetaProperties } from '../../../log/directories/meta-properties.ts';
-import { parseListedVoters } from '../../format-arguments.ts';
-import { parseScramArgument } from '../../scram-argument.ts';
-import { directoriesOf, FormatError, formatStorage, type InitialVoters } from '../../storage-formatter.ts';
-import { loadConfig, OVERRIDE_OPTION } from '../../frame/configuration-files.ts';
+import { parseListedVoters } from '../../../nodes/format/format-arguments.ts';
+import { parseScramArgument } from '../../../nodes/format/scram-argument.ts';
+import {
+  directoriesOf,
+  FormatError,
+  formatStorage,
+  type InitialVoters,
+} from '../../../nodes/format/storage-formatter.ts';
+import { loadConfig, OVERRIDE_OPTION } from '../../../nodes/configuration-files.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 
 /** `odradek storage format|info|random-uuid`, with the flags of `kafka-storage.sh`. */
@@ -124,7 +129,7 @@ export function storageCommand(yargs: Argv, context: ToolContext, done: (exitCod
           describe: 'As 4.1-IV0; the newest if left out',
         }),
       async args => {
-        const { versionMapping } = await import('../../kafka/feature-levels.ts');
+        const { versionMapping } = await import('../../../nodes/format/feature-levels.ts');
         for (const line of versionMapping(args.releaseVersion)) context.print(line);
         done(0);
       },
@@ -142,7 +147,7 @@ export function storageCommand(yargs: Argv, context: ToolContext, done: (exitCod
           describe: 'feature=level; any number of times',
         }),
       async args => {
-        const { featureDependencies } = await import('../../kafka/feature-levels.ts');
+        const { featureDependencies } = await import('../../../nodes/format/feature-levels.ts');
         for (const line of args.feature.flatMap(featureDependencies)) context.print(line);
         done(0);
       },

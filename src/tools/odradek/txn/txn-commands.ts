@@ -12,10 +12,10 @@ import { listTopics } from '../../../client/admin/topics.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { printJson, printTable } from '../../frame/output.ts';
 import { partitionKey, type TopicPartition } from '../../../client/cluster/topic-leaders.ts';
-import { type Suggest, suggestFor } from '../../frame/suggested-command.ts';
-import { formatTime } from '../../frame/time.ts';
+import { type Suggest, suggestFor } from '../../../findings/suggested-command.ts';
+import { formatTime } from '../../../base/time-text.ts';
 import { ToolError } from '../../frame/tool-context.ts';
-import { openProducers, openTransactions } from './open-transactions.ts';
+import { openProducers, openTransactions } from '../../../findings/open-transactions.ts';
 
 const MINUTE_MS = 60_000;
 

@@ -1,16 +1,16 @@
 import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
 import { READ_OPTIONS, type AdminArguments, withCluster } from '../../frame/with-cluster.ts';
 import { type Command, command } from '../../frame/command.ts';
-import { partitionNamed } from '../../frame/partition-name.ts';
-import { type Suggest, suggestFor } from '../../frame/suggested-command.ts';
+import { partitionNamed } from '../../../findings/partition-name.ts';
+import { type Suggest, suggestFor } from '../../../findings/suggested-command.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
-import { type Explanation, printExplanation } from './explanation.ts';
-import { whyConfig } from './why-config.ts';
-import { whyGroup } from './why-group.ts';
-import { whyLag } from './why-lag.ts';
-import { whyLso } from './why-lso.ts';
-import { whyThrottled } from './why-throttled.ts';
-import { whyIsr, whyTopic } from './why-topic.ts';
+import { type Explanation, printExplanation } from '../../../findings/why/explanation.ts';
+import { whyConfig } from '../../../findings/why/why-config.ts';
+import { whyGroup } from '../../../findings/why/why-group.ts';
+import { whyLag } from '../../../findings/why/why-lag.ts';
+import { whyLso } from '../../../findings/why/why-lso.ts';
+import { whyThrottled } from '../../../findings/why/why-throttled.ts';
+import { whyIsr, whyTopic } from '../../../findings/why/why-topic.ts';
 
 async function explain(
   context: ToolContext,

@@ -33,7 +33,7 @@ import { KafkaMetadataLog } from '../../../../src/server/quorum/kafka-metadata-l
 import { RaftNetwork } from '../../../../src/server/quorum/raft-network.ts';
 import { RequestRouter } from '../../../../src/server/network/request-router.ts';
 import { SocketServer } from '../../../../src/server/network/socket-server.ts';
-import { formatStorage, type InitialVoters } from '../../../../src/tools/storage-formatter.ts';
+import { formatStorage, type InitialVoters } from '../../../../src/nodes/format/storage-formatter.ts';
 import { freePort } from '../../../support/free-ports.ts';
 
 export interface QuorumNodeOptions {

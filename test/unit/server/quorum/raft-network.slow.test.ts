@@ -30,7 +30,7 @@ import {
   UpdateRaftVoterResponse,
 } from '../../../../src/protocol/messages/82-update-raft-voter.ts';
 import { NodeRuntime } from '../../../../src/runtime/node/node-runtime.ts';
-import type { InitialVoters } from '../../../../src/tools/storage-formatter.ts';
+import type { InitialVoters } from '../../../../src/nodes/format/storage-formatter.ts';
 import { Quorum, type QuorumNode } from '../../raft/support/quorum-node.ts';
 import { freePort } from '../../../support/free-ports.ts';
 

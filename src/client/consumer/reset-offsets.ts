@@ -1,0 +1,86 @@
+import { add64, type Offset } from '../../base/int64.ts';
+import { KafkaError } from '../../protocol/errors.ts';
+import type { ClusterClient } from '../cluster/cluster-client.ts';
+import { EARLIEST, LATEST, listOffsets } from '../cluster/list-offsets.ts';
+import { type Position, positionsAt } from './record-reader.ts';
+import { partitionKey, type TopicPartition } from '../cluster/topic-leaders.ts';
+import { ToolError } from '../../tools/frame/tool-context.ts';
+
+/** Where the offsets of a group go. */
+export type ResetTarget =
+  /** A time in ms, or one of Kafka's numbers for the beginning and the end. */
+  | { readonly kind: 'time'; readonly timestamp: number }
+  | { readonly kind: 'offset'; readonly offset: number }
+  /** So many records on from what is committed, or back. */
+  | { readonly kind: 'shift'; readonly by: number }
+  /** What is committed; the end, where nothing is. */
+  | { readonly kind: 'current' };
+
+/** The present offsets of a group, by `partitionKey`. */
+export type PresentOffsets = () => Promise<ReadonlyMap<string, { readonly offset: Offset }>>;
+
+/** The offsets that partitions would get, none of them outside of the log. */
+export async function planReset(
+  client: ClusterClient,
+  presentOffsets: PresentOffsets,
+  partitions: readonly TopicPartition[],
+  target: ResetTarget,
+): Promise<Position[]> {
+  if (partitions.length === 0) return [];
+  switch (target.kind) {
+    case 'time':
+      return positionsAt(client, partitions, target.timestamp);
+    case 'offset':
+      return withinLogs(
+        client,
+        partitions.map(each => ({ ...each, offset: target.offset })),
+      );
+    case 'shift': {
+      const committed = await presentOffsets();
+      const shifted = partitions.map(({ topic, partition }) => {
+        const current = committed.get(partitionKey(topic, partition));
+        if (current === undefined) {
+          throw new ToolError(
+            `Cannot shift offset for partition ${partitionKey(topic, partition)} since there is no current committed offset`,
+          );
+        }
+        return { topic, partition, offset: add64(current.offset, target.by) };
+      });
+      return withinLogs(client, shifted);
+    }
+    case 'current': {
+      const committed = await presentOffsets();
+      const ends = new Map<string, Offset>();
+      for (const { topic, partition, offset } of await positionsAt(client, partitions, LATEST)) {
+        ends.set(partitionKey(topic, partition), offset);
+      }
+      return partitions.map(({ topic, partition }) => {
+        const key = partitionKey(topic, partition);
+        return { topic, partition, offset: committed.get(key)?.offset ?? ends.get(key)! };
+      });
+    }
+  }
+}
+
+/** Offsets that lie before or after a log become its first or its next one. */
+export async function withinLogs(client: ClusterClient, positions: readonly Position[]): Promise<Position[]> {
+  const limit = async (timestamp: number): Promise<(position: Position) => Offset> => {
+    const found = await listOffsets(
+      client,
+      positions.map(({ topic, partition }) => ({ topic, partition, timestamp })),
+    );
+    return ({ topic, partition }) => {
+      const answer = found.get(partitionKey(topic, partition))!;
+      if (answer instanceof KafkaError) throw answer;
+      return answer.offset;
+    };
+  };
+  const startOf = await limit(EARLIEST);
+  const endOf = await limit(LATEST);
+  return positions.map(position => {
+    const start = startOf(position);
+    const end = endOf(position);
+    const { offset } = position;
+    return { ...position, offset: offset < start ? start : offset > end ? end : offset };
+  });
+}

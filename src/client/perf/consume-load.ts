@@ -1,0 +1,62 @@
+import type { ClusterClient } from '../cluster/cluster-client.ts';
+import { consumeInGroup } from '../consumer/consume.ts';
+import type { ReaderOptions } from '../consumer/record-reader.ts';
+
+export interface ConsumerLoad extends Required<Pick<ReaderOptions, 'reset'>> {
+  readonly topics: readonly string[];
+  readonly group: string;
+  /** How many records are read. */
+  readonly count: number;
+  /** Reading ends when nothing has come for so long. */
+  readonly timeoutMs: number;
+  /** Called with what has just been read. */
+  onRead(records: number, bytes: number): void;
+  isOver(): boolean;
+}
+
+export interface ReadLoad {
+  /** Keys and values. */
+  readonly bytes: number;
+  readonly records: number;
+  /** From the beginning until the group had given partitions to its member. */
+  readonly joinMs: number;
+  readonly totalMs: number;
+  /** It ended because nothing came any more. */
+  readonly timedOut: boolean;
+}
+
+/** Reads records as a member of a group, as fast as they come. */
+export async function consumeLoad(client: ClusterClient, load: ConsumerLoad): Promise<ReadLoad> {
+  const { clock } = client.runtime;
+  const startMs = clock.monotonicMs();
+  let joinedMs: number | undefined;
+  let lastMs = startMs;
+  let records = 0;
+  let bytes = 0;
+  let timedOut = false;
+  await consumeInGroup(client, load.group, load.topics, {
+    reset: load.reset,
+    onAssigned() {
+      joinedMs ??= clock.monotonicMs();
+      lastMs = Math.max(lastMs, joinedMs);
+    },
+    isOver() {
+      timedOut = records < load.count && clock.monotonicMs() - lastMs > load.timeoutMs;
+      return timedOut || records >= load.count || load.isOver();
+    },
+    async take(batch) {
+      const wanted = batch.slice(0, load.count - records);
+      let size = 0;
+      for (const { key, value } of wanted) size += (key?.length ?? 0) + (value?.length ?? 0);
+      records += wanted.length;
+      bytes += size;
+      if (wanted.length > 0) lastMs = clock.monotonicMs();
+      load.onRead(wanted.length, size);
+      return wanted.length;
+    },
+  });
+  // The last record is the end: the timeout after it belongs to no reading.
+  const endMs = timedOut ? lastMs : clock.monotonicMs();
+  const joinMs = (joinedMs ?? endMs) - startMs;
+  return { bytes, records, joinMs, totalMs: Math.max(joinMs, endMs - startMs), timedOut };
+}

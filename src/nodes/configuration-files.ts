@@ -1,0 +1,47 @@
+import { type ConfigInput, ConfigError, loadKafkaConfig } from '../config/config-loader.ts';
+import { type ConfigMessage, formatConfigMessage } from '../config/config-message.ts';
+import type { KafkaConfig } from '../config/kafka-config.ts';
+import { parsePropertiesFile, type PropertiesFile } from '../config/properties-file.ts';
+import { readFile, type ToolContext, ToolError } from '../tools/frame/tool-context.ts';
+
+export { OVERRIDE_OPTION } from '../tools/frame/key-values.ts';
+
+/** Reads a properties file that the command line names. */
+export function readPropertiesFile(context: ToolContext, path: string): PropertiesFile {
+  return parsePropertiesFile(path, readFile(context, path));
+}
+
+/** What the configuration of a node is read from. Overrides are `key=value`. */
+export function configInput(context: ToolContext, path: string, overrides: readonly string[]): ConfigInput {
+  return {
+    file: readPropertiesFile(context, path),
+    overrides: overrides.map(parseOverride),
+    workingDirectory: context.workingDirectory,
+    hostName: context.hostName,
+    machine: {
+      environment: context.environment,
+      readFile: file => context.runtime.disk.readFileSync(file),
+      has: file => context.runtime.disk.statSync(file) !== undefined,
+    },
+  };
+}
+
+function parseOverride(text: string): [string, string] {
+  const equals = text.indexOf('=');
+  if (equals <= 0) throw new ToolError(`--override ${text}: it must be key=value`);
+  return [text.slice(0, equals).trim(), text.slice(equals + 1)];
+}
+
+/** Loads the configuration of a node; all that is wrong with it is one {@link ToolError}. */
+export function loadConfig(
+  context: ToolContext,
+  path: string,
+  overrides: readonly string[] = [],
+): { config: KafkaConfig; warnings: readonly ConfigMessage[] } {
+  try {
+    return loadKafkaConfig(configInput(context, path, overrides));
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    throw new ToolError(error.problems.map(formatConfigMessage).join('\n'));
+  }
+}

@@ -1,0 +1,20 @@
+import type { KafkaConfig } from '../../config/kafka-config.ts';
+import type { LockedError } from '../../runtime/runtime.ts';
+import { directoriesOf } from './storage-formatter.ts';
+import { ToolError } from '../../tools/frame/tool-context.ts';
+
+/* Why a command cannot start a node on its directories. */
+
+export function inUseError({ path, holderPid }: LockedError): ToolError {
+  const holder = holderPid === undefined ? 'another process' : `process ${holderPid}`;
+  return new ToolError(`${path}: the directory is in use by ${holder}; stop that one first`);
+}
+
+/** For the only controller of a cluster. */
+export function notFormattedError(config: KafkaConfig): ToolError {
+  const voters = config.quorumVoters.length > 0 ? '' : ' --standalone';
+  return new ToolError(
+    `${directoriesOf(config).join(', ')}: not formatted. Format once with 'odradek storage format${voters} -t ID -c ` +
+      "FILE', where 'odradek storage random-uuid' makes an ID. If the node has run before, do not format: mount its disk",
+  );
+}

@@ -1,0 +1,48 @@
+import { basename, resolve } from 'node:path';
+import { parsePropertiesFile } from '../../config/properties-file.ts';
+import { isSystemError } from '../../runtime/system-error.ts';
+import type { SupervisedNode } from '../node-supervisor.ts';
+import type { ToolContext } from '../../tools/frame/tool-context.ts';
+
+/*
+ * A small file outside of the data says that a host has run. It is the only sign of that while the disk of the data is
+ * not mounted. It lies beside the configuration file or, if that cannot be written, in the working directory.
+ */
+
+export interface HostNote {
+  readonly path: string;
+  readonly clusterId: string;
+}
+
+function placesOf({ workingDirectory }: ToolContext, { path, config }: SupervisedNode): string[] {
+  const name = `${path}.node-${config.nodeId}.formatted`;
+  return [name, basename(name)].map(each => resolve(workingDirectory, each));
+}
+
+/** `first` is the first broker of the host. */
+export function readHostNote(context: ToolContext, first: SupervisedNode): HostNote | undefined {
+  const { disk } = context.runtime;
+  const path = placesOf(context, first).find(place => disk.statSync(place) !== undefined);
+  if (path === undefined) return undefined;
+  const { entries } = parsePropertiesFile(path, disk.readFileSync(path));
+  return { path, clusterId: entries.find(({ key }) => key === 'cluster.id')?.value ?? 'ID' };
+}
+
+/** Complains if no place can be written. */
+export function writeHostNote(context: ToolContext, first: SupervisedNode, clusterId: string): void {
+  if (readHostNote(context, first)?.clusterId === clusterId) return;
+  const text = `# While this file exists, 'odradek host start' begins no new cluster for this node.\ncluster.id=${clusterId}\n`;
+  const places = placesOf(context, first);
+  for (const path of places) {
+    try {
+      context.runtime.disk.replaceFileSync(path, Buffer.from(text));
+      return;
+    } catch (error) {
+      if (!isSystemError(error)) throw error;
+    }
+  }
+  context.complain(
+    `${places[0]} cannot be written, so a later start cannot tell a disk that is not mounted from a new one. ` +
+      'Start with --no-format from now on',
+  );
+}

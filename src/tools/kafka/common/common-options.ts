@@ -1,0 +1,36 @@
+import type { AdminArguments } from '../../frame/with-cluster.ts';
+import type { OptionSpec, ParsedOptions } from './option-parser.ts';
+
+/** How a tool is told where the cluster is. */
+export const CONNECTION_OPTIONS = {
+  'bootstrap-server': { argument: 'host:port,...', describe: 'REQUIRED: brokers to connect to.' },
+  'command-config': {
+    argument: 'file',
+    describe: 'A properties file for the client: security.protocol, ssl.*, sasl.*.',
+  },
+} as const satisfies Readonly<Record<string, OptionSpec>>;
+
+/** As {@link CONNECTION_OPTIONS}, for tools that may ask controllers too. */
+export const NODE_OPTIONS = {
+  ...CONNECTION_OPTIONS,
+  'bootstrap-server': { argument: 'host:port,...', describe: 'Brokers to connect to.' },
+  'bootstrap-controller': {
+    argument: 'host:port,...',
+    describe: 'Controllers to connect to, in place of brokers.',
+  },
+} as const satisfies Readonly<Record<string, OptionSpec>>;
+
+/** The values of {@link CONNECTION_OPTIONS}, as the commands of `odradek` have them. */
+export function connectionOf(options: ParsedOptions<keyof typeof CONNECTION_OPTIONS>): AdminArguments {
+  return {
+    bootstrapServer: options.value('bootstrap-server')!,
+    commandConfig: options.value('command-config'),
+  };
+}
+
+/** The values of {@link NODE_OPTIONS}. */
+export function nodeConnectionOf(options: ParsedOptions<keyof typeof NODE_OPTIONS>): AdminArguments {
+  const controllers = options.value('bootstrap-controller');
+  if (controllers === undefined) return connectionOf(options);
+  return { ...connectionOf(options), bootstrapServer: controllers, asksControllers: true };
+}

@@ -1,0 +1,26 @@
+import { MalformedError } from '../../../base/byte-reader.ts';
+import { MetadataDelta } from '../../../metadata/metadata-delta.ts';
+import { MetadataImage, type MetadataProvenance, NO_PROVENANCE } from '../../../metadata/metadata-image.ts';
+import { decodeMetadataRecord } from '../../../metadata/metadata-record-serde.ts';
+import { RecordBatch } from '../../../record/record-batch.ts';
+import type { DiskFile } from '../../../runtime/runtime.ts';
+import { batchesInFile } from '../dump/log-file-reader.ts';
+
+/** The metadata that a snapshot holds, or that the records of a part of the metadata log make. */
+export function readMetadata(file: DiskFile): MetadataImage {
+  const delta = new MetadataDelta(MetadataImage.EMPTY);
+  let provenance: MetadataProvenance = NO_PROVENANCE;
+  for (const { batch } of batchesInFile(file)) {
+    if (!(batch instanceof RecordBatch)) throw new MalformedError('the metadata log has no old batches');
+    provenance = {
+      lastContainedOffset: batch.lastOffset,
+      lastContainedEpoch: batch.partitionLeaderEpoch,
+      lastContainedLogTimeMs: batch.maxTimestamp,
+    };
+    if (batch.isControlBatch) continue;
+    for (const { value } of batch.records()) {
+      if (value !== null) delta.replay(decodeMetadataRecord(value));
+    }
+  }
+  return delta.apply(provenance);
+}
