@@ -30,15 +30,15 @@ import type {
   ConsumerRequestContext,
 } from './group/consumer/consumer-group-manager.ts';
 import type { DescribedConsumerGroup } from './group/consumer/describe-consumer-group.ts';
-import { validateHeartbeat } from './group/consumer/heartbeat-validation.ts';
-import type { GroupCoordinatorConfig } from './group/group-coordinator-config.ts';
+import { validateHeartbeat } from './group/consumer/consumer-heartbeat-validation.ts';
+import type { GroupCoordinatorConfig } from './group/common/group-coordinator-config.ts';
 import {
   type DeletedGroupResult,
   GroupCoordinatorShard,
   type GroupOffsets,
 } from './group/group-coordinator-shard.ts';
 import type { DescribedGroup, ListedGroup } from './group/group-manager.ts';
-import { type GroupRecord, groupRecordSerde } from './group/group-records.ts';
+import { type GroupRecord, groupRecordSerde } from './group/records/group-records.ts';
 import type {
   DeletedTopic,
   OffsetCommitAnswer,
@@ -46,7 +46,7 @@ import type {
   OffsetFetchGroup,
   OffsetFetchGroupAnswer,
   TxnOffsetCommitAnswer,
-} from './group/offset-manager.ts';
+} from './group/offsets/offset-manager.ts';
 import type { DescribedShareGroup } from './group/share/describe-share-group.ts';
 import type { ShareGroupConfig } from './group/share/share-group-config.ts';
 import { ShareGroupService, type ShareGroupServiceOptions } from './group/share/share-group-service.ts';
@@ -56,7 +56,7 @@ import type { StreamsGroupConfig } from './group/streams/streams-group-config.ts
 import type { StreamsHeartbeatResult } from './group/streams/streams-group-manager.ts';
 import { validateStreamsHeartbeat } from './group/streams/streams-heartbeat-validation.ts';
 import { validateDescription } from './group/streams/topology-description.ts';
-import { type GrownTopic, TopicArrivals } from './group/topic-arrivals.ts';
+import { type GrownTopic, TopicArrivals } from './group/classic/topic-arrivals.ts';
 import { AnswerTurns } from './runtime/answer-turns.ts';
 import { coordinatorErrorOf } from './runtime/coordinator-errors.ts';
 import { coordinatorPartitionOf } from './runtime/coordinator-partition.ts';

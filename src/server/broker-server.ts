@@ -7,7 +7,7 @@ import { prepareCodecs } from '../compression/codecs.ts';
 import { DynamicBrokerConfig } from '../config/dynamic-broker-config.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import { currentConsumerGroupConfig } from '../coordinator/group/consumer/consumer-group-config.ts';
-import { groupCoordinatorConfigOf } from '../coordinator/group/group-coordinator-config.ts';
+import { groupCoordinatorConfigOf } from '../coordinator/group/common/group-coordinator-config.ts';
 import { currentShareGroupConfig } from '../coordinator/group/share/share-group-config.ts';
 import { currentStreamsGroupConfig } from '../coordinator/group/streams/streams-group-config.ts';
 import { GroupCoordinator } from '../coordinator/group-coordinator.ts';

@@ -6,7 +6,7 @@ import { type DeadLetter, deadLetterBatch, readCopies } from './dead-letter-batc
 import type { DeadLetterQueue } from './dead-letter-queue.ts';
 import { RecordSelector } from './record-selector.ts';
 import { RecordState, type StateBatch } from './record-state.ts';
-import type { ShareGroupConfig } from './share-group-config.ts';
+import type { ShareDeliveryConfig } from './delivery-config.ts';
 import type { ShareLog, ShareTopicPartition } from './share-log.ts';
 
 /** The most letters in one batch. Building and appending them takes a few ms. */
@@ -30,7 +30,7 @@ export interface DeadLetterWriterOptions {
   readonly log: ShareLog;
   /** The offset to which the offsets of {@link StateBatch} are relative. */
   readonly origin: Offset;
-  readonly config: () => ShareGroupConfig;
+  readonly config: () => ShareDeliveryConfig;
   /** Called with records that need no dead letter any more, so that they can be archived. */
   readonly onDone: (records: readonly StateBatch[]) => void;
   /** Called before each attempt that follows a pause. */

@@ -12,7 +12,7 @@ import { type AcquiredRange, InFlightRecords, type Transition } from './in-fligh
 import { type LogBatches, readBatches } from './log-batches.ts';
 import { RecordSelector } from './record-selector.ts';
 import { AcknowledgeType, type StateBatch } from './record-state.ts';
-import type { ShareGroupConfig } from './share-group-config.ts';
+import type { ShareDeliveryConfig } from './delivery-config.ts';
 import type { ShareLog, ShareTopicPartition } from './share-log.ts';
 import { loadShareState } from './share-state-loader.ts';
 import { ShareStateWriter } from './share-state-writer.ts';
@@ -24,7 +24,7 @@ export interface ShareServices {
   readonly persister: ShareStatePersister;
   readonly deadLetters: DeadLetterQueue;
   /** The configuration in force of a group. */
-  readonly config: (groupId: string) => ShareGroupConfig;
+  readonly config: (groupId: string) => ShareDeliveryConfig;
   readonly keySecret: HashSecret;
 }
 

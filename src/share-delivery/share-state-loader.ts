@@ -5,7 +5,7 @@ import type { StateBatch as StoredBatch } from '../coordinator/share-state/state
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { RecordState, type StateBatch } from './record-state.ts';
-import type { ShareGroupConfig } from './share-group-config.ts';
+import type { ShareDeliveryConfig } from './delivery-config.ts';
 import type { ShareLog, ShareTopicPartition } from './share-log.ts';
 import { persisterError } from './share-state-writer.ts';
 
@@ -19,7 +19,7 @@ export interface ShareStateSource {
   readonly groupId: string;
   readonly partition: ShareTopicPartition;
   readonly log: ShareLog;
-  readonly config: () => ShareGroupConfig;
+  readonly config: () => ShareDeliveryConfig;
   readonly leaderEpoch: () => number;
   /** Whether anybody still waits for the state. If not, an unavailable coordinator is not asked again. */
   readonly isWanted: () => boolean;

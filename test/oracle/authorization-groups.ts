@@ -2,7 +2,7 @@ import {
   InitializeShareGroupStateRequest,
   InitializeShareGroupStateResponse,
 } from '../../src/protocol/messages/83-initialize-share-group-state.ts';
-import { subtopology } from '../unit/coordinator/streams-members.ts';
+import { subtopology } from '../unit/coordinator/group/streams/streams-members.ts';
 import { errorCodes } from '../unit/server/sample-request.ts';
 import { ShareGroup } from './share-group-requests.ts';
 import { StreamsBeats } from './streams-beats.ts';

@@ -11,7 +11,7 @@ import { type StartedTarget, startTarget, temporaryFolder } from '../support/bro
 import { subscriptionTo } from '../support/consumer-subscription.ts';
 import type { CommandResult } from '../support/run-command.ts';
 import { runTool } from '../support/tool-runner.ts';
-import { subtopology } from '../unit/coordinator/streams-members.ts';
+import { subtopology } from '../unit/coordinator/group/streams/streams-members.ts';
 import { StreamsBeats } from './streams-beats.ts';
 import { MAIN_CLASSES } from './tool-classes.ts';
 import { WireClient } from './wire-client.ts';

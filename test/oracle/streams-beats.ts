@@ -11,7 +11,7 @@ import {
   StreamsGroupTopologyDescriptionUpdateResponse,
 } from '../../src/protocol/messages/93-streams-group-topology-description-update.ts';
 import type { Input } from '../../src/protocol/schema.ts';
-import { subtopology } from '../unit/coordinator/streams-members.ts';
+import { subtopology } from '../unit/coordinator/group/streams/streams-members.ts';
 import type { WireClient } from './wire-client.ts';
 
 const TOPOLOGY = {

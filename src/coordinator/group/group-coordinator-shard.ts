@@ -33,9 +33,9 @@ import {
   type ConsumerRequestContext,
 } from './consumer/consumer-group-manager.ts';
 import { type DescribedConsumerGroup, describeConsumerGroup } from './consumer/describe-consumer-group.ts';
-import type { GroupCoordinatorConfig } from './group-coordinator-config.ts';
+import type { GroupCoordinatorConfig } from './common/group-coordinator-config.ts';
 import { type DescribedGroup, GroupManager, type ListedGroup } from './group-manager.ts';
-import type { GroupRecord } from './group-records.ts';
+import type { GroupRecord } from './records/group-records.ts';
 import {
   type CommittedOffset,
   type DeletedTopic,
@@ -45,7 +45,7 @@ import {
   type OffsetFetchGroupAnswer,
   OffsetManager,
   type TxnOffsetCommitAnswer,
-} from './offset-manager.ts';
+} from './offsets/offset-manager.ts';
 import { type DescribedShareGroup, describeShareGroup } from './share/describe-share-group.ts';
 import type { ShareGroup } from './share/share-group.ts';
 import { ShareGroupManager, type ShareGroupSurroundings } from './share/share-group-manager.ts';
@@ -57,7 +57,7 @@ import {
   type StreamsGroupSurroundings,
   type StreamsHeartbeatResult,
 } from './streams/streams-group-manager.ts';
-import type { PartitionCounts } from './topic-arrivals.ts';
+import type { PartitionCounts } from './classic/topic-arrivals.ts';
 
 type Result<T = void> = CoordinatorResult<T, GroupRecord>;
 type Outcome<T = void> = OperationOutcome<T, GroupRecord>;

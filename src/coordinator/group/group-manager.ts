@@ -9,12 +9,12 @@ import type { CoordinatorShardContext } from '../runtime/coordinator-shard.ts';
 import { ClassicGroup } from './classic/classic-group.ts';
 import { type ClassicGroupMember, EMPTY_BYTES } from './classic/classic-group-member.ts';
 import { ConsumerGroup } from './consumer/consumer-group.ts';
-import type { GroupMetadataRecord, GroupRecord, ValueGroupRecord } from './group-records.ts';
-import { groupNotFound, groupOfOtherType } from './group-type.ts';
+import type { GroupMetadataRecord, GroupRecord, ValueGroupRecord } from './records/group-records.ts';
+import { groupNotFound, groupOfOtherType } from './common/group-type.ts';
 import { ShareGroup } from './share/share-group.ts';
-import type { ShareGroupRecord } from './share/share-group-records.ts';
+import type { ShareGroupRecord } from './records/share-group-records.ts';
 import { StreamsGroup } from './streams/streams-group.ts';
-import type { StreamsGroupRecord } from './streams/streams-group-records.ts';
+import type { StreamsGroupRecord } from './records/streams-group-records.ts';
 
 export type DescribedGroup = NonNullable<Input<typeof DescribeGroupsResponse>['groups']>[number];
 export type ListedGroup = NonNullable<Input<typeof ListGroupsResponse>['groups']>[number];

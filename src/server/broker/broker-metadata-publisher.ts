@@ -2,7 +2,7 @@ import type { Logger } from '../../base/logger.ts';
 import type { DynamicBrokerConfig } from '../../config/dynamic-broker-config.ts';
 import { isTieredTopic, unreadableTopicKeys } from '../../config/topic-config.ts';
 import type { GroupCoordinator } from '../../coordinator/group-coordinator.ts';
-import type { GrownTopic } from '../../coordinator/group/topic-arrivals.ts';
+import type { GrownTopic } from '../../coordinator/group/classic/topic-arrivals.ts';
 import type { ShareCoordinator } from '../../coordinator/share-coordinator.ts';
 import type { TransactionCoordinator } from '../../coordinator/transaction-coordinator.ts';
 import type { LogManager } from '../../log/directories/log-manager.ts';

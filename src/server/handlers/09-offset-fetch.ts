@@ -1,5 +1,8 @@
 import { ZERO_UUID } from '../../base/uuid.ts';
-import type { OffsetFetchGroup, OffsetFetchGroupAnswer } from '../../coordinator/group/offset-manager.ts';
+import type {
+  OffsetFetchGroup,
+  OffsetFetchGroupAnswer,
+} from '../../coordinator/group/offsets/offset-manager.ts';
 import { errorCodeOf, Errors, KafkaError } from '../../protocol/errors.ts';
 import { OffsetFetchRequest, OffsetFetchResponse } from '../../protocol/messages/09-offset-fetch.ts';
 import type { Input } from '../../protocol/schema.ts';

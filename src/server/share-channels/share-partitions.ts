@@ -9,7 +9,7 @@ import { brokerEndPoint } from '../../replication/replication-options.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { DeadLetterQueue } from '../../share-delivery/dead-letter-queue.ts';
-import { type ShareGroupConfig, shareGroupConfig } from '../../share-delivery/share-group-config.ts';
+import { type ShareDeliveryConfig, shareDeliveryConfig } from '../../share-delivery/delivery-config.ts';
 import { SharePartitionManager } from '../../share-delivery/share-partition-manager.ts';
 import type { BrokerToControllerChannel } from '../broker/broker-to-controller-channel.ts';
 import { DeadLetterChannel } from './dead-letter-channel.ts';
@@ -69,9 +69,9 @@ export function createSharePartitions(
 function groupConfigs(
   dynamicConfig: DynamicBrokerConfig,
   metadata: () => MetadataImage,
-): (groupId: string) => ShareGroupConfig {
+): (groupId: string) => ShareDeliveryConfig {
   let basis: readonly unknown[] = [];
-  let known = new Map<string, ShareGroupConfig>();
+  let known = new Map<string, ShareDeliveryConfig>();
   return groupId => {
     const { configs, features } = metadata();
     const { current } = dynamicConfig;
@@ -82,7 +82,11 @@ function groupConfigs(
     let config = known.get(groupId);
     if (config === undefined) {
       const hasDeadLetters = features.level(FeatureName.SHARE_VERSION) >= DEAD_LETTERS_SINCE;
-      config = shareGroupConfig(current, configs.values(ConfigResourceType.GROUP, groupId), hasDeadLetters);
+      config = shareDeliveryConfig(
+        current,
+        configs.values(ConfigResourceType.GROUP, groupId),
+        hasDeadLetters,
+      );
       known.set(groupId, config);
     }
     return config;

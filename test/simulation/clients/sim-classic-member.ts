@@ -1,4 +1,7 @@
-import { decodeAssignment, encodeAssignment } from '../../../src/coordinator/group/consumer-protocol.ts';
+import {
+  decodeAssignment,
+  encodeAssignment,
+} from '../../../src/coordinator/group/classic/consumer-protocol.ts';
 import { Errors } from '../../../src/protocol/errors.ts';
 import { JoinGroupRequest, JoinGroupResponse } from '../../../src/protocol/messages/11-join-group.ts';
 import { HeartbeatRequest, HeartbeatResponse } from '../../../src/protocol/messages/12-heartbeat.ts';

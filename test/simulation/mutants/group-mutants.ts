@@ -1,7 +1,7 @@
 import { add64 } from '../../../src/base/int64.ts';
 import { ClassicGroup } from '../../../src/coordinator/group/classic/classic-group.ts';
 import { ConsumerGroup } from '../../../src/coordinator/group/consumer/consumer-group.ts';
-import { OffsetManager } from '../../../src/coordinator/group/offset-manager.ts';
+import { OffsetManager } from '../../../src/coordinator/group/offsets/offset-manager.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';
 
 /** Changes the records that a commit writes. */

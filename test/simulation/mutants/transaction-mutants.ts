@@ -1,4 +1,4 @@
-import { OffsetManager } from '../../../src/coordinator/group/offset-manager.ts';
+import { OffsetManager } from '../../../src/coordinator/group/offsets/offset-manager.ts';
 import { TransactionCompleter } from '../../../src/coordinator/transaction/transaction-completer.ts';
 import { TransactionManager } from '../../../src/coordinator/transaction/transaction-manager.ts';
 import { TransactionState } from '../../../src/coordinator/transaction/transaction-state.ts';

@@ -11,7 +11,10 @@ import {
   type DeadLetterTopics,
 } from '../../../src/share-delivery/dead-letter-queue.ts';
 import type { ShareFetchParams, ShareFetchResult } from '../../../src/share-delivery/share-fetch.ts';
-import { type ShareGroupConfig, shareGroupConfig } from '../../../src/share-delivery/share-group-config.ts';
+import {
+  type ShareDeliveryConfig,
+  shareDeliveryConfig,
+} from '../../../src/share-delivery/delivery-config.ts';
 import type { ShareLog, ShareLogEvent, ShareLogs } from '../../../src/share-delivery/share-log.ts';
 import { SharePartitionManager } from '../../../src/share-delivery/share-partition-manager.ts';
 import type { ShareSession } from '../../../src/share-delivery/share-session.ts';
@@ -215,7 +218,7 @@ export class ShareWorld {
       persister,
       logs: this.log,
       deadLetters: new DeadLetterQueue(runtime, logger, this.deadLetters),
-      config: (): ShareGroupConfig => shareGroupConfig({ int: key => BROKER[key]! }, this.config, true),
+      config: (): ShareDeliveryConfig => shareDeliveryConfig({ int: key => BROKER[key]! }, this.config, true),
       maxSessions: () => this.maxSessions,
       keySecret: [1, 2],
     });

@@ -1,6 +1,6 @@
 import type { Uuid } from '../../../base/uuid.ts';
 import type { Steps } from '../../runtime/coordinator-shard.ts';
-import type { Assignment } from '../consumer/assignment.ts';
+import type { Assignment } from './assignment.ts';
 import type { AssignorInput } from './assignor.ts';
 import { compareUuids } from './hash-order.ts';
 import { LoadBalancer } from './load-balancer.ts';

@@ -19,13 +19,13 @@ import {
   type SyncGroupAnswer,
 } from './classic-group-member.ts';
 import { ClassicRebalancer, generationAnswer } from './classic-rebalancer.ts';
-import { logGroupCause, memberFields } from '../group-causes.ts';
-import type { GroupCoordinatorConfig } from '../group-coordinator-config.ts';
+import { logGroupCause, memberFields } from '../common/group-causes.ts';
+import type { GroupCoordinatorConfig } from '../common/group-coordinator-config.ts';
 import type { GroupManager } from '../group-manager.ts';
-import type { GroupRecord } from '../group-records.ts';
+import type { GroupRecord } from '../records/group-records.ts';
 import { randomUuidString } from '../../../base/uuid.ts';
-import type { PartitionCounts } from '../topic-arrivals.ts';
-import { TopicRebalancer } from '../topic-rebalancer.ts';
+import type { PartitionCounts } from './topic-arrivals.ts';
+import { TopicRebalancer } from './topic-rebalancer.ts';
 
 type Result<T = void> = CoordinatorResult<T, GroupRecord>;
 export type LeaveGroupAnswer = Input<typeof LeaveGroupResponse>;

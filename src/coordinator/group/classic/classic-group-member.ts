@@ -2,7 +2,7 @@ import type { JoinGroupRequest, JoinGroupResponse } from '../../../protocol/mess
 import type { SyncGroupResponse } from '../../../protocol/messages/14-sync-group.ts';
 import type { Input } from '../../../protocol/schema.ts';
 import type { TimerOperation } from '../../runtime/coordinator-shard.ts';
-import type { GroupRecord } from '../group-records.ts';
+import type { GroupRecord } from '../records/group-records.ts';
 
 export type JoinGroupAnswer = Input<typeof JoinGroupResponse>;
 export type SyncGroupAnswer = Input<typeof SyncGroupResponse>;

@@ -1,7 +1,7 @@
 import { invariant } from '../../../base/assert.ts';
 import type { Timestamp } from '../../../base/int64.ts';
 import { Errors, KafkaError } from '../../../protocol/errors.ts';
-import type { GroupMetadataRecord } from '../group-records.ts';
+import type { GroupMetadataRecord } from '../records/group-records.ts';
 import {
   ClassicGroupMember,
   EMPTY_BYTES,
@@ -10,7 +10,7 @@ import {
   type Respond,
   type SyncGroupAnswer,
 } from './classic-group-member.ts';
-import { subscribedTopicsOf } from '../consumer-protocol.ts';
+import { subscribedTopicsOf } from './consumer-protocol.ts';
 
 /**
  * The states of a classic group.

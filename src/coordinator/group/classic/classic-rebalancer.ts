@@ -6,10 +6,10 @@ import {
 } from '../../runtime/coordinator-shard.ts';
 import type { ClassicGroup } from './classic-group.ts';
 import { type ClassicGroupMember, EMPTY_BYTES, type JoinGroupAnswer } from './classic-group-member.ts';
-import { logGroupCause, memberFields } from '../group-causes.ts';
-import type { GroupCoordinatorConfig } from '../group-coordinator-config.ts';
+import { logGroupCause, memberFields } from '../common/group-causes.ts';
+import type { GroupCoordinatorConfig } from '../common/group-coordinator-config.ts';
 import type { GroupManager } from '../group-manager.ts';
-import type { GroupRecord } from '../group-records.ts';
+import type { GroupRecord } from '../records/group-records.ts';
 
 type Result = CoordinatorResult<void, GroupRecord>;
 

@@ -15,16 +15,16 @@ import type {
   LeaveGroupAnswer,
 } from '../classic/classic-group-manager.ts';
 import type { JoinGroupAnswer, Respond, SyncGroupAnswer } from '../classic/classic-group-member.ts';
-import { decodeSubscription } from '../consumer-protocol.ts';
-import type { GroupRecord } from '../group-records.ts';
+import { decodeSubscription } from '../classic/consumer-protocol.ts';
+import type { GroupRecord } from '../records/group-records.ts';
 import { randomUuidString } from '../../../base/uuid.ts';
-import { partitionsOf, topicPartitionsOf } from './assignment.ts';
+import { partitionsOf, topicPartitionsOf } from '../assignor/assignment.ts';
 import type { ConsumerGroup } from './consumer-group.ts';
 import type { ConsumerGroupManager, ConsumerGroupSurroundings } from './consumer-group-manager.ts';
 import { type ConsumerMember, MemberState, newMember } from './consumer-member.ts';
-import { GroupEdit } from './group-edit.ts';
+import { GroupEdit } from '../modern/group-edit.ts';
 import { assignmentByIds, classicAssignment } from './group-migration.ts';
-import { knownMember, knownStaticMember, replaceMember } from './member-identity.ts';
+import { knownMember, knownStaticMember, replaceMember } from './consumer-member-identity.ts';
 
 type Result<T = void> = CoordinatorResult<T, GroupRecord>;
 

@@ -1,5 +1,5 @@
-import type { ConfigValues } from '../group-coordinator-config.ts';
-import { CONSUMER_ASSIGNORS } from './target-assignment.ts';
+import type { ConfigValues } from '../common/group-coordinator-config.ts';
+import { CONSUMER_ASSIGNORS } from './consumer-target-assignment.ts';
 
 /** `group.consumer.migration.policy`: which groups may change their protocol while they have members. */
 export type MigrationPolicy = 'disabled' | 'downgrade' | 'upgrade' | 'bidirectional';

@@ -15,11 +15,11 @@ import {
 } from '../../runtime/coordinator-shard.ts';
 import type { ClassicGroup } from '../classic/classic-group.ts';
 import type { GroupRequestContext } from '../classic/classic-group-manager.ts';
-import { elapsedMs } from '../elapsed-time.ts';
-import { logGroupCause, memberFields } from '../group-causes.ts';
+import { elapsedMs } from '../modern/elapsed-time.ts';
+import { logGroupCause, memberFields } from '../common/group-causes.ts';
 import type { GroupManager } from '../group-manager.ts';
-import type { GroupRecord } from '../group-records.ts';
-import { groupNotFound, groupOfOtherType } from '../group-type.ts';
+import type { GroupRecord } from '../records/group-records.ts';
+import { groupNotFound, groupOfOtherType } from '../common/group-type.ts';
 import { randomUuidString } from '../../../base/uuid.ts';
 import {
   NO_ASSIGNMENT,
@@ -27,7 +27,7 @@ import {
   sameWithEpochs,
   type TopicPartitions,
   topicPartitionsOf,
-} from './assignment.ts';
+} from '../assignor/assignment.ts';
 import {
   assignmentTombstone,
   ConsumerGroup,
@@ -48,9 +48,9 @@ import {
   sameProgress,
   sameStrings,
 } from './consumer-member.ts';
-import { GroupEdit } from './group-edit.ts';
+import { GroupEdit } from '../modern/group-edit.ts';
 import { downgradeRecords, isDowngradeDue, upgradedGroup } from './group-migration.ts';
-import { dynamicMember, knownMember, knownStaticMember, staticMember } from './member-identity.ts';
+import { dynamicMember, knownMember, knownStaticMember, staticMember } from './consumer-member-identity.ts';
 import { reconcile } from './member-reconciler.ts';
 import {
   CONSUMER_ASSIGNORS,
@@ -58,9 +58,9 @@ import {
   preferredAssignor,
   targetRecord,
   topicIdsOf,
-} from './target-assignment.ts';
+} from './consumer-target-assignment.ts';
 import { resolvePatterns, topicPattern } from './topic-patterns.ts';
-import { TopicsHash } from './topics-hash.ts';
+import { TopicsHash } from '../modern/topics-hash.ts';
 
 type Result<T = void> = CoordinatorResult<T, GroupRecord>;
 export type ConsumerGroupHeartbeatAnswer = Input<typeof ConsumerGroupHeartbeatResponse>;

@@ -2,8 +2,8 @@ import type { Int64 } from '../../../base/int64.ts';
 import { PersistentMap } from '../../../base/persistent-map.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import { Errors, KafkaError } from '../../../protocol/errors.ts';
-import type { ConsumerGroupRecord } from '../group-records.ts';
-import { type Assignment, assignmentOf, NO_ASSIGNMENT, NO_PARTITIONS } from './assignment.ts';
+import type { ConsumerGroupRecord } from '../records/group-records.ts';
+import { type Assignment, assignmentOf, NO_ASSIGNMENT, NO_PARTITIONS } from '../assignor/assignment.ts';
 import {
   type ConsumerMember,
   LEFT,
@@ -13,7 +13,7 @@ import {
   withProgress,
 } from './consumer-member.ts';
 import { PartitionOwners } from './partition-owners.ts';
-import { Subscriptions } from './subscriptions.ts';
+import { Subscriptions } from '../modern/subscriptions.ts';
 
 /**
  * The states of a consumer group. They follow from its epochs:

@@ -2,8 +2,8 @@ import type {
   ConsumerGroupCurrentMemberAssignmentValue,
   ConsumerGroupMemberMetadataValue,
 } from '../../../protocol/records/group-records.ts';
-import type { ConsumerGroupRecord } from '../group-records.ts';
-import { type AssignmentWithEpochs, NO_PARTITIONS, sameWithEpochs } from './assignment.ts';
+import type { ConsumerGroupRecord } from '../records/group-records.ts';
+import { type AssignmentWithEpochs, NO_PARTITIONS, sameWithEpochs } from '../assignor/assignment.ts';
 
 /**
  * How far a member has followed the target assignment.

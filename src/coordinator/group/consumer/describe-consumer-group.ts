@@ -2,9 +2,9 @@ import type { TopicsImage } from '../../../metadata/topics-image.ts';
 import type { ConsumerGroupDescribeResponse } from '../../../protocol/messages/69-consumer-group-describe.ts';
 import type { Input } from '../../../protocol/schema.ts';
 import type { Group } from '../group-manager.ts';
-import { groupNotFound, groupOfOtherType } from '../group-type.ts';
-import { type Assignment, NO_ASSIGNMENT, partitionsOf } from './assignment.ts';
-import { preferredAssignor } from './target-assignment.ts';
+import { groupNotFound, groupOfOtherType } from '../common/group-type.ts';
+import { type Assignment, NO_ASSIGNMENT, partitionsOf } from '../assignor/assignment.ts';
+import { preferredAssignor } from './consumer-target-assignment.ts';
 
 export type DescribedConsumerGroup = NonNullable<
   Input<typeof ConsumerGroupDescribeResponse>['groups']

@@ -4,14 +4,14 @@ import type { TopicsImage } from '../../../metadata/topics-image.ts';
 import { Errors, KafkaError } from '../../../protocol/errors.ts';
 import { ClassicGroup } from '../classic/classic-group.ts';
 import { ClassicGroupMember } from '../classic/classic-group-member.ts';
-import { decodeAssignment, decodeSubscription, encodeAssignment } from '../consumer-protocol.ts';
-import type { GroupRecord } from '../group-records.ts';
-import { type Assignment, NO_ASSIGNMENT, topicPartitionsOf, withEpoch } from './assignment.ts';
+import { decodeAssignment, decodeSubscription, encodeAssignment } from '../classic/consumer-protocol.ts';
+import type { GroupRecord } from '../records/group-records.ts';
+import { type Assignment, NO_ASSIGNMENT, topicPartitionsOf, withEpoch } from '../assignor/assignment.ts';
 import { ConsumerGroup } from './consumer-group.ts';
 import type { ConsumerGroupConfig } from './consumer-group-config.ts';
 import { type ConsumerMember, memberRecord, newMember, progressRecord } from './consumer-member.ts';
-import { GroupEdit } from './group-edit.ts';
-import { targetRecord } from './target-assignment.ts';
+import { GroupEdit } from '../modern/group-edit.ts';
+import { targetRecord } from './consumer-target-assignment.ts';
 
 /** Partitions by the names of their topics, as consumers of the classic protocol have them. */
 type NamedPartitions = readonly { readonly topic: string; readonly partitions: readonly number[] }[];

@@ -5,7 +5,7 @@ import {
   type AssignmentWithEpochs,
   NO_PARTITIONS,
   type TopicPartitions,
-} from './assignment.ts';
+} from '../assignor/assignment.ts';
 import type { ConsumerGroup } from './consumer-group.ts';
 import { type ConsumerMember, MemberState } from './consumer-member.ts';
 

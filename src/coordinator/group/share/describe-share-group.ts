@@ -3,7 +3,7 @@ import type { ShareGroupDescribeResponse } from '../../../protocol/messages/77-s
 import type { Input } from '../../../protocol/schema.ts';
 import { describedAssignment } from '../consumer/describe-consumer-group.ts';
 import type { Group } from '../group-manager.ts';
-import { groupNotFound, groupOfOtherType } from '../group-type.ts';
+import { groupNotFound, groupOfOtherType } from '../common/group-type.ts';
 import { SHARE_ASSIGNOR } from './share-target-assignment.ts';
 
 export type DescribedShareGroup = NonNullable<Input<typeof ShareGroupDescribeResponse>['groups']>[number];

@@ -18,15 +18,15 @@ import {
   type Steps,
 } from '../../runtime/coordinator-shard.ts';
 import type { GroupRequestContext } from '../classic/classic-group-manager.ts';
-import { type Assignment, sameAssignment, topicPartitionsOf } from '../consumer/assignment.ts';
+import { type Assignment, sameAssignment, topicPartitionsOf } from '../assignor/assignment.ts';
 import { LEFT, sameStrings } from '../consumer/consumer-member.ts';
-import { GroupEdit } from '../consumer/group-edit.ts';
-import { topicIdsOf } from '../consumer/target-assignment.ts';
-import { TopicsHash } from '../consumer/topics-hash.ts';
-import { elapsedMs } from '../elapsed-time.ts';
+import { GroupEdit } from '../modern/group-edit.ts';
+import { topicIdsOf } from '../consumer/consumer-target-assignment.ts';
+import { TopicsHash } from '../modern/topics-hash.ts';
+import { elapsedMs } from '../modern/elapsed-time.ts';
 import type { GroupManager } from '../group-manager.ts';
-import type { GroupRecord } from '../group-records.ts';
-import { groupNotFound, groupOfOtherType } from '../group-type.ts';
+import type { GroupRecord } from '../records/group-records.ts';
+import { groupNotFound, groupOfOtherType } from '../common/group-type.ts';
 import { memberTombstones, ShareGroup } from './share-group.ts';
 import { type ShareGroupConfig, shareGroupTiming } from './share-group-config.ts';
 import {

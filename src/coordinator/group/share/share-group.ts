@@ -1,9 +1,9 @@
 import type { Int64 } from '../../../base/int64.ts';
 import { PersistentMap } from '../../../base/persistent-map.ts';
 import { Errors, KafkaError } from '../../../protocol/errors.ts';
-import { type Assignment, assignmentOf, NO_ASSIGNMENT } from '../consumer/assignment.ts';
+import { type Assignment, assignmentOf, NO_ASSIGNMENT } from '../assignor/assignment.ts';
 import { LEFT } from '../consumer/consumer-member.ts';
-import type { ShareGroupRecord } from './share-group-records.ts';
+import type { ShareGroupRecord } from '../records/share-group-records.ts';
 import { newShareMember, type ShareMember, withShareMetadata, withShareProgress } from './share-member.ts';
 import { ShareStateTopics } from './share-state-topics.ts';
 

@@ -8,9 +8,9 @@ import {
   NO_ASSIGNMENT,
   sameAssignment,
   topicPartitionsOf,
-} from '../consumer/assignment.ts';
+} from '../assignor/assignment.ts';
 import { MemberState, sameStrings } from '../consumer/consumer-member.ts';
-import type { ShareGroupRecord } from './share-group-records.ts';
+import type { ShareGroupRecord } from '../records/share-group-records.ts';
 
 /** A member of a `ShareGroup`: a value that is replaced, never changed. */
 export interface ShareMember {

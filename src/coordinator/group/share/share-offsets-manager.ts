@@ -17,10 +17,10 @@ import type {
 } from '../../../protocol/messages/92-delete-share-group-offsets.ts';
 import type { Input } from '../../../protocol/schema.ts';
 import type { CoordinatorResult } from '../../runtime/coordinator-shard.ts';
-import type { Assignment } from '../consumer/assignment.ts';
-import { GroupEdit } from '../consumer/group-edit.ts';
+import type { Assignment } from '../assignor/assignment.ts';
+import { GroupEdit } from '../modern/group-edit.ts';
 import type { GroupManager } from '../group-manager.ts';
-import type { GroupRecord } from '../group-records.ts';
+import type { GroupRecord } from '../records/group-records.ts';
 import type { ShareGroup } from './share-group.ts';
 import type { ShareGroupManager, ShareGroupSurroundings } from './share-group-manager.ts';
 import type { StateTopic } from './share-state-topics.ts';

@@ -1,7 +1,7 @@
 import type { Uuid } from '../../../base/uuid.ts';
 import type { ShareGroupStatePartitionMetadataValue } from '../../../protocol/records/group-records.ts';
-import type { Assignment } from '../consumer/assignment.ts';
-import type { ShareGroupRecord } from './share-group-records.ts';
+import type { Assignment } from '../assignor/assignment.ts';
+import type { ShareGroupRecord } from '../records/share-group-records.ts';
 
 /** Partitions of a topic, ascending. */
 export interface StateTopic {

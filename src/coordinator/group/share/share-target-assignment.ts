@@ -5,9 +5,9 @@ import { javaHashCode } from '../../runtime/coordinator-partition.ts';
 import type { Steps } from '../../runtime/coordinator-shard.ts';
 import { hashOrder } from '../assignor/hash-order.ts';
 import { assignSimply, type ShareAssignorInput } from '../assignor/simple-assignor.ts';
-import { NO_ASSIGNMENT, sameAssignment, topicPartitionsOf } from '../consumer/assignment.ts';
-import { topicIdsOf } from '../consumer/target-assignment.ts';
-import type { ShareGroupRecord } from './share-group-records.ts';
+import { NO_ASSIGNMENT, sameAssignment, topicPartitionsOf } from '../assignor/assignment.ts';
+import { topicIdsOf } from '../consumer/consumer-target-assignment.ts';
+import type { ShareGroupRecord } from '../records/share-group-records.ts';
 import type { ShareGroup } from './share-group.ts';
 
 /** The only assignor of share groups. */

@@ -4,7 +4,7 @@ import type { StreamsGroupDescribeResponse } from '../../../protocol/messages/89
 import type { StreamsGroupTopologyValue } from '../../../protocol/records/group-records.ts';
 import type { Input } from '../../../protocol/schema.ts';
 import type { Group } from '../group-manager.ts';
-import { groupOfOtherType } from '../group-type.ts';
+import { groupOfOtherType } from '../common/group-type.ts';
 import { configureTopology, type InternalTopic, type InternalTopicInfo } from './configured-topology.ts';
 import type { GroupNotes } from './streams-notes.ts';
 import type { StreamsMember } from './streams-member.ts';

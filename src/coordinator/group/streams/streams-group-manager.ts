@@ -15,14 +15,14 @@ import {
   type Steps,
 } from '../../runtime/coordinator-shard.ts';
 import type { GroupRequestContext } from '../classic/classic-group-manager.ts';
-import { sameWithEpochs } from '../consumer/assignment.ts';
+import { sameWithEpochs } from '../assignor/assignment.ts';
 import { LEFT, LEFT_FOR_A_WHILE, MemberState } from '../consumer/consumer-member.ts';
-import { GroupEdit } from '../consumer/group-edit.ts';
-import { knownMember, knownStaticMember } from '../consumer/member-identity.ts';
-import { elapsedMs } from '../elapsed-time.ts';
+import { GroupEdit } from '../modern/group-edit.ts';
+import { knownMember, knownStaticMember } from '../consumer/consumer-member-identity.ts';
+import { elapsedMs } from '../modern/elapsed-time.ts';
 import type { GroupManager } from '../group-manager.ts';
-import { groupOfOtherType } from '../group-type.ts';
-import type { GroupRecord } from '../group-records.ts';
+import { groupOfOtherType } from '../common/group-type.ts';
+import type { GroupRecord } from '../records/group-records.ts';
 import {
   type ConfiguredTopology,
   HeartbeatStatus,

@@ -5,9 +5,9 @@ import type {
   StreamsGroupMetadataValue,
   StreamsGroupTopologyValue,
 } from '../../../protocol/records/group-records.ts';
-import { NO_PARTITIONS } from '../consumer/assignment.ts';
+import { NO_PARTITIONS } from '../assignor/assignment.ts';
 import { LEFT, MemberState } from '../consumer/consumer-member.ts';
-import type { StreamsGroupRecord } from './streams-group-records.ts';
+import type { StreamsGroupRecord } from '../records/streams-group-records.ts';
 import {
   newStreamsMember,
   type StreamsMember,

@@ -1,12 +1,12 @@
-import { NO_PARTITIONS } from '../consumer/assignment.ts';
+import { NO_PARTITIONS } from '../assignor/assignment.ts';
 import { LEFT_FOR_A_WHILE } from '../consumer/consumer-member.ts';
-import type { GroupEdit } from '../consumer/group-edit.ts';
+import type { GroupEdit } from '../modern/group-edit.ts';
 import {
   fenceMember,
   knownMember,
   knownStaticMember,
   unreleasedInstanceId,
-} from '../consumer/member-identity.ts';
+} from '../consumer/consumer-member-identity.ts';
 import { type StreamsGroup, streamsTombstone } from './streams-group.ts';
 import {
   newStreamsMember,

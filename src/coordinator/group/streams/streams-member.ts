@@ -2,9 +2,9 @@ import type {
   StreamsGroupCurrentMemberAssignmentValue,
   StreamsGroupMemberMetadataValue,
 } from '../../../protocol/records/group-records.ts';
-import { NO_PARTITIONS, partitionsOf, sameWithEpochs } from '../consumer/assignment.ts';
+import { NO_PARTITIONS, partitionsOf, sameWithEpochs } from '../assignor/assignment.ts';
 import { MemberState } from '../consumer/consumer-member.ts';
-import type { StreamsGroupRecord } from './streams-group-records.ts';
+import type { StreamsGroupRecord } from '../records/streams-group-records.ts';
 import {
   type MemberTasks,
   NO_TASKS,

@@ -2,7 +2,7 @@ import type { Int64 } from '../../../base/int64.ts';
 import type { Steps } from '../../runtime/coordinator-shard.ts';
 import type { ConfiguredTopology } from './configured-topology.ts';
 import type { StreamsGroup } from './streams-group.ts';
-import type { StreamsGroupRecord } from './streams-group-records.ts';
+import type { StreamsGroupRecord } from '../records/streams-group-records.ts';
 import type { AssignmentConfigs } from './streams-group-config.ts';
 import type { GroupNotes } from './streams-notes.ts';
 import { type MemberTasks, NO_TASKS, sameTasks, taskIdsOf } from './tasks.ts';

@@ -3,7 +3,7 @@ import {
   type AssignmentWithEpochs,
   NO_ASSIGNMENT,
   sameAssignment,
-} from '../consumer/assignment.ts';
+} from '../assignor/assignment.ts';
 
 /** Tasks: their partitions by subtopology, ascending. No subtopology is without a partition. */
 export type Tasks = Assignment;

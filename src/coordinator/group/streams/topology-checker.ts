@@ -1,6 +1,6 @@
 import type { MetadataImage } from '../../../metadata/metadata-image.ts';
 import type { StreamsGroupTopologyValue } from '../../../protocol/records/group-records.ts';
-import { TopicsHash } from '../consumer/topics-hash.ts';
+import { TopicsHash } from '../modern/topics-hash.ts';
 import { configureTopology, type ConfiguredTopology, requiredTopics } from './configured-topology.ts';
 
 interface Check {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { StateBatch } from '../../../../src/coordinator/share-state/state-batches.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
-import { imageWith, ShareHarness } from '../share-harness.ts';
+import { imageWith, ShareHarness } from './share-state-harness.ts';
 
 const OFFSETS = 40;
 

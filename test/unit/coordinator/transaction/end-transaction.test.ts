@@ -3,7 +3,7 @@ import { Errors } from '../../../../src/protocol/errors.ts';
 import { newTransactionMetadata } from '../../../../src/coordinator/transaction/transaction-metadata.ts';
 import { TransactionState } from '../../../../src/coordinator/transaction/transaction-state.ts';
 import { Pending } from '../pending.ts';
-import { producer, TransactionHarness, text } from '../transaction-harness.ts';
+import { producer, TransactionHarness, text } from './transaction-harness.ts';
 
 const p = producer(1000, 0);
 

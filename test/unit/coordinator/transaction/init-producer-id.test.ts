@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Errors, KafkaError } from '../../../../src/protocol/errors.ts';
 import { newTransactionMetadata } from '../../../../src/coordinator/transaction/transaction-metadata.ts';
 import { Pending } from '../pending.ts';
-import { producer, TransactionHarness, text } from '../transaction-harness.ts';
+import { producer, TransactionHarness, text } from './transaction-harness.ts';
 
 const FOREVER = { transactionTimeoutMs: 60_000 };
 

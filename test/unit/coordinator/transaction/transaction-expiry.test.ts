@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Errors, KafkaError } from '../../../../src/protocol/errors.ts';
 import { newTransactionMetadata } from '../../../../src/coordinator/transaction/transaction-metadata.ts';
 import { TransactionState } from '../../../../src/coordinator/transaction/transaction-state.ts';
-import { producer, TransactionHarness } from '../transaction-harness.ts';
+import { producer, TransactionHarness } from './transaction-harness.ts';
 
 const p = producer(1000, 0);
 const INTERVAL = 10_000;

@@ -6,7 +6,7 @@ import {
   type TransactionMetadata,
 } from '../../../../src/coordinator/transaction/transaction-metadata.ts';
 import { errorName } from '../../../../src/protocol/errors.ts';
-import { producer, TransactionHarness } from '../transaction-harness.ts';
+import { producer, TransactionHarness } from './transaction-harness.ts';
 
 async function list(h: TransactionHarness, filters: Partial<TransactionFilters> = {}): Promise<string[]> {
   const listing = h.coordinator.listTransactions({

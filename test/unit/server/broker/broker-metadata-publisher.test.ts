@@ -1,4 +1,4 @@
-import type { GrownTopic } from '../../../../src/coordinator/group/topic-arrivals.ts';
+import type { GrownTopic } from '../../../../src/coordinator/group/classic/topic-arrivals.ts';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { ConfigResourceType } from '../../../../src/metadata/config-resource.ts';
 import { MetadataDelta } from '../../../../src/metadata/metadata-delta.ts';

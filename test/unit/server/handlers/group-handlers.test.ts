@@ -18,7 +18,7 @@ import { listGroups } from '../../../../src/server/handlers/16-list-groups.ts';
 import { txnOffsetCommit } from '../../../../src/server/handlers/28-txn-offset-commit.ts';
 import { deleteGroups } from '../../../../src/server/handlers/42-delete-groups.ts';
 import { offsetDelete } from '../../../../src/server/handlers/47-offset-delete.ts';
-import { GroupHarness } from '../../coordinator/group-harness.ts';
+import { GroupHarness } from '../../coordinator/group/group-harness.ts';
 
 const T = 'AQIDBAUGBwgJCgsMDQ4PEA';
 const UNKNOWN = 'EAECAwQFBgcICQoLDA0ODw';

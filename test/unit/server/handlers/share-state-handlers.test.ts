@@ -11,7 +11,7 @@ import {
 import type { BrokerServices } from '../../../../src/server/broker-services.ts';
 import { findCoordinator } from '../../../../src/server/handlers/10-find-coordinator.ts';
 import { writeShareGroupState } from '../../../../src/server/handlers/85-write-share-group-state.ts';
-import { ShareHarness, TOPIC_ID } from '../../coordinator/share-harness.ts';
+import { ShareHarness, TOPIC_ID } from '../../coordinator/share-state/share-state-harness.ts';
 import { broker, partition, topic } from './cluster-image.ts';
 import { ask, imageOf } from './handler-harness.ts';
 

@@ -35,7 +35,7 @@ import { addOffsetsToTxn } from '../../../../src/server/handlers/25-add-offsets-
 import { endTxn } from '../../../../src/server/handlers/26-end-txn.ts';
 import { describeTransactions } from '../../../../src/server/handlers/65-describe-transactions.ts';
 import { listTransactions } from '../../../../src/server/handlers/66-list-transactions.ts';
-import { producer, TransactionHarness } from '../../coordinator/transaction-harness.ts';
+import { producer, TransactionHarness } from '../../coordinator/transaction/transaction-harness.ts';
 import { broker, ORDERS_ID, partition, topic } from './cluster-image.ts';
 import { ask, imageOf } from './handler-harness.ts';
 

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import type { Uuid } from '../../../../../src/base/uuid.ts';
 import { hashOrder } from '../../../../../src/coordinator/group/assignor/hash-order.ts';
-import { CONSUMER_ASSIGNORS } from '../../../../../src/coordinator/group/consumer/target-assignment.ts';
+import { CONSUMER_ASSIGNORS } from '../../../../../src/coordinator/group/consumer/consumer-target-assignment.ts';
 import { javaHashCode } from '../../../../../src/coordinator/runtime/coordinator-partition.ts';
 import { resultOf } from '../../steps.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { GroupHarness, subscription } from '../../group-harness.ts';
+import { GroupHarness, subscription } from '../group-harness.ts';
 
 describe('joining a classic group', () => {
   it('gives a new member its id first, then waits the initial delay for others', async () => {

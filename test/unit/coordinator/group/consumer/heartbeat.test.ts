@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { Errors } from '../../../../../src/protocol/errors.ts';
-import { ConsumerMembers } from '../../consumer-members.ts';
+import { ConsumerMembers } from './consumer-members.ts';
 
 let m: ConsumerMembers;
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { groupRecordSerde } from '../../../../../src/coordinator/group/group-records.ts';
+import { groupRecordSerde } from '../../../../../src/coordinator/group/records/group-records.ts';
 
 test('the record of a member has the bytes that Apache Kafka writes', () => {
   const key = Buffer.from('0005000570726f6265000170', 'hex');

@@ -1,12 +1,12 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { ByteWriter } from '../../../../../src/base/byte-writer.ts';
-import { assignedPartitionsOf } from '../../../../../src/coordinator/group/consumer-protocol.ts';
+import { assignedPartitionsOf } from '../../../../../src/coordinator/group/classic/consumer-protocol.ts';
 import { codecOf } from '../../../../../src/protocol/codec.ts';
 import {
   ConsumerProtocolAssignment,
   ConsumerProtocolSubscription,
 } from '../../../../../src/protocol/records/data.ts';
-import { ConsumerMembers } from '../../consumer-members.ts';
+import { ConsumerMembers } from './consumer-members.ts';
 
 let m: ConsumerMembers;
 

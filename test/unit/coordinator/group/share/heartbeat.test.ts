@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Errors, errorName } from '../../../../../src/protocol/errors.ts';
-import { ShareMembers } from '../../share-members.ts';
+import { ShareMembers } from './share-members.ts';
 
 test('a member is assigned partitions when they have a state', async () => {
   const members = await ShareMembers.started();

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Errors } from '../../../../../src/protocol/errors.ts';
-import { ShareMembers } from '../../share-members.ts';
+import { ShareMembers } from './share-members.ts';
 
 test('the offsets of a group without members can be set, also before it exists', async () => {
   const members = await ShareMembers.started();

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { HeartbeatStatus } from '../../../../../src/coordinator/group/streams/configured-topology.ts';
 import { errorName } from '../../../../../src/protocol/errors.ts';
-import { StreamsMembers, subtopology } from '../../streams-members.ts';
+import { StreamsMembers, subtopology } from './streams-members.ts';
 
 let s: StreamsMembers;
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { INT64_MAX, type Int64 } from '../../../../../src/base/int64.ts';
-import { type StreamsBeat, StreamsMembers, subtopology, type Tasks } from '../../streams-members.ts';
+import { type StreamsBeat, StreamsMembers, subtopology, type Tasks } from './streams-members.ts';
 
 const END = 1_000_000;
 const LAG = 10_000;

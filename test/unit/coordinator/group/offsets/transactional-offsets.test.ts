@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { ClientTransaction } from '../../../../src/coordinator/runtime/partition-writer.ts';
-import { VerificationGuard } from '../../../../src/log/append/verification-guard.ts';
-import { Errors, KafkaError } from '../../../../src/protocol/errors.ts';
+import type { ClientTransaction } from '../../../../../src/coordinator/runtime/partition-writer.ts';
+import { VerificationGuard } from '../../../../../src/log/append/verification-guard.ts';
+import { Errors, KafkaError } from '../../../../../src/protocol/errors.ts';
 import { GroupHarness } from '../group-harness.ts';
-import { Pending } from '../pending.ts';
-import { MemoryPartitions } from '../memory-partition.ts';
+import { Pending } from '../../pending.ts';
+import { MemoryPartitions } from '../../memory-partition.ts';
 
 const DAY = 24 * 60 * 60 * 1000;
 const TOPIC_ID = 'AQIDBAUGBwgJCgsMDQ4PEA';

@@ -1,4 +1,4 @@
-import type { Runtime, Timer } from '../../runtime/runtime.ts';
+import type { Runtime, Timer } from '../../../runtime/runtime.ts';
 
 /** A topic that is new, or has more partitions than before. */
 export interface GrownTopic {

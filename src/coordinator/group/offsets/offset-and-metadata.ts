@@ -1,6 +1,6 @@
-import type { LeaderEpoch, Offset, Timestamp } from '../../base/int64.ts';
-import type { Uuid } from '../../base/uuid.ts';
-import type { OffsetCommitRecord } from './group-records.ts';
+import type { LeaderEpoch, Offset, Timestamp } from '../../../base/int64.ts';
+import type { Uuid } from '../../../base/uuid.ts';
+import type { OffsetCommitRecord } from '../records/group-records.ts';
 
 /** A committed offset. */
 export interface OffsetAndMetadata {

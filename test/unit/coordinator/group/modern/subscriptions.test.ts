@@ -5,7 +5,7 @@ import {
   memberTombstone,
 } from '../../../../../src/coordinator/group/consumer/consumer-group.ts';
 import { memberRecord, newMember } from '../../../../../src/coordinator/group/consumer/consumer-member.ts';
-import { ConsumerMembers } from '../../consumer-members.ts';
+import { ConsumerMembers } from '../consumer/consumer-members.ts';
 
 /** `Aa` and `BB` have the same hash. */
 const NAMES = ['Aa', 'BB', 'missing', 'unknown'];

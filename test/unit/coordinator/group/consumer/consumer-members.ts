@@ -1,10 +1,10 @@
-import type { Uuid } from '../../../src/base/uuid.ts';
-import type { ConsumerGroupConfig } from '../../../src/coordinator/group/consumer/consumer-group-config.ts';
-import { MetadataDelta } from '../../../src/metadata/metadata-delta.ts';
-import { type MetadataRecord, metadataRecord } from '../../../src/metadata/metadata-record.ts';
-import { errorName, KafkaError } from '../../../src/protocol/errors.ts';
-import type { ConsumerGroupHeartbeatRequest } from '../../../src/protocol/messages/68-consumer-group-heartbeat.ts';
-import { GroupHarness } from './group-harness.ts';
+import type { Uuid } from '../../../../../src/base/uuid.ts';
+import type { ConsumerGroupConfig } from '../../../../../src/coordinator/group/consumer/consumer-group-config.ts';
+import { MetadataDelta } from '../../../../../src/metadata/metadata-delta.ts';
+import { type MetadataRecord, metadataRecord } from '../../../../../src/metadata/metadata-record.ts';
+import { errorName, KafkaError } from '../../../../../src/protocol/errors.ts';
+import type { ConsumerGroupHeartbeatRequest } from '../../../../../src/protocol/messages/68-consumer-group-heartbeat.ts';
+import { GroupHarness } from '../group-harness.ts';
 
 export interface Beat {
   readonly epoch?: number;

@@ -1,4 +1,4 @@
-import type { Int64 } from '../../base/int64.ts';
+import type { Int64 } from '../../../base/int64.ts';
 
 /**
  * The time since a timestamp in the records of a group, ms; infinite for 0, which stands for never.

@@ -7,8 +7,8 @@ import type { Assignor, AssignorMember, Racks } from '../assignor/assignor.ts';
 import { hashOrder } from '../assignor/hash-order.ts';
 import { assignRanges } from '../assignor/range-assignor.ts';
 import { assignUniformly } from '../assignor/uniform-assignor.ts';
-import type { ConsumerGroupRecord } from '../group-records.ts';
-import { NO_ASSIGNMENT, sameAssignment, topicPartitionsOf } from './assignment.ts';
+import type { ConsumerGroupRecord } from '../records/group-records.ts';
+import { NO_ASSIGNMENT, sameAssignment, topicPartitionsOf } from '../assignor/assignment.ts';
 import type { ConsumerGroup } from './consumer-group.ts';
 
 /** The assignors of `group.consumer.assignors`, by name. */

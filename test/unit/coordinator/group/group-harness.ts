@@ -1,34 +1,34 @@
-import { MemoryLogger } from '../../../src/base/logger.ts';
-import { ZERO_UUID } from '../../../src/base/uuid.ts';
+import { MemoryLogger } from '../../../../src/base/logger.ts';
+import { ZERO_UUID } from '../../../../src/base/uuid.ts';
 import {
   DEFAULT_GROUP_COORDINATOR_CONFIG,
   type GroupCoordinatorConfig,
-} from '../../../src/coordinator/group/group-coordinator-config.ts';
+} from '../../../../src/coordinator/group/common/group-coordinator-config.ts';
 import {
   type ConsumerGroupConfig,
   DEFAULT_CONSUMER_GROUP_CONFIG,
-} from '../../../src/coordinator/group/consumer/consumer-group-config.ts';
+} from '../../../../src/coordinator/group/consumer/consumer-group-config.ts';
 import {
   DEFAULT_SHARE_GROUP_CONFIG,
   type ShareGroupConfig,
-} from '../../../src/coordinator/group/share/share-group-config.ts';
+} from '../../../../src/coordinator/group/share/share-group-config.ts';
 import {
   DEFAULT_STREAMS_GROUP_CONFIG,
   type StreamsGroupConfig,
-} from '../../../src/coordinator/group/streams/streams-group-config.ts';
-import { MetadataImage } from '../../../src/metadata/metadata-image.ts';
-import { GroupCoordinator } from '../../../src/coordinator/group-coordinator.ts';
-import { KafkaError, errorName } from '../../../src/protocol/errors.ts';
-import type { JoinGroupRequest, JoinGroupResponse } from '../../../src/protocol/messages/11-join-group.ts';
-import type { OffsetCommitRequest } from '../../../src/protocol/messages/08-offset-commit.ts';
-import type { SyncGroupResponse } from '../../../src/protocol/messages/14-sync-group.ts';
-import type { TxnOffsetCommitRequest } from '../../../src/protocol/messages/28-txn-offset-commit.ts';
-import type { TransactionMarker } from '../../../src/record/transaction-marker.ts';
-import { groupRecordSerde } from '../../../src/coordinator/group/group-records.ts';
-import { ManualRuntime } from '../../support/manual-runtime.ts';
-import { MemorySharePersister } from '../../support/memory-share-persister.ts';
-import { MemoryPartitions } from './memory-partition.ts';
-import { Pending } from './pending.ts';
+} from '../../../../src/coordinator/group/streams/streams-group-config.ts';
+import { MetadataImage } from '../../../../src/metadata/metadata-image.ts';
+import { GroupCoordinator } from '../../../../src/coordinator/group-coordinator.ts';
+import { KafkaError, errorName } from '../../../../src/protocol/errors.ts';
+import type { JoinGroupRequest, JoinGroupResponse } from '../../../../src/protocol/messages/11-join-group.ts';
+import type { OffsetCommitRequest } from '../../../../src/protocol/messages/08-offset-commit.ts';
+import type { SyncGroupResponse } from '../../../../src/protocol/messages/14-sync-group.ts';
+import type { TxnOffsetCommitRequest } from '../../../../src/protocol/messages/28-txn-offset-commit.ts';
+import type { TransactionMarker } from '../../../../src/record/transaction-marker.ts';
+import { groupRecordSerde } from '../../../../src/coordinator/group/records/group-records.ts';
+import { ManualRuntime } from '../../../support/manual-runtime.ts';
+import { MemorySharePersister } from '../../../support/memory-share-persister.ts';
+import { MemoryPartitions } from '../memory-partition.ts';
+import { Pending } from '../pending.ts';
 
 export type Joined = Partial<JoinGroupResponse> & { error: string };
 export type Synced = Partial<SyncGroupResponse> & { error: string };

@@ -1,4 +1,4 @@
-import { logCause, type LogFields, type Logger, type LogLevel } from '../../base/logger.ts';
+import { logCause, type LogFields, type Logger, type LogLevel } from '../../../base/logger.ts';
 
 /** A member as logs and `odradek why group` name it. Both kinds of members have these fields. */
 interface NamedMember {

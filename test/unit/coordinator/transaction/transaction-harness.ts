@@ -1,25 +1,25 @@
-import type { LeaderEpoch, ProducerId } from '../../../src/base/int64.ts';
-import { MemoryLogger } from '../../../src/base/logger.ts';
-import { ProducerIdManager } from '../../../src/coordinator/transaction/producer-id-manager.ts';
+import type { LeaderEpoch, ProducerId } from '../../../../src/base/int64.ts';
+import { MemoryLogger } from '../../../../src/base/logger.ts';
+import { ProducerIdManager } from '../../../../src/coordinator/transaction/producer-id-manager.ts';
 import {
   DEFAULT_TRANSACTION_COORDINATOR_CONFIG,
   type TransactionCoordinatorConfig,
-} from '../../../src/coordinator/transaction/transaction-coordinator-config.ts';
-import type { ProducerAnswer } from '../../../src/coordinator/transaction/transaction-manager.ts';
+} from '../../../../src/coordinator/transaction/transaction-coordinator-config.ts';
+import type { ProducerAnswer } from '../../../../src/coordinator/transaction/transaction-manager.ts';
 import type {
   MarkerOutcome,
   TransactionMarkers,
   TransactionMarkerWriter,
-} from '../../../src/coordinator/transaction/transaction-marker-writer.ts';
-import type { TransactionMetadata } from '../../../src/coordinator/transaction/transaction-metadata.ts';
-import { listPartitions } from '../../../src/coordinator/transaction/transaction-partitions.ts';
-import { transactionRecordSerde } from '../../../src/coordinator/transaction/transaction-records.ts';
-import { TRANSACTION_STATE_NAMES } from '../../../src/coordinator/transaction/transaction-state.ts';
-import { TransactionCoordinator } from '../../../src/coordinator/transaction-coordinator.ts';
-import { errorName } from '../../../src/protocol/errors.ts';
-import { RecordBatchBuilder } from '../../../src/record/record-batch-builder.ts';
-import { ManualRuntime } from '../../support/manual-runtime.ts';
-import { MemoryPartitions } from './memory-partition.ts';
+} from '../../../../src/coordinator/transaction/transaction-marker-writer.ts';
+import type { TransactionMetadata } from '../../../../src/coordinator/transaction/transaction-metadata.ts';
+import { listPartitions } from '../../../../src/coordinator/transaction/transaction-partitions.ts';
+import { transactionRecordSerde } from '../../../../src/coordinator/transaction/transaction-records.ts';
+import { TRANSACTION_STATE_NAMES } from '../../../../src/coordinator/transaction/transaction-state.ts';
+import { TransactionCoordinator } from '../../../../src/coordinator/transaction-coordinator.ts';
+import { errorName } from '../../../../src/protocol/errors.ts';
+import { RecordBatchBuilder } from '../../../../src/record/record-batch-builder.ts';
+import { ManualRuntime } from '../../../support/manual-runtime.ts';
+import { MemoryPartitions } from '../memory-partition.ts';
 
 /** Markers on their way, which arrive when the test says so. */
 export class MemoryMarkers implements TransactionMarkerWriter {

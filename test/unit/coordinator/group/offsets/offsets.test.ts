@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { groupRecordSerde } from '../../../../src/coordinator/group/group-records.ts';
-import { Errors } from '../../../../src/protocol/errors.ts';
-import { RecordBatchBuilder } from '../../../../src/record/record-batch-builder.ts';
+import { groupRecordSerde } from '../../../../../src/coordinator/group/records/group-records.ts';
+import { Errors } from '../../../../../src/protocol/errors.ts';
+import { RecordBatchBuilder } from '../../../../../src/record/record-batch-builder.ts';
 import { GroupHarness } from '../group-harness.ts';
 
 const DAY = 24 * 60 * 60 * 1000;

@@ -6,7 +6,7 @@ export type OffsetReset =
   | { readonly type: 'by_duration'; readonly durationMs: number };
 
 /** The configuration in force of one share group, for the leaders of its partitions. */
-export interface ShareGroupConfig {
+export interface ShareDeliveryConfig {
   readonly recordLockDurationMs: number;
   readonly deliveryCountLimit: number;
   /** `share.partition.max.record.locks` */
@@ -31,11 +31,11 @@ export interface BrokerValues {
  * The configuration of a group that has set `own` for itself. As in Kafka, a value outside the limits of the broker
  * counts as the nearest one inside. `hasDeadLetters`: the cluster supports dead-letter topics.
  */
-export function shareGroupConfig(
+export function shareDeliveryConfig(
   broker: BrokerValues,
   own: ReadonlyMap<string, string>,
   hasDeadLetters: boolean,
-): ShareGroupConfig {
+): ShareDeliveryConfig {
   const bounded = (key: string, brokerKey: string, minKey: string, maxKey: string): number => {
     const value = own.get(key);
     if (value === undefined) return broker.int(brokerKey);

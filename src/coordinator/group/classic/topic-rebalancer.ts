@@ -1,10 +1,10 @@
-import type { CoordinatorShardContext } from '../runtime/coordinator-shard.ts';
-import type { ClassicGroup } from './classic/classic-group.ts';
-import type { ClassicRebalancer } from './classic/classic-rebalancer.ts';
+import type { CoordinatorShardContext } from '../../runtime/coordinator-shard.ts';
+import type { ClassicGroup } from './classic-group.ts';
+import type { ClassicRebalancer } from './classic-rebalancer.ts';
 import { assignedPartitionsOf } from './consumer-protocol.ts';
-import { logGroupCause } from './group-causes.ts';
-import type { GroupManager } from './group-manager.ts';
-import type { GroupRecord } from './group-records.ts';
+import { logGroupCause } from '../common/group-causes.ts';
+import type { GroupManager } from '../group-manager.ts';
+import type { GroupRecord } from '../records/group-records.ts';
 import type { PartitionCounts } from './topic-arrivals.ts';
 
 /** Between two rebalances of a group that the coordinator starts because of topics, ms; doubled each time. */

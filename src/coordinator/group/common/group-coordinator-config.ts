@@ -1,4 +1,4 @@
-import type { CompressionType } from '../../compression/compression-type.ts';
+import type { CompressionType } from '../../../compression/compression-type.ts';
 
 /** What the group coordinator takes from the broker's configuration, by the keys given. Times in ms, sizes in bytes. */
 export interface GroupCoordinatorConfig {

@@ -1,4 +1,4 @@
-import { Errors, KafkaError } from '../../protocol/errors.ts';
+import { Errors, KafkaError } from '../../../protocol/errors.ts';
 
 export type GroupType = 'classic' | 'consumer' | 'share' | 'streams';
 

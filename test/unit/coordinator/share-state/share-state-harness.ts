@@ -1,21 +1,21 @@
-import { MemoryLogger } from '../../../src/base/logger.ts';
+import { MemoryLogger } from '../../../../src/base/logger.ts';
 import {
   DEFAULT_SHARE_COORDINATOR_CONFIG,
   type ShareCoordinatorConfig,
-} from '../../../src/coordinator/share-state/share-coordinator-config.ts';
-import { type ShareRecord, shareRecordSerde } from '../../../src/coordinator/share-state/share-records.ts';
+} from '../../../../src/coordinator/share-state/share-coordinator-config.ts';
+import { type ShareRecord, shareRecordSerde } from '../../../../src/coordinator/share-state/share-records.ts';
 import type {
   SharePartitionResult,
   ShareStateApi,
   ShareStateResponse,
-} from '../../../src/coordinator/share-state/share-state-apis.ts';
-import { ShareCoordinator } from '../../../src/coordinator/share-coordinator.ts';
-import type { MetadataImage } from '../../../src/metadata/metadata-image.ts';
-import { errorName } from '../../../src/protocol/errors.ts';
-import { broker, partition, topic } from '../server/handlers/cluster-image.ts';
-import { imageOf } from '../server/handlers/handler-harness.ts';
-import { ManualRuntime } from '../../support/manual-runtime.ts';
-import { MemoryPartitions } from './memory-partition.ts';
+} from '../../../../src/coordinator/share-state/share-state-apis.ts';
+import { ShareCoordinator } from '../../../../src/coordinator/share-coordinator.ts';
+import type { MetadataImage } from '../../../../src/metadata/metadata-image.ts';
+import { errorName } from '../../../../src/protocol/errors.ts';
+import { broker, partition, topic } from '../../server/handlers/cluster-image.ts';
+import { imageOf } from '../../server/handlers/handler-harness.ts';
+import { ManualRuntime } from '../../../support/manual-runtime.ts';
+import { MemoryPartitions } from '../memory-partition.ts';
 
 export const TOPIC_ID = 'dHR0dHR0dHR0dHR0dHR0dA';
 

@@ -1,8 +1,8 @@
-import { ByteReader, MalformedError } from '../../base/byte-reader.ts';
-import { ByteWriter } from '../../base/byte-writer.ts';
-import { codecOf } from '../../protocol/codec.ts';
-import { ConsumerProtocolAssignment, ConsumerProtocolSubscription } from '../../protocol/records/data.ts';
-import type { Infer, Message } from '../../protocol/schema.ts';
+import { ByteReader, MalformedError } from '../../../base/byte-reader.ts';
+import { ByteWriter } from '../../../base/byte-writer.ts';
+import { codecOf } from '../../../protocol/codec.ts';
+import { ConsumerProtocolAssignment, ConsumerProtocolSubscription } from '../../../protocol/records/data.ts';
+import type { Infer, Message } from '../../../protocol/schema.ts';
 
 /**
  * The topics that consumers subscribe to, out of the metadata of their JoinGroup (ConsumerProtocolSubscription, whose

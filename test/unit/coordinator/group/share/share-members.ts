@@ -1,8 +1,8 @@
-import type { ShareGroupConfig } from '../../../src/coordinator/group/share/share-group-config.ts';
-import { errorName, KafkaError } from '../../../src/protocol/errors.ts';
-import type { ShareGroupHeartbeatRequest } from '../../../src/protocol/messages/76-share-group-heartbeat.ts';
-import { ConsumerMembers } from './consumer-members.ts';
-import type { GroupHarness } from './group-harness.ts';
+import type { ShareGroupConfig } from '../../../../../src/coordinator/group/share/share-group-config.ts';
+import { errorName, KafkaError } from '../../../../../src/protocol/errors.ts';
+import type { ShareGroupHeartbeatRequest } from '../../../../../src/protocol/messages/76-share-group-heartbeat.ts';
+import { ConsumerMembers } from '../consumer/consumer-members.ts';
+import type { GroupHarness } from '../group-harness.ts';
 
 export interface ShareBeat {
   readonly epoch?: number;

@@ -1,8 +1,8 @@
-import type { StreamsGroupConfig } from '../../../src/coordinator/group/streams/streams-group-config.ts';
-import type { StreamsGroupHeartbeatAnswer } from '../../../src/coordinator/group/streams/streams-group-manager.ts';
-import { errorName, KafkaError } from '../../../src/protocol/errors.ts';
-import type { StreamsGroupHeartbeatRequest } from '../../../src/protocol/messages/88-streams-group-heartbeat.ts';
-import { ConsumerMembers } from './consumer-members.ts';
+import type { StreamsGroupConfig } from '../../../../../src/coordinator/group/streams/streams-group-config.ts';
+import type { StreamsGroupHeartbeatAnswer } from '../../../../../src/coordinator/group/streams/streams-group-manager.ts';
+import { errorName, KafkaError } from '../../../../../src/protocol/errors.ts';
+import type { StreamsGroupHeartbeatRequest } from '../../../../../src/protocol/messages/88-streams-group-heartbeat.ts';
+import { ConsumerMembers } from '../consumer/consumer-members.ts';
 
 type Topology = NonNullable<StreamsGroupHeartbeatRequest['topology']>;
 type Subtopology = Topology['subtopologies'][number];

@@ -1,7 +1,7 @@
-import { ByteReader } from '../../base/byte-reader.ts';
-import { ZERO_UUID } from '../../base/uuid.ts';
-import { codecOf } from '../../protocol/codec.ts';
-import type { Input, Message } from '../../protocol/schema.ts';
+import { ByteReader } from '../../../base/byte-reader.ts';
+import { ZERO_UUID } from '../../../base/uuid.ts';
+import { codecOf } from '../../../protocol/codec.ts';
+import type { Input, Message } from '../../../protocol/schema.ts';
 import {
   ConsumerGroupCurrentMemberAssignmentKey,
   ConsumerGroupCurrentMemberAssignmentValue,
@@ -23,11 +23,11 @@ import {
   LegacyOffsetCommitValue,
   OffsetCommitKey,
   OffsetCommitValue,
-} from '../../protocol/records/group-records.ts';
-import type { CoordinatorRecordSerde, SerializedRecord } from '../runtime/coordinator-shard.ts';
-import { decodeValue, encodeKey, encodeValue } from '../runtime/record-codec.ts';
-import { SHARE_GROUP_MESSAGES, type ShareGroupRecord } from './share/share-group-records.ts';
-import { STREAMS_GROUP_MESSAGES, type StreamsGroupRecord } from './streams/streams-group-records.ts';
+} from '../../../protocol/records/group-records.ts';
+import type { CoordinatorRecordSerde, SerializedRecord } from '../../runtime/coordinator-shard.ts';
+import { decodeValue, encodeKey, encodeValue } from '../../runtime/record-codec.ts';
+import { SHARE_GROUP_MESSAGES, type ShareGroupRecord } from './share-group-records.ts';
+import { STREAMS_GROUP_MESSAGES, type StreamsGroupRecord } from './streams-group-records.ts';
 
 /** A committed offset; a null value removes it. */
 export interface OffsetCommitRecord {

@@ -1,5 +1,5 @@
 import { Errors, KafkaError } from '../../../protocol/errors.ts';
-import { NO_ASSIGNMENT, type TopicPartitions, topicPartitionsOf } from './assignment.ts';
+import { NO_ASSIGNMENT, type TopicPartitions, topicPartitionsOf } from '../assignor/assignment.ts';
 import {
   assignmentTombstone,
   type ConsumerGroup,
@@ -13,7 +13,7 @@ import {
   newMember,
   progressRecord,
 } from './consumer-member.ts';
-import type { GroupEdit } from './group-edit.ts';
+import type { GroupEdit } from '../modern/group-edit.ts';
 
 /** A group whose members heartbeat with an epoch, of whatever type. */
 interface GroupOf<Member> {

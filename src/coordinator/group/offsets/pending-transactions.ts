@@ -1,6 +1,6 @@
-import type { Int64, ProducerId } from '../../base/int64.ts';
-import type { SnapshotRegistry } from '../../base/snapshot-registry.ts';
-import { TimelineMap } from '../../base/timeline-map.ts';
+import type { Int64, ProducerId } from '../../../base/int64.ts';
+import type { SnapshotRegistry } from '../../../base/snapshot-registry.ts';
+import { TimelineMap } from '../../../base/timeline-map.ts';
 import type { OffsetAndMetadata } from './offset-and-metadata.ts';
 import { Offsets } from './offsets.ts';
 

@@ -1,7 +1,7 @@
 import { type MapDraft, PersistentMap } from '../../../base/persistent-map.ts';
 import type { TopicImage, TopicsImage } from '../../../metadata/topics-image.ts';
 import { javaHashCode } from '../../runtime/coordinator-partition.ts';
-import { type ConsumerMember, sameStrings } from './consumer-member.ts';
+import { type ConsumerMember, sameStrings } from '../consumer/consumer-member.ts';
 
 type Subscriber = Pick<ConsumerMember, 'subscribedTopics' | 'subscribedPattern'>;
 

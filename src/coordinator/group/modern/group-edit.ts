@@ -1,6 +1,6 @@
 import type { Steps } from '../../runtime/coordinator-shard.ts';
-import type { GroupRecord } from '../group-records.ts';
-import type { ConsumerGroup } from './consumer-group.ts';
+import type { GroupRecord } from '../records/group-records.ts';
+import type { ConsumerGroup } from '../consumer/consumer-group.ts';
 
 /** A group that is a value: it changes by records of its type only. */
 interface ValueGroup {

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { Errors } from '../../../../src/protocol/errors.ts';
-import { ConsumerMembers } from '../consumer-members.ts';
+import { Errors } from '../../../../../src/protocol/errors.ts';
+import { ConsumerMembers } from '../consumer/consumer-members.ts';
 import type { GroupHarness } from '../group-harness.ts';
-import { ShareMembers } from '../share-members.ts';
-import { StreamsMembers } from '../streams-members.ts';
+import { ShareMembers } from '../share/share-members.ts';
+import { StreamsMembers } from '../streams/streams-members.ts';
 
 interface Members {
   beat(memberId: string, options?: { epoch: number }): Promise<unknown>;

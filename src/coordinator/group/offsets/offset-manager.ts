@@ -1,30 +1,36 @@
-import type { Int64, Offset, ProducerId, Timestamp } from '../../base/int64.ts';
-import { add64, diff64, INT64_MAX, sub64 } from '../../base/int64.ts';
-import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
-import type { TopicPartition } from '../../log/topic-partition.ts';
-import { errorCodeOf, Errors, KafkaError } from '../../protocol/errors.ts';
-import type { OffsetCommitRequest, OffsetCommitResponse } from '../../protocol/messages/08-offset-commit.ts';
-import type { OffsetFetchRequest, OffsetFetchResponse } from '../../protocol/messages/09-offset-fetch.ts';
+import type { Int64, Offset, ProducerId, Timestamp } from '../../../base/int64.ts';
+import { add64, diff64, INT64_MAX, sub64 } from '../../../base/int64.ts';
+import { type Uuid, ZERO_UUID } from '../../../base/uuid.ts';
+import type { TopicPartition } from '../../../log/topic-partition.ts';
+import { errorCodeOf, Errors, KafkaError } from '../../../protocol/errors.ts';
+import type {
+  OffsetCommitRequest,
+  OffsetCommitResponse,
+} from '../../../protocol/messages/08-offset-commit.ts';
+import type { OffsetFetchRequest, OffsetFetchResponse } from '../../../protocol/messages/09-offset-fetch.ts';
 import type {
   TxnOffsetCommitRequest,
   TxnOffsetCommitResponse,
-} from '../../protocol/messages/28-txn-offset-commit.ts';
-import type { OffsetDeleteRequest, OffsetDeleteResponse } from '../../protocol/messages/47-offset-delete.ts';
-import type { Input } from '../../protocol/schema.ts';
+} from '../../../protocol/messages/28-txn-offset-commit.ts';
+import type {
+  OffsetDeleteRequest,
+  OffsetDeleteResponse,
+} from '../../../protocol/messages/47-offset-delete.ts';
+import type { Input } from '../../../protocol/schema.ts';
 import type {
   CoordinatorResult,
   CoordinatorShardContext,
   RecordPosition,
-} from '../runtime/coordinator-shard.ts';
-import type { ClassicGroup } from './classic/classic-group.ts';
-import type { ClassicGroupManager } from './classic/classic-group-manager.ts';
-import type { ConsumerGroup } from './consumer/consumer-group.ts';
-import type { ConsumerGroupSurroundings } from './consumer/consumer-group-manager.ts';
-import { type CommittedPartition, validateCommit, validateFetch } from './consumer/offset-access.ts';
-import type { GroupCoordinatorConfig } from './group-coordinator-config.ts';
-import type { Group, GroupManager } from './group-manager.ts';
-import type { GroupRecord, OffsetCommitRecord } from './group-records.ts';
-import { groupOfOtherType } from './group-type.ts';
+} from '../../runtime/coordinator-shard.ts';
+import type { ClassicGroup } from '../classic/classic-group.ts';
+import type { ClassicGroupManager } from '../classic/classic-group-manager.ts';
+import type { ConsumerGroup } from '../consumer/consumer-group.ts';
+import type { ConsumerGroupSurroundings } from '../consumer/consumer-group-manager.ts';
+import { type CommittedPartition, validateCommit, validateFetch } from './offset-access.ts';
+import type { GroupCoordinatorConfig } from '../common/group-coordinator-config.ts';
+import type { Group, GroupManager } from '../group-manager.ts';
+import type { GroupRecord, OffsetCommitRecord } from '../records/group-records.ts';
+import { groupOfOtherType } from '../common/group-type.ts';
 import {
   offsetCommitRecord,
   offsetCommitTombstone,
@@ -33,8 +39,8 @@ import {
 } from './offset-and-metadata.ts';
 import { Offsets } from './offsets.ts';
 import { PendingTransactions } from './pending-transactions.ts';
-import type { ShareGroup } from './share/share-group.ts';
-import type { StreamsGroup } from './streams/streams-group.ts';
+import type { ShareGroup } from '../share/share-group.ts';
+import type { StreamsGroup } from '../streams/streams-group.ts';
 
 export type OffsetCommitAnswer = Input<typeof OffsetCommitResponse>;
 export type TxnOffsetCommitAnswer = Input<typeof TxnOffsetCommitResponse>;
