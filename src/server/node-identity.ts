@@ -9,7 +9,7 @@ import {
 } from '../log/directories/meta-properties.ts';
 import { isDiskError } from '../log/log-environment.ts';
 import type { Disk, Runtime } from '../runtime/runtime.ts';
-import { describeUnownedData, findUnownedData } from './unowned-data.ts';
+import { describeUnownedData, findUnownedData, registeredNodes } from './unowned-data.ts';
 
 /** Beside the metadata log: the paths of the other log directories that the node has used, one on a line. */
 const USED_LOG_DIRS_FILE = 'used-log-dirs';
@@ -53,10 +53,15 @@ export function loadIdentity(runtime: Runtime, logger: Logger, config: KafkaConf
   const directoryIds = new Map(ensemble.directoryIds);
   const unreadable = new Map(ensemble.unreadable);
   const used = readUsedLogDirs(disk, metadataLogDir);
+  const isListIncomplete =
+    ensemble.unformatted.some(path => !used.has(path)) &&
+    mayHaveUnlistedDirectory(disk, config, used, ensemble.directoryIds);
+  const lost: string[] = [];
   for (const logDir of ensemble.unformatted) {
     const partitions = findUnownedData(disk, logDir)?.partitions.length ?? 0;
-    if (partitions === 0 && used.has(logDir)) {
-      unreadable.set(logDir, lostDirectoryError(logDir, clusterId, config));
+    if (partitions === 0 && (used.has(logDir) || isListIncomplete)) {
+      lost.push(logDir);
+      unreadable.set(logDir, lostDirectoryError(logDir, used.has(logDir), clusterId, config));
       continue;
     }
     const directoryId = newId();
@@ -78,10 +83,29 @@ export function loadIdentity(runtime: Runtime, logger: Logger, config: KafkaConf
       });
     }
   }
-  const added = [...directoryIds.keys()].filter(path => path !== metadataLogDir && !used.has(path));
+  const added = [...directoryIds.keys(), ...lost].filter(path => path !== metadataLogDir && !used.has(path));
   if (added.length > 0) writeUsedLogDirs(disk, logger, metadataLogDir, [...used, ...added]);
   const incarnationId = newId();
   return { nodeId, clusterId, directoryIds, unreadable, incarnationId };
+}
+
+/**
+ * Whether the broker may have used a directory that is neither formatted now nor in `used`. That list is missing on the
+ * data of Apache Kafka and of early releases. The broker's last registration has the ids of its directories.
+ */
+function mayHaveUnlistedDirectory(
+  disk: Disk,
+  { nodeId, metadataLogDir }: KafkaConfig,
+  used: ReadonlySet<string>,
+  formatted: ReadonlyMap<string, Uuid>,
+): boolean {
+  const registered = registeredNodes(disk, metadataLogDir).get(nodeId);
+  if (registered === undefined) return false;
+  // Before metadata.version 3.7 a registration has no directory ids.
+  if (registered.length === 0) return used.size === 0;
+  const presentIds = new Set(formatted.values());
+  const absentIds = registered.filter(id => !presentIds.has(id));
+  return absentIds.length > [...used].filter(path => !formatted.has(path)).length;
 }
 
 function readUsedLogDirs(disk: Disk, metadataLogDir: string): Set<string> {
@@ -103,19 +127,24 @@ function writeUsedLogDirs(
     disk.replaceFileSync(path, Buffer.from(`${logDirs.join('\n')}\n`));
   } catch (error) {
     if (!isDiskError(error)) throw error;
-    logger.warn(
-      'the list of log directories cannot be written: a disk that is not mounted would count as new',
-      { path, error: String(error) },
-    );
+    logger.warn('the list of log directories cannot be written', { path, error: String(error) });
   }
 }
 
-function lostDirectoryError(logDir: string, clusterId: Uuid, config: KafkaConfig): Error {
-  const isDynamicVoter = config.processRoles.has('controller') && config.quorumVoters.length === 0;
-  const flags = `-t ${clusterId} --ignore-formatted${isDynamicVoter ? ' --no-initial-controllers' : ''}`;
+function lostDirectoryError(logDir: string, isKnown: boolean, clusterId: Uuid, config: KafkaConfig): Error {
   return new MetaPropertiesError(
-    `${logDir} is missing or empty, but this node has used it before. If its disk is not mounted, mount it and restart. ` +
-      `If the disk was replaced, stop the node and run 'odradek storage format ${flags} -c FILE': replicas are then ` +
-      'copied from other brokers, and partitions without another replica are empty',
+    `${logDir} is missing or empty, but this node ${isKnown ? 'has' : 'may have'} used it before. If its disk is not ` +
+      'mounted, mount it and restart. If the disk is new, stop the node and run ' +
+      `'odradek storage format ${replacementFormatFlags(clusterId, config)} -c FILE'. ${REPLACEMENT_EFFECT}`,
   );
+}
+
+/** What follows when a disk with replicas is replaced by an empty one. */
+export const REPLACEMENT_EFFECT =
+  'Replicas are then copied from other brokers, and partitions without another replica are empty';
+
+/** The flags of `odradek storage format` for an empty directory of a node that belongs to a cluster already. */
+export function replacementFormatFlags(clusterId: string, config: KafkaConfig): string {
+  const isDynamicVoter = config.processRoles.has('controller') && config.quorumVoters.length === 0;
+  return `-t ${clusterId} --ignore-formatted${isDynamicVoter ? ' --no-initial-controllers' : ''}`;
 }

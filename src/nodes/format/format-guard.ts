@@ -2,6 +2,7 @@ import type { Uuid } from '../../base/uuid.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import { formatHostAndPort, type HostAndPort } from '../../config/listeners.ts';
 import { type MetaProperties, readMetaProperties } from '../../log/directories/meta-properties.ts';
+import { REPLACEMENT_EFFECT, replacementFormatFlags } from '../../server/node-identity.ts';
 import { registeredNodes } from '../../server/unowned-data.ts';
 import { readHostNote } from '../host/host-note.ts';
 import { formattedIndexes, metadataDirectoryOf } from '../host/host-plan.ts';
@@ -92,13 +93,10 @@ function earlierLifeOf(context: ToolContext, nodes: readonly SupervisedNode[]): 
 }
 
 function replaceAdvice(node: SupervisedNode, { clusterId }: EarlierLife): string {
-  const { processRoles, quorumVoters } = node.config;
-  const isController = processRoles.has('controller');
-  const flags = isController && quorumVoters.length === 0 ? ' --no-initial-controllers' : '';
+  const isController = node.config.processRoles.has('controller');
   return (
     `If the disk is lost for good${isController ? ', and a majority of the controllers still have theirs' : ''}, ` +
-    'format a new one. Replicas are then copied from other brokers, and partitions without another replica are empty:\n' +
-    `  ${formatCommand(node, `-t ${clusterId} --ignore-formatted${flags}`)}`
+    `format a new one. ${REPLACEMENT_EFFECT}:\n  ${formatCommand(node, replacementFormatFlags(clusterId, node.config))}`
   );
 }
 

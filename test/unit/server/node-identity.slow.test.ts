@@ -20,7 +20,10 @@ function twoDirectories(): { root: string; first: string; second: string } {
 }
 
 describe('a log directory that was in use and is empty at a start', () => {
-  test('stays untouched and offline, and has its records when its disk is back', async () => {
+  test.each([
+    ['the list of used directories', true],
+    ['only the registration of the broker, as on the data of Apache Kafka', false],
+  ])('stays untouched and offline until its disk is back, with %s', async (_, keepsList) => {
     const { root, first, second } = twoDirectories();
     const logger = new MemoryLogger();
     const broker = await TestBroker.start({ logger, properties: { 'log.dirs': `${first},${second}` } });
@@ -34,11 +37,15 @@ describe('a log directory that was in use and is empty at a start', () => {
 
     renameSync(second, join(root, 'unmounted'));
     mkdirSync(second);
+    if (!keepsList) rmSync(join(first, 'used-log-dirs'));
     await broker.restart();
     const offline = logger.entries.find(({ message }) => message === 'a log directory is offline');
     expect(String(offline?.fields?.['error'])).toContain(
-      `${second} is missing or empty, but this node has used it`,
+      `${second} is missing or empty, but this node ${keepsList ? 'has' : 'may have'} used it`,
     );
+    await broker.stop();
+    // The broker has now registered without the directory. The next start must still know it.
+    await broker.restart();
     await broker.stop();
     expect(readdirSync(second)).toEqual([]);
     expect(existsSync(join(first, lost!))).toBe(false);
@@ -91,4 +98,25 @@ describe('a log directory that was in use and is empty at a start', () => {
     expect(start().unreadable.size).toBe(0);
     expect([...start().directoryIds.keys()]).toEqual([first, second]);
   });
+});
+
+test('a path that is new in log.dirs of a broker that has run is formatted', async () => {
+  const { first, second } = twoDirectories();
+  const broker = await TestBroker.start({ properties: { 'log.dirs': first } });
+  onTestFinished(() => broker.close());
+  await broker.stop();
+  const { config } = loadKafkaConfig({
+    file: undefined,
+    overrides: Object.entries({
+      'process.roles': 'broker',
+      'node.id': String(broker.config.nodeId),
+      'controller.listener.names': 'CONTROLLER',
+      'controller.quorum.bootstrap.servers': 'localhost:9093',
+      'log.dirs': `${first},${second}`,
+    }),
+    workingDirectory: first,
+    hostName: 'localhost',
+  });
+  const { directoryIds } = loadIdentity(new NodeRuntime(), new MemoryLogger(), config);
+  expect([...directoryIds.keys()]).toEqual([first, second]);
 });
