@@ -10,7 +10,7 @@ import {
   listTransactions,
   type ProducerState,
 } from '../client/admin/transactions.ts';
-import { partitionKey, type TopicPartition } from '../client/cluster/topic-leaders.ts';
+import { partitionKey, type TopicPartition } from '../client/cluster/topic-partition.ts';
 
 /**
  * A transaction that has records in a partition and has not ended there.

@@ -18,6 +18,17 @@ import { type ClusterClient, failOn, topLevel } from '../cluster/cluster-client.
 export const ConfigType = { topic: 2, broker: 4, brokerLogger: 8, clientMetrics: 16, group: 32 } as const;
 export type ConfigType = (typeof ConfigType)[keyof typeof ConfigType];
 
+export interface ConfigResource {
+  readonly type: ConfigType;
+  readonly name: string;
+}
+
+/** One key of a resource with its value. In a change, `null` resets the key to its default. */
+export interface ConfigSetting extends ConfigResource {
+  readonly key: string;
+  readonly value: string | null;
+}
+
 /** Kafka's number for a value that nobody has set. */
 const DEFAULT_SOURCE = 5;
 const SET = 0;
@@ -93,12 +104,62 @@ export async function describeConfigs(
   return new Map(results.map(({ resourceName, configs }) => [resourceName, configs]));
 }
 
-/** Changes keys of one resource; `null` takes a key back to its default. */
-export async function alterConfigs(
+/** Returns those of `keys` that are set on the resources themselves. A broker must be asked for its own, at `from`. */
+export async function ownSettings(
+  client: ClusterClient,
+  resources: readonly ConfigResource[],
+  keys: readonly string[],
+  from?: HostAndPort,
+): Promise<ConfigSetting[]> {
+  const { results } = await client.askAt(
+    from,
+    `describe configurations of ${from === undefined ? 'topics' : `${from.host}:${from.port}`}`,
+    { request: DescribeConfigsRequest, response: DescribeConfigsResponse },
+    {
+      resources: resources.map(({ type, name }) => ({
+        resourceType: type,
+        resourceName: name,
+        configurationKeys: [...keys],
+      })),
+      includeSynonyms: false,
+      includeDocumentation: false,
+    },
+    () => undefined,
+  );
+  return results.flatMap(({ resourceType, resourceName: name, configs }) => {
+    const type = resourceType as ConfigType;
+    return configs
+      .filter(entry => isOwn(type, name, entry))
+      .map(({ name: key, value }) => ({ type, name, key, value }));
+  });
+}
+
+/** Changes keys of one resource. `null` resets a key to its default. */
+export function alterConfigs(
   client: ClusterClient,
   type: ConfigType,
   name: string,
   changes: ReadonlyMap<string, string | null>,
+  from?: HostAndPort,
+): Promise<void> {
+  return alterResources(client, [{ type, name, changes }], from);
+}
+
+/** Changes keys of many resources in one request. */
+export function applySettings(client: ClusterClient, settings: readonly ConfigSetting[]): Promise<void> {
+  const resources = new Map<string, ConfigResource & { changes: Map<string, string | null> }>();
+  for (const { type, name, key, value } of settings) {
+    const id = `${type} ${name}`;
+    const resource = resources.get(id) ?? { type, name, changes: new Map() };
+    resources.set(id, resource);
+    resource.changes.set(key, value);
+  }
+  return alterResources(client, [...resources.values()]);
+}
+
+async function alterResources(
+  client: ClusterClient,
+  resources: readonly (ConfigResource & { readonly changes: ReadonlyMap<string, string | null> })[],
   from?: HostAndPort,
 ): Promise<void> {
   const { responses } = await client.askAt(
@@ -106,22 +167,20 @@ export async function alterConfigs(
     'change configurations',
     { request: IncrementalAlterConfigsRequest, response: IncrementalAlterConfigsResponse },
     {
-      resources: [
-        {
-          resourceType: type,
-          resourceName: name,
-          configs: Array.from(changes, ([key, value]) => ({
-            name: key,
-            configOperation: value === null ? DELETE : SET,
-            value,
-          })),
-        },
-      ],
+      resources: resources.map(({ type, name, changes }) => ({
+        resourceType: type,
+        resourceName: name,
+        configs: Array.from(changes, ([key, value]) => ({
+          name: key,
+          configOperation: value === null ? DELETE : SET,
+          value,
+        })),
+      })),
       validateOnly: false,
     },
     () => undefined,
   );
-  for (const { errorCode, errorMessage } of responses) {
-    failOn(`change the configuration of ${name}`, { errorCode, errorMessage });
+  for (const { resourceName, errorCode, errorMessage } of responses) {
+    failOn(`change the configuration of ${resourceName}`, { errorCode, errorMessage });
   }
 }

@@ -1,8 +1,9 @@
 import type { Offset } from '../../base/int64.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { DeleteRecordsRequest, DeleteRecordsResponse } from '../../protocol/messages/21-delete-records.ts';
-import { byTopic, partitionKey, TopicLeaders, type TopicPartition } from '../cluster/topic-leaders.ts';
+import { TopicLeaders } from '../cluster/topic-leaders.ts';
 import { type ClusterClient, RefusedError, REQUEST_TIMEOUT_MS } from '../cluster/cluster-client.ts';
+import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 
 /** The first offset that stays. */
 export interface DeletionPoint extends TopicPartition {

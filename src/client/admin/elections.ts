@@ -1,7 +1,7 @@
 import { Errors, type KafkaError } from '../../protocol/errors.ts';
 import { ElectLeadersRequest, ElectLeadersResponse } from '../../protocol/messages/43-elect-leaders.ts';
-import { byTopic, type TopicPartition } from '../cluster/topic-leaders.ts';
 import { type ClusterClient, RefusedError, REQUEST_TIMEOUT_MS, topLevel } from '../cluster/cluster-client.ts';
+import { byTopic, type TopicPartition } from '../cluster/topic-partition.ts';
 
 /** Kafka's numbers for kinds of elections. */
 export const ElectionType = { PREFERRED: 0, UNCLEAN: 1 } as const;

@@ -10,8 +10,8 @@ import {
 } from '../../protocol/messages/69-consumer-group-describe.ts';
 import { type ClusterClient, topLevel } from '../cluster/cluster-client.ts';
 import { LATEST, listOffsets } from '../cluster/list-offsets.ts';
-import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-leaders.ts';
 import { askCoordinator, committedOffsets } from '../cluster/coordinator.ts';
+import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 import { assignedPartitions } from '../consumer/group-member.ts';
 import { describeStreamsGroup } from './streams-groups.ts';
 

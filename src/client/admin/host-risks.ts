@@ -1,4 +1,6 @@
-import { type BrokerDescription, type PartitionDescription, partitionName } from './admin-client.ts';
+import type { PartitionDescription } from './topics.ts';
+import type { BrokerDescription } from '../cluster/cluster-nodes.ts';
+import { partitionKey } from '../cluster/topic-partition.ts';
 
 /** A host whose failure would stop writes with acks=all to partitions that have replicas elsewhere or could have. */
 export interface HostRisk {
@@ -31,8 +33,8 @@ export function hostRisks(
       // One replica lost is what any broker can do.
       if (count < 2 || replicas.length - count >= needed) continue;
       const names = atRisk.get(host);
-      if (names === undefined) atRisk.set(host, [partitionName(topic, partition)]);
-      else names.push(partitionName(topic, partition));
+      if (names === undefined) atRisk.set(host, [partitionKey(topic, partition)]);
+      else names.push(partitionKey(topic, partition));
     }
   }
   return [...atRisk].map(([host, names]) => ({ host, partitions: names }));

@@ -7,9 +7,9 @@ import {
   DescribeLogDirsRequest,
   DescribeLogDirsResponse,
 } from '../../protocol/messages/35-describe-log-dirs.ts';
-import { byTopic, type TopicPartition } from '../cluster/topic-leaders.ts';
 import { type ClusterClient, failOn } from '../cluster/cluster-client.ts';
 import type { BrokerDescription } from '../cluster/cluster-nodes.ts';
+import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 
 export interface ReplicaInfo extends TopicPartition {
   readonly size: number | bigint;
@@ -56,6 +56,18 @@ export async function describeLogDirs(
       })),
     ),
   }));
+}
+
+/** The size in bytes of each replica on a broker, by {@link partitionKey}. */
+export async function replicaSizes(
+  client: ClusterClient,
+  broker: BrokerDescription,
+): Promise<Map<string, number>> {
+  const directories = await describeLogDirs(client, broker);
+  const replicas = directories.flatMap(directory => directory.replicas).filter(({ isFuture }) => !isFuture);
+  return new Map(
+    replicas.map(({ topic, partition, size }) => [partitionKey(topic, partition), Number(size)]),
+  );
 }
 
 /** A replica of a broker, and the directory there that it is to be in. */

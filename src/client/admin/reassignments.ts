@@ -7,8 +7,8 @@ import {
   ListPartitionReassignmentsRequest,
   ListPartitionReassignmentsResponse,
 } from '../../protocol/messages/46-list-partition-reassignments.ts';
-import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-leaders.ts';
 import { type ClusterClient, RefusedError, REQUEST_TIMEOUT_MS, topLevel } from '../cluster/cluster-client.ts';
+import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 
 export interface Reassignment {
   readonly topic: string;
@@ -78,4 +78,10 @@ export async function alterReassignments(
     }
   }
   return refusals;
+}
+
+/** Like {@link alterReassignments}, but rejects with the first refusal. */
+export async function reassign(client: ClusterClient, targets: readonly ReplicaTarget[]): Promise<void> {
+  const [refusal] = (await alterReassignments(client, targets)).values();
+  if (refusal !== undefined) throw refusal;
 }

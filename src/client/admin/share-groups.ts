@@ -19,8 +19,8 @@ import {
 import { type ClusterClient, type Failure, failOn, topLevel } from '../cluster/cluster-client.ts';
 import { LATEST, listOffsets } from '../cluster/list-offsets.ts';
 import type { Position } from '../consumer/record-reader.ts';
-import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-leaders.ts';
 import { askCoordinator } from '../cluster/coordinator.ts';
+import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 import type { GroupPosition, ListedGroup } from './groups.ts';
 
 export interface DescribedShareMember {

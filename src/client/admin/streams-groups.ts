@@ -3,8 +3,8 @@ import {
   StreamsGroupDescribeResponse,
 } from '../../protocol/messages/89-streams-group-describe.ts';
 import type { ClusterClient } from '../cluster/cluster-client.ts';
-import type { TopicPartition } from '../cluster/topic-leaders.ts';
 import { askCoordinator } from '../cluster/coordinator.ts';
+import type { TopicPartition } from '../cluster/topic-partition.ts';
 
 type Described = StreamsGroupDescribeResponse['groups'][number];
 export type StreamsTasks = Described['members'][number]['assignment'];

@@ -13,6 +13,8 @@ import {
 } from '../../protocol/messages/75-describe-topic-partitions.ts';
 import type { Infer, Input } from '../../protocol/schema.ts';
 import { type ClusterClient, failOn, REQUEST_TIMEOUT_MS, topLevel } from '../cluster/cluster-client.ts';
+import type { TopicPartition } from '../cluster/topic-partition.ts';
+import type { HostAndPort } from '../connection/network-client.ts';
 
 /** Lists hold broker ids. */
 export interface TopicPartitionState {
@@ -25,6 +27,14 @@ export interface TopicPartitionState {
   readonly elr: readonly number[] | undefined;
   /** The ELR before an unclean shutdown took replicas out of it. */
   readonly lastKnownElr: readonly number[] | undefined;
+}
+
+/** The leader and the replicas of a partition, as broker ids. */
+export interface PartitionDescription extends TopicPartition {
+  /** -1 if there is none. */
+  readonly leader: number;
+  readonly replicas: readonly number[];
+  readonly isr: readonly number[];
 }
 
 export interface TopicState {
@@ -49,15 +59,32 @@ export interface NewTopic {
 const PAGE = 2000;
 const DEFAULT = -1;
 
-/** All topics by name, without the ELR of partitions. */
-export async function listTopics(client: ClusterClient): Promise<TopicState[]> {
-  const answer = await client.ask(
+/** Lists all topics, sorted by name, without the ELR of partitions. Asks the broker at `from`, or any broker. */
+export async function listTopics(client: ClusterClient, from?: HostAndPort): Promise<TopicState[]> {
+  const answer = await client.askAt(
+    from,
     'list the topics',
     { request: MetadataRequest, response: MetadataResponse },
     { topics: null, allowAutoTopicCreation: false },
     topLevel,
   );
   return answer.topics.map(topicOfMetadata).sort(byName);
+}
+
+/** Lists the partitions of all topics, sorted by topic and number. Asks the broker at `from`, or any broker. */
+export async function listPartitions(
+  client: ClusterClient,
+  from?: HostAndPort,
+): Promise<PartitionDescription[]> {
+  return (await listTopics(client, from)).flatMap(({ name, partitions }) =>
+    partitions.map(({ partition, leader, replicas, isr }) => ({
+      topic: name,
+      partition,
+      leader,
+      replicas,
+      isr,
+    })),
+  );
 }
 
 /** Topics with all that is known of their partitions. Rejects if one of them does not exist. */

@@ -21,9 +21,10 @@ import {
 } from '../../protocol/messages/66-list-transactions.ts';
 import type { Infer } from '../../protocol/schema.ts';
 import { askCoordinator, CoordinatorKind, findCoordinator } from '../cluster/coordinator.ts';
-import { byTopic, partitionKey, TopicLeaders, type TopicPartition } from '../cluster/topic-leaders.ts';
+import { TopicLeaders } from '../cluster/topic-leaders.ts';
 import { type ClusterClient, failOn, REQUEST_TIMEOUT_MS, topLevel } from '../cluster/cluster-client.ts';
 import { describeCluster, nodeAddress } from '../cluster/cluster-nodes.ts';
+import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 
 type TransactionState = Infer<typeof DescribeTransactionsResponse>['transactionStates'][number];
 export type ProducerState = Infer<

@@ -9,7 +9,7 @@ import {
 } from '../../protocol/messages/10-find-coordinator.ts';
 import type { Infer, Input, Message } from '../../protocol/schema.ts';
 import { type ClusterClient, type Failure, failOn } from './cluster-client.ts';
-import { byTopic, partitionKey, type TopicPartition } from './topic-leaders.ts';
+import { byTopic, partitionKey, type TopicPartition } from './topic-partition.ts';
 
 /** An offset that a group has committed, or is to commit. */
 export interface CommittedOffset extends TopicPartition {

@@ -2,7 +2,8 @@ import type { Offset, Timestamp } from '../../base/int64.ts';
 import { Errors, isRetriable, KafkaError } from '../../protocol/errors.ts';
 import { ListOffsetsRequest, ListOffsetsResponse } from '../../protocol/messages/02-list-offsets.ts';
 import { type ClusterClient, RefusedError } from './cluster-client.ts';
-import { byTopic, partitionKey, TopicLeaders, type TopicPartition } from './topic-leaders.ts';
+import { TopicLeaders } from './topic-leaders.ts';
+import { byTopic, partitionKey, type TopicPartition } from './topic-partition.ts';
 
 /** Kafka's numbers in the place of a timestamp. */
 export const LATEST = -1;

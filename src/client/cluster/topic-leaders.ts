@@ -2,11 +2,7 @@ import type { HostAndPort } from '../connection/network-client.ts';
 import { Errors, type KafkaError } from '../../protocol/errors.ts';
 import { MetadataRequest, MetadataResponse } from '../../protocol/messages/03-metadata.ts';
 import { type ClusterClient, failOn, RefusedError, topLevel } from './cluster-client.ts';
-
-export interface TopicPartition {
-  readonly topic: string;
-  readonly partition: number;
-}
+import { partitionKey, type TopicPartition } from './topic-partition.ts';
 
 /** How long a topic that is being created, or a partition without a leader, is waited for. */
 const PATIENCE_MS = 30_000;
@@ -107,19 +103,4 @@ export class TopicLeaders {
     }
     return { groups: [...groups.values()], homeless };
   }
-}
-
-export function partitionKey(topic: string, partition: number): string {
-  return `${topic}-${partition}`;
-}
-
-/** `topics: [{name, partitions}]`, as most requests have it. */
-export function byTopic<T extends TopicPartition>(items: readonly T[]): Map<string, T[]> {
-  const topics = new Map<string, T[]>();
-  for (const item of items) {
-    const others = topics.get(item.topic);
-    if (others === undefined) topics.set(item.topic, [item]);
-    else others.push(item);
-  }
-  return topics;
 }

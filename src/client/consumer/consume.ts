@@ -8,7 +8,7 @@ import type { ReadRecord } from './fetched-records.ts';
 import { type EARLIEST, LATEST } from '../cluster/list-offsets.ts';
 import type { PartitionWatch } from './partition-watch.ts';
 import { type Position, positionsAt, type ReaderOptions, RecordReader } from './record-reader.ts';
-import { partitionKey, type TopicPartition } from '../cluster/topic-leaders.ts';
+import { partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 
 /** How records are taken from a cluster until somebody has enough. */
 export interface ConsumeOptions extends ReaderOptions {

@@ -9,8 +9,9 @@ import { SyncGroupRequest, SyncGroupResponse } from '../../protocol/messages/14-
 import { ConsumerProtocolAssignment, ConsumerProtocolSubscription } from '../../protocol/records/data.ts';
 import type { Infer, Input, Message } from '../../protocol/schema.ts';
 import { type ClusterClient, topLevel } from '../cluster/cluster-client.ts';
-import { byTopic, TopicLeaders, type TopicPartition } from '../cluster/topic-leaders.ts';
+import { TopicLeaders } from '../cluster/topic-leaders.ts';
 import { askCoordinator, type MemberIdentity } from '../cluster/coordinator.ts';
+import { byTopic, type TopicPartition } from '../cluster/topic-partition.ts';
 
 const SESSION_MS = 30_000;
 const REBALANCE_MS = 30_000;

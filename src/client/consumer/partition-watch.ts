@@ -1,6 +1,7 @@
 import { KafkaError } from '../../protocol/errors.ts';
 import type { ClusterClient } from '../cluster/cluster-client.ts';
-import { partitionKey, TopicLeaders, type TopicPartition } from '../cluster/topic-leaders.ts';
+import { TopicLeaders } from '../cluster/topic-leaders.ts';
+import { partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 
 /** How often a reader looks for new partitions, unless it is told otherwise. */
 const PERIOD_MS = 5_000;

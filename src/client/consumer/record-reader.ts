@@ -5,7 +5,8 @@ import { FetchRequest, FetchResponse } from '../../protocol/messages/01-fetch.ts
 import { type ClusterClient, RefusedError } from '../cluster/cluster-client.ts';
 import { type ReadRecord, readFetched } from './fetched-records.ts';
 import { EARLIEST, LATEST, listOffsets } from '../cluster/list-offsets.ts';
-import { byTopic, partitionKey, TopicLeaders, type TopicPartition } from '../cluster/topic-leaders.ts';
+import { TopicLeaders } from '../cluster/topic-leaders.ts';
+import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 
 /** Where a partition is read from next. */
 export interface Position extends TopicPartition {

@@ -3,7 +3,7 @@ import { KafkaError } from '../../protocol/errors.ts';
 import type { ClusterClient } from '../cluster/cluster-client.ts';
 import { EARLIEST, LATEST, listOffsets } from '../cluster/list-offsets.ts';
 import { type Position, positionsAt } from './record-reader.ts';
-import { partitionKey, type TopicPartition } from '../cluster/topic-leaders.ts';
+import { partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 import { ToolError } from '../../tools/frame/tool-context.ts';
 
 /** Where the offsets of a group go. */

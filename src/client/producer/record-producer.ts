@@ -17,7 +17,8 @@ import { RecordBatchBuilder } from '../../record/record-batch-builder.ts';
 import { type ClusterClient, failOn, RefusedError, topLevel } from '../cluster/cluster-client.ts';
 import { partitionForKey } from './partitioner.ts';
 import type { ProducerIdentity, ProducerTransaction } from './producer-transaction.ts';
-import { TopicLeaders, type TopicPartition } from '../cluster/topic-leaders.ts';
+import { TopicLeaders } from '../cluster/topic-leaders.ts';
+import type { TopicPartition } from '../cluster/topic-partition.ts';
 
 export interface ProducerOptions {
   /** -1, the default: all replicas in sync have the records before they count as written. 1: the leader has. */

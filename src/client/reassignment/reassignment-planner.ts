@@ -1,4 +1,5 @@
 import { Placement, type PlannedBroker, type PlannedPartition } from './placement.ts';
+import { PlanError } from './plan-error.ts';
 
 /*
  * Plans of where replicas go. They are computed from what is known of the cluster and nothing else: who carries them
@@ -14,14 +15,6 @@ export interface PlannedChange {
   readonly to: readonly number[];
   /** What is copied: the size of a replica for each broker that is new in `to`. */
   readonly bytes: number;
-}
-
-/** There is no such plan; the message says why. */
-export class PlanError extends Error {
-  constructor(message: string) {
-    super(message);
-    this.name = 'PlanError';
-  }
 }
 
 /**

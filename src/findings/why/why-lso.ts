@@ -2,7 +2,7 @@ import { sub64 } from '../../base/int64.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
 import { LATEST, listOffsets } from '../../client/cluster/list-offsets.ts';
-import { partitionKey, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
+import { partitionKey, type TopicPartition } from '../../client/cluster/topic-partition.ts';
 import type { Suggest } from '../suggested-command.ts';
 import { durationText, timeText } from '../../base/time-text.ts';
 import { type OpenTransaction, openTransactions } from '../open-transactions.ts';

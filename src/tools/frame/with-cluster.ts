@@ -6,6 +6,7 @@ import { warnOfNoEffect } from './no-effect.ts';
 import { plainLine } from './plain-text.ts';
 import { type ToolContext, ToolError } from './tool-context.ts';
 import { ClusterClient, type ConnectionSecurity } from '../../client/cluster/cluster-client.ts';
+import { PlanError } from '../../client/reassignment/plan-error.ts';
 
 /** The options of commands that ask a cluster. */
 export const ADMIN_OPTIONS = {
@@ -117,6 +118,7 @@ export async function withCluster<T>(
   try {
     return await withClient(context, args, run);
   } catch (error) {
+    if (error instanceof PlanError) throw new ToolError(error.message);
     throw error instanceof KafkaError ? toolErrorOf(error) : error;
   }
 }

@@ -6,7 +6,7 @@ import {
   type GroupPosition,
   groupPositions,
 } from '../../client/admin/groups.ts';
-import { byTopic, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
+import { byTopic, type TopicPartition } from '../../client/cluster/topic-partition.ts';
 import type { ToolContext } from '../frame/tool-context.ts';
 import { printError, printNote, printRows } from './group-output.ts';
 

@@ -14,7 +14,7 @@ import {
 import { planReset, withinLogs } from '../../client/consumer/reset-offsets.ts';
 import { printLines } from '../frame/output.ts';
 import type { Position } from '../../client/consumer/record-reader.ts';
-import { partitionKey } from '../../client/cluster/topic-leaders.ts';
+import { partitionKey } from '../../client/cluster/topic-partition.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common/common-options.ts';
 import { printMembers, printOffsets, printState } from './consumer-group-tables.ts';

@@ -2,7 +2,7 @@ import { KafkaError } from '../../protocol/errors.ts';
 import { listTopics } from '../../client/admin/topics.ts';
 import { parseBootstrapServers, withClient } from '../frame/with-cluster.ts';
 import { listOffsets, offsetTime } from '../../client/cluster/list-offsets.ts';
-import { partitionKey, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
+import { partitionKey, type TopicPartition } from '../../client/cluster/topic-partition.ts';
 import { ToolError } from '../frame/tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common/common-options.ts';
 import { exceptionText, kafkaTool } from './common/kafka-tool.ts';

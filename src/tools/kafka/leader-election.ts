@@ -1,7 +1,7 @@
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { type ElectionResult, ElectionType, electLeaders } from '../../client/admin/elections.ts';
 import { withClient } from '../frame/with-cluster.ts';
-import { partitionKey, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
+import { partitionKey, type TopicPartition } from '../../client/cluster/topic-partition.ts';
 import type { ToolContext } from '../frame/tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common/common-options.ts';
 import { exceptionText, kafkaTool } from './common/kafka-tool.ts';

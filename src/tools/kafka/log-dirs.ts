@@ -2,7 +2,7 @@ import { Errors } from '../../protocol/errors.ts';
 import { describeCluster } from '../../client/cluster/cluster-nodes.ts';
 import { describeLogDirs } from '../../client/admin/log-dirs.ts';
 import { withClient } from '../frame/with-cluster.ts';
-import { partitionKey } from '../../client/cluster/topic-leaders.ts';
+import { partitionKey } from '../../client/cluster/topic-partition.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common/common-options.ts';
 import { exceptionName, kafkaTool } from './common/kafka-tool.ts';
 import { ArgumentError } from './common/option-parser.ts';

@@ -1,5 +1,5 @@
 import { jsonProblem } from '../frame/json-problem.ts';
-import { partitionKey, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
+import { partitionKey, type TopicPartition } from '../../client/cluster/topic-partition.ts';
 import { readTextFile, type ToolContext } from '../frame/tool-context.ts';
 import { ArgumentError } from './common/option-parser.ts';
 

@@ -18,7 +18,7 @@ import {
 import { listTopics } from '../../client/admin/topics.ts';
 import { withClient } from '../frame/with-cluster.ts';
 import { printLines } from '../frame/output.ts';
-import { partitionKey, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
+import { partitionKey, type TopicPartition } from '../../client/cluster/topic-partition.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { NODE_OPTIONS, nodeConnectionOf } from './common/common-options.ts';
 import { joinedLines } from './common/java-text.ts';

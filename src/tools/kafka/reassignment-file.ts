@@ -1,4 +1,4 @@
-import { partitionKey, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
+import { partitionKey, type TopicPartition } from '../../client/cluster/topic-partition.ts';
 import type { ToolContext } from '../frame/tool-context.ts';
 import { ArgumentError } from './common/option-parser.ts';
 import { duplicatesIn, readPartitions } from './partitions-file.ts';

@@ -1,7 +1,7 @@
 import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
 import { describeCluster } from '../../client/cluster/cluster-nodes.ts';
 import { describeLogDirs, moveReplicas } from '../../client/admin/log-dirs.ts';
-import { partitionKey } from '../../client/cluster/topic-leaders.ts';
+import { partitionKey } from '../../client/cluster/topic-partition.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import type { ReplicaMove } from './reassignment-file.ts';
 

@@ -17,7 +17,7 @@ import {
 import { printLines } from '../frame/output.ts';
 import { EARLIEST, LATEST } from '../../client/cluster/list-offsets.ts';
 import type { Position } from '../../client/consumer/record-reader.ts';
-import { byTopic, partitionKey, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
+import { byTopic, partitionKey, type TopicPartition } from '../../client/cluster/topic-partition.ts';
 import { parseTime } from '../../base/time-text.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common/common-options.ts';

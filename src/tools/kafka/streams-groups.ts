@@ -15,7 +15,7 @@ import {
 import { printLines } from '../frame/output.ts';
 import { EARLIEST, LATEST, listOffsets } from '../../client/cluster/list-offsets.ts';
 import type { Position } from '../../client/consumer/record-reader.ts';
-import { partitionKey, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
+import { partitionKey, type TopicPartition } from '../../client/cluster/topic-partition.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common/common-options.ts';
 import { printError } from './group-output.ts';

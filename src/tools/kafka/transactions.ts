@@ -11,7 +11,7 @@ import {
   terminateTransaction,
 } from '../../client/admin/transactions.ts';
 import { withClient } from '../frame/with-cluster.ts';
-import { partitionKey, type TopicPartition } from '../../client/cluster/topic-leaders.ts';
+import { partitionKey, type TopicPartition } from '../../client/cluster/topic-partition.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { type CommandTool, kafkaCommand } from './command-tool.ts';
 import { connectionOf } from './common/common-options.ts';

@@ -3,7 +3,7 @@ import { consumeInGroup } from '../../client/consumer/consume.ts';
 import type { ReadRecord } from '../../client/consumer/fetched-records.ts';
 import { EARLIEST, LATEST } from '../../client/cluster/list-offsets.ts';
 import { outputFailure, streamsOf } from '../frame/process-streams.ts';
-import { partitionKey } from '../../client/cluster/topic-leaders.ts';
+import { partitionKey } from '../../client/cluster/topic-partition.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { kafkaCommand, type PlainTool } from './command-tool.ts';
 import { withoutEffect } from './common/option-parser.ts';

@@ -16,7 +16,6 @@ import {
   RESOURCE_OPTIONS,
 } from '../../../client/admin/acl-names.ts';
 import { ANY_ACL, type AclFilter, createAcls, deleteAcls, listAcls } from '../../../client/admin/acls.ts';
-import { withAdmin } from '../../frame/with-admin.ts';
 import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { camelCase, type Command, command } from '../../frame/command.ts';
 import { printJson, printTable } from '../../frame/output.ts';
@@ -235,8 +234,8 @@ const why = command({
     checkPrincipal('--principal', principal);
     const { explainAuthorization } = await import('./explain.ts');
     let isAllowed = false;
-    await withAdmin(context, args, async admin => {
-      isAllowed = await explainAuthorization(context, admin, question, args);
+    await withCluster(context, args, async client => {
+      isAllowed = await explainAuthorization(context, client, question, args);
     });
     return isAllowed ? 0 : 1;
   },

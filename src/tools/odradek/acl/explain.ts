@@ -14,7 +14,10 @@ import {
   StandardAuthorizer,
 } from '../../../security/acl/standard-authorizer.ts';
 import { operationName, RESOURCE_OPTIONS, resourceTypeName } from '../../../client/admin/acl-names.ts';
-import type { AdminClient } from '../../../client/admin/admin-client.ts';
+import { listAcls } from '../../../client/admin/acls.ts';
+import { describeBrokerConfig } from '../../../client/admin/broker-config.ts';
+import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
+import { describeCluster } from '../../../client/cluster/cluster-nodes.ts';
 import { printJson, printLines } from '../../frame/output.ts';
 import { shellWord } from '../../../findings/suggested-command.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
@@ -38,11 +41,11 @@ export interface Question {
  */
 export async function explainAuthorization(
   context: ToolContext,
-  admin: AdminClient,
+  client: ClusterClient,
   question: Question,
   options: { readonly json: boolean; readonly bootstrapServer: string },
 ): Promise<boolean> {
-  const rule = await decide(admin, question);
+  const rule = await decide(client, question);
   const isAllowed = isAllowing(rule);
   const command = isAllowed ? undefined : remedy(question, rule, options.bootstrapServer);
   if (options.json) {
@@ -69,10 +72,10 @@ export async function explainAuthorization(
   return isAllowed;
 }
 
-async function decide(admin: AdminClient, question: Question): Promise<AuthorizationRule> {
-  const { brokers } = await admin.describeCluster();
-  const acls = await admin.acls();
-  const configuration = await admin.brokerConfig(brokers.find(({ fenced }) => !fenced)!);
+async function decide(client: ClusterClient, question: Question): Promise<AuthorizationRule> {
+  const { brokers } = await describeCluster(client);
+  const acls = await listAcls(client);
+  const configuration = await describeBrokerConfig(client, brokers.find(({ fenced }) => !fenced)!);
   const configured = (key: string): string =>
     configuration.find(({ name }) => name === key)?.layers[0]?.value ?? '';
   const authorizer = new StandardAuthorizer({

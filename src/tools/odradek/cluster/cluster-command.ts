@@ -1,19 +1,22 @@
 import type { Argv } from 'yargs';
-import type { AdminClient } from '../../../client/admin/admin-client.ts';
+import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
 import { decommission } from './decommission.ts';
 import { checkLimits, MOVE_OPTIONS } from './move-limits.ts';
 import { rebalance } from './rebalance.ts';
 import { printStatus } from './status.ts';
-import { ADMIN_OPTIONS, type AdminArguments, withAdmin } from '../../frame/with-admin.ts';
 import { startCluster } from './cluster-start.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
+import { ADMIN_OPTIONS, type AdminArguments, withCluster } from '../../frame/with-cluster.ts';
 
 const JSON_OPTION = { type: 'boolean', default: false, describe: 'Print JSON' } as const;
 
 /** `odradek cluster start|status|rebalance|decommission`. */
 export function clusterCommand(yargs: Argv, context: ToolContext, done: (exitCode: number) => void): Argv {
-  const ask = async (cluster: AdminArguments, run: (admin: AdminClient) => Promise<void>): Promise<void> => {
-    await withAdmin(context, cluster, run);
+  const ask = async (
+    cluster: AdminArguments,
+    run: (client: ClusterClient) => Promise<void>,
+  ): Promise<void> => {
+    await withCluster(context, cluster, run);
     done(0);
   };
   return yargs
@@ -38,7 +41,7 @@ export function clusterCommand(yargs: Argv, context: ToolContext, done: (exitCod
       'status',
       'show brokers, racks, controllers, leaders and replicas that are not in sync',
       args => args.options(ADMIN_OPTIONS).option('json', JSON_OPTION),
-      args => ask(args, admin => printStatus(context, admin, args.json)),
+      args => ask(args, client => printStatus(context, client, args.json)),
     )
     .command(
       'rebalance',
@@ -54,7 +57,7 @@ export function clusterCommand(yargs: Argv, context: ToolContext, done: (exitCod
           .option('json', JSON_OPTION)
           .options(MOVE_OPTIONS)
           .check(checkLimits),
-      args => ask(args, admin => rebalance(context, admin, args)),
+      args => ask(args, client => rebalance(context, client, args)),
     )
     .command(
       'decommission <node>',
@@ -70,7 +73,7 @@ export function clusterCommand(yargs: Argv, context: ToolContext, done: (exitCod
             describe: 'Take it out of the metadata quorum too, if it is a controller',
           })
           .check(checkLimits),
-      args => ask(args, admin => decommission(context, admin, args.node, args)),
+      args => ask(args, client => decommission(context, client, args.node, args)),
     )
     .demandCommand(1, 'a subcommand is needed: start, status, rebalance or decommission')
     .strict();

@@ -1,16 +1,20 @@
-import type { Runtime } from '../../../runtime/runtime.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
+import { listPartitions, type PartitionDescription } from '../../../client/admin/topics.ts';
+import { type QuorumHealth, quorumHealth } from '../../../client/admin/quorum-health.ts';
+import { listReassignments } from '../../../client/admin/reassignments.ts';
+import { unregisterBroker } from '../../../client/admin/unregister.ts';
+import { removeVoter } from '../../../client/admin/quorum.ts';
 import {
-  type AdminClient,
-  type PartitionDescription,
-  partitionName,
-  type QuorumDescription,
-} from '../../../client/admin/admin-client.ts';
-import { plannedPartitions, readSettledCluster, runningBrokers } from './cluster-view.ts';
-import type { MoveLimits } from './move-limits.ts';
+  plannedPartitions,
+  readSettledCluster,
+  runningBrokers,
+} from '../../../client/reassignment/cluster-view.ts';
 import { progressPrinter } from './progress-line.ts';
-import { ReassignmentExecutor } from './reassignment-executor.ts';
+import { type MoveLimits, ReassignmentExecutor } from '../../../client/reassignment/reassignment-executor.ts';
 import { planDecommission } from '../../../client/reassignment/reassignment-planner.ts';
+import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
+import { partitionKey } from '../../../client/cluster/topic-partition.ts';
+import { describeCluster } from '../../../client/cluster/cluster-nodes.ts';
 
 export interface DecommissionOptions extends MoveLimits {
   /** A controller is taken out of the metadata quorum too, where voters are in its log. */
@@ -32,17 +36,17 @@ const POLL_MS = 200;
  */
 export async function decommission(
   context: ToolContext,
-  admin: AdminClient,
+  client: ClusterClient,
   node: number,
-  { throttle, concurrency, removeVoter, avoided = [], stop }: DecommissionOptions,
+  { throttle, concurrency, removeVoter: leavesQuorum, avoided = [], stop }: DecommissionOptions,
 ): Promise<void> {
-  const { clusterId, brokers } = await admin.describeCluster();
-  const quorum = await admin.quorum();
-  if (removeVoter) checkVoter(node, quorum);
+  const { clusterId, brokers } = await describeCluster(client);
+  const quorum = await quorumHealth(client);
+  if (leavesQuorum) checkVoter(node, quorum);
   const leaving = brokers.find(({ id }) => id === node);
-  if (leaving === undefined && removeVoter) {
+  if (leaving === undefined && leavesQuorum) {
     // An earlier run has come as far as this.
-    await removeFromQuorum(context, admin, clusterId, node);
+    await removeFromQuorum(context, client, clusterId, node);
     return;
   }
   if (leaving === undefined) {
@@ -50,9 +54,9 @@ export async function decommission(
     throw new ToolError(`there is no broker ${node} in this cluster; its brokers are ${known}`);
   }
   const options = { throttle, concurrency, onProgress: progressPrinter(context) };
-  const executor = new ReassignmentExecutor(context.runtime, admin, brokers, options);
-  refuseLostPartitions(node, await admin.partitions());
-  const ongoing = await admin.reassignments();
+  const executor = new ReassignmentExecutor(client, brokers, options);
+  refuseLostPartitions(node, await listPartitions(client));
+  const ongoing = await listReassignments(client);
   if (ongoing.length > 0) {
     context.print(`Waiting for ${ongoing.length} partitions that are being moved already`);
     await executor.finishOngoing();
@@ -60,7 +64,7 @@ export async function decommission(
     await executor.removeThrottles();
   }
   for (let round = 0; ; round++) {
-    const view = await readSettledCluster(context.runtime, admin);
+    const view = await readSettledCluster(client);
     refuseLostPartitions(node, view.partitions);
     const others = runningBrokers(view).filter(({ id }) => id !== node && !avoided.includes(id));
     const plan = planDecommission(leaving, others, plannedPartitions(view));
@@ -75,8 +79,8 @@ export async function decommission(
     await executor.execute(plan);
   }
   await stop?.();
-  await unregister(context, admin, node, stop === undefined && !leaving.fenced);
-  if (removeVoter) await removeFromQuorum(context, admin, clusterId, node);
+  await unregister(context, client, node, stop === undefined && !leaving.fenced);
+  if (leavesQuorum) await removeFromQuorum(context, client, clusterId, node);
   else if (isVoter(quorum, node)) context.print(voterAdvice(node, quorum));
 }
 
@@ -88,19 +92,19 @@ function refuseLostPartitions(node: number, partitions: readonly PartitionDescri
   const complete = isr.length > 0 ? isr : replicas;
   const more = lost.length === 1 ? '' : `, and ${lost.length - 1} more partitions are like it`;
   throw new ToolError(
-    `${partitionName(topic, partition)} cannot be moved off broker ${node}: the only complete replica is on broker ` +
+    `${partitionKey(topic, partition)} cannot be moved off broker ${node}: the only complete replica is on broker ` +
       `${complete.join(', ')}, which is not running${more}. Start it, then run this again. If its disk is gone for ` +
       'good, so are records of the partition: then delete the topic, or have another replica elected with ' +
       'kafka-leader-election.sh --election-type unclean if there is one',
   );
 }
 
-function isVoter({ voters }: QuorumDescription, node: number): boolean {
+function isVoter({ voters }: QuorumHealth, node: number): boolean {
   return voters.some(({ id }) => id === node);
 }
 
 /** Whether `--remove-voter` can be done is found out before anything moves. */
-function checkVoter(node: number, quorum: QuorumDescription): void {
+function checkVoter(node: number, quorum: QuorumHealth): void {
   if (!isVoter(quorum, node)) {
     throw new ToolError(`--remove-voter: node ${node} is no voter of the metadata quorum`);
   }
@@ -115,7 +119,7 @@ function checkVoter(node: number, quorum: QuorumDescription): void {
 }
 
 /** What is left to do about a node that still votes. */
-function voterAdvice(node: number, { voters, isDynamic }: QuorumDescription): string {
+function voterAdvice(node: number, { voters, isDynamic }: QuorumHealth): string {
   const counts = `node ${node} is a controller too and one of the ${voters.length} voters of the metadata quorum`;
   if (isDynamic) {
     const command = `odradek cluster decommission ${node} --remove-voter`;
@@ -130,14 +134,14 @@ function voterAdvice(node: number, { voters, isDynamic }: QuorumDescription): st
 
 async function removeFromQuorum(
   context: ToolContext,
-  admin: AdminClient,
+  client: ClusterClient,
   clusterId: string,
   node: number,
 ): Promise<void> {
-  const voter = (await admin.quorum()).voters.find(({ id }) => id === node);
+  const voter = (await quorumHealth(client)).voters.find(({ id }) => id === node);
   if (voter === undefined) return;
-  await admin.removeVoter(clusterId, node, voter.directoryId);
-  const { voters } = await admin.quorum();
+  await removeVoter(client, node, voter.directoryId, clusterId);
+  const { voters } = await quorumHealth(client);
   const rest = voters.filter(({ id }) => id !== node).map(({ id }) => id);
   context.print(
     `Node ${node} is no voter of the metadata quorum any more; its voters are ${rest.join(', ')}.`,
@@ -145,24 +149,25 @@ async function removeFromQuorum(
 }
 
 /** Whether the cluster forgets the broker; the one that is asked hears of it a moment after the controller. */
-async function isGone({ clock, timers }: Runtime, admin: AdminClient, id: number): Promise<boolean> {
+async function isGone(client: ClusterClient, id: number): Promise<boolean> {
+  const { clock } = client.runtime;
   const deadline = clock.monotonicMs() + UNREGISTER_MS;
   for (;;) {
-    const { brokers } = await admin.describeCluster();
+    const { brokers } = await describeCluster(client);
     if (brokers.every(broker => broker.id !== id)) return true;
     if (clock.monotonicMs() > deadline) return false;
-    await new Promise<void>(resolve => timers.after(POLL_MS, resolve));
+    await client.pause(POLL_MS);
   }
 }
 
 async function unregister(
   context: ToolContext,
-  admin: AdminClient,
+  client: ClusterClient,
   id: number,
   isRunning: boolean,
 ): Promise<void> {
-  await admin.unregisterBroker(id);
-  if (!(await isGone(context.runtime, admin, id))) {
+  await unregisterBroker(client, id);
+  if (!(await isGone(client, id))) {
     throw new ToolError(
       `broker ${id} is empty, but has registered again: stop its process, then run this again`,
     );

@@ -1,12 +1,5 @@
 import { ToolError } from '../../frame/tool-context.ts';
-
-/** How fast a command moves partitions. */
-export interface MoveLimits {
-  /** What each broker sends and receives for it at most, bytes a second; 0 for no limit. */
-  readonly throttle: number;
-  /** How many partitions move at a time. */
-  readonly concurrency: number;
-}
+import type { MoveLimits } from '../../../client/reassignment/reassignment-executor.ts';
 
 export const MOVE_OPTIONS = {
   throttle: {

@@ -1,6 +1,6 @@
 import type { ToolContext } from '../../frame/tool-context.ts';
 import { bytesText } from '../../frame/text-table.ts';
-import type { Progress } from './reassignment-executor.ts';
+import type { Progress } from '../../../client/reassignment/reassignment-executor.ts';
 
 const PERIOD_MS = 2_000;
 

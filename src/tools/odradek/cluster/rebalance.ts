@@ -1,18 +1,21 @@
 import { bytesText, textTable } from '../../frame/text-table.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
-import { type AdminClient, partitionName } from '../../../client/admin/admin-client.ts';
 import {
   type ClusterView,
   loadOf,
   plannedPartitions,
   readSettledCluster,
   runningBrokers,
-} from './cluster-view.ts';
-import type { MoveLimits } from './move-limits.ts';
+} from '../../../client/reassignment/cluster-view.ts';
 import type { PlannedPartition } from '../../../client/reassignment/placement.ts';
 import { progressPrinter } from './progress-line.ts';
-import { ReassignmentExecutor } from './reassignment-executor.ts';
+import { type MoveLimits, ReassignmentExecutor } from '../../../client/reassignment/reassignment-executor.ts';
 import { type PlannedChange, planRebalance } from '../../../client/reassignment/reassignment-planner.ts';
+import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
+import { partitionKey } from '../../../client/cluster/topic-partition.ts';
+import { describeCluster } from '../../../client/cluster/cluster-nodes.ts';
+import { listReassignments } from '../../../client/admin/reassignments.ts';
+import { listPartitions } from '../../../client/admin/topics.ts';
 
 export interface RebalanceOptions extends MoveLimits {
   readonly execute: boolean;
@@ -22,19 +25,19 @@ export interface RebalanceOptions extends MoveLimits {
 /** `odradek cluster rebalance`: shows a plan, and carries it out if that is wanted. */
 export async function rebalance(
   context: ToolContext,
-  admin: AdminClient,
+  client: ClusterClient,
   { execute, json, throttle, concurrency }: RebalanceOptions,
 ): Promise<void> {
   const onProgress = json ? () => {} : progressPrinter(context);
-  const { brokers } = await admin.describeCluster();
-  const executor = new ReassignmentExecutor(context.runtime, admin, brokers, {
+  const { brokers } = await describeCluster(client);
+  const executor = new ReassignmentExecutor(client, brokers, {
     throttle,
     concurrency,
     onProgress,
   });
-  const ongoing = await admin.reassignments();
+  const ongoing = await listReassignments(client);
   if (ongoing.length > 0) {
-    const first = partitionName(ongoing[0]!.topic, ongoing[0]!.partition);
+    const first = partitionKey(ongoing[0]!.topic, ongoing[0]!.partition);
     const what = `${ongoing.length} partitions that are being moved already, the first is ${first}`;
     if (!execute) throw new ToolError(`there are ${what}: wait for the end of that, then ask again`);
     if (!json) context.print(`Waiting for ${what}`);
@@ -42,7 +45,7 @@ export async function rebalance(
   } else if (execute) {
     await executor.removeThrottles();
   }
-  const view = await readSettledCluster(context.runtime, admin);
+  const view = await readSettledCluster(client);
   const partitions = plannedPartitions(view);
   const moves = planRebalance(runningBrokers(view), partitions);
   const plan = [...moves, ...elections(view, moves)];
@@ -53,16 +56,16 @@ export async function rebalance(
     return;
   }
   await executor.execute(plan);
-  await verify(admin, plan);
+  await verify(client, plan);
   if (!json) context.print('Done: replicas and leaders are where the plan has them.');
 }
 
 /** Partitions that stay where they are, but are not led by their first replica although that is in sync. */
 function elections({ partitions }: ClusterView, moves: readonly PlannedChange[]): PlannedChange[] {
-  const moved = new Set(moves.map(({ topic, partition }) => partitionName(topic, partition)));
+  const moved = new Set(moves.map(({ topic, partition }) => partitionKey(topic, partition)));
   return partitions
     .filter(({ leader, replicas, isr }) => leader !== replicas[0] && isr.includes(replicas[0]!))
-    .filter(({ topic, partition }) => !moved.has(partitionName(topic, partition)))
+    .filter(({ topic, partition }) => !moved.has(partitionKey(topic, partition)))
     .map(({ topic, partition, replicas }) => ({ topic, partition, from: replicas, to: replicas, bytes: 0 }));
 }
 
@@ -94,13 +97,13 @@ function printPlan(
     );
     return;
   }
-  const targets = new Map(plan.map(each => [partitionName(each.topic, each.partition), each.to]));
+  const targets = new Map(plan.map(each => [partitionKey(each.topic, each.partition), each.to]));
   const after = before.map(each => ({
     ...each,
-    replicas: targets.get(partitionName(each.topic, each.partition)) ?? each.replicas,
+    replicas: targets.get(partitionKey(each.topic, each.partition)) ?? each.replicas,
   }));
   const rows = plan.map(({ topic, partition, from, to, bytes }) => [
-    partitionName(topic, partition),
+    partitionKey(topic, partition),
     from.join(', '),
     to.join(', '),
     bytes === 0 && to.every(id => from.includes(id)) ? 'leader only' : bytesText(bytes),
@@ -125,12 +128,12 @@ function printPlan(
 }
 
 /** Holds what the cluster says against the plan. */
-async function verify(admin: AdminClient, plan: readonly PlannedChange[]): Promise<void> {
+async function verify(client: ClusterClient, plan: readonly PlannedChange[]): Promise<void> {
   const now = new Map(
-    (await admin.partitions()).map(each => [partitionName(each.topic, each.partition), each]),
+    (await listPartitions(client)).map(each => [partitionKey(each.topic, each.partition), each]),
   );
   const wrong = plan.flatMap(({ topic, partition, to }) => {
-    const name = partitionName(topic, partition);
+    const name = partitionKey(topic, partition);
     const found = now.get(name);
     if (found === undefined || found.replicas.join() === to.join()) return [];
     return [`${name}: replicas ${found.replicas.join(', ')} instead of ${to.join(', ')}`];

@@ -1,29 +1,31 @@
 import { hostRisks } from '../../../client/admin/host-risks.ts';
 import { bytesText, textTable } from '../../frame/text-table.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
-import {
-  type AdminClient,
-  partitionName,
-  type PartitionDescription,
-  type VoterDescription,
-} from '../../../client/admin/admin-client.ts';
 import { versionOf } from '../../../client/admin/broker-versions.ts';
 import { ConfigType, describeConfigs } from '../../../client/admin/configs.ts';
-import { type ClusterView, loadOf, plannedPartitions, readCluster } from './cluster-view.ts';
+import { isSilent, quorumHealth } from '../../../client/admin/quorum-health.ts';
+import type { PartitionDescription } from '../../../client/admin/topics.ts';
+import { listReassignments } from '../../../client/admin/reassignments.ts';
+import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
+import { partitionKey } from '../../../client/cluster/topic-partition.ts';
+import {
+  type ClusterView,
+  loadOf,
+  plannedPartitions,
+  readCluster,
+} from '../../../client/reassignment/cluster-view.ts';
 
 /** Partitions that are listed one by one. */
 const LISTED_MAX = 20;
-/** A voter that runs asks for records several times as often. */
-const SILENT_MS = 5_000;
 
 /** `odradek cluster status` */
-export async function printStatus(context: ToolContext, admin: AdminClient, json: boolean): Promise<void> {
-  const view = await readCluster(admin);
-  const quorum = await admin.quorum();
-  const reassigning = await admin.reassignments();
+export async function printStatus(context: ToolContext, client: ClusterClient, json: boolean): Promise<void> {
+  const view = await readCluster(client);
+  const quorum = await quorumHealth(client);
+  const reassigning = await listReassignments(client);
   const planned = plannedPartitions(view);
   const versions = await Promise.all(
-    view.brokers.map(each => (each.fenced ? null : versionOf(admin, each.id, each))),
+    view.brokers.map(each => (each.fenced ? null : versionOf(client, each.id, each))),
   );
   const brokers = view.brokers.map(({ id, host, port, rack, fenced }, index) => {
     const { replicas, preferred, bytes } = loadOf(id, planned);
@@ -54,7 +56,7 @@ export async function printStatus(context: ToolContext, admin: AdminClient, json
   const risks =
     hosts.size === 1
       ? []
-      : hostRisks(view.brokers, view.partitions, await minInsyncReplicasOf(admin, crowdedPartitions(view)));
+      : hostRisks(view.brokers, view.partitions, await minInsyncReplicasOf(client, crowdedPartitions(view)));
   if (json) {
     const partitions = { total: view.partitions.length, offline, underReplicated, reassigning };
     const state = { clusterId: view.clusterId, brokers, controllers, partitions, hostRisks: risks };
@@ -104,10 +106,6 @@ export async function printStatus(context: ToolContext, admin: AdminClient, json
   }
 }
 
-export function isSilent({ silentMs }: Pick<VoterDescription, 'silentMs'>): boolean {
-  return silentMs > SILENT_MS;
-}
-
 /** The partitions that have two replicas on one host. */
 function crowdedPartitions({ brokers, partitions }: ClusterView): PartitionDescription[] {
   const hostOf = new Map(brokers.map(({ id, host }) => [id, host.toLowerCase()]));
@@ -118,11 +116,11 @@ function crowdedPartitions({ brokers, partitions }: ClusterView): PartitionDescr
 
 /** The `min.insync.replicas` of the topics of `partitions`, by topic. */
 export async function minInsyncReplicasOf(
-  admin: AdminClient,
+  client: ClusterClient,
   partitions: readonly PartitionDescription[],
 ): Promise<Map<string, number>> {
   const topics = [...new Set(partitions.map(({ topic }) => topic))];
-  const configs = await describeConfigs(admin, ConfigType.topic, topics);
+  const configs = await describeConfigs(client, ConfigType.topic, topics);
   return new Map(
     Array.from(configs, ([topic, entries]) => [
       topic,
@@ -134,5 +132,5 @@ export async function minInsyncReplicasOf(
 function lineOf({ topic, partition, leader, replicas, isr }: PartitionDescription): string {
   const leads = leader < 0 ? 'no leader' : `leader ${leader}`;
   const missing = replicas.filter(id => !isr.includes(id));
-  return `${partitionName(topic, partition)}: ${leads}, not in sync: ${missing.join(', ')}`;
+  return `${partitionKey(topic, partition)}: ${leads}, not in sync: ${missing.join(', ')}`;
 }

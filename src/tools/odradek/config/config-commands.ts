@@ -1,5 +1,4 @@
 import type { HostAndPort } from '../../../client/connection/network-client.ts';
-import { withAdmin } from '../../frame/with-admin.ts';
 import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
 import { describeCluster, nodeAddress } from '../../../client/cluster/cluster-nodes.ts';
 import {
@@ -195,7 +194,7 @@ const diff = command({
     const { inspectKafkaConfig } = await import('../../../config/config-loader.ts');
     const { configInput } = await import('../../../nodes/configuration-files.ts');
     const report = inspectKafkaConfig(configInput(context, args.config, args.override));
-    await withAdmin(context, args, admin => diffConfig(context, admin, report, args));
+    await withCluster(context, args, client => diffConfig(context, client, report, args));
     return 0;
   },
 });

@@ -5,11 +5,13 @@ import { formatConfigMessage, formatSource } from '../../../config/config-messag
 import { parseConfigValue } from '../../../config/config-value.ts';
 import type { ConfigEntry } from '../../../config/kafka-config.ts';
 import { HIDDEN, withoutSecrets } from '../../../config/secret-text.ts';
-import type {
-  AdminClient,
-  BrokerConfigEntry,
-  BrokerConfigLayer,
-} from '../../../client/admin/admin-client.ts';
+import {
+  type BrokerConfigEntry,
+  type BrokerConfigLayer,
+  describeBrokerConfig,
+} from '../../../client/admin/broker-config.ts';
+import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
+import { describeCluster } from '../../../client/cluster/cluster-nodes.ts';
 import { printJson } from '../../frame/output.ts';
 import { textTable } from '../../frame/text-table.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
@@ -44,12 +46,12 @@ const VALUE_WIDTH_MAX = 36;
 /** `odradek config diff`: a file beside the broker that was started with it, and what was set for it since then. */
 export async function diffConfig(
   context: ToolContext,
-  admin: AdminClient,
+  client: ClusterClient,
   report: ConfigReport,
   options: ConfigDiffOptions,
 ): Promise<void> {
   const id = options.broker ?? nodeIdOf(report);
-  const { brokers } = await admin.describeCluster();
+  const { brokers } = await describeCluster(client);
   const broker = brokers.find(each => each.id === id);
   if (broker === undefined) {
     const others = brokers.map(each => each.id).join(', ');
@@ -59,7 +61,7 @@ export async function diffConfig(
   }
   if (broker.fenced)
     throw new ToolError(`broker ${id} is not running: start it, or give --broker of another`);
-  const running = new Map((await admin.brokerConfig(broker)).map(entry => [entry.name, entry]));
+  const running = new Map((await describeBrokerConfig(client, broker)).map(entry => [entry.name, entry]));
   // Brokers do not speak of Kafka's internal keys unless they are given.
   const known = [...report.entries].filter(
     ([key, { source }]) => running.has(key) || source.kind !== 'default',

@@ -5,10 +5,11 @@ import { type Command, command } from '../../frame/command.ts';
 import { heading, printJson, printTable } from '../../frame/output.ts';
 import { EARLIEST, LATEST } from '../../../client/cluster/list-offsets.ts';
 import { partitionNamed } from '../../../findings/partition-name.ts';
-import { partitionKey, TopicLeaders, type TopicPartition } from '../../../client/cluster/topic-leaders.ts';
+import { TopicLeaders } from '../../../client/cluster/topic-leaders.ts';
 import { parseTime } from '../../../base/time-text.ts';
 import { ToolError } from '../../frame/tool-context.ts';
 import { commitOffsets, committedOffsets } from '../../../client/cluster/coordinator.ts';
+import { partitionKey, type TopicPartition } from '../../../client/cluster/topic-partition.ts';
 import { deleteGroup, describeGroup, groupPositions, listGroups } from '../../../client/admin/groups.ts';
 import { planReset, type ResetTarget } from '../../../client/consumer/reset-offsets.ts';
 import {

@@ -3,7 +3,9 @@ import { formatHostAndPort } from '../../../config/listeners.ts';
 import { parseLogDirectoryName } from '../../../log/log-file-names.ts';
 import { InternalTopic } from '../../../metadata/topic-name.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import type { AdminClient } from '../../../client/admin/admin-client.ts';
+import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
+import { describeCluster } from '../../../client/cluster/cluster-nodes.ts';
+import { listPartitions } from '../../../client/admin/topics.ts';
 import { loadConfig } from '../../../nodes/configuration-files.ts';
 import type { SupervisedNode } from '../../../nodes/node-supervisor.ts';
 import { holderOf, holders } from '../server/server-stop.ts';
@@ -84,11 +86,11 @@ export function hasReplicas({ runtime: { disk } }: ToolContext, { config }: Supe
 }
 
 /** Whether the broker serves, and all its replicas are in sync, as it knows itself. */
-export async function isInSync(admin: AdminClient, { config }: SupervisedNode): Promise<boolean> {
+export async function isInSync(client: ClusterClient, { config }: SupervisedNode): Promise<boolean> {
   const { host, port } = config.advertisedListeners[0]!;
-  const { brokers } = await admin.describeCluster();
+  const { brokers } = await describeCluster(client);
   if (brokers.find(({ id }) => id === config.nodeId)?.fenced !== false) return false;
-  const partitions = await admin.partitions({ host, port });
+  const partitions = await listPartitions(client, { host, port });
   return partitions.every(
     ({ replicas, isr }) => !replicas.includes(config.nodeId) || isr.includes(config.nodeId),
   );

@@ -1,11 +1,11 @@
 import { formatHostAndPort } from '../../../config/listeners.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import type { AdminClient } from '../../../client/admin/admin-client.ts';
 import { versionOf } from '../../../client/admin/broker-versions.ts';
-import { withAdmin } from '../../frame/with-admin.ts';
+import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
 import type { SupervisedNode } from '../../../nodes/node-supervisor.ts';
 import { printJson, printTable } from '../../frame/output.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
+import { withCluster } from '../../frame/with-cluster.ts';
 import { addressesOf, hasReplicas, isInSync, processOf, supervisorOf } from './host-nodes.ts';
 
 interface BrokerStatus {
@@ -24,8 +24,8 @@ export async function printHostStatus(
 ): Promise<number> {
   const pid = supervisorOf(context, nodes[0]!) ?? null;
   let brokers: BrokerStatus[] = [];
-  await withAdmin(context, { bootstrapServer: addressesOf(nodes), commandConfig }, async admin => {
-    brokers = await Promise.all(nodes.map(node => statusOf(context, admin, node)));
+  await withCluster(context, { bootstrapServer: addressesOf(nodes), commandConfig }, async client => {
+    brokers = await Promise.all(nodes.map(node => statusOf(context, client, node)));
   });
   const ok =
     pid !== null && brokers.every(({ state }) => state === 'in sync' || state === 'not running, no replicas');
@@ -49,7 +49,7 @@ export async function printHostStatus(
 
 async function statusOf(
   context: ToolContext,
-  admin: AdminClient,
+  client: ClusterClient,
   node: SupervisedNode,
 ): Promise<BrokerStatus> {
   const { nodeId: id, advertisedListeners } = node.config;
@@ -65,8 +65,8 @@ async function statusOf(
   if (pid === null) return status(hasReplicas(context, node) ? 'not running' : 'not running, no replicas');
   try {
     return status(
-      (await isInSync(admin, node)) ? 'in sync' : 'not in sync',
-      await versionOf(admin, id, address),
+      (await isInSync(client, node)) ? 'in sync' : 'not in sync',
+      await versionOf(client, id, address),
     );
   } catch (error) {
     if (error instanceof KafkaError) return status('does not answer');

@@ -1,11 +1,14 @@
 import { VERSION } from '../../../base/version.ts';
-import { type AdminClient, partitionName } from '../../../client/admin/admin-client.ts';
 import { versionOf } from '../../../client/admin/broker-versions.ts';
-import { isSilent, minInsyncReplicasOf } from '../cluster/status.ts';
-import { withAdmin } from '../../frame/with-admin.ts';
+import { isSilent, quorumHealth } from '../../../client/admin/quorum-health.ts';
+import { listPartitions } from '../../../client/admin/topics.ts';
+import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
+import { partitionKey } from '../../../client/cluster/topic-partition.ts';
+import { minInsyncReplicasOf } from '../cluster/status.ts';
 import type { SupervisedNode } from '../../../nodes/node-supervisor.ts';
 import { stopProcesses } from '../server/server-stop.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
+import { withCluster } from '../../frame/with-cluster.ts';
 import { addressesOf, type HostAccess, isInSync, processOf, supervisorOf, waitFor } from './host-nodes.ts';
 
 const STOP_SECONDS = 120;
@@ -29,27 +32,27 @@ export async function restartInTurn(
         'version in their place. Stop what runs them and start it again; for a service: systemctl restart odradek',
     );
   }
-  await withAdmin(context, { bootstrapServer: addressesOf(running), commandConfig }, async admin => {
+  await withCluster(context, { bootstrapServer: addressesOf(running), commandConfig }, async client => {
     for (const node of running.toReversed()) {
       const { nodeId } = node.config;
-      await waitFor(context, timeout, `broker ${nodeId} is not in sync`, () => isInSync(admin, node));
-      await waitUntilSpare(context, admin, node, nodes, timeout);
+      await waitFor(context, timeout, `broker ${nodeId} is not in sync`, () => isInSync(client, node));
+      await waitUntilSpare(context, client, node, nodes, timeout);
       const before = processOf(context, node);
       await stopProcesses(context, before === undefined ? [] : [before], 'SIGTERM', STOP_SECONDS);
       const isBack = async (): Promise<boolean> => {
         const now = processOf(context, node);
-        return now !== undefined && now !== before && (await isInSync(admin, node));
+        return now !== undefined && now !== before && (await isInSync(client, node));
       };
       await waitFor(context, timeout, `broker ${nodeId} has not come back, or is not in sync`, isBack);
       context.print(`Broker ${nodeId} is in sync again`);
-      await checkVersion(context, admin, node);
+      await checkVersion(context, client, node);
     }
   });
 }
 
 async function waitUntilSpare(
   context: ToolContext,
-  admin: AdminClient,
+  client: ClusterClient,
   { config }: SupervisedNode,
   nodes: readonly SupervisedNode[],
   seconds: number,
@@ -61,8 +64,8 @@ async function waitUntilSpare(
     // A broker that has just died is in the ISRs for some seconds more.
     const dead = nodes.filter(node => processOf(context, node) === undefined).map(node => node.config.nodeId);
     const found =
-      (await partitionThatNeeds(admin, config.nodeId, dead)) ??
-      (config.processRoles.has('controller') ? await quorumThatNeeds(admin, config.nodeId) : undefined);
+      (await partitionThatNeeds(client, config.nodeId, dead)) ??
+      (config.processRoles.has('controller') ? await quorumThatNeeds(client, config.nodeId) : undefined);
     if (found !== undefined && reason === undefined) context.print(`Broker ${config.nodeId} waits: ${found}`);
     reason = found ?? reason;
     return found === undefined;
@@ -74,24 +77,24 @@ async function waitUntilSpare(
  * replica is behind. Partitions that need all their replicas pause with any restart, so waiting does not help them.
  */
 async function partitionThatNeeds(
-  admin: AdminClient,
+  client: ClusterClient,
   id: number,
   dead: readonly number[],
 ): Promise<string | undefined> {
-  const weakened = (await admin.partitions())
+  const weakened = (await listPartitions(client))
     .map(each => ({ ...each, isr: each.isr.filter(replica => !dead.includes(replica)) }))
     .filter(({ isr, replicas }) => isr.includes(id) && isr.length < replicas.length);
-  const minimums = await minInsyncReplicasOf(admin, weakened);
+  const minimums = await minInsyncReplicasOf(client, weakened);
   const needing = weakened.find(({ topic, isr }) => isr.length <= minimums.get(topic)!);
   if (needing === undefined) return undefined;
   const { topic, partition, replicas, isr } = needing;
   const behind = replicas.filter(replica => !isr.includes(replica));
-  return `${partitionName(topic, partition)} needs it until broker ${behind.join(', ')} is in sync`;
+  return `${partitionKey(topic, partition)} needs it until broker ${behind.join(', ')} is in sync`;
 }
 
 /** Says so if the quorum would lose its majority without voter `id`, because another voter is silent. */
-async function quorumThatNeeds(admin: AdminClient, id: number): Promise<string | undefined> {
-  const { voters } = await admin.quorum();
+async function quorumThatNeeds(client: ClusterClient, id: number): Promise<string | undefined> {
+  const { voters } = await quorumHealth(client);
   // A voter that has been down since the last election has no time of a fetch.
   const silent = voters
     .filter(voter => voter.id !== id && (voter.silentMs < 0 || isSilent(voter)))
@@ -104,10 +107,10 @@ async function quorumThatNeeds(admin: AdminClient, id: number): Promise<string |
 /** A restart by a new version is an upgrade, which has failed if the old version has started again. */
 async function checkVersion(
   context: ToolContext,
-  admin: AdminClient,
+  client: ClusterClient,
   { config }: SupervisedNode,
 ): Promise<void> {
-  const version = await versionOf(admin, config.nodeId, config.advertisedListeners[0]!);
+  const version = await versionOf(client, config.nodeId, config.advertisedListeners[0]!);
   if (version === null)
     context.complain(`Broker ${config.nodeId} does not tell its version: it is not checked`);
   if (version === null || version === VERSION) return;

@@ -9,7 +9,7 @@ import { PartitionWatch } from '../../../client/consumer/partition-watch.ts';
 import { outputFailure, streamsOf } from '../../frame/process-streams.ts';
 import { jsonLine, recordFormat } from './record-lines.ts';
 import { type Position, positionsAt } from '../../../client/consumer/record-reader.ts';
-import { partitionKey, type TopicPartition } from '../../../client/cluster/topic-leaders.ts';
+import { partitionKey, type TopicPartition } from '../../../client/cluster/topic-partition.ts';
 
 export const consumeCommand = command({
   usage: 'consume <topics..>',

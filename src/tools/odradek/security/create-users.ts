@@ -1,4 +1,5 @@
-import type { AdminClient } from '../../../client/admin/admin-client.ts';
+import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
+import { alterScramCredentials } from '../../../client/admin/scram-users.ts';
 import { clusterFormatArguments, FORMAT_ARGUMENTS_FILE } from '../../../nodes/format/format-arguments.ts';
 import { parseScramUser } from '../../../nodes/format/scram-argument.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
@@ -7,7 +8,7 @@ import { checkFinished } from '../../../nodes/security/secured-files.ts';
 /** Creates the users of `format.args` in a running cluster. A new cluster gets them with its storage. */
 export async function createUsers(
   context: ToolContext,
-  admin: AdminClient,
+  client: ClusterClient,
   directory: string,
 ): Promise<void> {
   checkFinished(context, directory);
@@ -18,7 +19,8 @@ export async function createUsers(
     );
   }
   const users = given.scram.map(text => parseScramUser(text, size => context.runtime.random.bytes(size)));
-  await admin.setScramCredentials(
+  await alterScramCredentials(
+    client,
     users.map(({ mechanism, ...user }) => ({ ...user, mechanism: mechanism.type })),
   );
   for (const { name, mechanism } of users)

@@ -1,6 +1,6 @@
 import type { Argv } from 'yargs';
-import { ADMIN_OPTIONS, withAdmin } from '../../frame/with-admin.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
+import { ADMIN_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { addNode } from '../../../nodes/security/add-node.ts';
 import { createUsers } from './create-users.ts';
 import {
@@ -66,7 +66,7 @@ export function securityCommand(yargs: Argv, context: ToolContext, done: (exitCo
       'create the users of security init in a cluster that has data already',
       args => args.option('directory', DIRECTORY_OPTION).options(ADMIN_OPTIONS),
       async args => {
-        await withAdmin(context, args, admin => createUsers(context, admin, args.directory));
+        await withCluster(context, args, client => createUsers(context, client, args.directory));
         done(0);
       },
     )

@@ -11,7 +11,7 @@ import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-clust
 import { listTopics } from '../../../client/admin/topics.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { printJson, printTable } from '../../frame/output.ts';
-import { partitionKey, type TopicPartition } from '../../../client/cluster/topic-leaders.ts';
+import { partitionKey, type TopicPartition } from '../../../client/cluster/topic-partition.ts';
 import { type Suggest, suggestFor } from '../../../findings/suggested-command.ts';
 import { formatTime } from '../../../base/time-text.ts';
 import { ToolError } from '../../frame/tool-context.ts';

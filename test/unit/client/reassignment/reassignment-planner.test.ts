@@ -2,11 +2,11 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { PlannedBroker, PlannedPartition } from '../../../../src/client/reassignment/placement.ts';
 import {
-  PlanError,
-  type PlannedChange,
   planDecommission,
+  type PlannedChange,
   planRebalance,
 } from '../../../../src/client/reassignment/reassignment-planner.ts';
+import { PlanError } from '../../../../src/client/reassignment/plan-error.ts';
 
 interface Cluster {
   readonly brokers: readonly PlannedBroker[];

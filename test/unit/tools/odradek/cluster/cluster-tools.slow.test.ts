@@ -8,7 +8,17 @@ import {
   createCluster,
 } from '../../../../../src/cluster/create-cluster.ts';
 import { NodeRuntime } from '../../../../../src/runtime/node/node-runtime.ts';
-import { AdminClient, type ConfigResource } from '../../../../../src/client/admin/admin-client.ts';
+import {
+  applySettings,
+  type ConfigResource,
+  ConfigType,
+  ownSettings,
+} from '../../../../../src/client/admin/configs.ts';
+import { replicaSizes } from '../../../../../src/client/admin/log-dirs.ts';
+import { listReassignments, reassign } from '../../../../../src/client/admin/reassignments.ts';
+import { listPartitions } from '../../../../../src/client/admin/topics.ts';
+import { ClusterClient } from '../../../../../src/client/cluster/cluster-client.ts';
+import { describeCluster } from '../../../../../src/client/cluster/cluster-nodes.ts';
 import { decommission } from '../../../../../src/tools/odradek/cluster/decommission.ts';
 import { rebalance } from '../../../../../src/tools/odradek/cluster/rebalance.ts';
 import { printStatus } from '../../../../../src/tools/odradek/cluster/status.ts';
@@ -27,7 +37,7 @@ async function start(options: ClusterOptions): Promise<{
   cluster: Cluster;
   kafka: Kafka;
   admin: Admin;
-  tool: AdminClient;
+  tool: ClusterClient;
   context: ToolContext;
   printed: string[];
 }> {
@@ -42,7 +52,7 @@ async function start(options: ClusterOptions): Promise<{
   open.push(() => admin.disconnect());
   await admin.connect();
   const bootstrap = cluster.brokers.map(({ host, port }) => ({ host, port }));
-  const tool = new AdminClient(runtime, silentLogger, bootstrap);
+  const tool = new ClusterClient(runtime, silentLogger, bootstrap);
   open.push(() => tool.close());
   const printed: string[] = [];
   const context: ToolContext = {
@@ -101,13 +111,13 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
       [4, 3, 2],
     ]);
     await decommission(context, tool, 4, LIMITS);
-    const partitions = await tool.partitions();
+    const partitions = await listPartitions(tool);
     expect(partitions.flatMap(({ replicas }) => replicas)).not.toContain(4);
     for (const { leader, replicas, isr } of partitions) {
       expect(leader).toBe(replicas[0]);
       expect(isr.toSorted()).toEqual(replicas.toSorted());
     }
-    expect((await tool.describeCluster()).brokers.map(({ id }) => id)).toEqual([1, 2, 3]);
+    expect((await describeCluster(tool)).brokers.map(({ id }) => id)).toEqual([1, 2, 3]);
     expect(await endOffsets(admin, 'orders')).toEqual(['20', '20', '20', '20', '20']);
     expect(printed[0]).toBe('Moving 4 partitions off broker 4');
     expect(printed.some(line => line.startsWith('Moved 4 of 4 partitions'))).toBe(true);
@@ -132,9 +142,9 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
       [2, 3],
       [3, 1],
     ]);
-    await tool.reassign([{ topic: 'orders', partition: 0, replicas: [2, 3] }]);
+    await reassign(tool, [{ topic: 'orders', partition: 0, replicas: [2, 3] }]);
     await decommission(context, tool, 1, LIMITS);
-    expect((await tool.partitions()).flatMap(({ replicas }) => replicas)).not.toContain(1);
+    expect((await listPartitions(tool)).flatMap(({ replicas }) => replicas)).not.toContain(1);
     expect(printed.at(-1)).toContain('Broker 1 holds nothing');
   });
 
@@ -147,20 +157,21 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
     await expect(decommission(context, tool, 7, LIMITS)).rejects.toThrow(
       'there is no broker 7 in this cluster; its brokers are 1, 2, 3',
     );
-    expect((await tool.partitions())[0]!.replicas).toEqual([1, 2, 3]);
+    expect((await listPartitions(tool))[0]!.replicas).toEqual([1, 2, 3]);
   });
 
   test('decommission refuses a partition that is only on a broker that does not run, and says what to do', async () => {
     const { cluster, kafka, admin, tool, context } = await start({ brokers: 3 });
     await fill(kafka, admin, 'orders', [[3], [1]]);
     await cluster.brokers[2]!.kill();
-    while ((await tool.partitions())[0]!.leader >= 0) await new Promise(resolve => setTimeout(resolve, 50));
+    while ((await listPartitions(tool))[0]!.leader >= 0)
+      await new Promise(resolve => setTimeout(resolve, 50));
     await expect(decommission(context, tool, 3, LIMITS)).rejects.toThrow(
       'orders-0 cannot be moved off broker 3: the only complete replica is on broker 3, which is not running. ' +
         'Start it, then run this again.',
     );
     await cluster.brokers[2]!.restart();
-    while ((await tool.partitions())[0]!.leader < 0) await new Promise(resolve => setTimeout(resolve, 50));
+    while ((await listPartitions(tool))[0]!.leader < 0) await new Promise(resolve => setTimeout(resolve, 50));
     await decommission(context, tool, 3, LIMITS);
     expect(await endOffsets(admin, 'orders')).toEqual(['20', '20']);
   });
@@ -186,26 +197,27 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
     const messages = Array.from({ length: 10 }, () => ({ partition: 0, value: randomBytes(100_000) }));
     for (let round = 0; round < 6; round++) await producer.send({ topic: 'orders', acks: -1, messages });
     await producer.disconnect();
-    const bytes = (await tool.replicaSizes((await tool.describeCluster()).brokers[0]!)).get('orders-0')!;
+    const bytes = (await replicaSizes(tool, (await describeCluster(tool)).brokers[0]!)).get('orders-0')!;
     const throttle = bytes / 4;
     const limits = { ...LIMITS, throttle: Math.round(throttle) };
     const startMs = performance.now();
     // As Ctrl-C: nobody watches over the move any more.
     const bootstrap = cluster.brokers.map(({ host, port }) => ({ host, port }));
-    const interrupted = new AdminClient(runtime, silentLogger, bootstrap);
+    const interrupted = new ClusterClient(runtime, silentLogger, bootstrap);
     const first = decommission(context, interrupted, 2, limits).catch(() => {});
-    while ((await tool.reassignments()).length === 0) await new Promise(resolve => setTimeout(resolve, 20));
+    while ((await listReassignments(tool)).length === 0)
+      await new Promise(resolve => setTimeout(resolve, 20));
     interrupted.close();
     await first;
     const keys = ['leader.replication.throttled.replicas', 'follower.replication.throttled.replicas'];
     const rates = ['leader.replication.throttled.rate', 'follower.replication.throttled.rate'];
-    const orders = { resource: 'topic' as const, name: 'orders' };
+    const orders = { type: ConfigType.topic, name: 'orders' };
     // Whichever broker is asked: one hears of a change a moment later than the others.
     const untilSet = async (resource: ConfigResource, what: string[], count: number): Promise<void> => {
       for (const { id, host, port } of cluster.brokers) {
-        if (resource.resource === 'broker' && resource.name !== String(id)) continue;
+        if (resource.type === ConfigType.broker && resource.name !== String(id)) continue;
         await expect
-          .poll(() => tool.configsThatAreSet([resource], what, { host, port }), { timeout: 20_000 })
+          .poll(() => ownSettings(tool, [resource], what, { host, port }), { timeout: 20_000 })
           .toHaveLength(count);
       }
     };
@@ -217,23 +229,23 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
     // Four seconds at the rate that was asked for.
     expect(seconds).toBeGreaterThan(2);
     await untilSet(orders, keys, 0);
-    for (const name of ['1', '3']) await untilSet({ resource: 'broker', name }, rates, 0);
+    for (const name of ['1', '3']) await untilSet({ type: ConfigType.broker, name }, rates, 0);
     // The move was over before anybody looked again: the throttle goes as well.
-    await tool.alterConfigs([
-      { resource: 'topic', name: 'orders', key: keys[0]!, value: '0:1' },
-      { resource: 'broker', name: '1', key: rates[0]!, value: '1000' },
+    await applySettings(tool, [
+      { type: ConfigType.topic, name: 'orders', key: keys[0]!, value: '0:1' },
+      { type: ConfigType.broker, name: '1', key: rates[0]!, value: '1000' },
     ]);
     await untilSet(orders, keys, 1);
-    await untilSet({ resource: 'broker', name: '1' }, rates, 1);
+    await untilSet({ type: ConfigType.broker, name: '1' }, rates, 1);
     await rebalance(context, tool, { execute: true, json: true, ...LIMITS });
     await untilSet(orders, keys, 0);
-    await untilSet({ resource: 'broker', name: '1' }, rates, 0);
+    await untilSet({ type: ConfigType.broker, name: '1' }, rates, 0);
   });
 
   test('a cluster that does not answer is said to be one soon', async () => {
-    const nobody = new AdminClient(runtime, silentLogger, [{ host: '127.0.0.1', port: 1 }]);
+    const nobody = new ClusterClient(runtime, silentLogger, [{ host: '127.0.0.1', port: 1 }]);
     open.push(() => nobody.close());
-    await expect(nobody.describeCluster()).rejects.toThrow(
+    await expect(describeCluster(nobody)).rejects.toThrow(
       'cannot describe the cluster: 127.0.0.1:1 cannot be reached: connect ECONNREFUSED 127.0.0.1:1',
     );
   });
@@ -245,12 +257,12 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
     await rebalance(context, tool, { execute: false, json: false, ...LIMITS });
     expect(printed[0]).toMatch(/^partition +replicas +will be +copied$/);
     expect(printed.join('\n')).toContain('Nothing has been moved');
-    expect((await tool.partitions()).map(({ replicas }) => replicas)).toEqual(crowded);
+    expect((await listPartitions(tool)).map(({ replicas }) => replicas)).toEqual(crowded);
 
     printed.length = 0;
     await rebalance(context, tool, { execute: true, json: false, ...LIMITS });
     expect(printed.at(-1)).toBe('Done: replicas and leaders are where the plan has them.');
-    const partitions = await tool.partitions();
+    const partitions = await listPartitions(tool);
     expect(counts(partitions.flatMap(({ replicas }) => replicas))).toEqual({ 1: 4, 2: 4, 3: 4, 4: 4 });
     expect(counts(partitions.map(({ leader }) => leader))).toEqual({ 1: 2, 2: 2, 3: 2, 4: 2 });
     const rack = (id: number): string => (id % 2 === 1 ? 'a' : 'b');
@@ -270,9 +282,11 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
       [1, 2],
       [2, 1],
     ]);
-    const leaders = async () => counts((await tool.partitions()).map(({ leader }) => leader));
+    const leaders = async () => counts((await listPartitions(tool)).map(({ leader }) => leader));
     await cluster.brokers[1]!.restart();
-    await expect.poll(async () => (await tool.partitions()).every(({ isr }) => isr.length === 2)).toBe(true);
+    await expect
+      .poll(async () => (await listPartitions(tool)).every(({ isr }) => isr.length === 2))
+      .toBe(true);
     expect(await leaders()).toEqual({ 1: 4 });
     await rebalance(context, tool, { execute: true, json: false, ...LIMITS });
     expect(printed.join('\n')).toMatch(/^2 +4 +0 -> 2 /m);
@@ -292,7 +306,7 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
       '1 partitions: 0 without a leader, 0 with replicas that are not in sync, 0 being moved',
     );
     await cluster.brokers[2]!.kill();
-    while ((await tool.describeCluster()).brokers.every(({ fenced }) => !fenced)) {
+    while ((await describeCluster(tool)).brokers.every(({ fenced }) => !fenced)) {
       await new Promise(resolve => setTimeout(resolve, 20));
     }
     printed.length = 0;

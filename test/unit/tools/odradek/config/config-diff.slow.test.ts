@@ -5,7 +5,8 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { silentLogger } from '../../../../../src/base/logger.ts';
 import { type Cluster, createCluster } from '../../../../../src/cluster/create-cluster.ts';
 import { NodeRuntime } from '../../../../../src/runtime/node/node-runtime.ts';
-import { AdminClient } from '../../../../../src/client/admin/admin-client.ts';
+import { ClusterClient } from '../../../../../src/client/cluster/cluster-client.ts';
+import { applySettings, ConfigType } from '../../../../../src/client/admin/configs.ts';
 import { projectRoot } from '../../../../support/project.ts';
 import { runCommand } from '../../../../support/run-command.ts';
 
@@ -47,15 +48,15 @@ function writeFile(...lines: string[]): void {
 /** For the broker of that name; '' for all. */
 async function set(name: string, values: Record<string, string>): Promise<void> {
   const { host, port } = cluster.brokers[0]!;
-  const admin = new AdminClient(new NodeRuntime(), silentLogger, [{ host, port }]);
+  const client = new ClusterClient(new NodeRuntime(), silentLogger, [{ host, port }]);
   const changes = Object.entries(values).map(([key, value]) => ({
-    resource: 'broker' as const,
+    type: ConfigType.broker,
     name,
     key,
     value,
   }));
-  await admin.alterConfigs(changes);
-  admin.close();
+  await applySettings(client, changes);
+  client.close();
 }
 
 async function keys(...args: string[]): Promise<Map<string, Record<string, unknown>>> {

@@ -1,13 +1,11 @@
-import { KafkaError } from '../../../protocol/errors.ts';
-import type { Runtime } from '../../../runtime/runtime.ts';
-import { ToolError } from '../../frame/tool-context.ts';
-import {
-  type AdminClient,
-  type BrokerDescription,
-  type PartitionDescription,
-  partitionName,
-} from '../../../client/admin/admin-client.ts';
-import type { PlannedBroker, PlannedPartition } from '../../../client/reassignment/placement.ts';
+import { KafkaError } from '../../protocol/errors.ts';
+import { listPartitions, type PartitionDescription } from '../admin/topics.ts';
+import { replicaSizes } from '../admin/log-dirs.ts';
+import type { PlannedBroker, PlannedPartition } from './placement.ts';
+import { PlanError } from './plan-error.ts';
+import type { ClusterClient } from '../cluster/cluster-client.ts';
+import { type BrokerDescription, describeCluster } from '../cluster/cluster-nodes.ts';
+import { partitionKey } from '../cluster/topic-partition.ts';
 
 const POLL_MS = 200;
 const SETTLE_MS = 30_000;
@@ -17,28 +15,28 @@ export interface ClusterView {
   readonly clusterId: string;
   readonly brokers: readonly BrokerDescription[];
   readonly partitions: readonly PartitionDescription[];
-  /** By broker id and {@link partitionName}, bytes; without the brokers that did not answer. */
+  /** By broker id and {@link partitionKey}, bytes; without the brokers that did not answer. */
   readonly sizes: ReadonlyMap<number, ReadonlyMap<string, number>>;
 }
 
 /** A view without the sizes, which are much to ask for. */
 type ClusterOutline = Omit<ClusterView, 'sizes'>;
 
-async function readOutline(admin: AdminClient): Promise<ClusterOutline> {
-  const { clusterId, brokers } = await admin.describeCluster();
-  return { clusterId, brokers, partitions: await admin.partitions() };
+async function readOutline(client: ClusterClient): Promise<ClusterOutline> {
+  const { clusterId, brokers } = await describeCluster(client);
+  return { clusterId, brokers, partitions: await listPartitions(client) };
 }
 
-export async function readCluster(admin: AdminClient): Promise<ClusterView> {
-  return await withSizes(admin, await readOutline(admin));
+export async function readCluster(client: ClusterClient): Promise<ClusterView> {
+  return await withSizes(client, await readOutline(client));
 }
 
-async function withSizes(admin: AdminClient, outline: ClusterOutline): Promise<ClusterView> {
+async function withSizes(client: ClusterClient, outline: ClusterOutline): Promise<ClusterView> {
   const sizes = new Map<number, ReadonlyMap<string, number>>();
   for (const broker of outline.brokers) {
     if (broker.fenced) continue;
     try {
-      sizes.set(broker.id, await admin.replicaSizes(broker));
+      sizes.set(broker.id, await replicaSizes(client, broker));
     } catch (error) {
       // Plans and tables can do without: sizes only say which of two equal moves is cheaper.
       if (!(error instanceof KafkaError)) throw error;
@@ -51,18 +49,16 @@ async function withSizes(admin: AdminClient, outline: ClusterOutline): Promise<C
  * The cluster, once all running brokers know the same replicas. One that is a moment behind the controller would name
  * replicas that a move which is over has removed, and a plan would count them.
  */
-export async function readSettledCluster(
-  { clock, timers }: Runtime,
-  admin: AdminClient,
-): Promise<ClusterView> {
+export async function readSettledCluster(client: ClusterClient): Promise<ClusterView> {
+  const { clock } = client.runtime;
   const deadlineMs = clock.monotonicMs() + SETTLE_MS;
   for (;;) {
-    await new Promise<void>(resolve => timers.after(POLL_MS, resolve));
-    const outline = await readOutline(admin);
-    const behind = await brokerThatDiffers(admin, outline);
-    if (behind === undefined) return await withSizes(admin, outline);
+    await client.pause(POLL_MS);
+    const outline = await readOutline(client);
+    const behind = await brokerThatDiffers(client, outline);
+    if (behind === undefined) return await withSizes(client, outline);
     if (clock.monotonicMs() >= deadlineMs) {
-      throw new ToolError(
+      throw new PlanError(
         `broker ${behind} knows other replicas than the rest of the cluster after ${SETTLE_MS / 1000} s: no plan can ` +
           'be made. If nothing else changes partitions now, look at its log for why it does not follow the metadata',
       );
@@ -71,7 +67,7 @@ export async function readSettledCluster(
 }
 
 async function brokerThatDiffers(
-  admin: AdminClient,
+  client: ClusterClient,
   { brokers, partitions }: ClusterOutline,
 ): Promise<number | undefined> {
   const replicasOf = (known: readonly PartitionDescription[]): string =>
@@ -80,7 +76,7 @@ async function brokerThatDiffers(
   for (const { id, fenced, host, port } of brokers) {
     if (fenced) continue;
     try {
-      if (replicasOf(await admin.partitions({ host, port })) !== expected) return id;
+      if (replicasOf(await listPartitions(client, { host, port })) !== expected) return id;
     } catch (error) {
       // Who does not answer has told nothing wrong.
       if (!(error instanceof KafkaError)) throw error;
@@ -100,7 +96,7 @@ export function plannedPartitions({ partitions, sizes }: ClusterView): PlannedPa
     topic,
     partition,
     replicas,
-    bytes: sizes.get(leader)?.get(partitionName(topic, partition)) ?? 0,
+    bytes: sizes.get(leader)?.get(partitionKey(topic, partition)) ?? 0,
   }));
 }
 

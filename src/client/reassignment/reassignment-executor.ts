@@ -1,21 +1,35 @@
-import { KafkaError } from '../../../protocol/errors.ts';
-import type { Runtime } from '../../../runtime/runtime.ts';
-import {
-  type AdminClient,
-  type BrokerDescription,
-  type ConfigChange,
-  type ConfigResource,
-  partitionName,
-  type TopicPartition,
-} from '../../../client/admin/admin-client.ts';
-import type { MoveLimits } from './move-limits.ts';
-import { type PlannedChange, PlanError } from '../../../client/reassignment/reassignment-planner.ts';
+import { KafkaError } from '../../protocol/errors.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
+import type { PlannedChange } from './reassignment-planner.ts';
+import { PlanError } from './plan-error.ts';
 import {
   FOLLOWER_RATE,
   FOLLOWER_REPLICAS,
   LEADER_RATE,
   LEADER_REPLICAS,
-} from '../../../client/admin/replication-throttles.ts';
+} from '../admin/replication-throttles.ts';
+import {
+  applySettings,
+  type ConfigResource,
+  type ConfigSetting,
+  ConfigType,
+  ownSettings,
+} from '../admin/configs.ts';
+import { replicaSizes } from '../admin/log-dirs.ts';
+import { listReassignments, reassign } from '../admin/reassignments.ts';
+import { listPartitions } from '../admin/topics.ts';
+import { ElectionType, electLeaders } from '../admin/elections.ts';
+import type { ClusterClient } from '../cluster/cluster-client.ts';
+import { type BrokerDescription, describeCluster } from '../cluster/cluster-nodes.ts';
+import { partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
+
+/** Limits on how fast partitions are moved. */
+export interface MoveLimits {
+  /** The most bytes a second that each broker sends, and receives, for the moves; 0 for no limit. */
+  readonly throttle: number;
+  /** The number of partitions that move at a time. */
+  readonly concurrency: number;
+}
 
 export interface Progress {
   /** Partitions. */
@@ -43,20 +57,13 @@ const REPLICAS = [LEADER_REPLICAS, FOLLOWER_REPLICAS];
  * rest and removes the throttles.
  */
 export class ReassignmentExecutor {
-  private readonly runtime: Runtime;
-  private readonly admin: AdminClient;
+  private readonly client: ClusterClient;
   private readonly brokers: readonly BrokerDescription[];
   private readonly options: ExecutionOptions;
-  private readonly throttles = new Map<string, ConfigChange>();
+  private readonly throttles = new Map<string, ConfigSetting>();
 
-  constructor(
-    runtime: Runtime,
-    admin: AdminClient,
-    brokers: readonly BrokerDescription[],
-    options: ExecutionOptions,
-  ) {
-    this.runtime = runtime;
-    this.admin = admin;
+  constructor(client: ClusterClient, brokers: readonly BrokerDescription[], options: ExecutionOptions) {
+    this.client = client;
     this.brokers = brokers;
     this.options = options;
   }
@@ -70,17 +77,18 @@ export class ReassignmentExecutor {
     const waiting = plan.filter(({ from, to }) => from.join() !== to.join());
     const moving = new Map<string, PlannedChange>();
     await this.throttle(plan);
-    const progress = new ProgressWatch(this.runtime);
+    const progress = new ProgressWatch(this.client.runtime);
     while (waiting.length > 0 || moving.size > 0) {
       const next = waiting.splice(0, this.options.concurrency - moving.size);
       if (next.length > 0) {
-        await this.admin.reassign(
+        await reassign(
+          this.client,
           next.map(({ topic, partition, to }) => ({ topic, partition, replicas: to })),
         );
         for (const change of next) moving.set(nameOf(change), change);
       }
-      await this.pause();
-      const ongoing = new Set((await this.admin.reassignments()).map(nameOf));
+      await this.client.pause(POLL_MS);
+      const ongoing = new Set((await listReassignments(this.client)).map(nameOf));
       for (const name of moving.keys()) if (!ongoing.has(name)) moving.delete(name);
       const copied = await this.report(plan, waiting, moving);
       if (progress.isStalled(moving.size + waiting.length, copied)) await this.refuseToWait(moving);
@@ -91,7 +99,7 @@ export class ReassignmentExecutor {
 
   /** Waits for reassignments that somebody has started before, throttled as new ones. */
   async finishOngoing(): Promise<void> {
-    const plan = (await this.admin.reassignments()).map(
+    const plan = (await listReassignments(this.client)).map(
       ({ topic, partition, replicas, adding, removing }) => ({
         topic,
         partition,
@@ -102,14 +110,14 @@ export class ReassignmentExecutor {
     );
     await this.throttle(plan);
     const moving = new Map(plan.map(change => [nameOf(change), change]));
-    const progress = new ProgressWatch(this.runtime);
+    const progress = new ProgressWatch(this.client.runtime);
     for (;;) {
-      const ongoing = new Set((await this.admin.reassignments()).map(nameOf));
+      const ongoing = new Set((await listReassignments(this.client)).map(nameOf));
       for (const name of moving.keys()) if (!ongoing.has(name)) moving.delete(name);
       if (moving.size === 0) break;
       await this.report(plan, [], moving);
       if (progress.isStalled(moving.size, await this.copiedOf(moving))) await this.refuseToWait(moving);
-      await this.pause();
+      await this.client.pause(POLL_MS);
     }
     await this.removeThrottles();
     await this.settle(plan);
@@ -117,25 +125,25 @@ export class ReassignmentExecutor {
 
   /** Removes every throttle of replication that is set, whoever has left it. */
   async removeThrottles(): Promise<void> {
-    const topics = [...new Set((await this.admin.partitions()).map(({ topic }) => topic))];
-    const named = topics.map((name): ConfigResource => ({ resource: 'topic', name }));
-    const found = named.length === 0 ? [] : await this.admin.configsThatAreSet(named, REPLICAS);
+    const topics = [...new Set((await listPartitions(this.client)).map(({ topic }) => topic))];
+    const named = topics.map((name): ConfigResource => ({ type: ConfigType.topic, name }));
+    const found = named.length === 0 ? [] : await ownSettings(this.client, named, REPLICAS);
     for (const broker of this.brokers) found.push(...(await this.ratesOf(broker)));
     // A broker may not have heard yet of what was set a moment ago.
     const set = new Map(this.throttles);
     for (const change of found) set.set(settingOf(change), change);
     const there = Array.from(set.values(), each => ({ ...each, value: null })).filter(
-      ({ resource, name }) => resource === 'broker' || topics.includes(name),
+      ({ type, name }) => type === ConfigType.broker || topics.includes(name),
     );
-    if (there.length > 0) await this.admin.alterConfigs(there);
+    if (there.length > 0) await applySettings(this.client, there);
     this.throttles.clear();
   }
 
   /** The rates that are set for a broker. One that does not answer may have both. */
-  private async ratesOf(broker: BrokerDescription): Promise<ConfigChange[]> {
-    const own: ConfigResource = { resource: 'broker', name: String(broker.id) };
+  private async ratesOf(broker: BrokerDescription): Promise<ConfigSetting[]> {
+    const own: ConfigResource = { type: ConfigType.broker, name: String(broker.id) };
     try {
-      if (!broker.fenced) return await this.admin.configsThatAreSet([own], RATES, broker);
+      if (!broker.fenced) return await ownSettings(this.client, [own], RATES, broker);
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
     }
@@ -144,9 +152,9 @@ export class ReassignmentExecutor {
 
   /** Throws if something has to happen before `moving` can go on. */
   private async refuseToWait(moving: ReadonlyMap<string, PlannedChange>): Promise<void> {
-    const { brokers } = await this.admin.describeCluster();
+    const { brokers } = await describeCluster(this.client);
     const running = new Set(brokers.filter(({ fenced }) => !fenced).map(({ id }) => id));
-    const problems = (await this.admin.partitions()).flatMap(each => {
+    const problems = (await listPartitions(this.client)).flatMap(each => {
       const change = moving.get(nameOf(each));
       if (change === undefined) return [];
       if (each.leader < 0) return [`${nameOf(each)} has no leader to copy from`];
@@ -166,10 +174,10 @@ export class ReassignmentExecutor {
    * elected: its partition is left with the leader that it has.
    */
   private async settle(plan: readonly PlannedChange[]): Promise<void> {
-    const { clock } = this.runtime;
+    const { clock } = this.client.runtime;
     const deadline = clock.monotonicMs() + SETTLE_MS;
     for (;;) {
-      const now = new Map((await this.admin.partitions()).map(each => [nameOf(each), each]));
+      const now = new Map((await listPartitions(this.client)).map(each => [nameOf(each), each]));
       const moved = plan.every(change => {
         const found = now.get(nameOf(change));
         return found === undefined || found.replicas.join() === change.to.join();
@@ -179,8 +187,8 @@ export class ReassignmentExecutor {
         return found !== undefined && found.leader !== change.to[0];
       });
       if ((moved && others.length === 0) || clock.monotonicMs() > deadline) return;
-      if (others.length > 0) await this.admin.electPreferredLeaders(others);
-      await this.pause();
+      if (others.length > 0) await electLeaders(this.client, ElectionType.PREFERRED, others);
+      await this.client.pause(POLL_MS);
     }
   }
 
@@ -216,7 +224,7 @@ export class ReassignmentExecutor {
   /** Progress is told as well as it can be: a broker that does not answer is no reason to stop. */
   private async sizesOf(broker: BrokerDescription): Promise<ReadonlyMap<string, number>> {
     try {
-      return await this.admin.replicaSizes(broker);
+      return await replicaSizes(this.client, broker);
     } catch (error) {
       if (error instanceof KafkaError) return new Map();
       throw error;
@@ -228,9 +236,9 @@ export class ReassignmentExecutor {
     const { throttle } = this.options;
     const copying = plan.filter(({ from, to }) => to.some(id => !from.includes(id)));
     if (throttle === 0 || copying.length === 0) return;
-    const changes: ConfigChange[] = this.brokers.flatMap(({ id }) =>
+    const changes: ConfigSetting[] = this.brokers.flatMap(({ id }) =>
       RATES.map(
-        (key): ConfigChange => ({ resource: 'broker', name: String(id), key, value: String(throttle) }),
+        (key): ConfigSetting => ({ type: ConfigType.broker, name: String(id), key, value: String(throttle) }),
       ),
     );
     for (const topic of new Set(copying.map(each => each.topic))) {
@@ -239,17 +247,11 @@ export class ReassignmentExecutor {
       const targets = own.flatMap(({ partition, from, to }) =>
         to.filter(id => !from.includes(id)).map(id => `${partition}:${id}`),
       );
-      changes.push({ resource: 'topic', name: topic, key: LEADER_REPLICAS, value: sources.join(',') });
-      changes.push({ resource: 'topic', name: topic, key: FOLLOWER_REPLICAS, value: targets.join(',') });
+      changes.push({ type: ConfigType.topic, name: topic, key: LEADER_REPLICAS, value: sources.join(',') });
+      changes.push({ type: ConfigType.topic, name: topic, key: FOLLOWER_REPLICAS, value: targets.join(',') });
     }
     for (const change of changes) this.throttles.set(settingOf(change), change);
-    await this.admin.alterConfigs(changes);
-  }
-
-  private pause(): Promise<void> {
-    return new Promise(resolve => {
-      this.runtime.timers.after(POLL_MS, resolve);
-    });
+    await applySettings(this.client, changes);
   }
 }
 
@@ -274,10 +276,10 @@ class ProgressWatch {
   }
 }
 
-function settingOf({ resource, name, key }: ConfigChange): string {
-  return `${resource} ${name} ${key}`;
+function settingOf({ type, name, key }: ConfigSetting): string {
+  return `${type} ${name} ${key}`;
 }
 
 function nameOf({ topic, partition }: TopicPartition): string {
-  return partitionName(topic, partition);
+  return partitionKey(topic, partition);
 }
