@@ -7,6 +7,7 @@ import type { Handler } from '../handlers/served-api.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import { serializePrincipal } from '../kafka-principal.ts';
 import { decodeResponse, encodeRequest } from '../network/request-codec.ts';
+import { isForAnotherController } from '../not-controller.ts';
 
 const ENVELOPE = { request: EnvelopeRequest, response: EnvelopeResponse };
 
@@ -89,7 +90,7 @@ export class ForwardingManager {
         return await handler.handle(context, request, this.localController);
       } catch (error) {
         // The local controller has just lost the leadership. Send the request to the next one.
-        if (!(error instanceof KafkaError) || error.code !== Errors.NOT_CONTROLLER) throw error;
+        if (!isForAnotherController(handler.apiKey, error)) throw error;
       }
     }
     const { responseData, errorCode } = await this.channel.send(

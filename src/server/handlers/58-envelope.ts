@@ -8,6 +8,7 @@ import type { Handler } from './served-api.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import type { HandlerTable } from './handler-table.ts';
 import { deserializePrincipal, type ForwardedPrincipal } from '../kafka-principal.ts';
+import { isForAnotherController } from '../not-controller.ts';
 import {
   apiKeyOf,
   apiVersionOf,
@@ -67,7 +68,7 @@ function embeddedHandler(
   try {
     apiKey = apiKeyOf(requestData);
   } catch (error) {
-    throw invalid(error);
+    throw unreadable(error);
   }
   const handler = forwardable.find(apiKey);
   if (handler === undefined) {
@@ -87,13 +88,14 @@ function decodeEmbedded(handler: Handler<ControllerServices>, requestData: Buffe
   try {
     return decodeRequest(handler, requestData);
   } catch (error) {
-    throw invalid(error);
+    throw unreadable(error);
   }
 }
 
-function invalid(error: unknown): unknown {
+/** UNSUPPORTED_VERSION, as in Apache Kafka: INVALID_REQUEST is for faults of the envelope itself. */
+function unreadable(error: unknown): unknown {
   if (!(error instanceof UnanswerableRequestError)) return error;
-  return new KafkaError(Errors.INVALID_REQUEST, `the request in the envelope: ${error.message}`);
+  return new KafkaError(Errors.UNSUPPORTED_VERSION, `the request in the envelope: ${error.message}`);
 }
 
 function principalOf(bytes: Buffer | null): ForwardedPrincipal {
@@ -127,15 +129,17 @@ async function answerOf(
   try {
     answer = await handler.handle(context, body, controller);
   } catch (error) {
-    if (!(error instanceof KafkaError) || error.code === Errors.NOT_CONTROLLER) throw error;
+    if (!(error instanceof KafkaError)) throw error;
+    if (isForAnotherController(handler.apiKey, error)) throw notController();
     answer = handler.failure(body, error.code, error.message, context);
   }
   if (answer === undefined) {
     throw new KafkaError(Errors.UNKNOWN_SERVER_ERROR, `${handler.name} has no answer`);
   }
-  const { errorCode } = answer as { readonly errorCode?: unknown };
-  if (errorCode === Errors.NOT_CONTROLLER) {
-    throw new KafkaError(Errors.NOT_CONTROLLER, 'this node is not the active controller');
-  }
+  if (isForAnotherController(handler.apiKey, answer)) throw notController();
   return answer;
+}
+
+function notController(): KafkaError {
+  return new KafkaError(Errors.NOT_CONTROLLER, 'this node is not the active controller');
 }

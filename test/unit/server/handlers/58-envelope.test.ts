@@ -107,13 +107,25 @@ describe('Envelope', () => {
     expect(await send()).toMatchObject({ errorCode: Errors.NOT_CONTROLLER, responseData: null });
   });
 
+  test('NOT_CONTROLLER of one entry is outside too', async () => {
+    handle = async () => ({ responses: [{ name: 'orders', errorCode: Errors.NOT_CONTROLLER }] });
+    expect(await send()).toMatchObject({ errorCode: Errors.NOT_CONTROLLER, responseData: null });
+  });
+
+  test.each([
+    ['without a header', 7],
+    ['that is cut', 20],
+  ])('a request %s is UNSUPPORTED_VERSION, as in Apache Kafka', async (_what, length) => {
+    const { errorCode } = await send({ requestData: inner().subarray(0, length) });
+    expect(errorCode).toBe(Errors.UNSUPPORTED_VERSION);
+    expect(contexts).toEqual([]);
+  });
+
   test.each([
     [
       'of an API that is not passed on',
       { requestData: requestFrame(MetadataRequest, 1, { topics: null }).subarray(4) },
     ],
-    ['without a header', { requestData: inner().subarray(0, 7) }],
-    ['that is cut', { requestData: inner().subarray(0, 20) }],
     ['from a client without an address', { clientHostAddress: Buffer.alloc(5) }],
     [
       'that is another envelope',
