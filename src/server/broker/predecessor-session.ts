@@ -16,8 +16,9 @@ const BROKER_HEARTBEAT = { request: BrokerHeartbeatRequest, response: BrokerHear
 const UNREGISTER_BROKER = { request: UnregisterBrokerRequest, response: UnregisterBrokerResponse };
 
 /**
- * Ends the session of this broker's previous process, which was killed. Without this, a broker that restarts at once is
- * refused (DUPLICATE_BROKER_REGISTRATION) until that session has timed out. There are two steps:
+ * Ends the session of this broker's previous process. Without this, a broker that restarts at once is refused
+ * (DUPLICATE_BROKER_REGISTRATION) until that session has timed out. A session outlives a process that was killed, and
+ * with a controller of Apache Kafka 4 also one that stopped cleanly. There are two steps:
  *
  * 1. Send a heartbeat on behalf of that process that asks to be fenced. Its leaderships move, and the session ends on
  *    controllers of this program and of Apache Kafka up to 3.9.
@@ -56,7 +57,9 @@ export class PredecessorSession {
       return channel.send(UNREGISTER_BROKER, { brokerId }, { timeoutMs });
     }
     this.fencedEpoch = brokerEpoch;
-    this.logger.info('ending the session of the previous process, which was killed', { brokerEpoch });
+    const ending =
+      own.previousBrokerEpoch === brokerEpoch ? 'stopped cleanly' : 'left no record of a clean stop';
+    this.logger.info(`ending the session of the previous process, which ${ending}`, { brokerEpoch });
     const request = {
       brokerId,
       brokerEpoch,

@@ -22,6 +22,7 @@ let registrations: {
 let cordoned: string[] = [];
 let logDirs: string[] = [];
 let port = 9001;
+let previousBrokerEpoch = -1;
 let controllerKnowsCordoning = true;
 let heartbeats: {
   request: BrokerHeartbeatRequest;
@@ -60,6 +61,7 @@ beforeEach(() => {
   cordoned = [];
   logDirs = [];
   port = 9001;
+  previousBrokerEpoch = -1;
   controllerKnowsCordoning = true;
   caughtUp = [];
   logger = new MemoryLogger();
@@ -93,7 +95,7 @@ beforeEach(() => {
       rack: null,
       isMigratingZkBroker: false,
       logDirs,
-      previousBrokerEpoch: -1,
+      previousBrokerEpoch,
     }),
     cordonedDirectories: () => cordoned,
     isCordoningKnown: () => controllerKnowsCordoning,
@@ -219,6 +221,19 @@ describe('BrokerLifecycleManager', () => {
     publish(imageOf(broker(1, { epoch: 2 })));
     await started;
     expect(logger.messages('warn')).toEqual([]);
+  });
+
+  test.each([
+    [1, 'which stopped cleanly'],
+    [-1, 'which left no record of a clean stop'],
+  ])('with the epoch %i from its log directories, logs a process before it %s', async (epoch, words) => {
+    logDirs = [ZERO_UUID];
+    previousBrokerEpoch = epoch;
+    lifecycle.start(() => {}).catch(() => undefined);
+    publish(imageOf(broker(1, { logDirs })));
+    registrations[0]!.refuse(Errors.DUPLICATE_BROKER_REGISTRATION);
+    await settle();
+    expect(logger.messages('info')).toContain(`ending the session of the previous process, ${words}`);
   });
 
   test.each([
