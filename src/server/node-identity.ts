@@ -4,11 +4,13 @@ import { randomUuid, type Uuid } from '../base/uuid.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import {
   loadMetaProperties,
+  type MetaProperties,
   MetaPropertiesError,
   writeMetaProperties,
 } from '../log/directories/meta-properties.ts';
 import { isDiskError } from '../log/log-environment.ts';
 import type { Disk, Runtime } from '../runtime/runtime.ts';
+import { METADATA_DIRECTORY } from './quorum/metadata-log-names.ts';
 import { describeUnownedData, findUnownedData, registeredNodes } from './unowned-data.ts';
 
 /** Beside the metadata log: the paths of the other log directories that the node has used, one on a line. */
@@ -50,7 +52,11 @@ export function loadIdentity(runtime: Runtime, logger: Logger, config: KafkaConf
   }
   const failure = ensemble.unreadable.get(metadataLogDir);
   if (failure !== undefined) throw failure;
-  const directoryIds = new Map(ensemble.directoryIds);
+  if (ensemble.formatted.get(metadataLogDir)?.isFromZooKeeper) requireMigration(disk, config);
+  const directoryIds = new Map([
+    ...ensemble.directoryIds,
+    ...addDirectoryIds(disk, logger, ensemble.formatted, newId),
+  ]);
   const unreadable = new Map(ensemble.unreadable);
   const used = readUsedLogDirs(disk, metadataLogDir);
   const isListIncomplete =
@@ -106,6 +112,39 @@ function mayHaveUnlistedDirectory(
   const presentIds = new Set(formatted.values());
   const absentIds = registered.filter(id => !presentIds.has(id));
   return absentIds.length > [...used].filter(path => !formatted.has(path)).length;
+}
+
+/** A controller without a metadata log would begin an empty cluster, in which all partitions on its disk are strays. */
+function requireMigration(disk: Disk, { processRoles, metadataLogDir }: KafkaConfig): void {
+  if (!processRoles.has('controller') || disk.statSync(join(metadataLogDir, METADATA_DIRECTORY))) return;
+  throw new MetaPropertiesError(
+    `${metadataLogDir} belongs to a broker that ran with ZooKeeper and has no metadata log: its topics are known ` +
+      'only to ZooKeeper. Migrate the cluster to KRaft with Apache Kafka 3.9 first',
+  );
+}
+
+/** Gives an id to each directory that was formatted before Apache Kafka 3.7, as 3.7 does. Returns the new ids. */
+function addDirectoryIds(
+  disk: Disk,
+  logger: Logger,
+  formatted: ReadonlyMap<string, MetaProperties>,
+  newId: () => Uuid,
+): Map<string, Uuid> {
+  const added = new Map<string, Uuid>();
+  for (const [logDir, properties] of formatted) {
+    if (properties.directoryId !== undefined) continue;
+    const directoryId = newId();
+    try {
+      writeMetaProperties(disk, logDir, { ...properties, directoryId });
+    } catch (error) {
+      if (!isDiskError(error)) throw error;
+      logger.warn('a directory id cannot be added to meta.properties', { logDir, error: String(error) });
+      continue;
+    }
+    added.set(logDir, directoryId);
+    logger.info('added a directory id to meta.properties', { logDir, directoryId });
+  }
+  return added;
 }
 
 function readUsedLogDirs(disk: Disk, metadataLogDir: string): Set<string> {

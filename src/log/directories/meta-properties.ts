@@ -21,6 +21,8 @@ export interface MetaProperties {
   readonly nodeId: number;
   /** The id of this log directory. Missing in files that Kafka wrote before 3.7. */
   readonly directoryId: Uuid | undefined;
+  /** The file has `version=0` and `broker.id`. Apache Kafka keeps this form when it migrates a broker from ZooKeeper. */
+  readonly isFromZooKeeper?: true;
 }
 
 /** A log directory cannot be used by this node. The message names the file. */
@@ -42,28 +44,28 @@ export function readMetaProperties(disk: Disk, logDir: string): MetaProperties |
     if (value === undefined || value === '') throw new MetaPropertiesError(`${path}: ${key} is missing`);
     return value;
   };
-  const version = given('version');
-  if (version === '0') {
-    throw new MetaPropertiesError(
-      `${path}: version 0 is that of a cluster with ZooKeeper; migrate it with Kafka first`,
-    );
+  const version = !values.has('version') && values.has('broker.id') ? '0' : given('version');
+  if (version !== '0' && version !== '1') {
+    throw new MetaPropertiesError(`${path}: version ${version} is not known, only 0 and 1 are`);
   }
-  if (version !== '1') throw new MetaPropertiesError(`${path}: version ${version} is not known, only 1 is`);
-  const nodeId = given('node.id');
+  const idKey = version === '0' ? 'broker.id' : 'node.id';
+  const nodeId = given(idKey);
   if (!/^\d{1,10}$/.test(nodeId))
-    throw new MetaPropertiesError(`${path}: node.id '${nodeId}' is not a number`);
+    throw new MetaPropertiesError(`${path}: ${idKey} '${nodeId}' is not a number`);
   const directoryId = values.get('directory.id');
   if (directoryId !== undefined && (!isUuid(directoryId) || directoryId === ZERO_UUID)) {
     throw new MetaPropertiesError(`${path}: directory.id '${directoryId}' is not a UUID`);
   }
-  return { clusterId: given('cluster.id'), nodeId: Number(nodeId), directoryId };
+  const properties = { clusterId: given('cluster.id'), nodeId: Number(nodeId), directoryId };
+  return version === '0' ? { ...properties, isFromZooKeeper: true } : properties;
 }
 
 /** Writes `meta.properties` atomically. */
 export function writeMetaProperties(disk: Disk, logDir: string, properties: MetaProperties): void {
-  const lines = ['#', `node.id=${properties.nodeId}`];
+  const [version, idKey] = properties.isFromZooKeeper ? [0, 'broker.id'] : [1, 'node.id'];
+  const lines = ['#', `${idKey}=${properties.nodeId}`];
   if (properties.directoryId !== undefined) lines.push(`directory.id=${properties.directoryId}`);
-  lines.push('version=1', `cluster.id=${properties.clusterId}`);
+  lines.push(`version=${version}`, `cluster.id=${properties.clusterId}`);
   disk.replaceFileSync(join(logDir, META_PROPERTIES_FILE), Buffer.from(`${lines.join('\n')}\n`, 'latin1'));
 }
 
@@ -72,6 +74,8 @@ export interface MetaPropertiesEnsemble {
   readonly clusterId: string;
   /** The directory ids by the path of the log directory. */
   readonly directoryIds: ReadonlyMap<string, Uuid>;
+  /** The files of the formatted directories, by the path of the directory. */
+  readonly formatted: ReadonlyMap<string, MetaProperties>;
   /** Directories that are missing or empty, such as new disks of a node that is already formatted. */
   readonly unformatted: readonly string[];
   /** Directories whose disk fails, with the error. They are offline from the start (S8). */
@@ -89,6 +93,7 @@ export function loadMetaProperties(
   nodeId: number,
 ): MetaPropertiesEnsemble {
   const directoryIds = new Map<string, Uuid>();
+  const formatted = new Map<string, MetaProperties>();
   const unformatted: string[] = [];
   const unreadable = new Map<string, Error>();
   let first: { logDir: string; clusterId: string } | undefined;
@@ -118,6 +123,7 @@ export function loadMetaProperties(
         `${path}: the directory is of the cluster ${properties.clusterId}, but ${other}`,
       );
     }
+    formatted.set(logDir, properties);
     if (properties.directoryId === undefined) continue;
     for (const [other, id] of directoryIds) {
       if (id === properties.directoryId) {
@@ -133,5 +139,5 @@ export function loadMetaProperties(
     const names = unformatted.join(', ');
     throw new MetaPropertiesError(`${names}: not formatted; run 'bin/kafka-storage.sh format' first`);
   }
-  return { clusterId: first.clusterId, directoryIds, unformatted, unreadable };
+  return { clusterId: first.clusterId, directoryIds, formatted, unformatted, unreadable };
 }

@@ -47,6 +47,16 @@ describe('meta.properties', () => {
     });
   });
 
+  test.each(['version=0\n', ''])('of a broker from ZooKeeper is read, and keeps its version: %j', line => {
+    const path = directory('a', `#\nbroker.id=3\n${line}cluster.id=${CLUSTER_ID}\n`);
+    const properties = readMetaProperties(disk, path)!;
+    expect(properties).toMatchObject({ clusterId: CLUSTER_ID, nodeId: 3, directoryId: undefined });
+    writeMetaProperties(disk, path, { ...properties, directoryId: DIRECTORY_ID });
+    expect(disk.readFileSync(join(path, 'meta.properties')).toString()).toBe(
+      `#\nbroker.id=3\ndirectory.id=${DIRECTORY_ID}\nversion=0\ncluster.id=${CLUSTER_ID}\n`,
+    );
+  });
+
   test('comes back as it was written', () => {
     const properties = { clusterId: CLUSTER_ID, nodeId: 7, directoryId: DIRECTORY_ID };
     const path = directory('a');
@@ -59,7 +69,8 @@ describe('meta.properties', () => {
 
   test.each([
     ['', 'version is missing'],
-    ['version=0\nbroker.id=1\ncluster.id=x\n', 'version 0 is that of a cluster with ZooKeeper'],
+    ['version=0\nnode.id=1\ncluster.id=x\n', 'broker.id is missing'],
+    ['version=0\nbroker.id=1\n', 'cluster.id is missing'],
     ['version=2\n', 'version 2 is not known'],
     ['version=1\ncluster.id=x\n', 'node.id is missing'],
     ['version=1\nnode.id=1\n', 'cluster.id is missing'],
@@ -82,6 +93,7 @@ describe('the directories of a node', () => {
     const c = directory('c');
     expect(loadMetaProperties(disk, [a, b, c, a], 1)).toEqual({
       clusterId: CLUSTER_ID,
+      formatted: new Map([a, b].map(path => [path, readMetaProperties(disk, path)])),
       directoryIds: new Map([
         [a, DIRECTORY_ID],
         [b, OTHER_DIRECTORY_ID],
