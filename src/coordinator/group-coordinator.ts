@@ -124,7 +124,7 @@ export class GroupCoordinator {
     this.largeAnswers = new AnswerTurns(runtime);
     this.shards = new CoordinatorRuntime(runtime, logger.child('group-coordinator'), {
       topic: InternalTopic.CONSUMER_OFFSETS,
-      serde: groupRecordSerde,
+      serde: groupRecordSerde(() => metadata().features.metadataVersion),
       shardFactory: context => new GroupCoordinatorShard(context, config, surroundings),
       writer,
       reader,

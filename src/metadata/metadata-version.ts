@@ -65,6 +65,8 @@ export function metadataVersionNamed(name: string): MetadataVersion | undefined 
 
 /** What came with which level of `metadata.version`. */
 export const metadataVersionSupports = {
+  /** Version 4 of committed offsets, which has the topic id. Apache Kafka 3.3 and 3.4.0 cannot read it. */
+  flexibleOffsets: (level: number) => level >= 9,
   scram: (level: number) => level >= 11,
   /** Gone with level 12: until then brokers needed a new leader epoch when an ISR shrank. */
   leaderEpochBumpOnIsrShrink: (level: number) => level < 12,

@@ -1,5 +1,6 @@
 import { ByteReader } from '../../../base/byte-reader.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
+import { metadataVersionSupports } from '../../../metadata/metadata-version.ts';
 import { codecOf } from '../../../protocol/codec.ts';
 import type { Input, Message } from '../../../protocol/schema.ts';
 import {
@@ -121,9 +122,11 @@ const VALUE_GROUP_TYPES: ReadonlyMap<number, ValueGroupRecord['type']> = new Map
   ]),
 );
 
-/** The version that Kafka 4.3 writes. */
+/** The version that Apache Kafka writes, from 2.3 to 4.4. */
 const GROUP_METADATA_VALUE_VERSION = 3;
 const OFFSET_COMMIT_VALUE_VERSION = 4;
+/** For clusters in which a broker may not know version 4. It has no topic id. */
+const INFLEXIBLE_OFFSET_COMMIT_VALUE_VERSION = 3;
 /** The only version that has an expiry of its own: a client of OffsetCommit v2-v4 asked for a retention time. */
 const EXPIRING_OFFSET_COMMIT_VALUE_VERSION = 1;
 
@@ -132,70 +135,76 @@ const EXPIRING_OFFSET_COMMIT_VALUE_VERSION = 1;
  *            group; 17, 19 to 23: streams group) | fields
  *     value: version int16 | fields, or null
  *
- * Other types, which a later version has written, are skipped.
+ * Other types, which a later version has written, are skipped. Values are written in a version that every broker at
+ * the level `metadataVersion` of `metadata.version` can read.
  */
-export const groupRecordSerde: CoordinatorRecordSerde<GroupRecord> = {
-  serialize(record: GroupRecord): SerializedRecord {
-    if (record.type === 'group-metadata') {
-      return {
-        key: encodeKey(GroupMetadataKey, record.key),
-        value: record.value && encodeValue(GroupMetadataValue, GROUP_METADATA_VALUE_VERSION, record.value),
-      };
-    }
-    if (record.type !== 'offset-commit') {
-      const messages = VALUE_GROUP_MESSAGES[record.type];
-      return {
-        key: encodeKey(messages.key, record.key as Input<Message>),
-        value: record.value && encodeValue(messages.value, 0, record.value as Input<Message>),
-      };
-    }
-    const { key, value } = record;
-    const version =
-      value !== null && value.expireTimestamp !== -1
-        ? EXPIRING_OFFSET_COMMIT_VALUE_VERSION
-        : OFFSET_COMMIT_VALUE_VERSION;
-    return {
-      key: encodeKey(OffsetCommitKey, key),
-      value: value && encodeValue(OffsetCommitValue, version, value),
-    };
-  },
+export function groupRecordSerde(metadataVersion: () => number): CoordinatorRecordSerde<GroupRecord> {
+  return { serialize: record => serialize(record, metadataVersion()), deserialize: deserializeGroupRecord };
+}
 
-  deserialize(key: Buffer, value: Buffer | null): GroupRecord | undefined {
-    const keyReader = new ByteReader(key);
-    const type = keyReader.int16();
-    switch (type) {
-      case LegacyOffsetCommitKey.apiKey: {
-        const legacy = value && decodeValue(LegacyOffsetCommitValue, value);
-        return {
-          type: 'offset-commit',
-          key: codecOf(OffsetCommitKey, 0).decode(keyReader),
-          value: legacy && { ...EMPTY_OFFSET, ...legacy },
-        };
-      }
-      case OffsetCommitKey.apiKey:
-        return {
-          type: 'offset-commit',
-          key: codecOf(OffsetCommitKey, 0).decode(keyReader),
-          value: value && decodeValue(OffsetCommitValue, value),
-        };
-      case GroupMetadataKey.apiKey:
-        return {
-          type: 'group-metadata',
-          key: codecOf(GroupMetadataKey, 0).decode(keyReader),
-          value: value && decodeValue(GroupMetadataValue, value),
-        };
-      default: {
-        const valueType = VALUE_GROUP_TYPES.get(type);
-        if (valueType === undefined) return undefined;
-        const messages = VALUE_GROUP_MESSAGES[valueType];
-        return {
-          type: valueType,
-          key: codecOf(messages.key, 0).decode(keyReader),
-          value: value && decodeValue(messages.value, value),
-        } as ValueGroupRecord;
-      }
+function serialize(record: GroupRecord, metadataVersion: number): SerializedRecord {
+  if (record.type === 'group-metadata') {
+    return {
+      key: encodeKey(GroupMetadataKey, record.key),
+      value: record.value && encodeValue(GroupMetadataValue, GROUP_METADATA_VALUE_VERSION, record.value),
+    };
+  }
+  if (record.type !== 'offset-commit') {
+    const messages = VALUE_GROUP_MESSAGES[record.type];
+    return {
+      key: encodeKey(messages.key, record.key as Input<Message>),
+      value: record.value && encodeValue(messages.value, 0, record.value as Input<Message>),
+    };
+  }
+  const { key, value } = record;
+  return {
+    key: encodeKey(OffsetCommitKey, key),
+    value: value && encodeValue(OffsetCommitValue, offsetVersion(value, metadataVersion), value),
+  };
+}
+
+function offsetVersion({ expireTimestamp }: OffsetCommitValue, metadataVersion: number): number {
+  if (expireTimestamp !== -1) return EXPIRING_OFFSET_COMMIT_VALUE_VERSION;
+  return metadataVersionSupports.flexibleOffsets(metadataVersion)
+    ? OFFSET_COMMIT_VALUE_VERSION
+    : INFLEXIBLE_OFFSET_COMMIT_VALUE_VERSION;
+}
+
+export function deserializeGroupRecord(key: Buffer, value: Buffer | null): GroupRecord | undefined {
+  const keyReader = new ByteReader(key);
+  const type = keyReader.int16();
+  switch (type) {
+    case LegacyOffsetCommitKey.apiKey: {
+      const legacy = value && decodeValue(LegacyOffsetCommitValue, value);
+      return {
+        type: 'offset-commit',
+        key: codecOf(OffsetCommitKey, 0).decode(keyReader),
+        value: legacy && { ...EMPTY_OFFSET, ...legacy },
+      };
     }
-  },
-};
+    case OffsetCommitKey.apiKey:
+      return {
+        type: 'offset-commit',
+        key: codecOf(OffsetCommitKey, 0).decode(keyReader),
+        value: value && decodeValue(OffsetCommitValue, value),
+      };
+    case GroupMetadataKey.apiKey:
+      return {
+        type: 'group-metadata',
+        key: codecOf(GroupMetadataKey, 0).decode(keyReader),
+        value: value && decodeValue(GroupMetadataValue, value),
+      };
+    default: {
+      const valueType = VALUE_GROUP_TYPES.get(type);
+      if (valueType === undefined) return undefined;
+      const messages = VALUE_GROUP_MESSAGES[valueType];
+      return {
+        type: valueType,
+        key: codecOf(messages.key, 0).decode(keyReader),
+        value: value && decodeValue(messages.value, value),
+      } as ValueGroupRecord;
+    }
+  }
+}
 
 const EMPTY_OFFSET = { leaderEpoch: -1, expireTimestamp: -1, topicId: ZERO_UUID };

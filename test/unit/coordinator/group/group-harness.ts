@@ -24,7 +24,7 @@ import type { OffsetCommitRequest } from '../../../../src/protocol/messages/08-o
 import type { SyncGroupResponse } from '../../../../src/protocol/messages/14-sync-group.ts';
 import type { TxnOffsetCommitRequest } from '../../../../src/protocol/messages/28-txn-offset-commit.ts';
 import type { TransactionMarker } from '../../../../src/record/transaction-marker.ts';
-import { groupRecordSerde } from '../../../../src/coordinator/group/records/group-records.ts';
+import { deserializeGroupRecord } from '../../../../src/coordinator/group/records/group-records.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
 import { MemorySharePersister } from '../../../support/memory-share-persister.ts';
 import { MemoryPartitions } from '../memory-partition.ts';
@@ -301,7 +301,7 @@ export class GroupHarness {
   writtenGeneration(group = 'g'): number {
     let generation = 0;
     for (const { key, value } of this.partitions.records()) {
-      const record = groupRecordSerde.deserialize(key, value);
+      const record = deserializeGroupRecord(key, value);
       if (record?.type === 'group-metadata' && record.key.group === group)
         generation = record.value?.generation ?? 0;
     }

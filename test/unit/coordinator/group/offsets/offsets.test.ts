@@ -1,5 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { groupRecordSerde } from '../../../../../src/coordinator/group/records/group-records.ts';
+import { METADATA_VERSION_LATEST } from '../../../../../src/metadata/metadata-version.ts';
+import {
+  deserializeGroupRecord,
+  groupRecordSerde,
+} from '../../../../../src/coordinator/group/records/group-records.ts';
 import { Errors } from '../../../../../src/protocol/errors.ts';
 import { RecordBatchBuilder } from '../../../../../src/record/record-batch-builder.ts';
 import { GroupHarness } from '../group-harness.ts';
@@ -348,7 +352,7 @@ describe('a log that Apache Kafka has written', () => {
   ) => void;
 
   function commitRecord(offset: number, partition = 0): [Buffer, Buffer | null] {
-    const { key, value } = groupRecordSerde.serialize({
+    const { key, value } = groupRecordSerde(() => METADATA_VERSION_LATEST).serialize({
       type: 'offset-commit',
       key: { group: 'g', topic: 't', partition },
       value: {
@@ -424,7 +428,7 @@ describe('a log that Apache Kafka has written', () => {
       Buffer.from('00000000000000070000', 'hex'),
       Buffer.alloc(8),
     ]);
-    expect(groupRecordSerde.deserialize(legacyKey, legacyValue)).toEqual({
+    expect(deserializeGroupRecord(legacyKey, legacyValue)).toEqual({
       type: 'offset-commit',
       key: { group: 'g', topic: 't', partition: 3 },
       value: {
