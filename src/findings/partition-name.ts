@@ -1,7 +1,7 @@
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { ClusterClient } from '../client/cluster/cluster-client.ts';
 import { describeTopics } from '../client/admin/topics.ts';
-import { ToolError } from '../tools/frame/tool-context.ts';
+import { ToolError } from '../base/tool-error.ts';
 
 /** A topic, or one of its partitions. */
 export interface NamedPartition {

@@ -2,17 +2,16 @@ import { type ConfigInput, ConfigError, loadKafkaConfig } from '../config/config
 import { type ConfigMessage, formatConfigMessage } from '../config/config-message.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import { parsePropertiesFile, type PropertiesFile } from '../config/properties-file.ts';
-import { readFile, type ToolContext, ToolError } from '../tools/frame/tool-context.ts';
-
-export { OVERRIDE_OPTION } from '../tools/frame/key-values.ts';
+import { readFile, type NodeContext } from './node-context.ts';
+import { ToolError } from '../base/tool-error.ts';
 
 /** Reads a properties file that the command line names. */
-export function readPropertiesFile(context: ToolContext, path: string): PropertiesFile {
+export function readPropertiesFile(context: NodeContext, path: string): PropertiesFile {
   return parsePropertiesFile(path, readFile(context, path));
 }
 
 /** What the configuration of a node is read from. Overrides are `key=value`. */
-export function configInput(context: ToolContext, path: string, overrides: readonly string[]): ConfigInput {
+export function configInput(context: NodeContext, path: string, overrides: readonly string[]): ConfigInput {
   return {
     file: readPropertiesFile(context, path),
     overrides: overrides.map(parseOverride),
@@ -34,7 +33,7 @@ function parseOverride(text: string): [string, string] {
 
 /** Loads the configuration of a node; all that is wrong with it is one {@link ToolError}. */
 export function loadConfig(
-  context: ToolContext,
+  context: NodeContext,
   path: string,
   overrides: readonly string[] = [],
 ): { config: KafkaConfig; warnings: readonly ConfigMessage[] } {

@@ -1,8 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
-import type { KafkaConfig } from '../config/kafka-config.ts';
-import { type LogFormat, SUPERVISED_VARIABLE } from '../tools/frame/node-options.ts';
-import { hasColors, type ToolContext } from '../tools/frame/tool-context.ts';
+import { type LogFormat, SUPERVISED_VARIABLE, type SupervisedNode } from './supervised-node.ts';
+import type { NodeContext } from './node-context.ts';
 
 /** The operations on files of one node; each log directory has its share of them. */
 const POOL_THREADS = 16;
@@ -11,16 +9,11 @@ const HEAP_START = 128;
 /** In MB, as in that script too: a small young generation saves memory. */
 const SEMI_SPACE = 4;
 
-/** A node that runs as a process of its own. */
-export interface SupervisedNode {
-  /** Its configuration file. */
-  readonly path: string;
-  /** `key=value` that counts more than the file. */
-  readonly overrides: readonly string[];
-  readonly config: KafkaConfig;
-}
-
 export interface SupervisorOptions {
+  /** The script of the `odradek` command, which each node runs. */
+  readonly programPath: string;
+  /** Whether the nodes colour their logs. */
+  readonly hasColors: boolean;
   /** Whether a node that ends by itself is started again, too, and not only one that a signal has killed. */
   readonly restartsAll: boolean;
   /** How many nodes the machine is divided among. */
@@ -43,7 +36,7 @@ export interface NodeOutput {
 }
 
 /** Prints each line with the id of its node in front. */
-export function prefixedOutput(context: ToolContext, format: LogFormat): NodeOutput {
+export function prefixedOutput(context: NodeContext, format: LogFormat): NodeOutput {
   return {
     format,
     log: (nodeId, line) => context.print(`${nodeId} | ${line}`),
@@ -64,27 +57,22 @@ interface NodeProcess {
 const RESTART_MS = 2_000;
 const RESTART_MAX_MS = 60_000;
 
-const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-
 /**
- * Runs nodes until they have ended. The first signal stops them one after the other; a second one, unless it is SIGHUP,
- * ends them at once. If this process dies, each node sees its standard input close, and stops cleanly.
+ * Runs each node as a process, and restarts processes that end. If this process dies, each node sees its standard input
+ * close, and stops cleanly.
  */
 export class NodeSupervisor {
-  private readonly context: ToolContext;
+  private readonly context: NodeContext;
   private readonly options: SupervisorOptions;
   /** By node id, in the order of their start. */
   private readonly processes = new Map<number, NodeProcess>();
   private readonly retired = new Set<number>();
   private isStopping = false;
 
-  constructor(context: ToolContext, nodes: readonly SupervisedNode[], options: SupervisorOptions) {
+  constructor(context: NodeContext, nodes: readonly SupervisedNode[], options: SupervisorOptions) {
     this.context = context;
     this.options = options;
     for (const node of nodes) this.start(node);
-    for (const signal of STOP_SIGNALS) process.on(signal, this.stop);
-    // The nodes go on when the reader of their log has gone.
-    for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
   }
 
   start(node: SupervisedNode): void {
@@ -105,11 +93,11 @@ export class NodeSupervisor {
   /** Resolves with the exit code when all nodes have ended, also those that were started meanwhile. */
   async ended(): Promise<number> {
     for (const { ended } of this.processes.values()) await ended;
-    for (const signal of STOP_SIGNALS) process.off(signal, this.stop);
     return this.isStopping ? 0 : 1;
   }
 
-  private readonly stop = (signal: NodeJS.Signals): void => {
+  /** The first signal stops the nodes one after the other. A second one, unless it is SIGHUP, kills them. */
+  stop(signal: NodeJS.Signals): void {
     if (this.isStopping) {
       if (signal !== 'SIGHUP') for (const node of this.processes.values()) node.kill('SIGKILL');
       return;
@@ -117,11 +105,11 @@ export class NodeSupervisor {
     this.isStopping = true;
     this.context.print('Stopping the nodes one after the other; once more Ctrl-C ends them at once');
     void stopInOrder([...this.processes.values()]);
-  };
+  }
 }
 
 function superviseNode(
-  context: ToolContext,
+  context: NodeContext,
   node: SupervisedNode,
   options: SupervisorOptions,
   isStopping: () => boolean,
@@ -164,26 +152,15 @@ function superviseNode(
   };
 }
 
-/**
- * The path by which this command was called, with its links unresolved: after an upgrade has changed a link on the way,
- * nodes start with the new version.
- */
-function programPath(): string {
-  const called = process.argv[1] ?? '';
-  return /\bodradek(\.m?js)?$/.test(called)
-    ? called
-    : fileURLToPath(new URL('../tools/odradek.js', import.meta.url));
-}
-
 function startProcess(
-  context: ToolContext,
+  context: NodeContext,
   { path, overrides, config: { nodeId } }: SupervisedNode,
-  { sharers, logLevel = 'info', output }: SupervisorOptions,
+  { programPath, hasColors, sharers, logLevel = 'info', output }: SupervisorOptions,
 ): ChildProcess {
   const args = [
     `--initial-old-space-size=${Math.ceil(HEAP_START / sharers)}`,
     `--max-semi-space-size=${SEMI_SPACE}`,
-    ...[programPath(), 'server', 'start', path, '--log-format', output.format, '--log-level', logLevel],
+    ...[programPath, 'server', 'start', path, '--log-format', output.format, '--log-level', logLevel],
     ...overrides.flatMap(each => ['--override', each]),
   ];
   const child = spawn(process.execPath, args, {
@@ -193,7 +170,7 @@ function startProcess(
       ...context.environment,
       [SUPERVISED_VARIABLE]: '1',
       // The node writes to a pipe, whose end may be a terminal.
-      ...(hasColors(context) ? { FORCE_COLOR: '1' } : {}),
+      ...(hasColors ? { FORCE_COLOR: '1' } : {}),
     },
     stdio: 'pipe',
     // Ctrl-C of the terminal would go to all of them at the same time.

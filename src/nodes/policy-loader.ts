@@ -6,7 +6,7 @@ import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { AlterConfigPolicy, CreateTopicPolicy, Policies } from '../controller/policies.ts';
 import { createRunWithin } from '../runtime/node/run-within.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import { ToolError } from '../tools/frame/tool-context.ts';
+import { ToolError } from '../base/tool-error.ts';
 
 /** A module that has not loaded by then waits for something that it should not need. */
 const LOAD_MAX_MS = 10_000;

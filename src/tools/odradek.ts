@@ -1,5 +1,6 @@
 import { createRequire } from 'node:module';
 import { hostname } from 'node:os';
+import { fileURLToPath } from 'node:url';
 import { NodeRuntime } from '../runtime/node/node-runtime.ts';
 import { StandardOutput } from '../runtime/node/standard-output.ts';
 import { isSystemError } from '../runtime/system-error.ts';
@@ -18,6 +19,7 @@ const context: ToolContext = {
   hostName: hostname(),
   environment: process.env,
   terminal: process.stdout.isTTY === true,
+  programPath: programPath(),
   print: line => void output.write(`${line}\n`),
   complain: line => process.stderr.write(`${line}\n`),
   streams: processStreams(output),
@@ -38,6 +40,15 @@ const exit = (exitCode: number): void => {
   });
 };
 
+/**
+ * The path by which this command was called, with its links unresolved: after an upgrade has changed a link on the way,
+ * nodes start with the new version.
+ */
+function programPath(): string {
+  const called = process.argv[1] ?? '';
+  return /\bodradek(\.m?js)?$/.test(called) ? called : fileURLToPath(import.meta.url);
+}
+
 /** Without a command a broker is started, with options for that if there are any. */
 function startsHere([first]: readonly string[]): boolean {
   return first === undefined || /^(-[pd]|--(port|data-dir|memory))\b/.test(first);
@@ -57,12 +68,9 @@ async function run(args: readonly string[]): Promise<void> {
     const { runHere } = await import('./odradek/server/start-here.ts');
     return await runHere(context, args, exit);
   }
-  if (args[0] === 'server' && args[1] === 'start') {
-    const { startQuickly } = await import('./odradek/server/server-command.ts');
-    if (await startQuickly(context, args.slice(2), exit)) return;
-  }
-  const exitCode = await runQuickly(context, args);
-  if (exitCode !== undefined) return exit(exitCode);
+  const outcome = await runQuickly(context, args, exit);
+  if (outcome === 'running') return;
+  if (outcome !== undefined) return exit(outcome);
   const { runOdradek } = await import('./odradek/odradek-command.ts');
   // yargs would take the version of the package in whose folder the program runs.
   const { version } = createRequire(import.meta.url)('../../package.json') as { version: string };

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { TOOL_NAMES } from '../../src/tools/kafka/tools.ts';
+import { KAFKA_TOOL_NAMES } from '../../src/tools/frame/kafka-tool-names.ts';
 import { runKafkaTool } from '../support/apache-kafka.ts';
 import type { CommandResult } from '../support/run-command.ts';
 import { runTool } from '../support/tool-runner.ts';
@@ -15,7 +15,7 @@ function flagsIn(help: string): string[] {
   return definitions.flatMap(line => line.match(/--[a-z][\w.-]*/g) ?? []).filter(flag => flag !== '--help');
 }
 
-test.each(TOOL_NAMES)('%s', async tool => {
+test.each(KAFKA_TOOL_NAMES)('%s', async tool => {
   // A JVM for each: some tools end theirs after the help.
   const theirHelp = async (words: string[]): Promise<string> =>
     textOf(await runKafkaTool(MAIN_CLASSES[tool]!, [...words, '--help'], { allowedExitCodes: [1] }));

@@ -39,6 +39,7 @@ export async function runTool(
   try {
     const exitCode = await run(context, words);
     if (exitCode === undefined) throw new Error(`yargs would have to look at: ${words.join(' ')}`);
+    if (exitCode === 'running') throw new Error(`a node needs a process of its own: ${words.join(' ')}`);
     return { exitCode, stdout, stderr };
   } catch (error) {
     if (!(error instanceof ToolError)) throw error;

@@ -4,7 +4,7 @@ import type { ClusterClient } from '../cluster/cluster-client.ts';
 import { EARLIEST, LATEST, listOffsets } from '../cluster/list-offsets.ts';
 import { type Position, positionsAt } from './record-reader.ts';
 import { partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
-import { ToolError } from '../../tools/frame/tool-context.ts';
+import { ToolError } from '../../base/tool-error.ts';
 
 /** Where the offsets of a group go. */
 export type ResetTarget =

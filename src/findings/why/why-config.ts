@@ -2,8 +2,8 @@ import { NOT_APPLIED_NOTE } from '../../config/stored-value.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
 import { type ConfigEntry, ConfigType, describeConfigs } from '../../client/admin/configs.ts';
-import type { Suggest } from '../suggested-command.ts';
-import { ToolError } from '../../tools/frame/tool-context.ts';
+import type { Suggest } from '../suggest.ts';
+import { ToolError } from '../../base/tool-error.ts';
 import { type History, historyOf } from './causes.ts';
 import type { Explanation } from './explanation.ts';
 

@@ -9,7 +9,7 @@ import {
 } from '../../client/admin/groups.ts';
 import { LATEST, listOffsets } from '../../client/cluster/list-offsets.ts';
 import { partitionKey } from '../../client/cluster/topic-partition.ts';
-import type { Suggest } from '../suggested-command.ts';
+import type { Suggest } from '../suggest.ts';
 import { historyOf } from './causes.ts';
 import { distinct, type Explanation } from './explanation.ts';
 

@@ -3,7 +3,7 @@ import { KafkaError } from '../../protocol/errors.ts';
 import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
 import { LATEST, listOffsets } from '../../client/cluster/list-offsets.ts';
 import { partitionKey, type TopicPartition } from '../../client/cluster/topic-partition.ts';
-import type { Suggest } from '../suggested-command.ts';
+import type { Suggest } from '../suggest.ts';
 import { durationText, timeText } from '../../base/time-text.ts';
 import { type OpenTransaction, openTransactions } from '../open-transactions.ts';
 import type { Explanation } from './explanation.ts';

@@ -1,5 +1,5 @@
 import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
-import type { Suggest } from '../suggested-command.ts';
+import type { Suggest } from '../suggest.ts';
 import { timeText } from '../../base/time-text.ts';
 import { historyOf, type ToldCause } from './causes.ts';
 import type { Explanation } from './explanation.ts';

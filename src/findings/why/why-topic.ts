@@ -2,7 +2,7 @@ import { KafkaError } from '../../protocol/errors.ts';
 import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
 import { describeTopics, type TopicPartitionState, type TopicState } from '../../client/admin/topics.ts';
 import type { NamedPartition } from '../partition-name.ts';
-import type { Suggest } from '../suggested-command.ts';
+import type { Suggest } from '../suggest.ts';
 import { timeText } from '../../base/time-text.ts';
 import { historyOf, type ToldCause } from './causes.ts';
 import { distinct, type Explanation } from './explanation.ts';

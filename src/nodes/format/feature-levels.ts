@@ -11,7 +11,7 @@ import {
   metadataVersionNamed,
   metadataVersionOf,
 } from '../../metadata/metadata-version.ts';
-import { ToolError } from '../../tools/frame/tool-context.ts';
+import { ToolError } from '../../base/tool-error.ts';
 
 /* What Kafka's tools say of features and releases without asking a cluster. */
 

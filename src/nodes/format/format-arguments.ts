@@ -2,7 +2,8 @@ import { resolve } from 'node:path';
 import { isUuid } from '../../base/uuid.ts';
 import { parseHostAndPort } from '../../config/listeners.ts';
 import type { ListedVoter } from './storage-formatter.ts';
-import { readTextFile, type ToolContext, ToolError } from '../../tools/frame/tool-context.ts';
+import { readTextFile, type NodeContext } from '../node-context.ts';
+import { ToolError } from '../../base/tool-error.ts';
 
 /** The file with the arguments of `storage format` that all nodes of a cluster have in common. */
 export const FORMAT_ARGUMENTS_FILE = 'format.args';
@@ -13,19 +14,19 @@ export const CONTROLLER_ARGUMENTS_FILE = 'controllers.args';
  * Replaces each argument `@FILE` by the lines of the file, as `kafka-storage.sh` does: what is secret in them is then not
  * in the list of processes.
  */
-export function withArgumentFiles(context: ToolContext, args: readonly string[]): string[] {
+export function withArgumentFiles(context: NodeContext, args: readonly string[]): string[] {
   return args.flatMap(arg => (arg.startsWith('@') ? argumentsIn(context, arg.slice(1)) : [arg]));
 }
 
 /** The arguments of a file, one a line. */
-export function argumentsIn(context: ToolContext, path: string): string[] {
+export function argumentsIn(context: NodeContext, path: string): string[] {
   const lines = readTextFile(context, path).split(/\r?\n/);
   return lines.at(-1) === '' ? lines.slice(0, -1) : lines;
 }
 
 /** What `format.args` in `directory` says; `undefined` if there is no such file. */
 export function clusterFormatArguments(
-  context: ToolContext,
+  context: NodeContext,
   directory: string,
 ): { clusterId: string | undefined; scram: readonly string[]; voters: string | undefined } | undefined {
   const isThere = (path: string): boolean =>

@@ -6,10 +6,11 @@ import { REPLACEMENT_EFFECT, replacementFormatFlags } from '../../server/node-id
 import { registeredNodes } from '../../server/unowned-data.ts';
 import { readHostNote } from '../host/host-note.ts';
 import { formattedIndexes, metadataDirectoryOf } from '../host/host-plan.ts';
-import type { SupervisedNode } from '../node-supervisor.ts';
+import type { SupervisedNode } from '../supervised-node.ts';
 import { directoriesOf, refuseUnownedData } from './storage-formatter.ts';
-import { shellWord } from '../../findings/suggested-command.ts';
-import { type ToolContext, ToolError } from '../../tools/frame/tool-context.ts';
+import { shellWord } from '../../runtime/shell-word.ts';
+import type { NodeContext } from '../node-context.ts';
+import { ToolError } from '../../base/tool-error.ts';
 
 /*
  * A directory that is missing may be new, or on a disk that is not mounted. Commands that format by themselves ask here
@@ -33,7 +34,7 @@ const ALL_ADDRESSES: ReadonlySet<string> = new Set(['', '0.0.0.0', '::']);
  * if a node has lost a directory that it had, and `MetaPropertiesError` if a directory has data but no identity.
  */
 export function refuseLostDirectories(
-  context: ToolContext,
+  context: NodeContext,
   nodes: readonly SupervisedNode[],
 ): string | undefined {
   const earlier = earlierLifeOf(context, nodes);
@@ -77,7 +78,7 @@ export function refuseLostDirectories(
   );
 }
 
-function earlierLifeOf(context: ToolContext, nodes: readonly SupervisedNode[]): EarlierLife | undefined {
+function earlierLifeOf(context: NodeContext, nodes: readonly SupervisedNode[]): EarlierLife | undefined {
   const { disk } = context.runtime;
   const first = nodes[0]!;
   const ofHost = formattedIndexes(disk, first.config).map(index => metadataDirectoryOf(first.config, index));
@@ -108,7 +109,7 @@ function beginAnewAdvice({ paths }: EarlierLife): string {
 }
 
 /** Throws {@link ToolError} if new `nodes` need controllers that are not among them: those have another cluster id. */
-export function refuseSecondCluster(context: ToolContext, nodes: readonly SupervisedNode[]): void {
+export function refuseSecondCluster(context: NodeContext, nodes: readonly SupervisedNode[]): void {
   const elsewhere = controllersElsewhere(context, nodes);
   if (elsewhere === undefined) return;
   const node = nodes.find(({ config }) => config.processRoles.has('controller')) ?? nodes[0]!;
@@ -129,7 +130,7 @@ export function refuseSecondCluster(context: ToolContext, nodes: readonly Superv
 
 /** The controllers that the configurations name beside `nodes`; `undefined` if there are none. */
 function controllersElsewhere(
-  { hostName }: ToolContext,
+  { hostName }: NodeContext,
   nodes: readonly SupervisedNode[],
 ): string | undefined {
   const own = nodes.map(({ config }) => config).filter(({ processRoles }) => processRoles.has('controller'));

@@ -4,11 +4,12 @@ import { MetaPropertiesError } from '../../log/directories/meta-properties.ts';
 import { LockedError } from '../../runtime/runtime.ts';
 import { clusterFormatArguments, parseListedVoters } from './format-arguments.ts';
 import { refuseLostDirectories, refuseSecondCluster } from './format-guard.ts';
-import type { SupervisedNode } from '../node-supervisor.ts';
+import type { SupervisedNode } from '../supervised-node.ts';
 import { parseScramArgument } from './scram-argument.ts';
 import { inUseError, notFormattedError } from './storage-errors.ts';
 import { FormatError, formatStorage, type InitialVoters } from './storage-formatter.ts';
-import { type ToolContext, ToolError } from '../../tools/frame/tool-context.ts';
+import type { NodeContext } from '../node-context.ts';
+import { ToolError } from '../../base/tool-error.ts';
 
 /**
  * Formats the directories that are new, and returns the id of the cluster. A node that is added gets the cluster id of
@@ -16,7 +17,7 @@ import { type ToolContext, ToolError } from '../../tools/frame/tool-context.ts';
  * {@link ToolError} if a missing directory may not be new, or if all are missing and `foundsCluster` is false.
  */
 export function formatNodes(
-  context: ToolContext,
+  context: NodeContext,
   nodes: readonly SupervisedNode[],
   { directory, foundsCluster = true }: { readonly directory?: string; readonly foundsCluster?: boolean },
 ): string {

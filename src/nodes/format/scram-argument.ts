@@ -9,7 +9,7 @@ import {
   scramMechanism,
   scramSalt,
 } from '../../security/sasl/scram-credential.ts';
-import { ToolError } from '../../tools/frame/tool-context.ts';
+import { ToolError } from '../../base/tool-error.ts';
 
 const COMPONENTS: readonly string[] = ['name', 'password', 'salt', 'saltedpassword', 'iterations'];
 

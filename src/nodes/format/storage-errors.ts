@@ -1,7 +1,7 @@
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import type { LockedError } from '../../runtime/runtime.ts';
 import { directoriesOf } from './storage-formatter.ts';
-import { ToolError } from '../../tools/frame/tool-context.ts';
+import { ToolError } from '../../base/tool-error.ts';
 
 /* Why a command cannot start a node on its directories. */
 

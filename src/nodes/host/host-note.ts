@@ -1,8 +1,8 @@
 import { basename, resolve } from 'node:path';
 import { parsePropertiesFile } from '../../config/properties-file.ts';
 import { isSystemError } from '../../runtime/system-error.ts';
-import type { SupervisedNode } from '../node-supervisor.ts';
-import type { ToolContext } from '../../tools/frame/tool-context.ts';
+import type { SupervisedNode } from '../supervised-node.ts';
+import type { NodeContext } from '../node-context.ts';
 
 /*
  * A small file outside of the data says that a host has run. It is the only sign of that while the disk of the data is
@@ -14,13 +14,13 @@ export interface HostNote {
   readonly clusterId: string;
 }
 
-function placesOf({ workingDirectory }: ToolContext, { path, config }: SupervisedNode): string[] {
+function placesOf({ workingDirectory }: NodeContext, { path, config }: SupervisedNode): string[] {
   const name = `${path}.node-${config.nodeId}.formatted`;
   return [name, basename(name)].map(each => resolve(workingDirectory, each));
 }
 
 /** `first` is the first broker of the host. */
-export function readHostNote(context: ToolContext, first: SupervisedNode): HostNote | undefined {
+export function readHostNote(context: NodeContext, first: SupervisedNode): HostNote | undefined {
   const { disk } = context.runtime;
   const path = placesOf(context, first).find(place => disk.statSync(place) !== undefined);
   if (path === undefined) return undefined;
@@ -29,7 +29,7 @@ export function readHostNote(context: ToolContext, first: SupervisedNode): HostN
 }
 
 /** Complains if no place can be written. */
-export function writeHostNote(context: ToolContext, first: SupervisedNode, clusterId: string): void {
+export function writeHostNote(context: NodeContext, first: SupervisedNode, clusterId: string): void {
   if (readHostNote(context, first)?.clusterId === clusterId) return;
   const text = `# While this file exists, 'odradek host start' begins no new cluster for this node.\ncluster.id=${clusterId}\n`;
   const places = placesOf(context, first);

@@ -3,7 +3,8 @@ import { parsePropertiesFile } from '../../config/properties-file.ts';
 import { saslCredentialsOf } from '../../config/sasl-config.ts';
 import { clusterFormatArguments, FORMAT_ARGUMENTS_FILE } from '../format/format-arguments.ts';
 import { loadConfig } from '../configuration-files.ts';
-import { readTextFile, type ToolContext, ToolError } from '../../tools/frame/tool-context.ts';
+import { readTextFile, type NodeContext } from '../node-context.ts';
+import { ToolError } from '../../base/tool-error.ts';
 import { securedConfiguration, whyNotSecurable } from './secured-configuration.ts';
 import { SecuredDirectory } from './secured-directory.ts';
 import { AUTHORITY_FILE, writeNewFiles } from './secured-files.ts';
@@ -12,7 +13,7 @@ import { checkedConfiguration, hostsOf } from './security-init.ts';
 const AUTO_JOIN = 'controller.quorum.auto.join.enable';
 
 /** Makes the certificate and the configuration of one more node. Throws {@link ToolError}. */
-export function addNode(context: ToolContext, source: string, directory: string): void {
+export function addNode(context: NodeContext, source: string, directory: string): void {
   const secured = new SecuredDirectory(context, directory);
   const { config } = loadConfig(context, source);
   const text = readTextFile(context, source);

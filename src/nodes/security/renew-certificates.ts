@@ -1,7 +1,8 @@
 import { join } from 'node:path';
 import { randomUuid } from '../../base/uuid.ts';
 import { createAuthority } from '../../security/tls/certificate-authority.ts';
-import { type ToolContext, ToolError } from '../../tools/frame/tool-context.ts';
+import type { NodeContext } from '../node-context.ts';
+import { ToolError } from '../../base/tool-error.ts';
 import { type NodeFiles, SecuredDirectory } from './secured-directory.ts';
 import { AUTHORITY_FILE, AUTHORITY_KEY_FILE, replaceFiles } from './secured-files.ts';
 import { AUTHORITY_DAYS, hostsOf } from './security-init.ts';
@@ -10,7 +11,7 @@ import { AUTHORITY_DAYS, hostsOf } from './security-init.ts';
 const RELOAD_SECONDS = 10;
 
 /** Gives nodes new keys and certificates of the current authority: all nodes, or the ones with `ids`. */
-export function renewNodes(context: ToolContext, directory: string, ids: readonly number[]): void {
+export function renewNodes(context: NodeContext, directory: string, ids: readonly number[]): void {
   const secured = new SecuredDirectory(context, directory);
   const nodes = secured.nodes();
   const unknown = ids.find(id => !nodes.some(node => node.id === id));
@@ -51,7 +52,7 @@ function outdatedNodes(secured: SecuredDirectory): NodeFiles[] {
 }
 
 /** Makes a new authority. Until {@link dropOldAuthorities}, nodes and clients trust both. */
-export function renewAuthority(context: ToolContext, directory: string): void {
+export function renewAuthority(context: NodeContext, directory: string): void {
   const { runtime } = context;
   const secured = new SecuredDirectory(context, directory);
   const [outdated] = outdatedNodes(secured);
@@ -87,7 +88,7 @@ export function renewAuthority(context: ToolContext, directory: string): void {
 }
 
 /** Leaves only the current authority in the file of trusted ones. Refuses while a node has a certificate of another. */
-export function dropOldAuthorities(context: ToolContext, directory: string): void {
+export function dropOldAuthorities(context: NodeContext, directory: string): void {
   const secured = new SecuredDirectory(context, directory);
   if (secured.trusted.length === 1) throw new ToolError(`${directory}: there is no old authority`);
   const left = outdatedNodes(secured);
@@ -106,7 +107,7 @@ export function dropOldAuthorities(context: ToolContext, directory: string): voi
   ]);
 }
 
-function printNext(context: ToolContext, lines: readonly string[]): void {
+function printNext(context: NodeContext, lines: readonly string[]): void {
   context.print('\nNext:');
   for (const line of lines) context.print(`  ${line}`);
 }

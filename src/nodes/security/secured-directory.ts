@@ -3,7 +3,8 @@ import { join, resolve } from 'node:path';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import { type IssuedCertificate, issueCertificate } from '../../security/tls/certificate-authority.ts';
 import { loadConfig } from '../configuration-files.ts';
-import { readTextFile, type ToolContext, ToolError } from '../../tools/frame/tool-context.ts';
+import { readTextFile, type NodeContext } from '../node-context.ts';
+import { ToolError } from '../../base/tool-error.ts';
 import { NODE_COMMON_NAME } from './secured-configuration.ts';
 import { AUTHORITY_FILE, AUTHORITY_KEY_FILE, checkFinished, type NewFile } from './secured-files.ts';
 
@@ -27,10 +28,10 @@ export class SecuredDirectory {
   readonly authority: IssuedCertificate;
   /** All certificates of authorities that nodes and clients trust (PEM), the current one among them. */
   readonly trusted: readonly string[];
-  private readonly context: ToolContext;
+  private readonly context: NodeContext;
 
   /** Throws {@link ToolError} if files are missing, or do not belong together. */
-  constructor(context: ToolContext, path: string) {
+  constructor(context: NodeContext, path: string) {
     this.context = context;
     this.path = path;
     checkFinished(context, path);

@@ -1,5 +1,6 @@
 import { dirname, join, resolve } from 'node:path';
-import { type ToolContext, ToolError } from '../../tools/frame/tool-context.ts';
+import type { NodeContext } from '../node-context.ts';
+import { ToolError } from '../../base/tool-error.ts';
 
 /* The files of a secured cluster: odradek security writes them into one directory. */
 
@@ -21,7 +22,7 @@ export interface NewFile {
  * Writes all files or, if one of them is there already, none. What an interrupted run has left in `directory` is
  * written anew: nothing can be in use of it.
  */
-export function writeNewFiles(context: ToolContext, directory: string, files: readonly NewFile[]): void {
+export function writeNewFiles(context: NodeContext, directory: string, files: readonly NewFile[]): void {
   const { disk } = context.runtime;
   const absolute = (path: string): string => resolve(context.workingDirectory, path);
   const marker = absolute(join(directory, UNFINISHED_FILE));
@@ -47,7 +48,7 @@ export function writeNewFiles(context: ToolContext, directory: string, files: re
 }
 
 /** Replaces files one by one, each in one step: whoever reads it meanwhile gets the old or the new one. */
-export function replaceFiles(context: ToolContext, files: readonly NewFile[]): void {
+export function replaceFiles(context: NodeContext, files: readonly NewFile[]): void {
   const { disk } = context.runtime;
   for (const file of files) {
     const path = resolve(context.workingDirectory, file.path);
@@ -61,7 +62,7 @@ export function replaceFiles(context: ToolContext, files: readonly NewFile[]): v
 }
 
 /** Refuses a directory in which `security init` was interrupted. */
-export function checkFinished(context: ToolContext, directory: string): void {
+export function checkFinished(context: NodeContext, directory: string): void {
   if (
     context.runtime.disk.statSync(resolve(context.workingDirectory, directory, UNFINISHED_FILE)) === undefined
   )
@@ -69,7 +70,7 @@ export function checkFinished(context: ToolContext, directory: string): void {
   throw new ToolError(`${directory}: security init was interrupted here: run it again`);
 }
 
-function writeFile(context: ToolContext, path: string, { content, isPrivate }: NewFile): void {
+function writeFile(context: NodeContext, path: string, { content, isPrivate }: NewFile): void {
   const file = context.runtime.disk.openSync(path, isPrivate ? 'create-private' : 'create');
   try {
     file.writeSync([Buffer.from(content)], 0);

@@ -15,7 +15,8 @@ import {
 import { createAuthority, issueCertificate } from '../../security/tls/certificate-authority.ts';
 import { CONTROLLER_ARGUMENTS_FILE, FORMAT_ARGUMENTS_FILE } from '../format/format-arguments.ts';
 import { configInput, loadConfig } from '../configuration-files.ts';
-import { readTextFile, type ToolContext, ToolError } from '../../tools/frame/tool-context.ts';
+import { readTextFile, type NodeContext } from '../node-context.ts';
+import { ToolError } from '../../base/tool-error.ts';
 import { type ClientAccess, javaSettings, settingLines } from './client-settings.ts';
 import {
   LOGIN_MECHANISM,
@@ -95,7 +96,7 @@ interface Source {
  * the first users. For a cluster that has data there are configurations for each step from plaintext to TLS. Everything
  * is checked before the first file is written. Throws {@link ToolError}.
  */
-export function initSecurity(context: ToolContext, options: SecurityOptions): SecuredCluster {
+export function initSecurity(context: NodeContext, options: SecurityOptions): SecuredCluster {
   const { runtime } = context;
   const { directory, dataDirectory, portOffset = DEFAULT_PORT_OFFSET } = options;
   const sources = readSources(context, options);
@@ -201,7 +202,7 @@ function addressOf({ host, port }: { readonly host: string; readonly port: numbe
   return `${host.includes(':') ? `[${host}]` : host}:${port}`;
 }
 
-function readSources(context: ToolContext, { sources }: SecurityOptions): Source[] {
+function readSources(context: NodeContext, { sources }: SecurityOptions): Source[] {
   const nodes = sources
     .flatMap(path => configurationsAt(context, path))
     .map((path): Source => {
@@ -227,7 +228,7 @@ function readSources(context: ToolContext, { sources }: SecurityOptions): Source
 }
 
 /** A file, or the `.properties` files of a directory. */
-function configurationsAt(context: ToolContext, path: string): string[] {
+function configurationsAt(context: NodeContext, path: string): string[] {
   const { disk } = context.runtime;
   const absolute = resolve(context.workingDirectory, path);
   if (disk.statSync(absolute)?.isDirectory !== true) return [path];
@@ -237,7 +238,7 @@ function configurationsAt(context: ToolContext, path: string): string[] {
 }
 
 /** The cluster that the storage on this machine belongs to; `undefined` if there is none yet. */
-function storedClusterId(context: ToolContext, sources: readonly Source[]): string | undefined {
+function storedClusterId(context: NodeContext, sources: readonly Source[]): string | undefined {
   const found = new Map<string, string>();
   for (const { config } of sources) {
     for (const directory of new Set([config.metadataLogDir, ...config.logDirs])) {
@@ -275,7 +276,7 @@ function scramArgument({ user, password }: Login, randomBytes: (size: number) =>
 }
 
 /** The secured configuration of a node. Throws {@link ToolError} if it has mistakes. */
-export function checkedConfiguration(context: ToolContext, path: string, text: string): KafkaConfig {
+export function checkedConfiguration(context: NodeContext, path: string, text: string): KafkaConfig {
   const name = `${path}, secured`;
   try {
     const input = { ...configInput(context, path, []), file: parsePropertiesFile(name, Buffer.from(text)) };

@@ -1,5 +1,11 @@
 import { type ParseArgsConfig, parseArgs } from 'node:util';
-import type { ArgumentsCamelCase, InferredOptionTypes, Options, PositionalOptions } from 'yargs';
+import type {
+  ArgumentsCamelCase,
+  InferredOptionTypes,
+  Options,
+  ParserConfigurationOptions,
+  PositionalOptions,
+} from 'yargs';
 import type { ToolContext } from './tool-context.ts';
 
 type OptionTable = Readonly<Record<string, Options>>;
@@ -10,6 +16,12 @@ export type CommandArguments<O extends OptionTable, P extends PositionalTable> =
   InferredOptionTypes<O> & InferredOptionTypes<P>
 >;
 
+/** Ends the process with an exit code, once all output is written. */
+export type Exit = (exitCode: number) => void;
+
+/** The exit code, or `running` if the command has started a node, which calls {@link Exit} when it has stopped. */
+export type Outcome = number | 'running';
+
 /** A subcommand of a noun: `list` of `odradek topic list`. */
 export interface Command {
   /** The name, then `<one>`, `[one]`, `<many..>` or `[many..]`. */
@@ -17,8 +29,9 @@ export interface Command {
   readonly summary: string;
   readonly options: OptionTable;
   readonly positionals: PositionalTable;
-  /** Resolves to the exit code. */
-  run(context: ToolContext, args: never): Promise<number>;
+  /** Settings for yargs. A command that has them is never parsed by {@link quickArguments}. */
+  readonly parser?: Partial<ParserConfigurationOptions>;
+  run(context: ToolContext, args: never, exit: Exit): Promise<Outcome>;
 }
 
 /** Declares a command, so that `run` gets arguments of the types that its options have. */
@@ -27,7 +40,8 @@ export function command<const O extends OptionTable, const P extends PositionalT
   readonly summary: string;
   readonly options: O;
   readonly positionals?: P;
-  run(context: ToolContext, args: CommandArguments<O, P>): Promise<number>;
+  readonly parser?: Partial<ParserConfigurationOptions>;
+  run(context: ToolContext, args: CommandArguments<O, P>, exit: Exit): Promise<Outcome>;
 }): Command {
   return { positionals: {}, ...definition };
 }
@@ -45,11 +59,11 @@ const ONLY_FOR_YARGS = /^(-[a-zA-Z]=.*|true|false)$/;
  * Returns `undefined` unless every argument is plainly right. Yargs then finds out what is wrong, or prints the help.
  */
 export function quickArguments(
-  { usage, options, positionals }: Pick<Command, 'usage' | 'options' | 'positionals'>,
+  { usage, options, positionals, parser }: Command,
   args: readonly string[],
 ): Readonly<Record<string, unknown>> | undefined {
   const beforeOperands = args.includes('--') ? args.slice(0, args.indexOf('--')) : args;
-  if (beforeOperands.some(word => ONLY_FOR_YARGS.test(word))) return undefined;
+  if (parser !== undefined || beforeOperands.some(word => ONLY_FOR_YARGS.test(word))) return undefined;
   const parsed = parseQuickly(options, args);
   if (parsed === undefined) return undefined;
   const values: Record<string, unknown> = {};
@@ -104,17 +118,14 @@ function placeWords(
   for (const [, open, name, many] of usage.matchAll(/([<[])([a-z-]+)(\.\.)?[>\]]/g)) {
     const isNeeded = open === '<';
     if (isNeeded && at >= words.length) return undefined;
-    if (many !== undefined) {
-      placed[name!] = words.slice(at);
-      at = words.length;
-    } else {
-      const word = words[at++];
-      const { type, choices } = positionals[name!]!;
-      if (word !== undefined && choices?.includes(word as never) === false) return undefined;
-      const isNumber = type === 'number';
-      if (isNumber && word !== undefined && !/^\d{1,15}$/.test(word)) return undefined;
-      placed[name!] = isNumber && word !== undefined ? Number(word) : word;
-    }
+    const { type, choices, default: fallback } = positionals[name!]!;
+    const own = many === undefined ? words.slice(at, at + 1) : words.slice(at);
+    at += own.length;
+    if (own.some(word => choices?.includes(word as never) === false)) return undefined;
+    if (type === 'number' && !own.every(word => /^\d{1,15}$/.test(word))) return undefined;
+    const values = type === 'number' ? own.map(Number) : own;
+    const value = many === undefined ? values[0] : values;
+    placed[name!] = own.length === 0 ? (fallback ?? value) : value;
   }
   return words.length > at ? undefined : placed;
 }

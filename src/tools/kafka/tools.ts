@@ -2,63 +2,50 @@ import { withPlainText } from '../frame/plain-text.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { type CommandTool, type PlainTool, runCommandTool, runPlainTool } from './command-tool.ts';
 import { type KafkaTool, runKafkaTool } from './common/kafka-tool.ts';
+import { KAFKA_TOOL_NAMES, type KafkaToolName } from '../frame/kafka-tool-names.ts';
 
 type Tool = KafkaTool | CommandTool | PlainTool;
 
-/** Apache Kafka's tools by the names of its scripts without `.sh`. */
-const TOOLS: ReadonlyMap<string, () => Promise<Tool>> = new Map<string, () => Promise<Tool>>([
-  ['kafka-topics', async () => (await import('./topics.ts')).topicsTool],
-  ['kafka-console-producer', async () => (await import('./console-producer.ts')).consoleProducerTool],
-  ['kafka-console-consumer', async () => (await import('./console-consumer.ts')).consoleConsumerTool],
-  ['kafka-consumer-groups', async () => (await import('./consumer-groups.ts')).consumerGroupsTool],
-  ['kafka-share-groups', async () => (await import('./share-groups.ts')).shareGroupsTool],
-  [
-    'kafka-console-share-consumer',
-    async () => (await import('./console-share-consumer.ts')).consoleShareConsumerTool,
-  ],
-  ['kafka-acls', async () => (await import('./acls.ts')).aclsTool],
-  ['kafka-broker-api-versions', async () => (await import('./broker-api-versions.ts')).brokerApiVersionsTool],
-  ['kafka-client-metrics', async () => (await import('./client-metrics.ts')).clientMetricsTool],
-  ['kafka-cluster', async () => (await import('./cluster.ts')).clusterTool],
-  ['kafka-configs', async () => (await import('./configs.ts')).configsTool],
-  ['kafka-consumer-perf-test', async () => (await import('./consumer-perf-test.ts')).consumerPerfTestTool],
-  ['kafka-delegation-tokens', async () => (await import('./delegation-tokens.ts')).delegationTokensTool],
-  ['kafka-delete-records', async () => (await import('./delete-records.ts')).deleteRecordsTool],
-  ['kafka-dump-log', async () => (await import('./dump-log.ts')).dumpLogTool],
-  ['kafka-e2e-latency', async () => (await import('./end-to-end-latency.ts')).endToEndLatencyTool],
-  ['kafka-features', async () => (await import('./features.ts')).featuresTool],
-  ['kafka-get-offsets', async () => (await import('./get-offsets.ts')).getOffsetsTool],
-  ['kafka-groups', async () => (await import('./groups.ts')).groupsTool],
-  ['kafka-leader-election', async () => (await import('./leader-election.ts')).leaderElectionTool],
-  ['kafka-log-dirs', async () => (await import('./log-dirs.ts')).logDirsTool],
-  ['kafka-metadata-quorum', async () => (await import('./metadata-quorum.ts')).metadataQuorumTool],
-  ['kafka-metadata-shell', async () => (await import('./metadata-shell.ts')).metadataShellTool],
-  ['kafka-producer-perf-test', async () => (await import('./producer-perf-test.ts')).producerPerfTestTool],
-  [
-    'kafka-reassign-partitions',
-    async () => (await import('./reassign-partitions.ts')).reassignPartitionsTool,
-  ],
-  ['kafka-transactions', async () => (await import('./transactions.ts')).transactionsTool],
-  [
-    'kafka-verifiable-consumer',
-    async () => (await import('./verifiable-consumer.ts')).verifiableConsumerTool,
-  ],
-  [
-    'kafka-verifiable-producer',
-    async () => (await import('./verifiable-producer.ts')).verifiableProducerTool,
-  ],
-  ['kafka-streams-groups', async () => (await import('./streams-groups.ts')).streamsGroupsTool],
-]);
-
-export const TOOL_NAMES: readonly string[] = [...TOOLS.keys()];
+const TOOLS: Readonly<Record<KafkaToolName, () => Promise<Tool>>> = {
+  'kafka-topics': async () => (await import('./topics.ts')).topicsTool,
+  'kafka-console-producer': async () => (await import('./console-producer.ts')).consoleProducerTool,
+  'kafka-console-consumer': async () => (await import('./console-consumer.ts')).consoleConsumerTool,
+  'kafka-consumer-groups': async () => (await import('./consumer-groups.ts')).consumerGroupsTool,
+  'kafka-share-groups': async () => (await import('./share-groups.ts')).shareGroupsTool,
+  'kafka-console-share-consumer': async () =>
+    (await import('./console-share-consumer.ts')).consoleShareConsumerTool,
+  'kafka-acls': async () => (await import('./acls.ts')).aclsTool,
+  'kafka-broker-api-versions': async () => (await import('./broker-api-versions.ts')).brokerApiVersionsTool,
+  'kafka-client-metrics': async () => (await import('./client-metrics.ts')).clientMetricsTool,
+  'kafka-cluster': async () => (await import('./cluster.ts')).clusterTool,
+  'kafka-configs': async () => (await import('./configs.ts')).configsTool,
+  'kafka-consumer-perf-test': async () => (await import('./consumer-perf-test.ts')).consumerPerfTestTool,
+  'kafka-delegation-tokens': async () => (await import('./delegation-tokens.ts')).delegationTokensTool,
+  'kafka-delete-records': async () => (await import('./delete-records.ts')).deleteRecordsTool,
+  'kafka-dump-log': async () => (await import('./dump-log.ts')).dumpLogTool,
+  'kafka-e2e-latency': async () => (await import('./end-to-end-latency.ts')).endToEndLatencyTool,
+  'kafka-features': async () => (await import('./features.ts')).featuresTool,
+  'kafka-get-offsets': async () => (await import('./get-offsets.ts')).getOffsetsTool,
+  'kafka-groups': async () => (await import('./groups.ts')).groupsTool,
+  'kafka-leader-election': async () => (await import('./leader-election.ts')).leaderElectionTool,
+  'kafka-log-dirs': async () => (await import('./log-dirs.ts')).logDirsTool,
+  'kafka-metadata-quorum': async () => (await import('./metadata-quorum.ts')).metadataQuorumTool,
+  'kafka-metadata-shell': async () => (await import('./metadata-shell.ts')).metadataShellTool,
+  'kafka-producer-perf-test': async () => (await import('./producer-perf-test.ts')).producerPerfTestTool,
+  'kafka-reassign-partitions': async () => (await import('./reassign-partitions.ts')).reassignPartitionsTool,
+  'kafka-transactions': async () => (await import('./transactions.ts')).transactionsTool,
+  'kafka-verifiable-consumer': async () => (await import('./verifiable-consumer.ts')).verifiableConsumerTool,
+  'kafka-verifiable-producer': async () => (await import('./verifiable-producer.ts')).verifiableProducerTool,
+  'kafka-streams-groups': async () => (await import('./streams-groups.ts')).streamsGroupsTool,
+};
 
 /** Runs the tool that the first argument names. Resolves to the exit code. */
 export async function runNamedTool(given: ToolContext, [name, ...args]: readonly string[]): Promise<number> {
-  const load = TOOLS.get(name!);
-  if (load === undefined) {
-    throw new ToolError(`there is no ${name}; there are ${TOOL_NAMES.join(', ')}`);
+  const known = KAFKA_TOOL_NAMES.find(each => each === name);
+  if (known === undefined) {
+    throw new ToolError(`there is no ${name}; there are ${KAFKA_TOOL_NAMES.join(', ')}`);
   }
-  const tool = await load();
+  const tool = await TOOLS[known]();
   // Kafka's tools have no headings in bold.
   const plain = withPlainText({ ...given, environment: { ...given.environment, NO_COLOR: '1' } });
   const context = 'printsRecords' in tool && tool.printsRecords === true ? given : plain;

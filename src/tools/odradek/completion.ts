@@ -1,8 +1,8 @@
-import type { Argv } from 'yargs';
 import { printLines } from '../frame/output.ts';
 import type { ToolContext } from '../frame/tool-context.ts';
 import { type Command, command, commandNamed } from '../frame/command.ts';
 import type { Program } from '../frame/program.ts';
+import { KAFKA_TOOL_NAMES } from '../frame/kafka-tool-names.ts';
 
 /** What a shell may put in the place of the word that is being typed. */
 interface Place {
@@ -25,26 +25,18 @@ async function completionsOf(
 }
 
 async function placeAfter(
-  { nouns, verbs, builders }: Program,
+  { nouns, verbs }: Program,
   context: ToolContext,
   before: readonly string[],
 ): Promise<Place> {
   const [first, second] = before;
   if (first === undefined) {
-    const { TOOL_NAMES } = await import('../kafka/tools.ts');
-    const names = [...nouns.keys(), ...verbs.keys(), ...builders.keys(), ...TOOL_NAMES];
+    const names = [...nouns.keys(), ...verbs.keys(), ...KAFKA_TOOL_NAMES];
     return { words: names, options: ['--help', '--version'] };
   }
   const verb = await verbs.get(first)?.load();
   if (verb !== undefined) return placeIn(verb, before.slice(1));
-  const builder = builders.get(first);
-  if (builder !== undefined) {
-    const recorded = await record(args => builder.build(args, context, () => {}));
-    const build = second === undefined ? undefined : recorded.commands.get(second);
-    if (second === undefined) return { words: [...recorded.commands.keys()], options: ['--help'] };
-    return { words: [], options: build === undefined ? [] : (await record(build)).options };
-  }
-  const commands = await nouns.get(first)?.load();
+  const commands = await nouns.get(first)?.load(context);
   if (commands === undefined) return NOTHING;
   if (second === undefined) return { words: commands.map(({ usage }) => nameIn(usage)), options: ['--help'] };
   const found = commandNamed(commands, second);
@@ -69,32 +61,6 @@ function choicesOf({ choices = [] }: { readonly choices?: unknown }): string[] {
 
 function nameIn(usage: string): string {
   return usage.split(' ')[0]!;
-}
-
-type Build = (args: Argv) => unknown;
-
-/** What a builder declares to yargs. */
-async function record(
-  build: Build,
-): Promise<{ readonly commands: ReadonlyMap<string, Build>; readonly options: readonly string[] }> {
-  const commands = new Map<string, Build>();
-  const options = ['--help'];
-  const args: unknown = new Proxy(
-    {},
-    {
-      // Not a promise: it is awaited below.
-      get: (_, name) => (name === 'then' ? undefined : (...given: unknown[]) => take(String(name), given)),
-    },
-  );
-  const take = (method: string, [first, , builder]: readonly unknown[]): unknown => {
-    if (method === 'command')
-      commands.set(nameIn(String(first)), typeof builder === 'function' ? (builder as Build) : () => {});
-    if (method === 'option') options.push(`--${first}`);
-    if (method === 'options') options.push(...Object.keys(first as object).map(name => `--${name}`));
-    return args;
-  };
-  await build(args as Argv);
-  return { commands, options };
 }
 
 /** For each shell: what to put into its start file. `words` is what they call. */

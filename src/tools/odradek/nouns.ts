@@ -1,10 +1,42 @@
-import type { Argv } from 'yargs';
 import { withPlainText } from '../frame/plain-text.ts';
 import type { ToolContext } from '../frame/tool-context.ts';
-import { type Command, commandNamed, quickArguments } from '../frame/command.ts';
-import type { Builder, Noun, Verb } from '../frame/program.ts';
+import { commandNamed, quickArguments, type Exit, type Outcome } from '../frame/command.ts';
+import type { Noun, Verb } from '../frame/program.ts';
 
-export const NOUNS: ReadonlyMap<string, Noun> = new Map([
+export const NOUNS: ReadonlyMap<string, Noun> = new Map<string, Noun>([
+  [
+    'server',
+    {
+      summary: 'start or stop a node',
+      printsVerbatim: true,
+      load: async context => (await import('./server/server-commands.ts')).serverCommands(context),
+    },
+  ],
+  [
+    'storage',
+    {
+      summary: 'format or look at the directories of a node',
+      printsVerbatim: true,
+      readsArgumentFiles: true,
+      load: async () => (await import('./storage/storage-commands.ts')).STORAGE_COMMANDS,
+    },
+  ],
+  [
+    'cluster',
+    {
+      summary: 'start, look at and even out a cluster',
+      printsVerbatim: true,
+      load: async () => (await import('./cluster/cluster-commands.ts')).CLUSTER_COMMANDS,
+    },
+  ],
+  [
+    'security',
+    {
+      summary: 'make a cluster with TLS and logins',
+      printsVerbatim: true,
+      load: async () => (await import('./security/security-commands.ts')).SECURITY_COMMANDS,
+    },
+  ],
   [
     'topic',
     {
@@ -23,7 +55,7 @@ export const NOUNS: ReadonlyMap<string, Noun> = new Map([
     'host',
     {
       summary: 'run a broker for each core of this machine',
-      printsLogs: true,
+      printsVerbatim: true,
       load: async () => (await import('./host/host-commands.ts')).HOST_COMMANDS,
     },
   ],
@@ -124,96 +156,27 @@ export const VERBS: ReadonlyMap<string, Verb> = new Map([
       summary: 'print what completes commands in bash, zsh or fish',
       load: async () => {
         const { completionCommand } = await import('./completion.ts');
-        return completionCommand({ nouns: NOUNS, verbs: VERBS, builders: BUILDERS });
+        return completionCommand({ nouns: NOUNS, verbs: VERBS });
       },
     },
   ],
 ]);
 
-export const BUILDERS: ReadonlyMap<string, Builder> = new Map([
-  [
-    'server',
-    {
-      summary: 'start or stop a node',
-      build: async (...given) => (await import('./server/server-command.ts')).serverCommand(...given),
-    },
-  ],
-  [
-    'storage',
-    {
-      summary: 'format or look at the directories of a node',
-      build: async (...given) => (await import('./storage/storage-command.ts')).storageCommand(...given),
-    },
-  ],
-  [
-    'cluster',
-    {
-      summary: 'start, look at and even out a cluster',
-      build: async (...given) => (await import('./cluster/cluster-command.ts')).clusterCommand(...given),
-    },
-  ],
-  [
-    'security',
-    {
-      summary: 'make a cluster with TLS and logins',
-      build: async (...given) => (await import('./security/security-command.ts')).securityCommand(...given),
-    },
-  ],
-] satisfies [string, Builder][]);
-
-/**
- * Runs a command if the arguments are plainly right; `undefined` if there is no such command here, or if yargs has to
- * look at the arguments.
- */
+/** Runs a command without loading yargs. Resolves to `undefined` if the command is unknown or yargs must parse `args`. */
 export async function runQuickly(
   context: ToolContext,
   [first = '', ...rest]: readonly string[],
-): Promise<number | undefined> {
-  const verb = await VERBS.get(first)?.load();
-  const noun = verb === undefined ? await NOUNS.get(first)?.load() : undefined;
-  const command = verb ?? (noun && commandNamed(noun, rest[0]));
-  const parsed = command && quickArguments(command, verb === undefined ? rest.slice(1) : rest);
-  return parsed && (await command.run(contextOf(first, context), parsed as never));
+  exit: Exit = () => {},
+): Promise<Outcome | undefined> {
+  const noun = NOUNS.get(first);
+  if (noun?.readsArgumentFiles === true && rest.some(word => word.startsWith('@'))) return undefined;
+  const command =
+    noun === undefined ? await VERBS.get(first)?.load() : commandNamed(await noun.load(context), rest[0]);
+  const parsed = command && quickArguments(command, noun === undefined ? rest : rest.slice(1));
+  return parsed && (await command.run(contextOf(noun, context), parsed as never, exit));
 }
 
-function contextOf(word: string, context: ToolContext): ToolContext {
-  return NOUNS.get(word)?.printsLogs === true ? context : withPlainText(context);
-}
-
-/** Declares all commands to yargs, each loaded when it is asked for. */
-export function declareCommands(yargs: Argv, context: ToolContext, done: (exitCode: number) => void): void {
-  for (const [name, { summary, build }] of BUILDERS) {
-    yargs.command(name, summary, args => build(args, context, done));
-  }
-  for (const [name, { summary, load }] of NOUNS) {
-    yargs.command(name, summary, async args => {
-      const commands = await load();
-      for (const command of commands) {
-        const { usage } = command;
-        args.command(
-          usage,
-          command.summary,
-          own => declareOptions(own, command),
-          async parsed => done(await command.run(contextOf(name, context), parsed as never)),
-        );
-      }
-      const names = commands.map(({ usage }) => usage.split(' ')[0]);
-      return args
-        .demandCommand(1, `a subcommand is needed: ${names.slice(0, -1).join(', ')} or ${names.at(-1)}`)
-        .strict();
-    });
-  }
-  for (const { usage, summary, load } of VERBS.values()) {
-    yargs.command(
-      usage,
-      summary,
-      async args => declareOptions(args, await load()),
-      async parsed => done(await (await load()).run(withPlainText(context), parsed as never)),
-    );
-  }
-}
-
-function declareOptions(yargs: Argv, { options, positionals }: Command): Argv {
-  for (const [name, positional] of Object.entries(positionals)) yargs.positional(name, positional);
-  return yargs.options(options);
+/** The context in which the commands of `noun` run. Verbs have no noun. */
+export function contextOf(noun: Noun | undefined, context: ToolContext): ToolContext {
+  return noun?.printsVerbatim === true ? context : withPlainText(context);
 }

@@ -1,7 +1,9 @@
-import yargs from 'yargs';
-import { declareCommands } from './nouns.ts';
+import yargs, { type Argv } from 'yargs';
+import { contextOf, NOUNS, VERBS } from './nouns.ts';
 import { withArgumentFiles } from '../../nodes/format/format-arguments.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
+import type { Command, Exit } from '../frame/command.ts';
+import type { Noun } from '../frame/program.ts';
 
 /**
  * Runs the `odradek` command. Only the subcommand that was asked for is loaded. `exit` gets the exit code,
@@ -11,9 +13,10 @@ export async function runOdradek(
   args: readonly string[],
   version: string,
   context: ToolContext,
-  exit: (exitCode: number) => void,
+  exit: Exit,
 ): Promise<void> {
-  const program = yargs(args[0] === 'storage' ? withArgumentFiles(context, args) : [...args])
+  const readsFiles = NOUNS.get(args[0] ?? '')?.readsArgumentFiles === true;
+  const program = yargs(readsFiles ? withArgumentFiles(context, args) : [...args])
     .scriptName('odradek')
     .usage('$0 <command>\n\nA broker server that speaks the protocol of Apache Kafka.');
   declareCommands(program, context, exit);
@@ -26,4 +29,43 @@ export async function runOdradek(
       throw error ?? new ToolError(`${message}\nUse --help to see what there is.`);
     })
     .parseAsync();
+}
+
+/** Declares all commands to yargs. Each one is loaded when the arguments name it. */
+function declareCommands(program: Argv, context: ToolContext, exit: Exit): void {
+  const run = async (noun: Noun | undefined, command: Command, parsed: unknown): Promise<void> => {
+    const outcome = await command.run(contextOf(noun, context), parsed as never, exit);
+    if (outcome !== 'running') exit(outcome);
+  };
+  for (const [name, noun] of NOUNS) {
+    program.command(name, noun.summary, async args => {
+      const commands = await noun.load(context);
+      for (const command of commands) {
+        args.command(
+          command.usage,
+          command.summary,
+          own => declareOptions(own, command),
+          parsed => run(noun, command, parsed),
+        );
+      }
+      const names = commands.map(({ usage }) => usage.split(' ')[0]);
+      return args
+        .demandCommand(1, `a subcommand is needed: ${names.slice(0, -1).join(', ')} or ${names.at(-1)}`)
+        .strict();
+    });
+  }
+  for (const { usage, summary, load } of VERBS.values()) {
+    program.command(
+      usage,
+      summary,
+      async args => declareOptions(args, await load()),
+      async parsed => run(undefined, await load(), parsed),
+    );
+  }
+}
+
+function declareOptions(args: Argv, { options, positionals, parser }: Command): Argv {
+  for (const [name, positional] of Object.entries(positionals)) args.positional(name, positional);
+  if (parser !== undefined) args.parserConfiguration(parser);
+  return args.options(options);
 }

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
-import { NodeSupervisor, prefixedOutput } from '../../../src/nodes/node-supervisor.ts';
+import { prefixedOutput } from '../../../src/nodes/node-supervisor.ts';
 import type { ToolContext } from '../../../src/tools/frame/tool-context.ts';
 import { ManualRuntime } from '../../support/manual-runtime.ts';
 import { projectRoot } from '../../support/project.ts';
 import { testConfig } from '../controller/support/controller-harness.ts';
+import { supervise } from '../../../src/tools/odradek/server/supervise.ts';
 
 test('a stop does not wait for the next start of a node that has failed', async () => {
   const printed: string[] = [];
@@ -14,12 +15,13 @@ test('a stop does not wait for the next start of a node that has failed', async 
     hostName: 'localhost',
     environment: {},
     terminal: false,
+    programPath: 'none.js',
     print: line => printed.push(line),
     complain: () => {},
   };
   const node = { path: 'none.properties', overrides: [], config: testConfig() };
   const output = prefixedOutput(context, 'text');
-  const supervisor = new NodeSupervisor(context, [node], { restartsAll: true, sharers: 1, output });
+  const supervisor = supervise(context, [node], { restartsAll: true, sharers: 1, output });
   await expect.poll(() => printed.join()).toContain('it is started again in 2 s');
   // Calls the listeners, and sends no signal.
   process.emit('SIGHUP', 'SIGHUP');

@@ -19,7 +19,7 @@ import { describeBrokerConfig } from '../../../client/admin/broker-config.ts';
 import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
 import { describeCluster } from '../../../client/cluster/cluster-nodes.ts';
 import { printJson, printLines } from '../../frame/output.ts';
-import { shellWord } from '../../../findings/suggested-command.ts';
+import { shellWord } from '../../../runtime/shell-word.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 
 /** What somebody wants to do. */

@@ -1,11 +1,13 @@
 import { join, resolve } from 'node:path';
 import { loadConfig } from '../../../nodes/configuration-files.ts';
 import { formatNodes } from '../../../nodes/format/format-nodes.ts';
-import { NodeSupervisor, prefixedOutput, type SupervisedNode } from '../../../nodes/node-supervisor.ts';
+import { prefixedOutput } from '../../../nodes/node-supervisor.ts';
+import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
 import { printSecuredCluster } from '../security/secured-cluster-report.ts';
 import { ADMIN_FILE } from '../../../nodes/security/secured-files.ts';
 import { initSecurity } from '../../../nodes/security/security-init.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
+import { supervise } from '../server/supervise.ts';
 
 /** Of the cluster of `--secure`. */
 const SECURE_DIRECTORY = 'data/secure';
@@ -20,8 +22,7 @@ const SECURE_DIRECTORY = 'data/secure';
 export async function startCluster(
   context: ToolContext,
   options: { readonly directory: string; readonly secure: boolean },
-  done: (exitCode: number) => void,
-): Promise<void> {
+): Promise<number> {
   const directory = options.secure ? securedDirectory(context, options.directory) : options.directory;
   const nodes = readNodes(context, directory);
   formatNodes(context, nodes, { directory });
@@ -30,7 +31,7 @@ export async function startCluster(
     `Starting ${nodes.length} nodes; clients: ${brokers.map(at => `${at.host}:${at.port}`).join(',')}`,
   );
   const output = prefixedOutput(context, context.terminal ? 'text' : 'json');
-  done(await new NodeSupervisor(context, nodes, { restartsAll: false, sharers: 1, output }).ended());
+  return await supervise(context, nodes, { restartsAll: false, sharers: 1, output }).ended();
 }
 
 /** The secured configurations that are made from those of `source` the first time. Their data is beside them. */

@@ -4,10 +4,12 @@ import type { KafkaConfig } from '../../../config/kafka-config.ts';
 import { formatHostAndPort } from '../../../config/listeners.ts';
 import { checkLimits, MOVE_OPTIONS } from '../cluster/move-limits.ts';
 import { type Command, command } from '../../frame/command.ts';
-import { LOG_FORMAT_OPTION, LOG_LEVEL_OPTION } from '../../frame/node-options.ts';
-import { loadConfig, OVERRIDE_OPTION } from '../../../nodes/configuration-files.ts';
+import { LOG_FORMAT_OPTION, LOG_LEVEL_OPTION } from '../server/log-options.ts';
+import { loadConfig } from '../../../nodes/configuration-files.ts';
+import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
 import { formatNodes } from '../../../nodes/format/format-nodes.ts';
-import { NodeSupervisor, prefixedOutput, type SupervisedNode } from '../../../nodes/node-supervisor.ts';
+import { prefixedOutput } from '../../../nodes/node-supervisor.ts';
+import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
 import { stopProcesses } from '../server/server-stop.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { jsonContext, jsonOutput } from './host-log.ts';
@@ -20,13 +22,14 @@ import {
   processOf,
   supervisorLockOf,
   supervisorOf,
-} from './host-nodes.ts';
+} from '../../../nodes/host/host-nodes.ts';
 import { writeHostNote } from '../../../nodes/host/host-note.ts';
 import { BROKERS_MAX, loneHostOverrides } from '../../../nodes/host/host-plan.ts';
 import { resizeHost } from './host-resize.ts';
 import { sharesOf } from '../../../nodes/host/host-shares.ts';
 import { printHostStatus } from './host-status.ts';
 import { restartInTurn } from './rolling-restart.ts';
+import { supervise } from '../server/supervise.ts';
 
 const FILE_OPTIONS = {
   config: {
@@ -109,7 +112,7 @@ const start = command({
     for (const each of ofLoneHost) context.print(`Each broker gets ${each}: all replicas are on one machine`);
     const surplus = formattedNodes(context, args).filter(node => node.config.nodeId >= config.nodeId + count);
     const output = isJson ? jsonOutput(plain) : prefixedOutput(plain, 'text');
-    const supervisor = new NodeSupervisor(context, nodes, {
+    const supervisor = supervise(context, nodes, {
       restartsAll: true,
       sharers: count,
       logLevel: args.logLevel,

@@ -7,10 +7,12 @@ import { planFewerReplicas } from '../../../client/reassignment/reassignment-pla
 import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
 import { describeCluster } from '../../../client/cluster/cluster-nodes.ts';
 import { rebalance } from '../cluster/rebalance.ts';
-import type { NodeSupervisor, SupervisedNode } from '../../../nodes/node-supervisor.ts';
+import type { NodeSupervisor } from '../../../nodes/node-supervisor.ts';
+import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 import { withCluster } from '../../frame/with-cluster.ts';
-import { addressesOf, type HostAccess, isInSync, waitFor } from './host-nodes.ts';
+import { addressesOf } from '../../../nodes/host/host-nodes.ts';
+import { type HostAccess, isInSync, waitFor } from './broker-waits.ts';
 
 export interface HostSize {
   /** The brokers that the host is to have; they have been started. */

@@ -2,11 +2,12 @@ import { formatHostAndPort } from '../../../config/listeners.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { versionOf } from '../../../client/admin/broker-versions.ts';
 import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
-import type { SupervisedNode } from '../../../nodes/node-supervisor.ts';
+import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
 import { printJson, printTable } from '../../frame/output.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 import { withCluster } from '../../frame/with-cluster.ts';
-import { addressesOf, hasReplicas, isInSync, processOf, supervisorOf } from './host-nodes.ts';
+import { addressesOf, hasReplicas, processOf, supervisorOf } from '../../../nodes/host/host-nodes.ts';
+import { isInSync } from './broker-waits.ts';
 
 interface BrokerStatus {
   readonly id: number;

@@ -5,11 +5,12 @@ import { listPartitions } from '../../../client/admin/topics.ts';
 import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
 import { partitionKey } from '../../../client/cluster/topic-partition.ts';
 import { minInsyncReplicasOf } from '../cluster/status.ts';
-import type { SupervisedNode } from '../../../nodes/node-supervisor.ts';
+import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
 import { stopProcesses } from '../server/server-stop.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { withCluster } from '../../frame/with-cluster.ts';
-import { addressesOf, type HostAccess, isInSync, processOf, supervisorOf, waitFor } from './host-nodes.ts';
+import { addressesOf, processOf, supervisorOf } from '../../../nodes/host/host-nodes.ts';
+import { type HostAccess, isInSync, waitFor } from './broker-waits.ts';
 
 const STOP_SECONDS = 120;
 

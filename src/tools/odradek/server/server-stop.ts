@@ -1,11 +1,11 @@
 import { constants } from 'node:os';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import yargs from 'yargs';
 import type { KafkaConfig } from '../../../config/kafka-config.ts';
-import { LOCK_FILE } from '../../../log/log-file-names.ts';
-import { LockedError } from '../../../runtime/runtime.ts';
-import { loadConfig, OVERRIDE_OPTION } from '../../../nodes/configuration-files.ts';
+import { loadConfig } from '../../../nodes/configuration-files.ts';
+import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
+import { holders } from '../../../nodes/lock-holders.ts';
 
 /** Which nodes to stop, and how. */
 export interface StopOptions {
@@ -87,28 +87,6 @@ function chosenProcesses(context: ToolContext, { node, all, nodeId, processRole 
   return runningServers(context)
     .filter(isChosen)
     .map(({ pid }) => pid);
-}
-
-/** The process that holds the directories of a node, in a list; none if it does not run. */
-export function holders(context: ToolContext, directories: readonly string[]): number[] {
-  for (const directory of directories) {
-    const pid = holderOf(context, join(directory, LOCK_FILE));
-    if (pid !== undefined) return [pid];
-  }
-  return [];
-}
-
-/** The process that holds a lock file. */
-export function holderOf({ runtime: { disk } }: ToolContext, path: string): number | undefined {
-  if (disk.statSync(path) === undefined) return undefined;
-  try {
-    disk.lockSync(path).release();
-    return undefined;
-  } catch (error) {
-    if (error instanceof LockedError) return error.holderPid;
-    // For example, the user may not write there: it is not known whether a process runs.
-    throw error;
-  }
 }
 
 interface RunningServer {

@@ -4,9 +4,9 @@ import { randomUuid } from '../../../base/uuid.ts';
 import { ConfigError, loadKafkaConfig } from '../../../config/config-loader.ts';
 import { formatConfigMessage } from '../../../config/config-message.ts';
 import { META_PROPERTIES_FILE } from '../../../log/directories/meta-properties.ts';
-import { command, quickArguments } from '../../frame/command.ts';
+import { command, quickArguments, type Exit } from '../../frame/command.ts';
 import { heading } from '../../frame/output.ts';
-import { startServer } from './server-command.ts';
+import { startServer } from './start-server.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 
 const DATA = 'data';
@@ -27,52 +27,44 @@ const startHere = command({
   usage: 'here',
   summary: 'start a broker',
   options: OPTIONS,
-  run: async () => 0,
+  async run(context, { port, memory, dataDir }, exit) {
+    if (!Number.isInteger(port) || port < 1 || port > 65_534) {
+      throw new ToolError('--port: it must be a number from 1 to 65534');
+    }
+    if (memory && dataDir !== undefined) throw new ToolError('give --data-dir or --memory, not both');
+    const { runtime, workingDirectory } = context;
+    const directory = memory
+      ? join(tmpdir(), `odradek-${randomUuid(size => runtime.random.bytes(size))}`)
+      : resolve(workingDirectory, dataDir ?? DATA);
+    const end = (exitCode: number): void => {
+      if (memory) runtime.disk.removeTreeSync(directory);
+      exit(exitCode);
+    };
+    const logFormat = context.terminal ? 'text' : 'json';
+    let isRunning = false;
+    try {
+      const options = { formatIfNew: true, logLevel: 'warn', logFormat } as const;
+      isRunning = await startServer(context, configOf(context, port, directory), options, end);
+    } catch (error) {
+      if (memory) runtime.disk.removeTreeSync(directory);
+      throw error;
+    }
+    if (isRunning) greet(context, port, memory ? undefined : directory);
+    return 'running';
+  },
 });
 
-interface HereArguments {
-  readonly port: number;
-  readonly dataDir: string | undefined;
-  readonly memory: boolean;
-}
-
 /**
- * `odradek` by itself: a broker for a first try, with its data in `./data`. Without any option it only starts where
- * nothing else is: somebody may have forgotten the command.
+ * `odradek` without a command: a broker for a first try, with its data in `./data`. Without any option it starts only in
+ * an empty directory, because the user may have forgotten the command.
  */
-export async function runHere(
-  context: ToolContext,
-  args: readonly string[],
-  done: (exitCode: number) => void,
-): Promise<void> {
-  const given = quickArguments(startHere, args) as HereArguments | undefined;
+export async function runHere(context: ToolContext, args: readonly string[], exit: Exit): Promise<void> {
+  const given = quickArguments(startHere, args);
   if (given === undefined) {
     throw new ToolError('wrong options: odradek takes --port NUMBER, --data-dir DIRECTORY and --memory');
   }
-  const { port, memory, dataDir } = given;
-  if (!Number.isInteger(port) || port < 1 || port > 65_534) {
-    throw new ToolError('--port: it must be a number from 1 to 65534');
-  }
-  if (memory && dataDir !== undefined) throw new ToolError('give --data-dir or --memory, not both');
-  const { runtime, workingDirectory } = context;
   if (args.length === 0) checkEmpty(context);
-  const directory = memory
-    ? join(tmpdir(), `odradek-${randomUuid(size => runtime.random.bytes(size))}`)
-    : resolve(workingDirectory, dataDir ?? DATA);
-  const end = (exitCode: number): void => {
-    if (memory) runtime.disk.removeTreeSync(directory);
-    done(exitCode);
-  };
-  const logFormat = context.terminal ? 'text' : 'json';
-  let isRunning = false;
-  try {
-    const options = { formatIfNew: true, logLevel: 'warn', logFormat } as const;
-    isRunning = await startServer(context, configOf(context, port, directory), options, end);
-  } catch (error) {
-    if (memory) runtime.disk.removeTreeSync(directory);
-    throw error;
-  }
-  if (isRunning) greet(context, port, memory ? undefined : directory);
+  await startHere.run(context, given as never, exit);
 }
 
 function checkEmpty({ runtime: { disk }, workingDirectory }: ToolContext): void {

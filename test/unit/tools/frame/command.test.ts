@@ -74,3 +74,20 @@ describe('quickArguments', () => {
     expect(quickArguments(example, line.split(' ').filter(Boolean))).toBeUndefined();
   });
 });
+
+test('positionals get their defaults, and lists of numbers are numbers', () => {
+  const renew = command({
+    usage: 'renew [directory] [nodes..]',
+    summary: 'renew them',
+    positionals: {
+      directory: { type: 'string', default: 'secure' },
+      nodes: { type: 'number', array: true, default: [7] },
+    },
+    options: {},
+    run: async () => 0,
+  });
+  expect(quickArguments(renew, [])).toEqual({ directory: 'secure', nodes: [7] });
+  expect(quickArguments(renew, ['here', '1', '2'])).toEqual({ directory: 'here', nodes: [1, 2] });
+  expect(quickArguments(renew, ['here', '1', 'x'])).toBeUndefined();
+  expect(quickArguments({ ...renew, parser: {} }, [])).toBeUndefined();
+});

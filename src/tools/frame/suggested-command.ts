@@ -1,15 +1,6 @@
-import { escapeControl } from '../runtime/escape-control.ts';
-import { ADMIN_OPTIONS, type AdminArguments } from '../tools/frame/with-cluster.ts';
-
-/**
- * Writes a command that a user can paste into a shell: `suggest('odradek txn terminate', [id])`. Options without a value
- * are left out.
- */
-export type Suggest = (
-  command: string,
-  operands: readonly (string | number | bigint)[],
-  options?: Readonly<Record<string, string | undefined>>,
-) => string;
+import { ADMIN_OPTIONS, type AdminArguments } from './with-cluster.ts';
+import { shellWord } from '../../runtime/shell-word.ts';
+import type { Suggest } from '../../findings/suggest.ts';
 
 /** Suggests commands for the cluster that the user has asked, with the user's file of client settings. */
 export function suggestFor({ bootstrapServer, commandConfig }: AdminArguments): Suggest {
@@ -28,15 +19,4 @@ export function suggestFor({ bootstrapServer, commandConfig }: AdminArguments): 
       : [...words, ...flags, ...address];
     return [command, ...all.map(shellWord)].join(' ');
   };
-}
-
-/** `text` as one word of a shell. Control characters need the `$'...'` of bash, zsh and ksh. */
-export function shellWord(text: string): string {
-  if (/^[\w@%+:,./-][\w@%+=:,./-]*$/.test(text)) return text;
-  if (escapeControl(text) === text) return `'${text.replaceAll("'", "'\\''")}'`;
-  const escaped = Array.from(text, character => {
-    const isPlain = escapeControl(character) === character && !"'\\!".includes(character);
-    return isPlain ? character : Buffer.from(character).toString('hex').replace(/../g, '\\x$&');
-  });
-  return `$'${escaped.join('')}'`;
 }

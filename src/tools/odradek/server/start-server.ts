@@ -1,4 +1,3 @@
-import type { Argv } from 'yargs';
 import { memoryPool } from '../../../base/counted-memory.ts';
 import { LimitedLogger, type LogFields, type Logger } from '../../../base/logger.ts';
 import { LoggingController } from '../../../base/logging-controller.ts';
@@ -11,99 +10,15 @@ import { NodeRuntime, type NodeRuntimeOptions } from '../../../runtime/node/node
 import { createPinoLogger } from '../../../runtime/node/pino-logger.ts';
 import { LockedError } from '../../../runtime/runtime.ts';
 import type { KafkaRaftServer } from '../../../server/kafka-raft-server.ts';
-import { quickArguments } from '../../frame/command.ts';
-import {
-  LOG_FORMAT_OPTION,
-  LOG_LEVEL_OPTION,
-  LOG_LEVELS,
-  type LogFormat,
-  SUPERVISED_VARIABLE,
-} from '../../frame/node-options.ts';
-import type { SupervisedNode } from '../../../nodes/node-supervisor.ts';
+import type { Exit } from '../../frame/command.ts';
+import { LOG_LEVELS } from './log-options.ts';
+import { type LogFormat, SUPERVISED_VARIABLE, type SupervisedNode } from '../../../nodes/supervised-node.ts';
 import { loadPolicies } from '../../../nodes/policy-loader.ts';
 import { inUseError, notFormattedError } from '../../../nodes/format/storage-errors.ts';
 import { directoriesOf, formatStorage, refuseUnownedData } from '../../../nodes/format/storage-formatter.ts';
 import { metadataDirectoryOf } from '../../../nodes/host/host-plan.ts';
-import { loadConfig, OVERRIDE_OPTION } from '../../../nodes/configuration-files.ts';
+import type { loadConfig } from '../../../nodes/configuration-files.ts';
 import { hasColors, type ToolContext, ToolError } from '../../frame/tool-context.ts';
-
-const startSyntax = ({ terminal }: ToolContext) =>
-  ({
-    usage: 'start <config>',
-    positionals: { config: { type: 'string', demandOption: true, describe: 'The configuration file' } },
-    options: {
-      override: OVERRIDE_OPTION,
-      'format-if-new': {
-        type: 'boolean',
-        default: false,
-        describe: 'Format the storage if none of it is formatted',
-      },
-      'log-level': LOG_LEVEL_OPTION,
-      'log-format': { ...LOG_FORMAT_OPTION, default: terminal ? 'text' : 'json' },
-    },
-  }) as const;
-
-/** `odradek server start` without yargs, which is slow to load. Resolves to false if yargs has to look at `words`. */
-export async function startQuickly(
-  context: ToolContext,
-  words: readonly string[],
-  done: (exitCode: number) => void,
-): Promise<boolean> {
-  const args = quickArguments(startSyntax(context), words);
-  if (args !== undefined) await startFromFile(context, args as never, done);
-  return args !== undefined;
-}
-
-async function startFromFile(
-  context: ToolContext,
-  args: StartOptions & { readonly config: string; readonly override: readonly string[] },
-  done: (exitCode: number) => void,
-): Promise<void> {
-  const file = { path: args.config, overrides: args.override };
-  await startServer(context, loadConfig(context, file.path, file.overrides), { ...args, file }, done);
-}
-
-/** `odradek server start|stop`. A server that runs ends the process by itself; other ends go to `done`. */
-export function serverCommand(yargs: Argv, context: ToolContext, done: (exitCode: number) => void): Argv {
-  const start = startSyntax(context);
-  return yargs
-    .command(
-      start.usage,
-      'start a node',
-      args => args.positional('config', start.positionals.config).options(start.options),
-      args => startFromFile(context, args, done),
-    )
-    .command(
-      'stop [node]',
-      'stop the node of a configuration or data directory, or all nodes of this user on this machine',
-      args =>
-        args
-          .positional('node', {
-            type: 'string',
-            alias: 'config',
-            describe: 'Its configuration file, or one of its directories',
-          })
-          .option('all', { type: 'boolean', describe: 'Stop all nodes of this user on this machine' })
-          .option('node-id', { type: 'string', describe: 'Stop those of them that have this node.id' })
-          .option('process-role', {
-            type: 'string',
-            describe: 'Stop those of them that have these process.roles',
-          })
-          .option('signal', { type: 'string', default: 'TERM', describe: 'The signal to send' })
-          .option('timeout', { type: 'string', default: '60', describe: 'Seconds to wait for the end of it' })
-          // Without a choice all nodes are stopped, so no argument may get lost on its way.
-          .requiresArg(['config', 'node-id', 'process-role', 'signal', 'timeout']),
-      async args => {
-        const [, , ...unread] = args._;
-        if (unread.length > 0) throw new ToolError(`Unknown argument: ${unread.join(', ')}`);
-        // It needs yargs, which a start does not load.
-        const { stopServers } = await import('./server-stop.ts');
-        done(await stopServers(context, args));
-      },
-    )
-    .demandCommand(1, 'a subcommand is needed: start or stop')
-    .strict();
-}
 
 export interface StartOptions {
   readonly formatIfNew: boolean;
@@ -119,7 +34,7 @@ export async function startServer(
   context: ToolContext,
   { config, warnings }: ReturnType<typeof loadConfig>,
   options: StartOptions,
-  done: (exitCode: number) => void,
+  done: Exit,
 ): Promise<boolean> {
   // Set by tests of this project.
   if (context.environment['ODRADEK_OVERWRITE_FREED_MEMORY'] === '1') memoryPool.overwritesFreed = true;
@@ -205,7 +120,7 @@ async function prepareStorage(
 async function warnOfHost(context: ToolContext, logger: Logger, first: SupervisedNode): Promise<void> {
   if (!first.config.processRoles.has('broker')) return;
   if (context.runtime.disk.statSync(metadataDirectoryOf(first.config, 1)) === undefined) return;
-  const { formattedNodes, hasReplicas, processOf } = await import('../host/host-nodes.ts');
+  const { formattedNodes, hasReplicas, processOf } = await import('../../../nodes/host/host-nodes.ts');
   const brokers = formattedNodes(context, { config: first.path, override: first.overrides })
     .filter(node => node.config.nodeId !== first.config.nodeId)
     .filter(node => hasReplicas(context, node) && processOf(context, node) === undefined)
@@ -236,7 +151,7 @@ function stopOnSignals(
   server: KafkaRaftServer,
   logger: Logger,
   isSupervised: boolean,
-  done: (exitCode: number) => void,
+  done: Exit,
 ): () => boolean {
   let stopping = false;
   let isSignalled = false;

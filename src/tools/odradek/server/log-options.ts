@@ -1,8 +1,6 @@
-import type { LoggerLevel } from '../../base/logging-controller.ts';
+import type { LoggerLevel } from '../../../base/logging-controller.ts';
 
-/* What a node is told by the command line, or by the command that runs it. */
-
-export type LogFormat = 'text' | 'json';
+/* The log options of the commands that start nodes. */
 
 /** The values of `--log-level`, each with the level that the root logger begins with. */
 export const LOG_LEVELS: ReadonlyMap<string, LoggerLevel> = new Map([
@@ -25,6 +23,3 @@ export const LOG_FORMAT_OPTION = {
   choices: ['text', 'json'],
   describe: 'Lines for people, or one JSON object a line',
 } as const;
-
-/** Set for a node whose standard input is a pipe from its supervisor. The node stops when that pipe closes. */
-export const SUPERVISED_VARIABLE = 'ODRADEK_SUPERVISED';

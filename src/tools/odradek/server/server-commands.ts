@@ -1,0 +1,62 @@
+import { type Command, command } from '../../frame/command.ts';
+import { LOG_FORMAT_OPTION, LOG_LEVEL_OPTION } from './log-options.ts';
+import { loadConfig } from '../../../nodes/configuration-files.ts';
+import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
+import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
+import { startServer } from './start-server.ts';
+
+function startCommand(terminal: boolean): Command {
+  return command({
+    usage: 'start <config>',
+    summary: 'start a node',
+    positionals: { config: { type: 'string', demandOption: true, describe: 'The configuration file' } },
+    options: {
+      override: OVERRIDE_OPTION,
+      'format-if-new': {
+        type: 'boolean',
+        default: false,
+        describe: 'Format the storage if none of it is formatted',
+      },
+      'log-level': LOG_LEVEL_OPTION,
+      'log-format': { ...LOG_FORMAT_OPTION, default: terminal ? 'text' : 'json' },
+    },
+    async run(context, args, exit) {
+      const file = { path: args.config, overrides: args.override };
+      await startServer(context, loadConfig(context, file.path, file.overrides), { ...args, file }, exit);
+      return 'running';
+    },
+  });
+}
+
+const VALUE = { type: 'string', requiresArg: true } as const;
+
+/** Without a choice all nodes are stopped, so every argument that could get lost on its way is an error. */
+const stop = command({
+  usage: 'stop [node]',
+  summary: 'stop the node of a configuration or data directory, or all nodes of this user on this machine',
+  positionals: {
+    node: { type: 'string', alias: 'config', describe: 'Its configuration file, or one of its directories' },
+  },
+  options: {
+    node: VALUE,
+    all: { type: 'boolean', describe: 'Stop all nodes of this user on this machine' },
+    'node-id': { ...VALUE, describe: 'Stop those of them that have this node.id' },
+    'process-role': { ...VALUE, describe: 'Stop those of them that have these process.roles' },
+    signal: { ...VALUE, default: 'TERM', describe: 'The signal to send' },
+    timeout: { ...VALUE, default: '60', describe: 'Seconds to wait for the end of it' },
+  },
+  // Only yargs reports the words after `--`, and an option that is given twice.
+  parser: {},
+  async run(context, args) {
+    const [, , ...unread] = args._;
+    if (unread.length > 0) throw new ToolError(`Unknown argument: ${unread.join(', ')}`);
+    // This module imports yargs, which a start does not load.
+    const { stopServers } = await import('./server-stop.ts');
+    return await stopServers(context, args);
+  },
+});
+
+/** `odradek server start|stop`. The default format of the log depends on whether the output is a terminal. */
+export function serverCommands({ terminal }: ToolContext): readonly Command[] {
+  return [startCommand(terminal), stop];
+}
