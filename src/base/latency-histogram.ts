@@ -53,6 +53,19 @@ export class LatencyHistogram {
       return middleOf(index) / 1_000;
     });
   }
+
+  /** The mean and the longest of the recent durations in ms, from the same windows as {@link quantiles}. */
+  recent(nowMs: number): { readonly mean: number; readonly max: number } {
+    let total = 0;
+    let sumUs = 0;
+    for (const counts of [this.window, this.previous ?? []]) {
+      for (const [bucket, count] of counts.entries()) {
+        total += count;
+        sumUs += count * middleOf(bucket);
+      }
+    }
+    return { mean: total === 0 ? 0 : sumUs / total / 1_000, max: this.quantiles([1], nowMs)[0]! };
+  }
 }
 
 /**

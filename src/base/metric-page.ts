@@ -11,16 +11,44 @@ const ESCAPED: Readonly<Record<string, string>> = { '\\': '\\\\', '"': '\\"', '\
 export class MetricPage {
   private text = '';
   private name = '';
+  private readonly aliases: ReadonlyMap<string, string>;
+  /** The second name of the open family, and its text under that name. */
+  private alias: string | undefined;
+  private aliasText = '';
+
+  /** A family that has an entry in `aliases` is written twice, the second time under that name. */
+  constructor(aliases: ReadonlyMap<string, string> = new Map()) {
+    this.aliases = aliases;
+  }
 
   /** Begins the family `name`. A page may have each family only once. */
   open(name: string, type: MetricType, help: string): void {
+    this.endFamily();
     this.name = name;
     this.text += `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`;
+    this.alias = this.aliases.get(name);
+    if (this.alias !== undefined)
+      this.aliasText = `# HELP ${this.alias} The same as ${name}.\n# TYPE ${this.alias} ${type}\n`;
+  }
+
+  /** Ends the open family. Call it after the last family of a page. */
+  endFamily(): void {
+    this.text += this.aliasText;
+    this.alias = undefined;
+    this.aliasText = '';
+  }
+
+  /** Adds text that was taken from another page. */
+  addText(text: string): void {
+    this.endFamily();
+    this.text += text;
   }
 
   /** Adds a sample to the open family. `labels` comes from {@link metricLabels}, `suffix` is `_sum` or `_count`. */
   add(value: number | bigint | boolean, labels = '', suffix = ''): void {
-    this.text += `${this.name}${suffix}${labels} ${valueText(value)}\n`;
+    const sample = `${suffix}${labels} ${valueText(value)}\n`;
+    this.text += this.name + sample;
+    if (this.alias !== undefined) this.aliasText += this.alias + sample;
   }
 
   /** Writes a family that has one sample without labels. */

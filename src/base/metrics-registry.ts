@@ -27,6 +27,7 @@ export class MetricsRegistry {
       } catch (error) {
         onError(error);
       }
+      page.endFamily();
       yield;
     }
   }

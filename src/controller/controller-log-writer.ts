@@ -10,6 +10,7 @@ import { LeaderRecoveryState } from '../metadata/partition-registration.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { RaftClient } from '../raft/raft-client.ts';
 import type { Runtime } from '../runtime/runtime.ts';
+import { ControllerActivity } from './controller-activity.ts';
 import type { ControllerDecision } from './controller-result.ts';
 import { DeferredResponses } from './deferred-responses.ts';
 import type { PartitionIndex } from './partition-index.ts';
@@ -59,8 +60,7 @@ export class ControllerLogWriter {
   private readonly onRenounced: () => void;
   private readonly deferred = new DeferredResponses();
   private state: MutableState | undefined;
-  /** Elections in which a leader was chosen that may lack records. */
-  uncleanElections = 0;
+  readonly activity = new ControllerActivity();
 
   /** `index` is kept at the newest image; `onRenounced` runs whenever this node stops being the active controller. */
   constructor(
@@ -147,7 +147,9 @@ export class ControllerLogWriter {
         timer?.cancel();
         reject(error);
       };
-      const run = (step: (state: ActiveState) => ControllerDecision<T>): void => {
+      const run = (step: (state: ActiveState) => ControllerDecision<T>, dueMs?: number): void => {
+        const begunMs = this.nowMs();
+        this.activity.queueTimes.record(begunMs - (dueMs ?? begunMs));
         let decision: ControllerDecision<T>;
         try {
           decision = this.decide(name, state, step);
@@ -155,9 +157,11 @@ export class ControllerLogWriter {
           fail(error);
           return;
         }
+        const endedMs = this.nowMs();
+        this.activity.processingTimes.record(endedMs - begunMs);
         if ('rest' in decision) {
           const { rest } = decision;
-          this.runtime.timers.soon(() => run(({ image, nextOffset }) => rest(image, nextOffset)));
+          this.runtime.timers.soon(() => run(({ image, nextOffset }) => rest(image, nextOffset), endedMs));
           return;
         }
         const { response } = decision;
@@ -187,8 +191,10 @@ export class ControllerLogWriter {
       this.appendTo(state, decision.records, 'atomic' in decision && decision.atomic);
       return decision;
     } catch (error) {
-      if (!(error instanceof KafkaError))
+      if (!(error instanceof KafkaError)) {
+        this.activity.errors++;
         this.logger.error('an operation failed', { name, error: String(error) });
+      }
       throw error;
     }
   }
@@ -243,7 +249,7 @@ export class ControllerLogWriter {
     const { topicId, partitionId: partition, leader } = data;
     const topic = topics.topicById(topicId);
     if (topic === undefined || topic.partitions[partition]!.replicas.length < 2) return;
-    this.uncleanElections++;
+    this.activity.uncleanElections++;
     this.logger.warn('elected a leader that may lack records: those that only others have are lost', {
       topic: topic.name,
       partition,
@@ -278,6 +284,7 @@ export class ControllerLogWriter {
   giveUp(name: string, error: unknown): void {
     if (!(error instanceof KafkaError)) throw error;
     if (error.code === Errors.NOT_CONTROLLER) return;
+    this.activity.errors++;
     this.logger.error('what the controller does by itself has failed', { name, error: error.message });
   }
   private mustBeActive(): MutableState {

@@ -54,6 +54,7 @@ import {
   ConfigurationControlManager,
   type ResourceResult,
 } from './configuration-control-manager.ts';
+import type { ControllerActivity } from './controller-activity.ts';
 import { type CommittedMetadata, type ControllerLog, ControllerLogWriter } from './controller-log-writer.ts';
 import type { ControllerResult } from './controller-result.ts';
 import { ControllerTasks } from './controller-tasks.ts';
@@ -181,9 +182,8 @@ export class QuorumController implements MetadataPublisher {
     return this.writer.active !== undefined;
   }
 
-  /** Elections since the start of this node in which a leader was chosen that may lack records. */
-  get uncleanElections(): number {
-    return this.writer.uncleanElections;
+  get activity(): ControllerActivity {
+    return this.writer.activity;
   }
 
   /** The epoch that this node leads in, or -1. */

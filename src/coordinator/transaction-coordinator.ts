@@ -1,3 +1,4 @@
+import type { LatencyHistogram } from '../base/latency-histogram.ts';
 import type { LeaderEpoch, ProducerId } from '../base/int64.ts';
 import type { Logger } from '../base/logger.ts';
 import type { TopicPartition } from '../log/topic-partition.ts';
@@ -96,6 +97,11 @@ export class TransactionCoordinator {
   }
 
   // The partitions
+
+  /** For how long partitions took to load. */
+  get loadTimes(): LatencyHistogram {
+    return this.shards.loadTimes;
+  }
 
   /** The partition of `__transaction_state` that a transactional id belongs to. */
   partitionFor(transactionalId: string): number {

@@ -1,3 +1,4 @@
+import { votedKeyOf } from './quorum-state.ts';
 import type { RaftReplica } from './raft-replica.ts';
 import type { QuorumStatus, ReplicaStatus } from './ready.ts';
 
@@ -5,7 +6,15 @@ import type { QuorumStatus, ReplicaStatus } from './ready.ts';
 export function quorumStatus(replica: RaftReplica, nowMs: number): QuorumStatus {
   const { self, state, voters, highWatermark, log } = replica;
   const { leaderId, epoch } = replica.leaderAndEpoch;
-  const base = { state: state.name, leaderId, epoch, highWatermark, voters };
+  const votedId = state.name === 'leader' ? self.id : votedKeyOf(state, self)?.id;
+  const base = {
+    state: state.name,
+    votedId,
+    leaderId,
+    epoch,
+    highWatermark,
+    voters,
+  };
   if (state.name !== 'leader') return { ...base, replicas: [] };
   const { leader } = state;
   const replicas: ReplicaStatus[] = [

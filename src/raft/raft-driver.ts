@@ -1,5 +1,5 @@
 import { invariant } from '../base/assert.ts';
-import { add64, type LeaderEpoch, type Offset, type Timestamp } from '../base/int64.ts';
+import { add64, diff64, type LeaderEpoch, type Offset, type Timestamp } from '../base/int64.ts';
 import { LimitedLogger, type Logger } from '../base/logger.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { Runtime, Timer } from '../runtime/runtime.ts';
@@ -10,6 +10,7 @@ import type { LogEntry } from './log-summary.ts';
 import { readLogSummary } from './log-summary-reader.ts';
 import { MessageReceiver } from './message-receiver.ts';
 import { MessageSender } from './message-sender.ts';
+import { QuorumActivity } from './quorum-activity.ts';
 import { NO_ELECTION } from './quorum-state.ts';
 import type { QuorumStateStore } from './quorum-state-store.ts';
 import type {
@@ -64,6 +65,7 @@ const LOG_PERIOD_MS = 30_000;
  * failed write or fsync stops the driver and is never tried again.
  */
 export class RaftDriver implements RaftClient {
+  readonly activity = new QuorumActivity();
   private readonly runtime: Runtime;
   private readonly logger: Logger;
   private readonly options: RaftDriverOptions;
@@ -154,6 +156,7 @@ export class RaftDriver implements RaftClient {
       this.nowMs(),
     );
     this.phase = 'running';
+    this.activity.leaderChanged(undefined, this.nowMs());
     this.snapshots.startCleaning();
     this.runSteps(() => this.core.start(this.nowMs()));
   }
@@ -439,9 +442,14 @@ export class RaftDriver implements RaftClient {
       log.truncateToEndOffset(ready.truncateTo);
       this.listeners.truncatedTo(ready.truncateTo);
     }
+    if (ready.leaderAndEpoch !== undefined)
+      this.activity.leaderChanged(ready.leaderAndEpoch.leaderId, this.nowMs());
     if (ready.appends.length > 0) this.append(ready.appends);
     if (ready.snapshotChunk !== undefined) this.writeSnapshotChunk(ready.snapshotChunk);
-    if (ready.highWatermark !== undefined) log.updateHighWatermark(ready.highWatermark);
+    if (ready.highWatermark !== undefined) {
+      log.updateHighWatermark(ready.highWatermark);
+      this.activity.committed(ready.highWatermark, this.nowMs());
+    }
     if (ready.leaderAndEpoch !== undefined) {
       this.logger.info('the metadata quorum has a new epoch or leader', { ...ready.leaderAndEpoch });
     }
@@ -470,6 +478,9 @@ export class RaftDriver implements RaftClient {
       'M3',
       () => `the log took offsets ${range.firstOffset} to ${range.lastOffset}`,
     );
+    const count = diff64(range.lastOffset, baseOffset) + 1;
+    if (core.isLeader) this.activity.appended(count, range.lastOffset, this.nowMs());
+    else this.activity.fetchedRecords += count;
   }
 
   private writeSnapshotChunk(chunk: SnapshotChunk): void {

@@ -119,6 +119,8 @@ export interface Ready {
 /** The state of the quorum for DescribeQuorum and metrics. */
 export interface QuorumStatus {
   readonly state: string;
+  /** The node that this one has voted for in the epoch. */
+  readonly votedId: number | undefined;
   readonly leaderId: number | undefined;
   readonly epoch: LeaderEpoch;
   readonly highWatermark: Offset | undefined;

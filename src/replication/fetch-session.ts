@@ -268,6 +268,8 @@ class FullFetch implements FetchTargetOwner, FetchContext {
 
 /** The fetch sessions of a broker, at most `slots` of them. */
 export class FetchSessions {
+  /** Sessions that were ended to make room for another. */
+  evictions = 0;
   private readonly clock: Clock;
   private readonly random: Random;
   private readonly slots: number;
@@ -333,6 +335,11 @@ export class FetchSessions {
     return this.sessions.delete(session.id);
   }
 
+  private evict(session: FetchSession): boolean {
+    this.evictions++;
+    return this.remove(session);
+  }
+
   private newId(): number {
     for (;;) {
       const id = this.random.below(0x7fff_ffff) + 1;
@@ -348,14 +355,14 @@ export class FetchSessions {
     if (this.slots <= 0) return false;
     if (this.sessions.size < this.slots) return true;
     const oldest: FetchSession = this.sessions.values().next().value!;
-    if (nowMs - oldest.lastFetchMs > EVICTION_MIN_MS) return this.remove(oldest);
+    if (nowMs - oldest.lastFetchMs > EVICTION_MIN_MS) return this.evict(oldest);
     for (const session of this.sessions.values()) {
       if (isFollower !== session.isFollower) {
-        if (isFollower) return this.remove(session);
+        if (isFollower) return this.evict(session);
         continue;
       }
       const isOld = nowMs - session.createdMs > EVICTION_MIN_MS;
-      if (isOld && session.targets.size < partitionCount) return this.remove(session);
+      if (isOld && session.targets.size < partitionCount) return this.evict(session);
     }
     return false;
   }

@@ -54,6 +54,11 @@ export class ReplicaFetcherManager {
     return this.fetchers.size;
   }
 
+  /** The fetchers that {@link size} counts. */
+  all(): Iterable<Readonly<Pick<ReplicaFetcher, 'fetchCount'>>> {
+    return this.fetchers.values();
+  }
+
   /** The committed records that each replica lacks which follows another broker. */
   *lags(): Iterable<[partition: Partition, lag: number]> {
     for (const [partition, { state }] of this.assignments) yield [partition, state.lag];

@@ -59,6 +59,8 @@ const LOG_START_PERIOD_MS = 5_000;
  * ```
  */
 export class ReplicaFetcher {
+  /** Fetch requests that were sent, for metrics. */
+  fetchCount = 0;
   private readonly runtime: Runtime;
   private readonly logger: Logger;
   private readonly limitedLogger: LimitedLogger;
@@ -183,6 +185,7 @@ export class ReplicaFetcher {
       return;
     }
     const body = this.nextRequest();
+    this.fetchCount++;
     this.isBusy = true;
     const inVersion = (version: number): Input<typeof FetchRequest> => {
       if (version < FIRST_VERSION_OF_DIVERGENCE) {

@@ -17,4 +17,7 @@ export class TopicTraffic {
   replicationBytesIn = 0;
   /** Bytes that followers have fetched. */
   replicationBytesOut = 0;
+  /** Appends to a partition, and answers to a fetch for one, whose records were converted from or to an old format. */
+  produceConversions = 0;
+  fetchConversions = 0;
 }

@@ -139,7 +139,7 @@ export class ControllerServer {
     );
     metrics?.addSocketServer(this.socketServer);
     metrics?.setAuthorizer(this.services.authorizer);
-    metrics?.registry.add(controllerMetrics(controller, () => loader.image()));
+    metrics?.registry.add(controllerMetrics(runtime.clock, controller, () => loader.image()));
     // The controller answers requests when an image is published, so all other publishers of this node must come before
     // it.
     loader.addPublisher(controller);

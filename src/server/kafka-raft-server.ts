@@ -13,8 +13,8 @@ import type { BrokerServices } from './broker-services.ts';
 import { ControllerServer } from './controller-server.ts';
 import type { ControllerServices } from './controller-services.ts';
 import type { QuorumAccess } from './quorum/quorum-access.ts';
-import { quorumMetrics } from './metrics/controller-metrics.ts';
 import { NodeMetrics } from './metrics/node-metrics.ts';
+import { quorumMetrics } from './metrics/quorum-metrics.ts';
 import { RequestMetrics, type RequestSpans } from './metrics/request-metrics.ts';
 import type { RequestInterceptor } from './network/request-router.ts';
 import { RuntimeLoggerManager } from './runtime-logger-manager.ts';
@@ -193,7 +193,9 @@ export class KafkaRaftServer {
       this.brokerServer.lockDirectories();
     }
     const shared = this.openShared(identity);
-    metrics?.registry.add(quorumMetrics(shared.quorum, () => shared.loader.image()));
+    metrics?.registry.add(
+      quorumMetrics(runtime.clock, shared.raft, shared.network.traffic, () => shared.loader.image()),
+    );
     if (config.processRoles.has('controller')) {
       this.controllerServer = new ControllerServer(runtime, config, logger, shared, {
         loggers,

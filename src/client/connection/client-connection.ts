@@ -32,6 +32,16 @@ export interface ClientConnectionOptions {
   readonly tls?: (() => TlsSettings) | undefined;
   /** Left out where the other side asks for no login. */
   readonly sasl?: SaslLogin | undefined;
+  /** Where the connection counts what it sends and receives. */
+  readonly traffic?: ClientTraffic | undefined;
+}
+
+/** The requests and answers of some connections, for metrics. */
+export class ClientTraffic {
+  requests = 0;
+  responses = 0;
+  bytesOut = 0;
+  bytesIn = 0;
 }
 
 /** A request on its way. The body is made when the version is known. */
@@ -317,6 +327,11 @@ export class ClientConnection {
     this.nextCorrelationId = (correlationId + 1) & 0x7fff_ffff;
     this.inFlight.push({ correlationId, version, pending });
     this.armTimer(pending.deadlineMs);
+    const { traffic } = this.options;
+    if (traffic !== undefined) {
+      traffic.requests++;
+      traffic.bytesOut += writer.size;
+    }
     this.socket!.write(writer.chunks());
   }
 
@@ -343,6 +358,11 @@ export class ClientConnection {
 
   private onFrame(memory: MemoryReference): void {
     const frame = memory.bytes;
+    const { traffic } = this.options;
+    if (traffic !== undefined) {
+      traffic.responses++;
+      traffic.bytesIn += frame.length + 4;
+    }
     const oldest = this.inFlight[this.head];
     if (oldest === undefined) throw new Error('an answer came to no request');
     const reader = new ByteReader(frame);

@@ -1,3 +1,4 @@
+import { LatencyHistogram } from '../../base/latency-histogram.ts';
 import { invariant } from '../../base/assert.ts';
 import type { LeaderEpoch, Offset } from '../../base/int64.ts';
 import type { Logger } from '../../base/logger.ts';
@@ -31,6 +32,8 @@ const UNREADABLE_LINES_MAX = 20;
  * loaded, nor after it has been unloaded (G5).
  */
 export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
+  /** For how long shards took to load. */
+  readonly loadTimes = new LatencyHistogram();
   private readonly runtime: Runtime;
   private readonly logger: Logger;
   private readonly options: CoordinatorRuntimeOptions<S, R>;
@@ -99,8 +102,9 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
           partition,
         });
       }
+      const ms = Math.round(this.runtime.clock.monotonicMs() - startMs);
+      this.loadTimes.record(ms);
       if (summary.records > 0) {
-        const ms = Math.round(this.runtime.clock.monotonicMs() - startMs);
         this.logger.info('loaded a coordinator shard', {
           topic,
           partition,

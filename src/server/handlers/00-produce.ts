@@ -59,6 +59,8 @@ export const produceHandler = defineHandler({
       throw new KafkaError(Errors.INVALID_REQUIRED_ACKS, `acks is ${acks}: it may be -1 (all), 0 or 1`);
     }
     const entries = entriesOf(context, request, broker, rights);
+    if (context.apiVersion < FIRST_VERSION_OF_MAGIC_2)
+      broker.replicaManager.traffic.produceConversions += entries.length;
     return new Promise((resolve, reject) => {
       const onComplete: AppendCallback = results => {
         // What is still to be written, and what consumers will read, has a use of its own.
@@ -99,6 +101,8 @@ export const produceHandler = defineHandler({
     };
   },
 });
+
+const FIRST_VERSION_OF_MAGIC_2 = 3;
 
 /** The client id with which Apache Kafka allows writes to internal topics. */
 const ADMIN_CLIENT_ID = '__admin_client';

@@ -129,6 +129,10 @@ function serve(
       }
       const { sessionId, included } = session.finish(reads);
       const answers = included.map(read => answerOf(context, read));
+      if (hasOldFormat(context.apiVersion))
+        broker.replicaManager.traffic.fetchConversions += answers.filter(
+          ({ records }) => records.length > 0,
+        ).length;
       context.onSent?.(() => reads.forEach(releaseRead));
       resolve(responseOf(context, sessionId, answers, broker));
     });

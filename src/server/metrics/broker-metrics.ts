@@ -1,22 +1,30 @@
+import { type MetricPage, metricLabels } from '../../base/metric-page.ts';
+import { formatHostAndPort } from '../../config/listeners.ts';
 import type { TlsSettings } from '../../runtime/runtime.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import type { SocketServer } from '../network/socket-server.ts';
 import { CatchUpWatch } from './catch-up-watch.ts';
 import { configMetrics } from './config-metrics.ts';
 import { diskMetrics } from './disk-metrics.ts';
+import { fetchMetrics } from './fetch-metrics.ts';
 import { GroupLag } from './group-lag.ts';
 import { groupMetrics } from './group-metrics.ts';
 import type { NodeMetrics } from './node-metrics.ts';
 import { quotaMetrics } from './quota-metrics.ts';
 import { replicaMetrics } from './replica-metrics.ts';
 import { deadLetterMetrics, shareGroupMetrics } from './share-group-metrics.ts';
+import { topicStateMetrics } from './topic-state-metrics.ts';
 import { transactionMetrics } from './transaction-metrics.ts';
+
+/** Apache Kafka's numbers for the states of a broker. */
+const BrokerState = { STARTING: 1, RUNNING: 3, PENDING_CONTROLLED_SHUTDOWN: 6 } as const;
 
 /** The part of a broker in the metrics of its node. */
 export class BrokerMetrics {
   private readonly broker: BrokerServices;
   private readonly catchUp: CatchUpWatch;
   private readonly groupLag: GroupLag;
+  private isServing = false;
 
   /** `tls` gives the TLS settings for connections between brokers, if these use TLS. */
   constructor(
@@ -32,7 +40,10 @@ export class BrokerMetrics {
     this.groupLag = new GroupLag(broker, tls);
     const { registry } = metrics;
     metrics.addSocketServer(socketServer);
+    registry.add(page => this.writeState(page));
     registry.add(replicaMetrics(replicaManager));
+    registry.add(fetchMetrics(runtime.clock, replicaManager));
+    registry.add(topicStateMetrics(nodeId, broker.metadata));
     registry.add(groupMetrics(groupCoordinator, this.groupLag));
     registry.add(shareGroupMetrics(shareCoordinator, this.groupLag, broker.metadata));
     registry.add(deadLetterMetrics(broker.sharePartitions));
@@ -45,6 +56,7 @@ export class BrokerMetrics {
 
   /** Call it when the broker serves requests. */
   start(): void {
+    this.isServing = true;
     this.catchUp.start();
     this.groupLag.start();
   }
@@ -52,6 +64,21 @@ export class BrokerMetrics {
   close(): void {
     this.catchUp.close();
     this.groupLag.close();
+  }
+
+  private *writeState(page: MetricPage): Iterable<void> {
+    const { metadata, nodeId, config } = this.broker;
+    const registration = metadata().cluster.brokers.get(nodeId);
+    let state: number = this.isServing ? BrokerState.RUNNING : BrokerState.STARTING;
+    if (this.isServing && registration?.inControlledShutdown === true)
+      state = BrokerState.PENDING_CONTROLLED_SHUTDOWN;
+    const help = 'The state of the broker: 1 starting, 3 running, 6 shutting down.';
+    page.single('kafka_server_kafkaserver_brokerstate', 'gauge', help, state);
+    page.open('kafka_broker_info', 'gauge', 'The id of this broker, and its address for other brokers.');
+    const endpoint = registration?.listeners.get(config.interBrokerListenerName);
+    if (endpoint !== undefined)
+      page.add(1, metricLabels({ id: nodeId, address: formatHostAndPort(endpoint) }));
+    yield;
   }
 
   /** What the broker lacks to be ready, once it serves requests; nothing if it is. */

@@ -1,11 +1,15 @@
-import { metricLabels } from '../../base/metric-page.ts';
+import { type MetricPage, metricLabels } from '../../base/metric-page.ts';
 import type { MetricSource } from '../../base/metrics-registry.ts';
 import type { Clock } from '../../runtime/runtime.ts';
 import type { ListenerCounts } from '../network/listener-counts.ts';
 import type { SocketServer } from '../network/socket-server.ts';
 import type { TlsStores } from '../network/tls-stores.ts';
+import { RecentRate } from './recent-rate.ts';
 
 const DAY_MS = 86_400_000;
+const CONNECTIONS_PER_TURN = 500;
+/** Clients choose the names of their software. */
+const SOFTWARE_MAX = 200;
 
 const COUNTS: readonly [field: keyof ListenerCounts, name: string, help: string][] = [
   ['created', 'connection_creation_total', 'Connections that were opened.'],
@@ -20,6 +24,8 @@ export function connectionMetrics(
   servers: readonly SocketServer[],
   tls: TlsStores,
 ): MetricSource {
+  const startMs = clock.monotonicMs();
+  const rates = new Map<string, RecentRate>();
   return function* write(page) {
     const listeners = servers.flatMap(({ counts }) =>
       Array.from(counts, ([listener, ofListener]) => ({
@@ -34,10 +40,55 @@ export function connectionMetrics(
       page.open(`${prefix}_${name}`, 'counter', help);
       for (const { labels, counts } of listeners) page.add(counts[field], labels);
     }
-    yield;
+    for (const [field, name] of [
+      ['created', 'creation'],
+      ['closed', 'close'],
+    ] as const) {
+      page.open(`${prefix}_connection_${name}_rate`, 'gauge', `Connections that were ${field}, a second.`);
+      for (const { labels, counts } of listeners) {
+        if (!rates.has(name + labels)) rates.set(name + labels, new RecentRate(startMs));
+        page.add(rates.get(name + labels)!.of(counts[field], clock.monotonicMs()), labels);
+      }
+    }
+    page.open(
+      'kafka_network_acceptor_acceptorblockedpercent',
+      'counter',
+      'Time for which max.connection.creation.rate held back new connections, ns.',
+    );
+    for (const { labels, counts } of listeners) page.add(counts.blockedMs * 1e6, labels);
+    yield* writeOpenConnections(page, servers);
     page.open('odradek_certificate_days_left', 'gauge', 'Days until a certificate of this node expires.');
     for (const { listener, subject, expiresMs } of tls.certificates()) {
       page.add((expiresMs - clock.wallMs()) / DAY_MS, metricLabels({ listener, subject }));
     }
   };
+}
+
+/** What waits in the open connections, and which software they belong to. */
+function* writeOpenConnections(page: MetricPage, servers: readonly SocketServer[]): Iterable<void> {
+  const bySoftware = new Map<string, number>();
+  let requests = 0;
+  let answers = 0;
+  let seen = 0;
+  for (const connection of servers.flatMap(server => [...server.openConnections()])) {
+    if (connection.hasWaitingRequest) requests++;
+    answers += connection.waitingAnswers;
+    const { listenerName: listener, software } = connection;
+    const labelsOf = (name = 'unknown', version = 'unknown'): string =>
+      metricLabels({ client_software_name: name, client_software_version: version, listener });
+    let labels = labelsOf(software?.name, software?.version);
+    if (!bySoftware.has(labels) && bySoftware.size >= SOFTWARE_MAX) labels = labelsOf();
+    bySoftware.set(labels, (bySoftware.get(labels) ?? 0) + 1);
+    if (++seen % CONNECTIONS_PER_TURN === 0) yield;
+  }
+  const channel = 'kafka_network_requestchannel';
+  page.single(
+    `${channel}_requestqueuesize`,
+    'gauge',
+    'Connections whose next request cannot start yet.',
+    requests,
+  );
+  page.single(`${channel}_responsequeuesize`, 'gauge', 'Answers that wait for an earlier one.', answers);
+  page.open('kafka_server_socketservermetrics_connections', 'gauge', 'Open connections by client software.');
+  for (const [labels, count] of bySoftware) page.add(count, labels);
 }

@@ -1,16 +1,21 @@
-import { metricLabels } from '../../base/metric-page.ts';
+import { diff64 } from '../../base/int64.ts';
 import type { MetricSource } from '../../base/metrics-registry.ts';
 import type { QuorumController } from '../../controller/quorum-controller.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { NO_LEADER } from '../../metadata/partition-registration.ts';
 import type { TopicsImage } from '../../metadata/topics-image.ts';
-import type { QuorumAccess } from '../quorum/quorum-access.ts';
+import type { Clock } from '../../runtime/runtime.ts';
+import { writeQuantiles } from './quantiles.ts';
 
 /** The topics that are looked at before others have their turn. */
 const TOPICS_PER_TURN = 50;
 
 /** The cluster as a controller sees it. */
-export function controllerMetrics(controller: QuorumController, metadata: () => MetadataImage): MetricSource {
+export function controllerMetrics(
+  clock: Clock,
+  controller: QuorumController,
+  metadata: () => MetadataImage,
+): MetricSource {
   let counted:
     | { readonly topics: TopicsImage; readonly offline: number; readonly imbalanced: number }
     | undefined;
@@ -45,32 +50,28 @@ export function controllerMetrics(controller: QuorumController, metadata: () => 
       'The offset of the last metadata record here.',
       provenance.lastContainedOffset,
     );
+    const { activity } = controller;
+    const lagMs = isActive === 1 ? 0 : Math.max(0, diff64(clock.wallMs(), provenance.lastContainedLogTimeMs));
+    gauge('lastappliedrecordlagms', 'The age of that record, ms; 0 on the active controller.', lagMs);
+    gauge(
+      'metadataerrorcount',
+      'Operations of this controller that have failed unexpectedly.',
+      activity.errors,
+    );
+    const events = 'kafka_controller_controllereventmanager';
+    page.open(`${events}_eventqueuetimems`, 'gauge', 'Time that an operation of the controller waited, ms.');
+    writeQuantiles(page, activity.queueTimes, clock.monotonicMs());
+    page.open(
+      `${events}_eventqueueprocessingtimems`,
+      'gauge',
+      'Time that an operation of the controller ran, ms.',
+    );
+    writeQuantiles(page, activity.processingTimes, clock.monotonicMs());
     page.single(
       'kafka_controller_controllerstats_uncleanleaderelections_total',
       'counter',
       'Elections by this controller of a leader that may lack records.',
-      controller.uncleanElections,
-    );
-  };
-}
-
-/** The metadata quorum as this node sees it. */
-export function quorumMetrics(quorum: QuorumAccess, metadata: () => MetadataImage): MetricSource {
-  return function* write(page) {
-    const { state, leaderId = -1, epoch, highWatermark = -1 } = quorum.status();
-    const gauge = (name: string, help: string, value: number | bigint): void =>
-      page.single(`kafka_server_raft_metrics_${name}`, 'gauge', help, value);
-    gauge('current_leader', 'The id of the active controller; -1 if none is known.', leaderId);
-    gauge('current_epoch', 'The epoch of the quorum.', epoch);
-    gauge('high_watermark', 'The committed end of the metadata log.', highWatermark);
-    page.open('kafka_server_raft_metrics_current_state_info', 'gauge', 'What this node is in the quorum.');
-    page.add(1, metricLabels({ state }));
-    yield;
-    page.single(
-      'kafka_server_broker_metadata_metrics_last_applied_record_offset',
-      'gauge',
-      'The offset of the last metadata record that this node acts on.',
-      metadata().provenance.lastContainedOffset,
+      activity.uncleanElections,
     );
   };
 }

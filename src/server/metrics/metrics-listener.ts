@@ -3,6 +3,7 @@ import { MetricPage } from '../../base/metric-page.ts';
 import type { MetricsRegistry } from '../../base/metrics-registry.ts';
 import type { HostAndPort } from '../../config/listeners.ts';
 import type { HttpResponse, Runtime, ServerSocket } from '../../runtime/runtime.ts';
+import { METRIC_ALIASES } from './metric-aliases.ts';
 
 /** The longest time for which a page is written before other work has its turn. */
 const TURN_MS = 4;
@@ -76,7 +77,7 @@ export class MetricsListener {
 
   private async *page(): AsyncIterable<string> {
     const { clock, timers } = this.runtime;
-    const page = new MetricPage();
+    const page = new MetricPage(METRIC_ALIASES);
     this.pages++;
     try {
       let begunMs = clock.monotonicMs();

@@ -1,10 +1,11 @@
 import { metricLabels } from '../../base/metric-page.ts';
 import type { MetricSource } from '../../base/metrics-registry.ts';
 import { VERSION } from '../../base/version.ts';
-import type { Runtime } from '../../runtime/runtime.ts';
+import type { Disk, Runtime } from '../../runtime/runtime.ts';
 import { descriptorLimit } from '../network/descriptor-limit.ts';
 
 const OPEN_FILES_DIRECTORY = '/proc/self/fd';
+const IO_FILE = '/proc/self/io';
 
 /** The process and its event loop, with the names of Prometheus's libraries and of its usual one for Node. */
 export function processMetrics({ process, disk }: Runtime): MetricSource {
@@ -37,6 +38,10 @@ export function processMetrics({ process, disk }: Runtime): MetricSource {
     const limit = descriptorLimit(disk);
     if (limit !== undefined) page.single('process_max_fds', 'gauge', 'The most files and sockets.', limit);
     yield;
+    for (const [, way, bytes] of readIoCounts(disk).matchAll(/^(read|write)_bytes: (\d+)$/gm)) {
+      const help = `Bytes that the process has ${way === 'read' ? 'read from' : 'written to'} disks.`;
+      page.single(`kafka_server_kafkaserver_linux_disk_${way}_bytes`, 'counter', help, Number(bytes));
+    }
     const { meanMs, p99Ms, maxMs } = process.timerDelays();
     const delay = (suffix: string, help: string, ms: number): void =>
       page.single(
@@ -64,4 +69,13 @@ export function processMetrics({ process, disk }: Runtime): MetricSource {
     );
     page.single('kafka_network_socketserver_networkprocessoravgidle_percent', 'gauge', help, idleShare);
   };
+}
+
+/** Empty where the system does not count, or does not let the process read its counts. */
+function readIoCounts(disk: Disk): string {
+  try {
+    return disk.readFileSync(IO_FILE).toString('latin1');
+  } catch {
+    return '';
+  }
 }

@@ -16,6 +16,13 @@ const RESOURCES: Readonly<Record<ClientQuotaKey, string>> = {
   [ClientQuotaKey.CONNECTION_CREATION_RATE]: 'ConnectionCreation',
 };
 
+/** The families that Confluent's rules for the JMX exporter make of a quota: its prefix, and the name of its rate. */
+const BY_RESOURCE = [
+  [ClientQuotaKey.PRODUCER_BYTE_RATE, 'kafka_server_produce', 'byte_rate'],
+  [ClientQuotaKey.CONSUMER_BYTE_RATE, 'kafka_server_fetch', 'byte_rate'],
+  [ClientQuotaKey.REQUEST_PERCENTAGE, 'kafka_server_request', 'request_time'],
+] as const;
+
 /** The clients with a quota, by name: what they use, and whether they are held back. */
 export function quotaMetrics(quotas: QuotaManagers): MetricSource {
   return function* write(page) {
@@ -49,5 +56,18 @@ export function quotaMetrics(quotas: QuotaManagers): MetricSource {
     for (const [index, { throttleCount }] of shown.entries()) page.add(throttleCount, labels[index]);
     const count = throttled.length;
     page.single('odradek_quota_throttled_clients', 'gauge', 'Clients that are held back now.', count);
+    for (const [key, prefix, rateName] of BY_RESOURCE) {
+      yield;
+      const clients = shown
+        .filter(({ quota }) => quota === key)
+        .map(
+          usage =>
+            [metricLabels({ user: usage.user ?? '', client_id: usage.clientId ?? '' }), usage] as const,
+        );
+      page.open(`${prefix}_${rateName}`, 'gauge', 'What a client uses, in the unit of its quota.');
+      for (const [client, { rate }] of clients) page.add(rate, client);
+      page.open(`${prefix}_throttle_time`, 'gauge', 'For how long a client is still held back, ms.');
+      for (const [client, { throttledForMs }] of clients) page.add(throttledForMs, client);
+    }
   };
 }

@@ -21,7 +21,10 @@ const TOPIC_TRAFFIC: readonly TrafficField[] = [
   ['fetchRequests', 'totalfetchrequests', 'Answers to a fetch for a partition.'],
   ['failedFetchRequests', 'failedfetchrequests', 'Answers to a fetch for a partition with an error.'],
 ];
-const REPLICATION_TRAFFIC: readonly TrafficField[] = [
+/** Those that are counted for all topics together only. */
+const BROKER_TRAFFIC: readonly TrafficField[] = [
+  ['produceConversions', 'producemessageconversions', 'Appends to a partition in an old message format.'],
+  ['fetchConversions', 'fetchmessageconversions', 'Answers for a partition in an old message format.'],
   ['replicationBytesIn', 'replicationbytesin', 'Bytes that this broker has fetched as a follower.'],
   ['replicationBytesOut', 'replicationbytesout', 'Bytes that followers have fetched.'],
 ];
@@ -116,7 +119,6 @@ export function replicaMetrics(replicaManager: ReplicaManager): MetricSource {
         if (index % SAMPLES_PER_TURN === 0) yield;
       }
     }
-    yield* writeLags(page, replicaManager);
   };
 }
 
@@ -135,7 +137,7 @@ function* writeTraffic(page: MetricPage, replicaManager: ReplicaManager): Iterab
       if (++written % SAMPLES_PER_TURN === 0) yield;
     }
   }
-  for (const [field, name, help] of REPLICATION_TRAFFIC) {
+  for (const [field, name, help] of BROKER_TRAFFIC) {
     page.single(`kafka_server_brokertopicmetrics_${name}_total`, 'counter', help, traffic[field]);
   }
 }
@@ -184,25 +186,4 @@ function writeSummary(
   counter('isrexpands', 'Followers that joined the ISR of a partition led here.', expands);
   counter('isrshrinks', 'Changes of an ISR led here that dropped followers.', shrinks);
   counter('failedisrupdates', 'Changes of an ISR that the controller did not take.', failures);
-}
-
-function* writeLags(page: MetricPage, { fetchers }: ReplicaManager): Iterable<void> {
-  let longest = 0;
-  let written = 0;
-  page.open(
-    'kafka_server_fetcherlagmetrics_consumerlag',
-    'gauge',
-    'Committed records that a replica here lacks. Left out where it is 0.',
-  );
-  for (const [{ topicPartition, leaderId }, lag] of fetchers.lags()) {
-    if (lag > longest) longest = lag;
-    if (lag > 0) {
-      const clientId = `ReplicaFetcherThread-0-${leaderId}`;
-      const { topic, partition } = topicPartition;
-      page.add(lag, metricLabels({ clientId, topic, partition }));
-    }
-    if (++written % SAMPLES_PER_TURN === 0) yield;
-  }
-  page.open('kafka_server_replicafetchermanager_maxlag', 'gauge', 'The largest of these lags.');
-  page.add(longest, '{clientId="Replica"}');
 }

@@ -4,6 +4,7 @@ import { ApiKeys } from '../../protocol/api-keys.ts';
 import { errorName } from '../../protocol/errors.ts';
 import { MESSAGES } from '../../protocol/messages/index.ts';
 import type { Clock } from '../../runtime/runtime.ts';
+import { writeQuantiles } from './quantiles.ts';
 
 /** The moments in the life of a request. All are in ms, on the monotonic clock; 0 if they were not taken. */
 export interface RequestTimes {
@@ -36,9 +37,6 @@ const TIMES = [
   ['responsequeuetimems', 'Time that an answer waited for those before it, ms.'],
   ['responsesendtimems', 'Time that it took to hand an answer to the system, ms.'],
 ] as const;
-const QUANTILES = [0.5, 0.75, 0.95, 0.98, 0.99, 0.999];
-/** As Apache Kafka's exporter writes them. */
-const QUANTILE_TEXTS = ['0.50', '0.75', '0.95', '0.98', '0.99', '0.999'];
 const PREFIX = 'kafka_network_requestmetrics';
 
 /** The requests of one API. */
@@ -140,9 +138,7 @@ export class RequestMetrics {
     for (const [index, [time, help]] of TIMES.entries()) {
       page.open(`${PREFIX}_${time}`, 'gauge', `${help} Of the last minute or two.`);
       for (const { name, times } of apis) {
-        for (const [at, ms] of times[index]!.quantiles(QUANTILES, nowMs).entries()) {
-          page.add(ms, metricLabels({ request: name, quantile: QUANTILE_TEXTS[at]! }));
-        }
+        writeQuantiles(page, times[index]!, nowMs, { request: name });
         yield;
       }
       page.open(`${PREFIX}_${time}_count`, 'counter', `Requests counted in ${time}.`);

@@ -19,6 +19,20 @@ export function transactionMetrics(clock: Clock, coordinator: TransactionCoordin
       }))
       .sort((a, b) => b.seconds - a.seconds);
     yield;
+    const { mean, max } = coordinator.loadTimes.recent(clock.monotonicMs());
+    const load = 'kafka_server_transaction_coordinator_metrics_partition_load_time';
+    page.single(
+      `${load}_avg`,
+      'gauge',
+      'The mean time to load a partition of __transaction_state, ms.',
+      mean,
+    );
+    page.single(
+      `${load}_max`,
+      'gauge',
+      'The longest time to load a partition of __transaction_state, ms.',
+      max,
+    );
     page.single('odradek_transactions_open', 'gauge', 'Open transactions coordinated here.', open.length);
     const longest = open[0]?.seconds ?? 0;
     page.single('odradek_transaction_open_seconds_max', 'gauge', 'The age of the oldest of them.', longest);

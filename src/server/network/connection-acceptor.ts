@@ -7,6 +7,8 @@ export interface AcceptorTarget {
   open(socket: Socket): void;
   /** The connection is closed: by the client, or because its address opened too many. */
   dropped(socket: Socket): void;
+  /** The endpoint lets no connection in for this time. */
+  blocked?(ms: number): void;
 }
 
 /**
@@ -64,6 +66,7 @@ export class ConnectionAcceptor {
   }
 
   private resumeAfter(delayMs: number): void {
+    this.target.blocked?.(delayMs);
     this.timer = this.timers.after(delayMs, () => {
       this.timer = undefined;
       // The first connection was counted when it arrived, even if its client has closed it since.

@@ -182,6 +182,16 @@ export class Connection implements Peer {
     return this.lastActiveMs;
   }
 
+  /** Whether a request has arrived that cannot start yet. */
+  get hasWaitingRequest(): boolean {
+    return this.parked !== undefined || this.pumpScheduled;
+  }
+
+  /** The answers that are complete and wait for an earlier one. */
+  get waitingAnswers(): number {
+    return this.exchanges.filter(({ outcome }) => outcome !== undefined).length;
+  }
+
   /** See `RequestContext.onDisconnect`. */
   onDisconnect(callback: () => void): () => void {
     const callbacks = (this.disconnectCallbacks ??= new Set());

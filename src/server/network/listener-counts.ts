@@ -7,8 +7,17 @@ export interface ListenerCounts {
   /** Logins by SASL, and handshakes of listeners with TLS. */
   successfulAuthentications: number;
   failedAuthentications: number;
+  /** For how long no connection was let in, because of `max.connection.creation.rate`, ms. */
+  blockedMs: number;
 }
 
 export function newListenerCounts(): ListenerCounts {
-  return { connections: 0, created: 0, closed: 0, successfulAuthentications: 0, failedAuthentications: 0 };
+  return {
+    connections: 0,
+    created: 0,
+    closed: 0,
+    successfulAuthentications: 0,
+    failedAuthentications: 0,
+    blockedMs: 0,
+  };
 }

@@ -107,6 +107,11 @@ export class SocketServer {
     return this.countsByListener;
   }
 
+  /** The open connections, for metrics. */
+  openConnections(): Iterable<Connection> {
+    return this.connections.keys();
+  }
+
   /** Open connections. */
   get connectionCount(): number {
     return this.limits.count;
@@ -125,6 +130,9 @@ export class SocketServer {
       this.open(socket, endpoint, router, counts, principal);
     const dropped = (socket: Socket): void => this.uncount(socket, listenerName);
     const acceptor = new ConnectionAcceptor(this.runtime.timers, this.rates, listenerName, {
+      blocked: ms => {
+        counts.blockedMs += ms;
+      },
       open: socket => {
         if (tls === undefined) {
           open(socket, ANONYMOUS);

@@ -1,5 +1,6 @@
 import { LimitedLogger, type Logger } from '../../base/logger.ts';
 import type { Uuid } from '../../base/uuid.ts';
+import { ClientTraffic } from '../../client/connection/client-connection.ts';
 import { ConnectionRefusedError, NetworkClient } from '../../client/connection/network-client.ts';
 import { SaslLogin } from '../../client/connection/sasl-login.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
@@ -38,6 +39,7 @@ export class RaftNetwork implements RaftTransport {
   readonly members: QuorumMembers;
   readonly requests: QuorumRequests;
   readonly membership: QuorumMembership;
+  readonly traffic = new ClientTraffic();
 
   private readonly runtime: Runtime;
   private readonly logger: LimitedLogger;
@@ -71,6 +73,7 @@ export class RaftNetwork implements RaftTransport {
       connectTimeoutMs: this.requestTimeoutMs,
       maxFrameBytes: Math.max(this.fetchMaxBytes, this.fetchSnapshotMaxBytes) + FRAME_SLACK_BYTES,
       tls,
+      traffic: this.traffic,
       sasl: SaslLogin.at(runtime, log, config, config.controllerListenerNames[0]),
     };
     this.client = new NetworkClient(runtime, log, options);
