@@ -28,7 +28,8 @@ const PARTITION_GAUGES: readonly [
 
 /**
  * The topics of the cluster, with the names of kafka_exporter. Each sample comes from one broker: the leader of the
- * partition, or for a partition without a leader the active broker with the lowest id. A topic goes with its partition 0.
+ * partition, or for a partition without a leader the active broker with the lowest id. The number of a topic's
+ * partitions comes from the broker that publishes its partition 0.
  */
 export function topicStateMetrics(nodeId: number, metadata: () => MetadataImage): MetricSource {
   // The text changes only with the metadata, and is long on a broker with many partitions.
