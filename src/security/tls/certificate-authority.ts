@@ -1,4 +1,5 @@
 import { createHash, createPrivateKey, createPublicKey, generateKeyPairSync, sign } from 'node:crypto';
+import { addressBytes } from '../../base/ip-address.ts';
 import { certificateFields } from './certificate.ts';
 import { DerTag, DerValue } from './der.ts';
 import { derObjectIdentifier, derSequence, derTime, derValue } from './der-writer.ts';
@@ -6,6 +7,8 @@ import { pemOf } from './pem.ts';
 
 const ECDSA_WITH_SHA256 = derSequence(derObjectIdentifier('1.2.840.10045.4.3.2'));
 const COMMON_NAME = '2.5.4.3';
+/** Four numbers with dots, or anything with a colon. All other hosts are names. */
+const IP_ADDRESS = /^\d{1,3}(\.\d{1,3}){3}$|:/;
 const SERIAL_BYTES = 16;
 const DAY_MS = 86_400_000;
 /** A certificate is valid from one day before it is made: the clocks of other machines may be behind. */
@@ -55,10 +58,9 @@ export function issueCertificate(
 ): IssuedCertificate {
   const { privateKey, publicKey } = newKeyPair();
   const authorityKey = createPublicKey(authority.certificate).export({ format: 'der', type: 'spki' });
-  const names = hosts.map(host => {
-    const address = addressBytes(host);
-    return address === undefined ? derValue(0x82, Buffer.from(host, 'latin1')) : derValue(0x87, address);
-  });
+  const names = hosts.map(host =>
+    IP_ADDRESS.test(host) ? derValue(0x87, addressBytes(host)) : derValue(0x82, Buffer.from(host, 'latin1')),
+  );
   const serverAndClient = ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2'].map(derObjectIdentifier);
   const extensions = [
     extension('2.5.29.19', true, derSequence()),
@@ -121,16 +123,4 @@ function extension(id: string, isCritical: boolean, value: Buffer): Buffer {
 function keyIdentifier(publicKey: Buffer): Buffer {
   const bits = DerValue.parse(publicKey).child(1, DerTag.BIT_STRING).content.subarray(1);
   return createHash('sha1').update(bits).digest();
-}
-
-/** The bytes of an IPv4 or IPv6 address; `undefined` for a host name. */
-function addressBytes(host: string): Buffer | undefined {
-  if (/^\d{1,3}(\.\d{1,3}){3}$/.test(host)) return Buffer.from(host.split('.').map(Number));
-  if (!host.includes(':')) return undefined;
-  // The URL parser writes an address without IPv4 parts and zone.
-  const plain = new URL(`http://[${host.replace(/%.*$/, '')}]`).hostname.slice(1, -1);
-  const [head = [], tail = []] = plain.split('::').map(part => part.split(':').filter(each => each !== ''));
-  const zeros = new Array<string>(8 - head.length - tail.length).fill('0');
-  const groups = [...head, ...zeros, ...tail].map(group => Number.parseInt(group, 16));
-  return Buffer.from(groups.flatMap(group => [group >> 8, group & 0xff]));
 }
