@@ -1,6 +1,6 @@
 import type { Logger } from '../base/logger.ts';
 import type { Errors } from '../protocol/errors.ts';
-import type { AclOperation } from '../server/handlers/access.ts';
+import type { AclOperation } from '../server/access.ts';
 import type { KafkajsSettings } from '../nodes/security/client-settings.ts';
 import type { LoginMechanism } from '../nodes/security/secured-configuration.ts';
 

@@ -37,7 +37,7 @@ export type {
   CreateTopicPolicy,
   CreateTopicRequestMetadata,
 } from '../controller/policies.ts';
-export type { AclOperation } from '../server/handlers/access.ts';
+export type { AclOperation } from '../server/access.ts';
 export type { LoginMechanism } from '../nodes/security/secured-configuration.ts';
 export type {
   ClientSettings,

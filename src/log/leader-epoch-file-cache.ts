@@ -2,7 +2,7 @@ import type { LeaderEpoch, Offset } from '../base/int64.ts';
 import { parseInt64 } from '../base/int64.ts';
 import type { Disk } from '../runtime/runtime.ts';
 import { CheckpointFile, CorruptCheckpointError } from './directories/checkpoint-file.ts';
-import { type NextContent, ReplacedFile } from './directories/replaced-file.ts';
+import { type NextContent, ReplacedFile } from './disk/replaced-file.ts';
 
 export interface EpochEntry {
   readonly epoch: LeaderEpoch;

@@ -3,9 +3,9 @@ import { diff64, max64, min64, type Offset, sub64, type Timestamp } from '../bas
 import type { LogConfig } from '../config/log-config.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import { AppendQueue, type AppendQueueOwner } from './append/append-queue.ts';
-import { hasDeferredChanges } from './directories/directory-lanes.ts';
-import { DirectoryNames } from './directories/directory-names.ts';
-import { isNoRoom } from './directories/log-dir-space.ts';
+import { hasDeferredChanges } from './disk/directory-lanes.ts';
+import { DirectoryNames } from './disk/directory-names.ts';
+import { isNoRoom } from './disk/log-dir-space.ts';
 import type { LogDirectoryState, LogEnvironment } from './log-environment.ts';
 import type { LoadedLog } from './log-loader.ts';
 import { LogReader } from './read/log-reader.ts';

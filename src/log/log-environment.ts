@@ -1,9 +1,9 @@
 import type { Logger } from '../base/logger.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import type { DirectoryLane } from './directories/directory-lane.ts';
-import { DirectoryNames } from './directories/directory-names.ts';
-import { isNoRoom, type LogDirSpace } from './directories/log-dir-space.ts';
+import type { DirectoryLane } from './disk/directory-lane.ts';
+import { DirectoryNames } from './disk/directory-names.ts';
+import { isNoRoom, type LogDirSpace } from './disk/log-dir-space.ts';
 import type { FileHandleCache } from './segment/file-handle-cache.ts';
 import type { IndexMemory } from './segment/index-memory.ts';
 import type { LogWriter } from './append/log-writer.ts';

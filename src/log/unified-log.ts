@@ -23,12 +23,12 @@ import type { ProducerStateEntry } from './producers/producer-state-entry.ts';
 import type { ProducerStateManager } from './producers/producer-state-manager.ts';
 import type { TopicPartition } from './topic-partition.ts';
 import type { AbortedTxn } from './segment/transaction-index.ts';
-import type { VerificationGuard } from './append/verification-guard.ts';
+import type { VerificationGuard } from './producers/verification-guard.ts';
 
 export type { OffsetAndEpoch } from './leader-epoch-file-cache.ts';
 export type { TimestampAndOffset } from './read/log-offset-lookup.ts';
 export type { AppendOptions } from './append/log-appender.ts';
-export type { AppendOrigin } from './append/log-validator.ts';
+export type { AppendOrigin } from './append-origin.ts';
 
 /** Receives changes of a log's offsets. The methods are called synchronously and must not throw. */
 export interface LogOffsetsListener {

@@ -5,7 +5,7 @@ import type { LogAppendInfo } from '../log/append/log-append-info.ts';
 import type { LogOffsetsListener } from '../log/unified-log.ts';
 import { type TopicPartition, topicPartitionKey } from '../log/topic-partition.ts';
 import type { AppendOptions, UnifiedLog } from '../log/unified-log.ts';
-import type { VerificationGuard } from '../log/append/verification-guard.ts';
+import type { VerificationGuard } from '../log/producers/verification-guard.ts';
 import type { PartitionRegistration } from '../metadata/partition-registration.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { PartitionContext } from './partition-context.ts';

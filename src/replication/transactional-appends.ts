@@ -1,5 +1,5 @@
 import type { ProducerId } from '../base/int64.ts';
-import type { VerificationGuard } from '../log/append/verification-guard.ts';
+import type { VerificationGuard } from '../log/producers/verification-guard.ts';
 import { Errors, errorName, KafkaError } from '../protocol/errors.ts';
 import type { TransactionOperation } from '../protocol/transaction-operation.ts';
 import type { Runtime } from '../runtime/runtime.ts';

@@ -14,9 +14,9 @@ import {
   isAllowing,
   StandardAuthorizer,
 } from '../security/acl/standard-authorizer.ts';
-import type { AdministrativeChange } from './handlers/administrative-changes.ts';
+import type { AdministrativeChange } from './broker/administrative-changes.ts';
 import { OPERATION_CODES } from './handlers/authorized-operations.ts';
-import type { Access, AclOperation, ResourceType } from './handlers/access.ts';
+import type { Access, AclOperation, ResourceType } from './access.ts';
 import type { RequestContext } from './network/request-context.ts';
 
 /**

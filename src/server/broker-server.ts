@@ -45,7 +45,7 @@ import { clientFields, noteChanges } from './broker/administrative-causes.ts';
 import { fixedPartitionCount } from './broker/fixed-partition-count.ts';
 import { EndOffsetReader } from './broker/end-offset-reader.ts';
 import { ForwardingManager } from './broker/forwarding-manager.ts';
-import { AdvertisedApis, HandlerTable } from './handlers/handler-table.ts';
+import { AdvertisedApis, HandlerTable } from './network/handler-table.ts';
 import { brokerHandlers, ownHandlers } from './handlers/index.ts';
 import { InternalTopicGrowth } from './broker/internal-topic-growth.ts';
 import { BootstrapListeners } from './network/bootstrap-listeners.ts';

@@ -5,7 +5,7 @@ import { VERSION } from '../base/version.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { Policies } from '../controller/policies.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
-import { isNoRoom } from '../log/directories/log-dir-space.ts';
+import { isNoRoom } from '../log/disk/log-dir-space.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { BrokerServer } from './broker-server.ts';

@@ -4,7 +4,7 @@ import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { Authorizer } from './authorizer.ts';
-import type { ServedApi } from './handlers/served-api.ts';
+import type { ServedApi } from './network/served-api.ts';
 import type { QuorumAccess } from './quorum/quorum-access.ts';
 import type { QuotaManagers } from './quotas/quota-managers.ts';
 import type { RuntimeLoggerManager } from './runtime-logger-manager.ts';

@@ -8,7 +8,7 @@ import { CreateTopicsRequest, CreateTopicsResponse } from '../../src/protocol/me
 import { CreateAclsRequest, CreateAclsResponse } from '../../src/protocol/messages/30-create-acls.ts';
 import { RecordBatchBuilder } from '../../src/record/record-batch-builder.ts';
 import { PatternType } from '../../src/security/acl/acl.ts';
-import type { Access } from '../../src/server/handlers/access.ts';
+import type { Access } from '../../src/server/access.ts';
 import { createBroker, type SecuredBroker } from '../oracle/authorization-brokers.ts';
 import { aclFor, connectAs, SUPER_USER } from '../oracle/authorization-matrix.ts';
 import type { WireClient } from '../oracle/wire-client.ts';

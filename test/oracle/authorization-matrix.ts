@@ -1,6 +1,6 @@
 import type { Input, Message } from '../../src/protocol/schema.ts';
 import { AclPermission, AclResourceType, CLUSTER_NAME, PatternType } from '../../src/security/acl/acl.ts';
-import type { Access, AclOperation, ResourceType } from '../../src/server/handlers/access.ts';
+import type { Access, AclOperation, ResourceType } from '../../src/server/access.ts';
 import { OPERATION_CODES } from '../../src/server/handlers/authorized-operations.ts';
 import type { CreateAclsRequest } from '../../src/protocol/messages/30-create-acls.ts';
 import { sampleRequest } from '../unit/server/sample-request.ts';

@@ -8,7 +8,7 @@ import type { Input, Message } from '../../src/protocol/schema.ts';
 import { AclResourceType, PatternType } from '../../src/security/acl/acl.ts';
 import { deleteGroups } from '../../src/server/handlers/42-delete-groups.ts';
 import { brokerHandlers, controllerHandlers } from '../../src/server/handlers/index.ts';
-import type { ServedApi } from '../../src/server/handlers/served-api.ts';
+import type { ServedApi } from '../../src/server/network/served-api.ts';
 import { errorCodes } from '../unit/server/sample-request.ts';
 import { type BrokerPair, type SecuredBroker, startPair } from './authorization-brokers.ts';
 import { AUTHORIZATION_DIFFERENCES } from './authorization-differences.ts';

@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { KeyStatus } from '../../src/config/key-definition.ts';
-import type { ServedApi } from '../../src/server/handlers/served-api.ts';
+import type { ServedApi } from '../../src/server/network/served-api.ts';
 import { projectRoot } from '../support/project.ts';
 import { runCommand } from '../support/run-command.ts';
 

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Errors, errorName } from '../../src/protocol/errors.ts';
 import type { Input, Message } from '../../src/protocol/schema.ts';
 import { brokerHandlers, controllerHandlers, ownHandlers } from '../../src/server/handlers/index.ts';
-import type { Handler } from '../../src/server/handlers/served-api.ts';
+import type { Handler } from '../../src/server/network/served-api.ts';
 import { logIn } from '../hostile/hostile-harness.ts';
 import { freePort } from '../support/free-ports.ts';
 import { requestFrame } from '../unit/server/fake-network.ts';

@@ -1,6 +1,6 @@
 import { add64, type Offset, type ProducerId, type Timestamp } from '../../base/int64.ts';
 import type { CompressionType } from '../../compression/compression-type.ts';
-import type { VerificationGuard } from '../../log/append/verification-guard.ts';
+import type { VerificationGuard } from '../../log/producers/verification-guard.ts';
 import { RecordBatchBuilder } from '../../record/record-batch-builder.ts';
 import { RECORD_BATCH_OVERHEAD } from '../../record/record-batch.ts';
 import type { SerializedRecord } from './coordinator-shard.ts';

@@ -1,5 +1,5 @@
 import type { LeaderEpoch, Offset, ProducerId } from '../../base/int64.ts';
-import type { VerificationGuard } from '../../log/append/verification-guard.ts';
+import type { VerificationGuard } from '../../log/producers/verification-guard.ts';
 import type { TransactionOperation } from '../../protocol/transaction-operation.ts';
 
 /** A partition of a coordinator's topic. */

@@ -9,12 +9,13 @@ import type { LogEnvironment } from '../log-environment.ts';
 import { updateProducerState } from '../producers/log-replay.ts';
 import type { LogRoller } from '../log-roller.ts';
 import { MAX_RELATIVE_OFFSET } from '../segment/log-segment.ts';
-import { type AppendOrigin, validateAndAssignOffsets } from './log-validator.ts';
+import { validateAndAssignOffsets } from './log-validator.ts';
+import type { AppendOrigin } from '../append-origin.ts';
 import { type AppendedRecords, PendingAppend } from './pending-append.ts';
 import type { BatchMetadata } from '../producers/producer-state-entry.ts';
 import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
 import { batchAround, runsOf, validateReplicated } from './replicated-records.ts';
-import type { VerificationGuard } from './verification-guard.ts';
+import type { VerificationGuard } from '../producers/verification-guard.ts';
 
 export interface AppendOptions {
   /** Where the records come from. Default `client`. */

@@ -20,7 +20,6 @@ import { ValidatedAppend, type ValidationContext, type ValidationResult } from '
 
 export { type RecordError, RecordValidationError } from './record-errors.ts';
 export type {
-  AppendOrigin,
   ValidationContext,
   ValidationResult,
   ValidatorConfig,

@@ -3,9 +3,7 @@ import type { LogConfig } from '../../config/log-config.ts';
 import { NO_TIMESTAMP, TimestampType } from '../../record/record.ts';
 import type { AppendedRecords } from './pending-append.ts';
 import type { RecordConditions } from './record-errors.ts';
-
-/** Where the records of an append come from. */
-export type AppendOrigin = 'client' | 'coordinator' | 'raftLeader' | 'replication';
+import type { AppendOrigin } from '../append-origin.ts';
 
 export type ValidatorConfig = Pick<
   LogConfig,

@@ -1,6 +1,6 @@
 import type { Disk } from '../../runtime/runtime.ts';
 import { type Offset, parseInt64 } from '../../base/int64.ts';
-import { ReplacedFile } from './replaced-file.ts';
+import { ReplacedFile } from '../disk/replaced-file.ts';
 import { type TopicPartition, topicPartitionKey } from '../topic-partition.ts';
 
 /** A checkpoint file does not have Kafka's format. */

@@ -2,7 +2,7 @@ import type { BrokerEpoch } from '../../base/int64.ts';
 import type { Logger } from '../../base/logger.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { LockedError } from '../../runtime/runtime.ts';
-import type { DirectoryLanes } from './directory-lanes.ts';
+import type { DirectoryLanes } from '../disk/directory-lanes.ts';
 import { LogDirectory } from './log-directory.ts';
 import type { LogRegistry } from './log-registry.ts';
 

@@ -2,8 +2,8 @@ import { max64, parseInt64, type BrokerEpoch, type Offset } from '../../base/int
 import type { Logger } from '../../base/logger.ts';
 import type { Disk, DiskLock } from '../../runtime/runtime.ts';
 import { CorruptCheckpointError, OffsetCheckpointFile, type PartitionOffset } from './checkpoint-file.ts';
-import type { DirectoryLane } from './directory-lane.ts';
-import { LogDirSpace } from './log-dir-space.ts';
+import type { DirectoryLane } from '../disk/directory-lane.ts';
+import { LogDirSpace } from '../disk/log-dir-space.ts';
 import { LogDirectoryState } from '../log-environment.ts';
 import {
   CLEAN_SHUTDOWN_FILE,
@@ -13,7 +13,7 @@ import {
   LOG_START_OFFSET_CHECKPOINT,
   RECOVERY_POINT_CHECKPOINT,
 } from '../log-file-names.ts';
-import { ReplacedFile } from './replaced-file.ts';
+import { ReplacedFile } from '../disk/replaced-file.ts';
 import { type TopicPartition, topicPartitionKey } from '../topic-partition.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 

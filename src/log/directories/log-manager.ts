@@ -6,7 +6,7 @@ import { KafkaError } from '../../protocol/errors.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { CleanerConfig } from '../cleaner/cleaner-config.ts';
 import { LogCleaner } from '../cleaner/log-cleaner.ts';
-import { DirectoryLanes } from './directory-lanes.ts';
+import { DirectoryLanes } from '../disk/directory-lanes.ts';
 import { FileHandleCache } from '../segment/file-handle-cache.ts';
 import { IndexMemory } from '../segment/index-memory.ts';
 import { FutureLogs } from './future-logs.ts';

@@ -5,11 +5,11 @@ import { ControlRecordType } from '../../record/control-records.ts';
 import { NO_PRODUCER_EPOCH, NO_PRODUCER_ID, NO_SEQUENCE } from '../../record/record.ts';
 import type { RecordBatch } from '../../record/record-batch.ts';
 import type { Disk } from '../../runtime/runtime.ts';
-import type { AppendOrigin } from '../append/log-validator.ts';
+import type { AppendOrigin } from '../append-origin.ts';
 import { offsetPrefix, PRODUCER_SNAPSHOT_SUFFIX } from '../log-file-names.ts';
 import { CorruptSnapshotError, ProducerSnapshotFile } from './producer-snapshot-file.ts';
 import { type BatchMetadata, batchMetadata, ProducerStateEntry } from './producer-state-entry.ts';
-import { type VerificationGuard, VerificationStateEntry } from '../append/verification-guard.ts';
+import { type VerificationGuard, VerificationStateEntry } from './verification-guard.ts';
 
 /** A transaction that a marker has ended. */
 export interface CompletedTxn {

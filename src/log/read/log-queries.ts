@@ -4,7 +4,7 @@ import {
   collectAbortedTxns,
   readTransactionIndexes,
   type TransactionalLog,
-} from '../segment/aborted-transactions.ts';
+} from './aborted-transactions.ts';
 import type { FetchDataInfo, FetchIsolation, LogOffsetMetadata } from './fetch-data-info.ts';
 import type { LocalLog } from '../local-log.ts';
 import type { LogEnvironment } from '../log-environment.ts';

@@ -1,7 +1,7 @@
 import { invariant } from '../../base/assert.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import type { Disk, DiskFile } from '../../runtime/runtime.ts';
-import { hasDeferredChanges, isSlowAt } from '../directories/directory-lanes.ts';
+import { hasDeferredChanges, isSlowAt } from '../disk/directory-lanes.ts';
 
 /**
  * Keeps at most `maxOpenFiles` files of all logs open, so that a broker with 10,000 partitions runs with `ulimit -n

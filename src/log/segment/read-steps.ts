@@ -1,5 +1,5 @@
 import type { DiskFile } from '../../runtime/runtime.ts';
-import { FileInLane } from '../directories/file-in-lane.ts';
+import { FileInLane } from '../disk/file-in-lane.ts';
 import { DiskBytes } from './disk-bytes.ts';
 
 /** One read of a file: `length` bytes at `position` into the start of `target`. */

@@ -1,6 +1,6 @@
 import type { Offset, Timestamp } from '../../base/int64.ts';
 import type { RecordBatch } from '../../record/record-batch.ts';
-import { isNoRoom } from '../directories/log-dir-space.ts';
+import { isNoRoom } from '../disk/log-dir-space.ts';
 import { OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX, TRANSACTION_INDEX_SUFFIX } from '../log-file-names.ts';
 import type { ScanResult } from './batch-scanner.ts';
 import { type FileHandleCache, LogFile } from './file-handle-cache.ts';

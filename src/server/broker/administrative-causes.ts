@@ -1,7 +1,7 @@
 import type { Cause } from '../../base/cause-journal.ts';
 import type { LogFields, SubjectJournal, SubjectType } from '../../base/logger.ts';
 import { ApiKeys } from '../../protocol/api-keys.ts';
-import { changesOf } from '../handlers/administrative-changes.ts';
+import { changesOf } from './administrative-changes.ts';
 import type { RequestContext } from '../network/request-context.ts';
 
 /** The APIs whose changes `odradek why` shows. */

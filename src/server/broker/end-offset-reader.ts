@@ -5,7 +5,7 @@ import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { Errors, errorCodeOf } from '../../protocol/errors.ts';
 import { ListOffsetsRequest, ListOffsetsResponse } from '../../protocol/messages/02-list-offsets.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
-import { partitionsByTopic } from '../handlers/partitions-by-topic.ts';
+import { partitionsByTopic } from './partitions-by-topic.ts';
 
 const LIST_OFFSETS = { request: ListOffsetsRequest, response: ListOffsetsResponse };
 const CONSUMER = -1;

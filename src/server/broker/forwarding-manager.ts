@@ -3,7 +3,7 @@ import { Errors, errorName, KafkaError } from '../../protocol/errors.ts';
 import { EnvelopeRequest, EnvelopeResponse } from '../../protocol/messages/58-envelope.ts';
 import type { BrokerToControllerChannel } from './broker-to-controller-channel.ts';
 import type { ControllerServices } from '../controller-services.ts';
-import type { Handler } from '../handlers/served-api.ts';
+import type { Handler } from '../network/served-api.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import { serializePrincipal } from '../kafka-principal.ts';
 import { decodeResponse, encodeRequest } from '../network/request-codec.ts';

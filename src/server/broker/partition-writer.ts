@@ -9,7 +9,7 @@ import type {
   PartitionWriter,
 } from '../../coordinator/runtime/partition-writer.ts';
 import { topicPartitionKey } from '../../log/topic-partition.ts';
-import type { VerificationGuard } from '../../log/append/verification-guard.ts';
+import type { VerificationGuard } from '../../log/producers/verification-guard.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { requiredOffset } from '../../replication/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';

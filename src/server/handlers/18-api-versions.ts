@@ -4,7 +4,7 @@ import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { ApiVersionsRequest, ApiVersionsResponse } from '../../protocol/messages/18-api-versions.ts';
 import { FeatureName, SUPPORTED_FEATURES } from '../../metadata/features.ts';
 import { defineNodeHandler } from './handler.ts';
-import type { ServedApi } from './served-api.ts';
+import type { ServedApi } from '../network/served-api.ts';
 
 /** What a client may call itself (KIP-511). */
 const NAME_PATTERN = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;

@@ -7,7 +7,7 @@ import {
   DescribeCausesResponse,
 } from '../../protocol/messages/30000-describe-causes.ts';
 import { withoutAdministration } from '../broker/administrative-causes.ts';
-import type { Access } from './access.ts';
+import type { Access } from '../access.ts';
 import { defineHandler } from './handler.ts';
 
 /**

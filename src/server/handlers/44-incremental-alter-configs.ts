@@ -7,11 +7,11 @@ import {
 } from '../../protocol/messages/44-incremental-alter-configs.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import { failedResources } from './failed-resources.ts';
-import { changesOf } from './administrative-changes.ts';
+import { changesOf } from '../broker/administrative-changes.ts';
 import { alterableResources } from './config-resource-rights.ts';
 import { defineControllerHandler, forwarded } from './handler.ts';
 import { rightsOf } from './rights.ts';
-import type { Handler } from './served-api.ts';
+import type { Handler } from '../network/served-api.ts';
 import type { NodeServices } from '../node-services.ts';
 
 /**

@@ -4,9 +4,9 @@ import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { EnvelopeRequest, EnvelopeResponse } from '../../protocol/messages/58-envelope.ts';
 import type { ControllerServices } from '../controller-services.ts';
 import { defineControllerHandler } from './handler.ts';
-import type { Handler } from './served-api.ts';
+import type { Handler } from '../network/served-api.ts';
 import type { RequestContext } from '../network/request-context.ts';
-import type { HandlerTable } from './handler-table.ts';
+import type { HandlerTable } from '../network/handler-table.ts';
 import { deserializePrincipal, type ForwardedPrincipal } from '../kafka-principal.ts';
 import { isForAnotherController } from '../not-controller.ts';
 import {

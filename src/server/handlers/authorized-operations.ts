@@ -1,5 +1,5 @@
 import { AclOperationCode } from '../../security/acl/acl.ts';
-import type { AclOperation } from './access.ts';
+import type { AclOperation } from '../access.ts';
 
 /** The resource types for which responses have a field `authorizedOperations`. */
 export type ResourceWithOperations = 'Topic' | 'Group' | 'Cluster';

@@ -1,7 +1,7 @@
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import type { NodeServices } from '../node-services.ts';
 import type { RequestContext } from '../network/request-context.ts';
-import type { Handler } from './served-api.ts';
+import type { Handler } from '../network/served-api.ts';
 
 /** Throws DELEGATION_TOKEN_REQUEST_NOT_ALLOWED if the client has logged in with a token: tokens give no tokens. */
 export function refuseTokenLogin({ isTokenAuthenticated }: RequestContext): void {

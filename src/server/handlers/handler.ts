@@ -6,9 +6,9 @@ import type { ControllerServices } from '../controller-services.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import type { NodeServices } from '../node-services.ts';
 import { type Rights, rightsOf } from './rights.ts';
-import { changesOf, isAdministrative } from './administrative-changes.ts';
-import type { Access } from './access.ts';
-import type { Handler } from './served-api.ts';
+import { changesOf, isAdministrative } from '../broker/administrative-changes.ts';
+import type { Access } from '../access.ts';
+import type { Handler } from '../network/served-api.ts';
 
 /** The body of an answer, or `undefined` for a request that wants none (Produce with acks=0). */
 export type Answer<Response> = Response | undefined;

@@ -1,7 +1,7 @@
 import { errorName } from '../../protocol/errors.ts';
 import { MESSAGES } from '../../protocol/messages/index.ts';
 import { lastStableVersion } from './handler.ts';
-import type { ServedApi } from './served-api.ts';
+import type { ServedApi } from '../network/served-api.ts';
 import { brokerHandlers, controllerHandlers } from './index.ts';
 
 /**

@@ -2,7 +2,7 @@ import { ApiKeys } from '../../protocol/api-keys.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { MESSAGES } from '../../protocol/messages/index.ts';
 import { defineNodeHandler } from './handler.ts';
-import type { Handler, Refusal } from './served-api.ts';
+import type { Handler, Refusal } from '../network/served-api.ts';
 import type { ListenerKind } from '../network/request-context.ts';
 import type { NodeServices } from '../node-services.ts';
 

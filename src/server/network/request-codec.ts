@@ -5,7 +5,7 @@ import { codecOf } from '../../protocol/codec.ts';
 import { ENTRY_WEIGHT, TooManyEntriesError } from '../../protocol/codec-support.ts';
 import { RequestHeader } from '../../protocol/records/data.ts';
 import { inVersions } from '../../protocol/schema.ts';
-import type { Handler } from '../handlers/served-api.ts';
+import type { Handler } from './served-api.ts';
 
 /** A request that cannot be answered. Its connection must be closed. */
 export class UnanswerableRequestError extends Error {

@@ -4,9 +4,9 @@ import type { HostAndPort } from '../../config/listeners.ts';
 import { ApiKeys } from '../../protocol/api-keys.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import type { Timers } from '../../runtime/runtime.ts';
-import type { AuthorizingNode, Handler } from '../handlers/served-api.ts';
+import type { AuthorizingNode, Handler } from './served-api.ts';
 import type { ClientSoftware, ListenerKind, RequestContext } from './request-context.ts';
-import type { HandlerTable } from '../handlers/handler-table.ts';
+import type { HandlerTable } from './handler-table.ts';
 import type { RequestMetrics, RequestTimes } from '../metrics/request-metrics.ts';
 import type { RequestTimeQuota } from '../quotas/request-time-quota.ts';
 import {

@@ -8,7 +8,7 @@ import {
 } from '../../protocol/messages/24-add-partitions-to-txn.ts';
 import type { TransactionOperation } from '../../protocol/transaction-operation.ts';
 import type { TransactionVerification, TransactionVerifier } from '../../replication/transaction-verifier.ts';
-import { partitionsByTopic } from '../handlers/partitions-by-topic.ts';
+import { partitionsByTopic } from '../broker/partitions-by-topic.ts';
 
 const ADD_PARTITIONS_TO_TXN = { request: AddPartitionsToTxnRequest, response: AddPartitionsToTxnResponse };
 /** The first version for requests of brokers. They can contain several transactions. */

@@ -15,7 +15,7 @@ import {
   WriteTxnMarkersResponse,
 } from '../../protocol/messages/27-write-txn-markers.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
-import { partitionsByTopic } from '../handlers/partitions-by-topic.ts';
+import { partitionsByTopic } from '../broker/partitions-by-topic.ts';
 
 const WRITE_TXN_MARKERS = { request: WriteTxnMarkersRequest, response: WriteTxnMarkersResponse };
 

@@ -4,7 +4,7 @@ import { complainLines } from '../frame/plain-text.ts';
 import type { ToolContext } from '../frame/tool-context.ts';
 import { complainOf } from './common/kafka-tool.ts';
 import { ArgumentError, type OptionTable, optionsHelp, ParsedOptions } from './common/option-parser.ts';
-import { successorNote } from './removed-options.ts';
+import { successorNote } from './common/removed-options.ts';
 
 /** What stands after the name of a tool, or after that of a subcommand. */
 export interface KafkaCommand {

@@ -8,7 +8,7 @@ import type {
   PartitionReader,
   PartitionWriter,
 } from '../../../src/coordinator/runtime/partition-writer.ts';
-import type { VerificationGuard } from '../../../src/log/append/verification-guard.ts';
+import type { VerificationGuard } from '../../../src/log/producers/verification-guard.ts';
 import { KafkaError } from '../../../src/protocol/errors.ts';
 import { batchesOf, RecordBatch } from '../../../src/record/record-batch.ts';
 

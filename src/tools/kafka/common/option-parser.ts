@@ -1,4 +1,4 @@
-import { successorNote } from '../removed-options.ts';
+import { successorNote } from './removed-options.ts';
 
 /** An option of one of Kafka's tools. */
 export interface OptionSpec {

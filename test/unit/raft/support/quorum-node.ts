@@ -18,7 +18,7 @@ import type {
 import { RaftDriver } from '../../../../src/raft/raft-driver.ts';
 import { NodeRuntime } from '../../../../src/runtime/node/node-runtime.ts';
 import type { ControllerServices } from '../../../../src/server/controller-services.ts';
-import { HandlerTable } from '../../../../src/server/handlers/handler-table.ts';
+import { HandlerTable } from '../../../../src/server/network/handler-table.ts';
 import { fetchMetadataLog } from '../../../../src/server/handlers/01-fetch-metadata-log.ts';
 import { apiVersions } from '../../../../src/server/handlers/18-api-versions.ts';
 import { vote } from '../../../../src/server/handlers/52-vote.ts';

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { ClientTransaction } from '../../../../src/coordinator/runtime/partition-writer.ts';
-import { VerificationGuard } from '../../../../src/log/append/verification-guard.ts';
+import { VerificationGuard } from '../../../../src/log/producers/verification-guard.ts';
 import { Errors, errorName, type KafkaError } from '../../../../src/protocol/errors.ts';
 import {
   CreateTopicsRequest,

@@ -8,13 +8,13 @@ import {
 } from '../../../../src/protocol/messages/18-api-versions.ts';
 import type { Input } from '../../../../src/protocol/schema.ts';
 import type { BrokerServices } from '../../../../src/server/broker-services.ts';
-import { HandlerTable } from '../../../../src/server/handlers/handler-table.ts';
+import { HandlerTable } from '../../../../src/server/network/handler-table.ts';
 import { metadata } from '../../../../src/server/handlers/03-metadata.ts';
 import { apiVersions } from '../../../../src/server/handlers/18-api-versions.ts';
 import { unregisterController } from '../../../../src/server/handlers/94-unregister-controller.ts';
 import { ownHandlers } from '../../../../src/server/handlers/index.ts';
 import { forwarded } from '../../../../src/server/handlers/handler.ts';
-import type { Handler } from '../../../../src/server/handlers/served-api.ts';
+import type { Handler } from '../../../../src/server/network/served-api.ts';
 import { ask, imageOf } from './handler-harness.ts';
 
 let kraftLevel = 0;

@@ -12,7 +12,7 @@ import type { Input } from '../../../../src/protocol/schema.ts';
 import type { ControllerServices } from '../../../../src/server/controller-services.ts';
 import { defineControllerHandler } from '../../../../src/server/handlers/handler.ts';
 import type { RequestContext } from '../../../../src/server/network/request-context.ts';
-import { HandlerTable } from '../../../../src/server/handlers/handler-table.ts';
+import { HandlerTable } from '../../../../src/server/network/handler-table.ts';
 import { envelopeHandler } from '../../../../src/server/handlers/58-envelope.ts';
 import { serializePrincipal } from '../../../../src/server/kafka-principal.ts';
 import { requestFrame } from '../fake-network.ts';

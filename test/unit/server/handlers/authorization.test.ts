@@ -22,8 +22,8 @@ import {
 import { createAcls } from '../../../../src/server/handlers/30-create-acls.ts';
 import { OPERATION_CODES } from '../../../../src/server/handlers/authorized-operations.ts';
 import { brokerHandlers, controllerHandlers, ownHandlers } from '../../../../src/server/handlers/index.ts';
-import type { AclOperation, ResourceType } from '../../../../src/server/handlers/access.ts';
-import type { Handler } from '../../../../src/server/handlers/served-api.ts';
+import type { AclOperation, ResourceType } from '../../../../src/server/access.ts';
+import type { Handler } from '../../../../src/server/network/served-api.ts';
 import type { ListenerKind } from '../../../../src/server/network/request-context.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
 import { askOnce } from '../raw-client.ts';

@@ -51,7 +51,7 @@ import {
 } from '../../../../src/protocol/messages/94-unregister-controller.ts';
 import type { Input, Message } from '../../../../src/protocol/schema.ts';
 import type { ControllerServices } from '../../../../src/server/controller-services.ts';
-import type { Handler } from '../../../../src/server/handlers/served-api.ts';
+import type { Handler } from '../../../../src/server/network/served-api.ts';
 import { electLeaders } from '../../../../src/server/handlers/43-elect-leaders.ts';
 import { alterPartitionReassignments } from '../../../../src/server/handlers/45-alter-partition-reassignments.ts';
 import { listPartitionReassignments } from '../../../../src/server/handlers/46-list-partition-reassignments.ts';

@@ -4,7 +4,7 @@ import { ByteWriter } from '../../../../src/base/byte-writer.ts';
 import { codecOf } from '../../../../src/protocol/codec.ts';
 import { errorCodeOf, Errors } from '../../../../src/protocol/errors.ts';
 import type { BrokerServices } from '../../../../src/server/broker-services.ts';
-import type { Handler } from '../../../../src/server/handlers/served-api.ts';
+import type { Handler } from '../../../../src/server/network/served-api.ts';
 import type { RequestContext } from '../../../../src/server/network/request-context.ts';
 import { offsetCommit } from '../../../../src/server/handlers/08-offset-commit.ts';
 import { offsetFetch } from '../../../../src/server/handlers/09-offset-fetch.ts';

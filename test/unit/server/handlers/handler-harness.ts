@@ -5,9 +5,9 @@ import { ByteReader } from '../../../../src/base/byte-reader.ts';
 import { LimitedLogger, MemoryLogger } from '../../../../src/base/logger.ts';
 import { codecOf } from '../../../../src/protocol/codec.ts';
 import { type Infer, type Input, inVersions, type Message } from '../../../../src/protocol/schema.ts';
-import type { AuthorizingNode, Handler } from '../../../../src/server/handlers/served-api.ts';
+import type { AuthorizingNode, Handler } from '../../../../src/server/network/served-api.ts';
 import type { ListenerKind } from '../../../../src/server/network/request-context.ts';
-import { HandlerTable } from '../../../../src/server/handlers/handler-table.ts';
+import { HandlerTable } from '../../../../src/server/network/handler-table.ts';
 import { RequestRouter } from '../../../../src/server/network/request-router.ts';
 import { requestFrame } from '../fake-network.ts';
 

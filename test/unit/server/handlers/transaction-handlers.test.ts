@@ -27,7 +27,7 @@ import {
 } from '../../../../src/protocol/messages/66-list-transactions.ts';
 import type { Infer, Input, Message } from '../../../../src/protocol/schema.ts';
 import type { BrokerServices } from '../../../../src/server/broker-services.ts';
-import type { Handler } from '../../../../src/server/handlers/served-api.ts';
+import type { Handler } from '../../../../src/server/network/served-api.ts';
 import { findCoordinator } from '../../../../src/server/handlers/10-find-coordinator.ts';
 import { initProducerIdHandler } from '../../../../src/server/handlers/22-init-producer-id.ts';
 import { addPartitionsToTxn } from '../../../../src/server/handlers/24-add-partitions-to-txn.ts';

@@ -14,7 +14,7 @@ import { Connection } from '../../../../src/server/network/connection.ts';
 import { ConnectionTurns } from '../../../../src/server/network/connection-turns.ts';
 import { defineHandler } from '../../../../src/server/handlers/handler.ts';
 import type { RequestContext } from '../../../../src/server/network/request-context.ts';
-import { HandlerTable } from '../../../../src/server/handlers/handler-table.ts';
+import { HandlerTable } from '../../../../src/server/network/handler-table.ts';
 import { RequestRouter } from '../../../../src/server/network/request-router.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
 import { correlationIds, FakeSocket, framed, requestFrame, responseBody } from '../fake-network.ts';

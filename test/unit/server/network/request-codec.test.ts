@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Input, Message } from '../../../../src/protocol/schema.ts';
-import type { Handler } from '../../../../src/server/handlers/served-api.ts';
+import type { Handler } from '../../../../src/server/network/served-api.ts';
 import { brokerHandlers, controllerHandlers } from '../../../../src/server/handlers/index.ts';
 import { decodeRequest } from '../../../../src/server/network/request-codec.ts';
 import { requestFrame } from '../fake-network.ts';

@@ -20,7 +20,7 @@ import type { BrokerServices } from '../../../../src/server/broker-services.ts';
 import { saslHandshake } from '../../../../src/server/handlers/17-sasl-handshake.ts';
 import { saslAuthenticate } from '../../../../src/server/handlers/36-sasl-authenticate.ts';
 import { defineHandler } from '../../../../src/server/handlers/handler.ts';
-import { HandlerTable } from '../../../../src/server/handlers/handler-table.ts';
+import { HandlerTable } from '../../../../src/server/network/handler-table.ts';
 import { Connection } from '../../../../src/server/network/connection.ts';
 import { RequestRouter } from '../../../../src/server/network/request-router.ts';
 import { SaslListener } from '../../../../src/server/network/sasl-listener.ts';

@@ -6,7 +6,7 @@ import { VoteRequest, VoteResponse } from '../../../../src/protocol/messages/52-
 import type { BrokerServices } from '../../../../src/server/broker-services.ts';
 import type { ControllerServices } from '../../../../src/server/controller-services.ts';
 import { defineControllerHandler, defineHandler } from '../../../../src/server/handlers/handler.ts';
-import { HandlerTable } from '../../../../src/server/handlers/handler-table.ts';
+import { HandlerTable } from '../../../../src/server/network/handler-table.ts';
 import { RequestRouter } from '../../../../src/server/network/request-router.ts';
 import {
   ConnectionRates,

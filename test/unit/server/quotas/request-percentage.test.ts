@@ -12,7 +12,7 @@ import {
 } from '../../../../src/protocol/messages/63-broker-heartbeat.ts';
 import type { Input, Message } from '../../../../src/protocol/schema.ts';
 import { defineNodeHandler } from '../../../../src/server/handlers/handler.ts';
-import { HandlerTable } from '../../../../src/server/handlers/handler-table.ts';
+import { HandlerTable } from '../../../../src/server/network/handler-table.ts';
 import { fetchHandler } from '../../../../src/server/handlers/01-fetch.ts';
 import type { NodeServices } from '../../../../src/server/node-services.ts';
 import { NO_RATE_LIMITS } from '../../../../src/server/quotas/connection-rates.ts';

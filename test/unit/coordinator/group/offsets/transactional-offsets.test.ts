@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ClientTransaction } from '../../../../../src/coordinator/runtime/partition-writer.ts';
-import { VerificationGuard } from '../../../../../src/log/append/verification-guard.ts';
+import { VerificationGuard } from '../../../../../src/log/producers/verification-guard.ts';
 import { Errors, KafkaError } from '../../../../../src/protocol/errors.ts';
 import { GroupHarness } from '../group-harness.ts';
 import { Pending } from '../../pending.ts';

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { LogConfig } from '../../../src/config/log-config.ts';
-import type { UnifiedLog } from '../../../src/log/unified-log.ts';
-import { ManualRuntime, NOW_MS } from '../../support/manual-runtime.ts';
-import { CLEANER_CONFIG, keyedBatch, readCommitted, readKeyed } from './cleaner/cleaner-fixture.ts';
-import { batchOf, closeManager, LOG_CONFIG, markerOf, openManager, readAll, TP } from './log-fixture.ts';
+import type { LogConfig } from '../../../../src/config/log-config.ts';
+import type { UnifiedLog } from '../../../../src/log/unified-log.ts';
+import { ManualRuntime, NOW_MS } from '../../../support/manual-runtime.ts';
+import { CLEANER_CONFIG, keyedBatch, readCommitted, readKeyed } from '../cleaner/cleaner-fixture.ts';
+import { batchOf, closeManager, LOG_CONFIG, markerOf, openManager, readAll, TP } from '../log-fixture.ts';
 
 const CONFIG: LogConfig = {
   ...LOG_CONFIG,

@@ -1,11 +1,11 @@
 import type { Offset } from '../../base/int64.ts';
-import type { AbortedTransaction } from '../read/fetch-data-info.ts';
+import type { AbortedTransaction } from './fetch-data-info.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { replayProducerState, updateProducerState } from '../producers/log-replay.ts';
-import type { LogSegment } from './log-segment.ts';
-import type { LogSegments } from './log-segments.ts';
+import type { LogSegment } from '../segment/log-segment.ts';
+import type { LogSegments } from '../segment/log-segments.ts';
 import { ProducerStateManager } from '../producers/producer-state-manager.ts';
-import type { AbortedTxn } from './transaction-index.ts';
+import type { AbortedTxn } from '../segment/transaction-index.ts';
 
 /** The log whose aborted transactions are looked up. */
 export interface TransactionalLog {

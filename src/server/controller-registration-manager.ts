@@ -1,15 +1,15 @@
-import type { Logger } from '../../base/logger.ts';
-import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
-import type { MetadataImage } from '../../metadata/metadata-image.ts';
-import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
-import { metadataVersionSupports } from '../../metadata/metadata-version.ts';
-import { Errors, errorName } from '../../protocol/errors.ts';
+import type { Logger } from '../base/logger.ts';
+import type { MetadataDelta } from '../metadata/metadata-delta.ts';
+import type { MetadataImage } from '../metadata/metadata-image.ts';
+import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
+import { metadataVersionSupports } from '../metadata/metadata-version.ts';
+import { Errors, errorName } from '../protocol/errors.ts';
 import {
   ControllerRegistrationRequest,
   ControllerRegistrationResponse,
-} from '../../protocol/messages/70-controller-registration.ts';
-import type { Runtime, Timer } from '../../runtime/runtime.ts';
-import type { BrokerToControllerChannel } from '../broker/broker-to-controller-channel.ts';
+} from '../protocol/messages/70-controller-registration.ts';
+import type { Runtime, Timer } from '../runtime/runtime.ts';
+import type { BrokerToControllerChannel } from './broker/broker-to-controller-channel.ts';
 
 const CONTROLLER_REGISTRATION = {
   request: ControllerRegistrationRequest,

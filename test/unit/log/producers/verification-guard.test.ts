@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { UnifiedLog } from '../../../../src/log/unified-log.ts';
-import type { VerificationGuard } from '../../../../src/log/append/verification-guard.ts';
+import type { VerificationGuard } from '../../../../src/log/producers/verification-guard.ts';
 import { Errors, type KafkaError } from '../../../../src/protocol/errors.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
 import { batchOf, LOG_CONFIG, markerOf, openLog, openManager, TP } from '../log-fixture.ts';

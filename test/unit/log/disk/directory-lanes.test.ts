@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { DirectoryLane } from '../../../../src/log/directories/directory-lane.ts';
-import { DirectoryLanes } from '../../../../src/log/directories/directory-lanes.ts';
+import { DirectoryLane } from '../../../../src/log/disk/directory-lane.ts';
+import { DirectoryLanes } from '../../../../src/log/disk/directory-lanes.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
 
 /** Operations that end when the test says so. */

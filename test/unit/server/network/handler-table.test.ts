@@ -5,9 +5,9 @@ import {
   InitProducerIdResponse,
 } from '../../../../src/protocol/messages/22-init-producer-id.ts';
 import { defineHandler } from '../../../../src/server/handlers/handler.ts';
-import type { Handler } from '../../../../src/server/handlers/served-api.ts';
+import type { Handler } from '../../../../src/server/network/served-api.ts';
 import type { ListenerKind } from '../../../../src/server/network/request-context.ts';
-import { AdvertisedApis, HandlerTable } from '../../../../src/server/handlers/handler-table.ts';
+import { AdvertisedApis, HandlerTable } from '../../../../src/server/network/handler-table.ts';
 import { apiVersions } from '../../../../src/server/handlers/18-api-versions.ts';
 import { brokerHandlers, controllerHandlers } from '../../../../src/server/handlers/index.ts';
 

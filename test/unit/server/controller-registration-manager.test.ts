@@ -1,12 +1,12 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { MemoryLogger } from '../../../../src/base/logger.ts';
-import { MetadataDelta } from '../../../../src/metadata/metadata-delta.ts';
-import { MetadataImage } from '../../../../src/metadata/metadata-image.ts';
-import { metadataRecord } from '../../../../src/metadata/metadata-record.ts';
-import type { BrokerToControllerChannel } from '../../../../src/server/broker/broker-to-controller-channel.ts';
-import { ControllerRegistrationManager } from '../../../../src/server/quorum/controller-registration-manager.ts';
-import { ManualRuntime } from '../../../support/manual-runtime.ts';
-import { imageOf } from '../handlers/handler-harness.ts';
+import { MemoryLogger } from '../../../src/base/logger.ts';
+import { MetadataDelta } from '../../../src/metadata/metadata-delta.ts';
+import { MetadataImage } from '../../../src/metadata/metadata-image.ts';
+import { metadataRecord } from '../../../src/metadata/metadata-record.ts';
+import type { BrokerToControllerChannel } from '../../../src/server/broker/broker-to-controller-channel.ts';
+import { ControllerRegistrationManager } from '../../../src/server/controller-registration-manager.ts';
+import { ManualRuntime } from '../../support/manual-runtime.ts';
+import { imageOf } from './handlers/handler-harness.ts';
 
 const [OWN, OTHER] = ['YWFhYWFhYWFhYWFhYWFhYQ', 'YmJiYmJiYmJiYmJiYmJiYg'];
 const NEW_ENOUGH = metadataRecord('FeatureLevelRecord', { name: 'metadata.version', featureLevel: 25 });

@@ -1,7 +1,7 @@
 import type { Message } from '../../protocol/schema.ts';
 import type { Authorizer } from '../authorizer.ts';
-import type { RequestContext } from '../network/request-context.ts';
-import type { Access } from './access.ts';
+import type { RequestContext } from './request-context.ts';
+import type { Access } from '../access.ts';
 
 /** The error that every request of an API is answered with. */
 export interface Refusal {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { MemoryLogger } from '../../../../src/base/logger.ts';
-import { LogDirSpace } from '../../../../src/log/directories/log-dir-space.ts';
+import { LogDirSpace } from '../../../../src/log/disk/log-dir-space.ts';
 import type { Disk } from '../../../../src/runtime/runtime.ts';
 
 const MIB = 1024 * 1024;
