@@ -30,15 +30,6 @@ export function operationNamed(name: string): number | undefined {
   return Object.entries(AclOperationCode).find(([each]) => plain(each) === plain(name))?.[1];
 }
 
-/** The options for resources that have names, with the type that each stands for. */
-export const RESOURCE_OPTIONS = [
-  ['topic', AclResourceType.TOPIC],
-  ['group', AclResourceType.GROUP],
-  ['transactional-id', AclResourceType.TRANSACTIONAL_ID],
-  ['delegation-token', AclResourceType.DELEGATION_TOKEN],
-  ['user-principal', AclResourceType.USER],
-] as const;
-
 const { READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS } = AclOperationCode;
 
 /** The operations that there are on each type of resource; ALL goes with every type. */

@@ -25,9 +25,9 @@ export async function deleteRecords(
     if (!(error instanceof KafkaError)) throw error;
     return new Map(points.map(({ topic, partition }) => [partitionKey(topic, partition), error]));
   }
-  const { groups, homeless } = leaders.group(points);
-  for (const point of homeless)
-    results.set(partitionKey(point.topic, point.partition), leaders.whyNone(point));
+  const { groups, leaderless } = leaders.group(points);
+  for (const point of leaderless)
+    results.set(partitionKey(point.topic, point.partition), leaders.noLeaderError(point));
   await Promise.all(
     groups.map(async ({ leader, items }) => {
       const { topics } = await client.send(

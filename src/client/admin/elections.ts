@@ -1,7 +1,7 @@
 import { Errors, type KafkaError } from '../../protocol/errors.ts';
 import { ElectLeadersRequest, ElectLeadersResponse } from '../../protocol/messages/43-elect-leaders.ts';
 import { type ClusterClient, RefusedError, REQUEST_TIMEOUT_MS, topLevel } from '../cluster/cluster-client.ts';
-import { byTopic, type TopicPartition } from '../cluster/topic-partition.ts';
+import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 
 /** Kafka's numbers for kinds of elections. */
 export const ElectionType = { PREFERRED: 0, UNCLEAN: 1 } as const;
@@ -35,7 +35,7 @@ export async function electLeaders(
   );
   return replicaElectionResults.flatMap(({ topic, partitionResult }) =>
     partitionResult.map(({ partitionId, errorCode, errorMessage }) => {
-      const what = `elect a leader of ${topic}-${partitionId}`;
+      const what = `elect a leader of ${partitionKey(topic, partitionId)}`;
       const error = new RefusedError(errorCode, what, errorMessage ?? undefined);
       return { topic, partition: partitionId, error: errorCode === Errors.NONE ? undefined : error };
     }),

@@ -8,11 +8,12 @@ import {
   ConsumerGroupDescribeRequest,
   ConsumerGroupDescribeResponse,
 } from '../../protocol/messages/69-consumer-group-describe.ts';
-import { type ClusterClient, topLevel } from '../cluster/cluster-client.ts';
+import { type ClusterClient, hasCode, topLevel } from '../cluster/cluster-client.ts';
 import { LATEST, listOffsets } from '../cluster/list-offsets.ts';
-import { askCoordinator, committedOffsets } from '../cluster/coordinator.ts';
-import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
-import { assignedPartitions } from '../consumer/group-member.ts';
+import { askCoordinator } from '../cluster/coordinator.ts';
+import { byTopic, comparePartitions, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
+import { committedOffsets } from '../cluster/group-offsets.ts';
+import { assignedPartitions } from '../cluster/consumer-protocol.ts';
 import { describeStreamsGroup } from './streams-groups.ts';
 
 export interface ListedGroup {
@@ -100,12 +101,15 @@ export function isConsumerGroup({ type, protocolType }: ListedGroup): boolean {
 }
 
 /** Errors with which a broker says that a group is not of the type that it was asked for: another one is tried. */
-const NOT_OF_848: ReadonlySet<number> = new Set([Errors.GROUP_ID_NOT_FOUND, Errors.UNSUPPORTED_VERSION]);
+const OTHER_GROUP_TYPE: ReadonlySet<number> = new Set([
+  Errors.GROUP_ID_NOT_FOUND,
+  Errors.UNSUPPORTED_VERSION,
+]);
 
 /** A group of consumers or streams with its members. Rejects with GROUP_ID_NOT_FOUND if it does not exist. */
 export async function describeGroup(client: ClusterClient, id: string): Promise<DescribedGroup> {
   try {
-    return await describeNewGroup(client, id);
+    return await describeConsumerGroup(client, id);
   } catch (error) {
     if (!isOfOtherType(error)) throw error;
   }
@@ -120,7 +124,7 @@ export async function describeGroup(client: ClusterClient, id: string): Promise<
 }
 
 function isOfOtherType(error: unknown): boolean {
-  return error instanceof KafkaError && NOT_OF_848.has(error.code);
+  return hasCode(error, OTHER_GROUP_TYPE);
 }
 
 async function describeClassicGroup(client: ClusterClient, id: string): Promise<DescribedGroup> {
@@ -151,7 +155,7 @@ async function describeClassicGroup(client: ClusterClient, id: string): Promise<
   };
 }
 
-async function describeNewGroup(client: ClusterClient, id: string): Promise<DescribedGroup> {
+async function describeConsumerGroup(client: ClusterClient, id: string): Promise<DescribedGroup> {
   const { groups } = await askCoordinator(
     client,
     id,
@@ -214,9 +218,7 @@ export async function groupPositions(
     const lag = offset === undefined || end === undefined ? undefined : sub64(end, offset);
     return { topic, partition, offset, leaderEpoch, end, lag, member: readers.get(key)?.member };
   });
-  return positions.sort((a, b) =>
-    a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1,
-  );
+  return positions.sort(comparePartitions);
 }
 
 /** Deletes a group that has no members, with its offsets. */

@@ -103,7 +103,7 @@ export async function moveReplicas<T extends ReplicaPlace>(
     partitions.flatMap(({ partitionIndex, errorCode }) => {
       // It is being moved to this broker, and not there yet.
       if (errorCode === Errors.REPLICA_NOT_AVAILABLE) return [];
-      failOn(`move replica ${topicName}-${partitionIndex} of broker ${id}`, { errorCode });
+      failOn(`move replica ${partitionKey(topicName, partitionIndex)} of broker ${id}`, { errorCode });
       return places.filter(({ topic, partition }) => topic === topicName && partition === partitionIndex);
     }),
   );

@@ -10,9 +10,7 @@ import {
 import { type ClusterClient, RefusedError, REQUEST_TIMEOUT_MS, topLevel } from '../cluster/cluster-client.ts';
 import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 
-export interface Reassignment {
-  readonly topic: string;
-  readonly partition: number;
+export interface Reassignment extends TopicPartition {
   /** All replicas while it lasts: the ones that stay, that come and that go. */
   readonly replicas: readonly number[];
   readonly adding: readonly number[];

@@ -1,5 +1,6 @@
 import type { ClusterClient } from '../cluster/cluster-client.ts';
 import { describeCluster } from '../cluster/cluster-nodes.ts';
+import type { TopicPartition } from '../cluster/topic-partition.ts';
 import { alterConfigs, ConfigType } from './configs.ts';
 import type { Reassignment } from './reassignments.ts';
 
@@ -10,9 +11,7 @@ export const LEADER_REPLICAS = 'leader.replication.throttled.replicas';
 export const FOLLOWER_REPLICAS = 'follower.replication.throttled.replicas';
 
 /** A move of a partition: from the brokers that have it to those that get it. */
-export interface PartitionMove {
-  readonly topic: string;
-  readonly partition: number;
+export interface PartitionMove extends TopicPartition {
   readonly sources: readonly number[];
   readonly destinations: readonly number[];
 }

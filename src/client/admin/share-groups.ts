@@ -16,11 +16,10 @@ import {
   DeleteShareGroupOffsetsRequest,
   DeleteShareGroupOffsetsResponse,
 } from '../../protocol/messages/92-delete-share-group-offsets.ts';
-import { type ClusterClient, type Failure, failOn, topLevel } from '../cluster/cluster-client.ts';
-import { LATEST, listOffsets } from '../cluster/list-offsets.ts';
-import type { Position } from '../consumer/record-reader.ts';
+import { type ClusterClient, failOn, type Failure, hasCode, topLevel } from '../cluster/cluster-client.ts';
+import { LATEST, listOffsets, type Position } from '../cluster/list-offsets.ts';
 import { askCoordinator } from '../cluster/coordinator.ts';
-import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
+import { byTopic, comparePartitions, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 import type { GroupPosition, ListedGroup } from './groups.ts';
 
 export interface DescribedShareMember {
@@ -106,9 +105,7 @@ export async function shareOffsets(client: ClusterClient, id: string): Promise<S
       };
     }),
   );
-  return offsets.sort((a, b) =>
-    a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1,
-  );
+  return offsets.sort(comparePartitions);
 }
 
 /** {@link describeShareGroup}, or `undefined` if no share group has the id. */
@@ -119,7 +116,7 @@ export async function findShareGroup(
   try {
     return await describeShareGroup(client, id);
   } catch (error) {
-    if (error instanceof KafkaError && NO_SHARE_GROUP.has(error.code)) return undefined;
+    if (hasCode(error, NO_SHARE_GROUP)) return undefined;
     throw error;
   }
 }

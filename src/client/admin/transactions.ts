@@ -1,9 +1,5 @@
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import {
-  InitProducerIdRequest,
-  InitProducerIdResponse,
-} from '../../protocol/messages/22-init-producer-id.ts';
-import {
   WriteTxnMarkersRequest,
   WriteTxnMarkersResponse,
 } from '../../protocol/messages/27-write-txn-markers.ts';
@@ -20,7 +16,12 @@ import {
   ListTransactionsResponse,
 } from '../../protocol/messages/66-list-transactions.ts';
 import type { Infer } from '../../protocol/schema.ts';
-import { askCoordinator, CoordinatorKind, findCoordinator } from '../cluster/coordinator.ts';
+import {
+  askCoordinator,
+  CoordinatorKind,
+  findCoordinator,
+  takeTransactionalId,
+} from '../cluster/coordinator.ts';
 import { TopicLeaders } from '../cluster/topic-leaders.ts';
 import { type ClusterClient, failOn, REQUEST_TIMEOUT_MS, topLevel } from '../cluster/cluster-client.ts';
 import { describeCluster, nodeAddress } from '../cluster/cluster-nodes.ts';
@@ -114,10 +115,10 @@ export async function describeProducers(
 ): Promise<Map<string, readonly ProducerState[]>> {
   const leaders = new TopicLeaders(client, [...new Set(partitions.map(({ topic }) => topic))]);
   await leaders.refresh();
-  const { groups, homeless } = leaders.group(partitions);
+  const { groups, leaderless } = leaders.group(partitions);
   const asked =
     brokerId === undefined ? groups : [{ leader: await running(client, brokerId), items: partitions }];
-  if (brokerId === undefined && homeless.length > 0) throw leaders.whyNone(homeless[0]!);
+  if (brokerId === undefined && leaderless.length > 0) throw leaders.noLeaderError(leaderless[0]!);
   const found = new Map<string, readonly ProducerState[]>();
   for (const { leader, items } of asked) {
     const { topics } = await client.send(
@@ -159,7 +160,7 @@ export async function abortInPartition(
   const leaders = new TopicLeaders(client, [topic]);
   await leaders.refresh();
   const leader = leaders.leaderOf({ topic, partition });
-  if (leader === undefined) throw leaders.whyNone({ topic, partition });
+  if (leader === undefined) throw leaders.noLeaderError({ topic, partition });
   const what = `abort the transaction in ${partitionKey(topic, partition)}`;
   const { markers } = await client.send(
     what,
@@ -183,24 +184,6 @@ export async function abortInPartition(
 /** Aborts the open transaction of an id, and shuts its producer out. */
 export async function terminateTransaction(client: ClusterClient, id: string): Promise<void> {
   await takeTransactionalId(client, id, `end the transaction of ${id}`, REQUEST_TIMEOUT_MS);
-}
-
-/** Becomes the producer of a transactional id, in place of any earlier one. `what` completes "cannot ...". */
-export function takeTransactionalId(
-  client: ClusterClient,
-  id: string,
-  what: string,
-  transactionTimeoutMs: number,
-): Promise<InitProducerIdResponse> {
-  return askCoordinator(
-    client,
-    id,
-    what,
-    { request: InitProducerIdRequest, response: InitProducerIdResponse },
-    { transactionalId: id, transactionTimeoutMs },
-    topLevel,
-    { kind: CoordinatorKind.TRANSACTION },
-  );
 }
 
 /** A transaction that nobody will end, and that readers of committed records wait for. */

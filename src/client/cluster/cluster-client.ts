@@ -6,18 +6,13 @@ import {
   NetworkClient,
   type SendOptions,
 } from '../connection/network-client.ts';
-import type { SaslLogin } from '../connection/sasl-login.ts';
+import type { ConnectionSecurity } from '../connection/connection-security.ts';
+import { RetryTimer } from './retry-timer.ts';
 import { ApiKeys } from '../../protocol/api-keys.ts';
 import { Errors, errorName, KafkaError } from '../../protocol/errors.ts';
 import { MetadataRequest, MetadataResponse } from '../../protocol/messages/03-metadata.ts';
 import type { Infer, Input, Message } from '../../protocol/schema.ts';
-import type { Runtime, TlsSettings } from '../../runtime/runtime.ts';
-
-/** How connections to brokers are encrypted, and who logs in on them. */
-export interface ConnectionSecurity {
-  readonly tls?: TlsSettings | undefined;
-  readonly sasl?: SaslLogin | undefined;
-}
+import type { Runtime } from '../../runtime/runtime.ts';
 
 /** Where an answer holds an error: at its top, or in one of its entries. */
 export interface Failure {
@@ -39,9 +34,9 @@ export class RefusedError extends KafkaError {
 export const CLIENT_ID = 'odradek-admin';
 export const REQUEST_TIMEOUT_MS = 15_000;
 /** How long an answer is sought from one broker after the other: they may be electing a controller. */
-const PATIENCE_MS = 45_000;
+const RETRY_TIMEOUT_MS = 45_000;
 /** The same as long as none has answered at all, which is rather an address that is wrong. */
-const FIRST_PATIENCE_MS = 3_000;
+const FIRST_ANSWER_TIMEOUT_MS = 3_000;
 const RETRY_MS = 250;
 const CONNECT_TIMEOUT_MS = 5_000;
 const MAX_FRAME_BYTES = 100 * 1024 * 1024;
@@ -126,8 +121,8 @@ export class ClusterClient {
     body: Input<Req> | ((version: number) => Input<Req>),
     failure: (response: Infer<Res>) => Failure | undefined,
   ): Promise<Infer<Res>> {
-    const { clock } = this.runtime;
-    const startMs = clock.monotonicMs();
+    const untilFirstAnswer = new RetryTimer(this.runtime, FIRST_ANSWER_TIMEOUT_MS);
+    const retry = new RetryTimer(this.runtime, RETRY_TIMEOUT_MS, RETRY_MS);
     for (let attempt = 0; ; attempt++) {
       const address = this.addresses[attempt % this.addresses.length]!;
       try {
@@ -136,14 +131,10 @@ export class ClusterClient {
         if (attempt > 0) this.prefer(address);
         return answer;
       } catch (error) {
-        const patienceMs = this.hasAnswered ? PATIENCE_MS : FIRST_PATIENCE_MS;
-        const isLast = clock.monotonicMs() - startMs > patienceMs;
-        if (!(error instanceof KafkaError) || !RETRIABLE.has(error.code) || isLast || this.closed)
-          throw error;
+        const isLast = this.closed || (this.hasAnswered ? retry : untilFirstAnswer).isExpired;
+        if (!hasCode(error, RETRIABLE) || isLast) throw error;
       }
-      if ((attempt + 1) % this.addresses.length === 0) {
-        await this.pause();
-      }
+      if ((attempt + 1) % this.addresses.length === 0) await retry.pause();
     }
   }
 
@@ -198,7 +189,7 @@ export class ClusterClient {
   }
 
   /** Waits before the next attempt at something. */
-  async pause(ms = RETRY_MS): Promise<void> {
+  async pause(ms: number): Promise<void> {
     await new Promise<void>(resolve => this.runtime.timers.after(ms, resolve));
   }
 
@@ -226,4 +217,9 @@ export function failOn(what: string, { errorCode = Errors.NONE, errorMessage }: 
     what,
     errorMessage == null || errorMessage === '' ? undefined : errorMessage,
   );
+}
+
+/** Whether `error` is a `KafkaError` with one of `codes`. */
+export function hasCode(error: unknown, codes: ReadonlySet<number>): boolean {
+  return error instanceof KafkaError && codes.has(error.code);
 }

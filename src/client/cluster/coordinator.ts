@@ -1,39 +1,24 @@
-import type { Offset } from '../../base/int64.ts';
 import type { Api, HostAndPort, SendOptions } from '../connection/network-client.ts';
-import { Errors, KafkaError } from '../../protocol/errors.ts';
-import { OffsetCommitRequest, OffsetCommitResponse } from '../../protocol/messages/08-offset-commit.ts';
-import { OffsetFetchRequest, OffsetFetchResponse } from '../../protocol/messages/09-offset-fetch.ts';
+import { Errors } from '../../protocol/errors.ts';
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
 } from '../../protocol/messages/10-find-coordinator.ts';
+import {
+  InitProducerIdRequest,
+  InitProducerIdResponse,
+} from '../../protocol/messages/22-init-producer-id.ts';
 import type { Infer, Input, Message } from '../../protocol/schema.ts';
-import { type ClusterClient, type Failure, failOn } from './cluster-client.ts';
-import { byTopic, partitionKey, type TopicPartition } from './topic-partition.ts';
-
-/** An offset that a group has committed, or is to commit. */
-export interface CommittedOffset extends TopicPartition {
-  readonly offset: Offset;
-  readonly metadata?: string | null;
-  /** Of the record before it; -1 if the client has not told it. Not committed by the tools. */
-  readonly leaderEpoch?: number;
-}
-
-/** A member that commits; tools that change the offsets of a group from outside have none. */
-export interface MemberIdentity {
-  readonly memberId: string;
-  readonly generation: number;
-}
+import { type ClusterClient, failOn, type Failure, hasCode, topLevel } from './cluster-client.ts';
+import { RetryTimer } from './retry-timer.ts';
 
 /** Kafka's numbers for what a coordinator is of. */
 export const CoordinatorKind = { GROUP: 0, TRANSACTION: 1 } as const;
 export type CoordinatorKind = (typeof CoordinatorKind)[keyof typeof CoordinatorKind];
-const PATIENCE_MS = 30_000;
-/** With topic ids from 10 on. */
-const LAST_VERSION_WITH_NAMES = 9;
+const RETRY_TIMEOUT_MS = 30_000;
 
 /** The coordinator has moved, is loading, is ending a transaction or cannot be reached: it is asked again. */
-const PASSING: ReadonlySet<number> = new Set([
+const RETRIABLE: ReadonlySet<number> = new Set([
   Errors.COORDINATOR_LOAD_IN_PROGRESS,
   Errors.COORDINATOR_NOT_AVAILABLE,
   Errors.NOT_COORDINATOR,
@@ -68,85 +53,33 @@ export async function askCoordinator<Req extends Message, Res extends Message>(
   failure: (response: Infer<Res>) => Failure | undefined,
   { kind, ...options }: Partial<SendOptions> & { readonly kind?: CoordinatorKind } = {},
 ): Promise<Infer<Res>> {
-  const { clock } = client.runtime;
-  const deadlineMs = clock.monotonicMs() + PATIENCE_MS;
+  const retry = new RetryTimer(client.runtime, RETRY_TIMEOUT_MS);
   for (;;) {
     try {
       const answer = await client.send(what, await findCoordinator(client, key, kind), api, body, options);
       failOn(what, failure(answer) ?? {});
       return answer;
     } catch (error) {
-      const mayPass = error instanceof KafkaError && PASSING.has(error.code);
-      if (!mayPass || clock.monotonicMs() >= deadlineMs) throw error;
+      if (!hasCode(error, RETRIABLE) || retry.isExpired) throw error;
     }
-    await client.pause(100);
+    await retry.pause();
   }
 }
 
-/** What a group has committed, by {@link partitionKey}. */
-export async function committedOffsets(
+/** Becomes the producer of a transactional id, in place of any earlier one. `what` completes "cannot ...". */
+export function takeTransactionalId(
   client: ClusterClient,
-  group: string,
-): Promise<Map<string, CommittedOffset>> {
-  const what = `read the offsets of group ${group}`;
-  const answer = await askCoordinator(
+  id: string,
+  what: string,
+  transactionTimeoutMs: number,
+): Promise<InitProducerIdResponse> {
+  return askCoordinator(
     client,
-    group,
+    id,
     what,
-    { request: OffsetFetchRequest, response: OffsetFetchResponse },
-    version =>
-      version >= 8
-        ? { groups: [{ groupId: group, topics: null }], requireStable: false }
-        : { groupId: group, topics: null },
-    response => response.groups[0] ?? response,
-    { minVersion: 2, maxVersion: LAST_VERSION_WITH_NAMES },
-  );
-  const offsets = new Map<string, CommittedOffset>();
-  for (const { name, partitions } of answer.groups[0]?.topics ?? answer.topics) {
-    for (const { partitionIndex, committedOffset, committedLeaderEpoch, metadata, errorCode } of partitions) {
-      failOn(what, { errorCode });
-      if (committedOffset === -1) continue;
-      const partition = { topic: name, partition: partitionIndex };
-      offsets.set(partitionKey(name, partitionIndex), {
-        ...partition,
-        offset: committedOffset,
-        metadata,
-        leaderEpoch: committedLeaderEpoch,
-      });
-    }
-  }
-  return offsets;
-}
-
-/** Commits offsets: as a member, or, for a group without members, from outside. */
-export async function commitOffsets(
-  client: ClusterClient,
-  group: string,
-  offsets: readonly CommittedOffset[],
-  member: MemberIdentity = { memberId: '', generation: -1 },
-): Promise<void> {
-  if (offsets.length === 0) return;
-  const firstFailure = ({ topics }: OffsetCommitResponse): Failure | undefined =>
-    topics.flatMap(({ partitions }) => partitions).find(({ errorCode }) => errorCode !== Errors.NONE);
-  await askCoordinator(
-    client,
-    group,
-    `commit offsets of group ${group}`,
-    { request: OffsetCommitRequest, response: OffsetCommitResponse },
-    {
-      groupId: group,
-      generationIdOrMemberEpoch: member.generation,
-      memberId: member.memberId,
-      topics: Array.from(byTopic(offsets), ([name, items]) => ({
-        name,
-        partitions: items.map(({ partition, offset, metadata }) => ({
-          partitionIndex: partition,
-          committedOffset: offset,
-          committedMetadata: metadata ?? '',
-        })),
-      })),
-    },
-    firstFailure,
-    { minVersion: 2, maxVersion: LAST_VERSION_WITH_NAMES },
+    { request: InitProducerIdRequest, response: InitProducerIdResponse },
+    { transactionalId: id, transactionTimeoutMs },
+    topLevel,
+    { kind: CoordinatorKind.TRANSACTION },
   );
 }

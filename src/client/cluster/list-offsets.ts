@@ -4,23 +4,16 @@ import { ListOffsetsRequest, ListOffsetsResponse } from '../../protocol/messages
 import { type ClusterClient, RefusedError } from './cluster-client.ts';
 import { TopicLeaders } from './topic-leaders.ts';
 import { byTopic, partitionKey, type TopicPartition } from './topic-partition.ts';
+import { RetryTimer } from './retry-timer.ts';
+import type { HostAndPort } from '../connection/network-client.ts';
 
 /** Kafka's numbers in the place of a timestamp. */
 export const LATEST = -1;
 export const EARLIEST = -2;
 
-/** The numbers that stand for a place in a partition, by the names that commands have for them. */
-const PLACES: ReadonlyMap<string, number> = new Map([
-  ['latest', LATEST],
-  ['earliest', EARLIEST],
-  ['max-timestamp', -3],
-  ['earliest-local', -4],
-  ['latest-tiered', -5],
-  ['earliest-pending-upload', -6],
-]);
-
-export function offsetTime(name: string): number | undefined {
-  return PLACES.get(name);
+/** Where a partition is read from next. */
+export interface Position extends TopicPartition {
+  readonly offset: Offset;
 }
 
 export interface OffsetQuery extends TopicPartition {
@@ -34,7 +27,8 @@ export interface FoundOffset {
   readonly timestamp: Timestamp;
 }
 
-const PATIENCE_MS = 15_000;
+const RETRY_TIMEOUT_MS = 15_000;
+const RETRY_MS = 250;
 const READ_UNCOMMITTED = 0;
 const READ_COMMITTED = 1;
 
@@ -48,13 +42,14 @@ export async function listOffsets(
   { onlyCommitted = false } = {},
 ): Promise<Map<string, FoundOffset | KafkaError>> {
   const found = new Map<string, FoundOffset | KafkaError>();
-  const deadlineMs = client.runtime.clock.monotonicMs() + PATIENCE_MS;
+  const retry = new RetryTimer(client.runtime, RETRY_TIMEOUT_MS, RETRY_MS);
   const leaders = new TopicLeaders(client, [...new Set(queries.map(({ topic }) => topic))]);
   let open = queries;
   for (;;) {
     await leaders.refresh();
-    const { groups, homeless } = leaders.group(open);
-    for (const item of homeless) found.set(partitionKey(item.topic, item.partition), leaders.whyNone(item));
+    const { groups, leaderless } = leaders.group(open);
+    for (const item of leaderless)
+      found.set(partitionKey(item.topic, item.partition), leaders.noLeaderError(item));
     await Promise.all(
       groups.map(async ({ leader, items }) => {
         const answers = await offsetsAt(client, leader, items, onlyCommitted).catch((error: unknown) => {
@@ -66,17 +61,17 @@ export async function listOffsets(
     );
     open = queries.filter(({ topic, partition }) => {
       const answer = found.get(partitionKey(topic, partition));
-      const isPassing = answer instanceof KafkaError && isRetriable(answer.code);
-      return isPassing && answer.code !== Errors.UNKNOWN_TOPIC_OR_PARTITION;
+      const mayRetry = answer instanceof KafkaError && isRetriable(answer.code);
+      return mayRetry && answer.code !== Errors.UNKNOWN_TOPIC_OR_PARTITION;
     });
-    if (open.length === 0 || client.runtime.clock.monotonicMs() >= deadlineMs) return found;
-    await client.pause();
+    if (open.length === 0 || retry.isExpired) return found;
+    await retry.pause();
   }
 }
 
 async function offsetsAt(
   client: ClusterClient,
-  leader: Parameters<ClusterClient['send']>[1],
+  leader: HostAndPort,
   queries: readonly OffsetQuery[],
   onlyCommitted: boolean,
 ): Promise<(readonly [string, FoundOffset | KafkaError])[]> {
@@ -112,4 +107,28 @@ function versionFor(queries: readonly OffsetQuery[]): number {
     queries.reduce((least, { timestamp }) => (timestamp < least ? timestamp : least), 0 as Timestamp),
   );
   return [1, 1, 1, 7, 8, 9, 11][-lowest] ?? 1;
+}
+
+/**
+ * The positions of partitions at a time: of the first record from then on, or the end if there is none. `timestamp` may
+ * be {@link EARLIEST} or {@link LATEST}.
+ */
+export async function positionsAt(
+  client: ClusterClient,
+  partitions: readonly TopicPartition[],
+  timestamp: number,
+): Promise<Position[]> {
+  const found = await listOffsets(
+    client,
+    partitions.map(each => ({ ...each, timestamp })),
+  );
+  const positions = partitions.map(each => {
+    const answer = found.get(partitionKey(each.topic, each.partition))!;
+    if (answer instanceof KafkaError) throw answer;
+    return { ...each, offset: answer.offset };
+  });
+  const past = positions.filter(({ offset }) => offset === -1);
+  if (past.length === 0 || timestamp === LATEST) return positions;
+  const ends = await positionsAt(client, past, LATEST);
+  return [...positions.filter(({ offset }) => offset !== -1), ...ends];
 }

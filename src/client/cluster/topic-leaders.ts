@@ -1,14 +1,15 @@
-import type { HostAndPort } from '../connection/network-client.ts';
+import { addressKey, type HostAndPort } from '../connection/network-client.ts';
 import { Errors, type KafkaError } from '../../protocol/errors.ts';
 import { MetadataRequest, MetadataResponse } from '../../protocol/messages/03-metadata.ts';
 import { type ClusterClient, failOn, RefusedError, topLevel } from './cluster-client.ts';
-import { partitionKey, type TopicPartition } from './topic-partition.ts';
+import { comparePartitions, partitionKey, type TopicPartition } from './topic-partition.ts';
+import { RetryTimer } from './retry-timer.ts';
 
 /** How long a topic that is being created, or a partition without a leader, is waited for. */
-const PATIENCE_MS = 30_000;
+const RETRY_TIMEOUT_MS = 30_000;
 
 /** Errors of a topic that pass: it has just been created, or its leaders are being elected. */
-const PASSING: ReadonlySet<number> = new Set([
+const BEING_CREATED: ReadonlySet<number> = new Set([
   Errors.LEADER_NOT_AVAILABLE,
   Errors.UNKNOWN_TOPIC_OR_PARTITION,
 ]);
@@ -39,7 +40,7 @@ export class TopicLeaders {
   }
 
   /** Why a partition has no leader to ask. */
-  whyNone({ topic, partition }: TopicPartition): KafkaError {
+  noLeaderError({ topic, partition }: TopicPartition): KafkaError {
     const exists = this.leaders.has(partitionKey(topic, partition));
     const code = exists ? Errors.LEADER_NOT_AVAILABLE : Errors.UNKNOWN_TOPIC_OR_PARTITION;
     return new RefusedError(code, `use ${partitionKey(topic, partition)}`, undefined);
@@ -48,8 +49,7 @@ export class TopicLeaders {
   /** Asks for the leaders again. Waits for topics that are being created; rejects if one does not exist. */
   async refresh(): Promise<void> {
     if (this.topics.length === 0) return;
-    const { clock } = this.client.runtime;
-    const deadlineMs = clock.monotonicMs() + PATIENCE_MS;
+    const retry = new RetryTimer(this.client.runtime, RETRY_TIMEOUT_MS);
     for (;;) {
       const answer = await this.client.ask(
         'find the leaders of partitions',
@@ -62,9 +62,9 @@ export class TopicLeaders {
         this.take(answer);
         return;
       }
-      const mayPass = this.mayCreate && PASSING.has(failed.errorCode) && clock.monotonicMs() < deadlineMs;
-      if (!mayPass) failOn(`use topic ${failed.name}`, failed);
-      await this.client.pause(100);
+      const isRetriable = this.mayCreate && BEING_CREATED.has(failed.errorCode);
+      if (!isRetriable || retry.isExpired) failOn(`use topic ${failed.name}`, failed);
+      await retry.pause();
     }
   }
 
@@ -77,30 +77,30 @@ export class TopicLeaders {
         address: addresses.get(leaderId),
       })),
     );
-    found.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
+    found.sort(comparePartitions);
     this.leaders = new Map(
       found.map(({ topic, partition, address }) => [partitionKey(topic, partition), address]),
     );
     this.known = found.map(({ topic, partition }) => ({ topic, partition }));
   }
 
-  /** Groups things of partitions by leader. Those without a leader come back as `homeless`. */
+  /** Groups things of partitions by leader. Those without a leader come back as `leaderless`. */
   group<T extends TopicPartition>(
     items: readonly T[],
-  ): { readonly groups: { readonly leader: HostAndPort; readonly items: T[] }[]; readonly homeless: T[] } {
+  ): { readonly groups: { readonly leader: HostAndPort; readonly items: T[] }[]; readonly leaderless: T[] } {
     const groups = new Map<string, { leader: HostAndPort; items: T[] }>();
-    const homeless: T[] = [];
+    const leaderless: T[] = [];
     for (const item of items) {
       const leader = this.leaderOf(item);
       if (leader === undefined) {
-        homeless.push(item);
+        leaderless.push(item);
         continue;
       }
-      const key = `${leader.host}:${leader.port}`;
+      const key = addressKey(leader);
       const group = groups.get(key) ?? { leader, items: [] };
       groups.set(key, group);
       group.items.push(item);
     }
-    return { groups: [...groups.values()], homeless };
+    return { groups: [...groups.values()], leaderless };
   }
 }

@@ -8,6 +8,12 @@ export function partitionKey(topic: string, partition: number): string {
   return `${topic}-${partition}`;
 }
 
+/** Orders partitions by topic, then by number. */
+export function comparePartitions(a: TopicPartition, b: TopicPartition): number {
+  if (a.topic === b.topic) return a.partition - b.partition;
+  return a.topic < b.topic ? -1 : 1;
+}
+
 /** Groups items by topic, as most requests list their partitions. */
 export function byTopic<T extends TopicPartition>(items: readonly T[]): Map<string, T[]> {
   const topics = new Map<string, T[]>();

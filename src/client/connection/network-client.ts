@@ -88,12 +88,12 @@ export class NetworkClient {
 
   /** What the node at an address serves, by API key; `undefined` without a connection to it on which it has said so. */
   versionsOf(to: HostAndPort): ReadonlyMap<number, VersionRange> | undefined {
-    return this.connections.get(keyOf(to))?.peerVersions;
+    return this.connections.get(addressKey(to))?.peerVersions;
   }
 
   /** Closes the connection to an address, if there is one. Its requests are rejected with NETWORK_EXCEPTION. */
   disconnect(to: HostAndPort): void {
-    this.connections.get(keyOf(to))?.close(Errors.NETWORK_EXCEPTION, 'was disconnected by this node');
+    this.connections.get(addressKey(to))?.close(Errors.NETWORK_EXCEPTION, 'was disconnected by this node');
   }
 
   /** Closes all connections; later requests are rejected. */
@@ -105,7 +105,7 @@ export class NetworkClient {
   }
 
   private connection(to: HostAndPort): ClientConnection {
-    const key = keyOf(to);
+    const key = addressKey(to);
     let connection = this.connections.get(key);
     if (connection === undefined) {
       connection = new ClientConnection(this.runtime, this.logger, to, this.options, gone => {
@@ -117,6 +117,7 @@ export class NetworkClient {
   }
 }
 
-function keyOf({ host, port }: HostAndPort): string {
+/** The key of an address in maps: `host:port`. */
+export function addressKey({ host, port }: HostAndPort): string {
   return `${host}:${port}`;
 }

@@ -3,20 +3,17 @@ import { ControlRecordType, controlRecordTypeId } from '../../record/control-rec
 import { LegacyMessage, legacyRecords } from '../../record/message-set.ts';
 import type { KafkaRecord, TimestampType } from '../../record/record.ts';
 import { MAGIC_POSITION, MAGIC_V2, HEADER_SIZE_UP_TO_MAGIC, RecordBatch } from '../../record/record-batch.ts';
+import type { TopicPartition } from '../cluster/topic-partition.ts';
 
 /** A record as a reader gets it. */
-export interface ReadRecord extends KafkaRecord {
-  readonly topic: string;
-  readonly partition: number;
+export interface ReadRecord extends KafkaRecord, TopicPartition {
   readonly timestampType: TimestampType | undefined;
   /** How often a share group has got the record; `undefined` for other readers. */
   readonly deliveryCount?: number;
 }
 
 /** The answer to a fetch of one partition. */
-export interface FetchedPartition {
-  readonly topic: string;
-  readonly partition: number;
+export interface FetchedPartition extends TopicPartition {
   readonly bytes: Buffer;
   /** Of transactions that are aborted; `null` if uncommitted records are wanted too. */
   readonly abortedTransactions:

@@ -1,17 +1,20 @@
-import { ByteReader } from '../../base/byte-reader.ts';
-import { ByteWriter } from '../../base/byte-writer.ts';
-import { codecOf } from '../../protocol/codec.ts';
-import { Errors, KafkaError } from '../../protocol/errors.ts';
+import { Errors, type KafkaError } from '../../protocol/errors.ts';
 import { JoinGroupRequest, JoinGroupResponse } from '../../protocol/messages/11-join-group.ts';
 import { HeartbeatRequest, HeartbeatResponse } from '../../protocol/messages/12-heartbeat.ts';
 import { LeaveGroupRequest, LeaveGroupResponse } from '../../protocol/messages/13-leave-group.ts';
 import { SyncGroupRequest, SyncGroupResponse } from '../../protocol/messages/14-sync-group.ts';
-import { ConsumerProtocolAssignment, ConsumerProtocolSubscription } from '../../protocol/records/data.ts';
-import type { Infer, Input, Message } from '../../protocol/schema.ts';
-import { type ClusterClient, topLevel } from '../cluster/cluster-client.ts';
+import type { Input } from '../../protocol/schema.ts';
+import { type ClusterClient, hasCode, topLevel } from '../cluster/cluster-client.ts';
 import { TopicLeaders } from '../cluster/topic-leaders.ts';
-import { askCoordinator, type MemberIdentity } from '../cluster/coordinator.ts';
+import { askCoordinator } from '../cluster/coordinator.ts';
 import { byTopic, type TopicPartition } from '../cluster/topic-partition.ts';
+import type { MemberIdentity } from '../cluster/group-offsets.ts';
+import {
+  assignedPartitions,
+  encodeAssignment,
+  encodeSubscription,
+  subscribedTopics,
+} from '../cluster/consumer-protocol.ts';
 
 const SESSION_MS = 30_000;
 const REBALANCE_MS = 30_000;
@@ -32,7 +35,7 @@ const REJOIN: ReadonlySet<number> = new Set([
 
 /** Whether the error says that the group has gone on without this member, or is changing. */
 export function isRebalance(error: unknown): boolean {
-  return error instanceof KafkaError && REJOIN.has(error.code);
+  return hasCode(error, REJOIN);
 }
 
 export interface MemberOptions {
@@ -86,7 +89,7 @@ export class GroupMember {
   }
 
   private async tryToJoin(topics: readonly string[]): Promise<readonly TopicPartition[]> {
-    const metadata = encode(ConsumerProtocolSubscription, { topics: [...topics] });
+    const metadata = encodeSubscription(topics);
     const joined: JoinGroupResponse = await askCoordinator(
       this.client,
       this.group,
@@ -134,10 +137,7 @@ export class GroupMember {
     members: JoinGroupResponse['members'],
   ): Promise<Input<typeof SyncGroupRequest>['assignments']> {
     const subscriptions = new Map(
-      members.map(({ memberId, metadata }) => [
-        memberId,
-        decode(ConsumerProtocolSubscription, metadata).topics,
-      ]),
+      members.map(({ memberId, metadata }) => [memberId, subscribedTopics(metadata)]),
     );
     const leaders = new TopicLeaders(this.client, [...new Set([...subscriptions.values()].flat())], {
       mayCreate: true,
@@ -145,12 +145,7 @@ export class GroupMember {
     await leaders.refresh();
     return Array.from(rangeAssignment(subscriptions, leaders.partitions), ([memberId, partitions]) => ({
       memberId,
-      assignment: encode(ConsumerProtocolAssignment, {
-        assignedPartitions: Array.from(byTopic(partitions), ([topic, own]) => ({
-          topic,
-          partitions: own.map(({ partition }) => partition),
-        })),
-      }),
+      assignment: encodeAssignment(partitions),
     }));
   }
 
@@ -185,14 +180,6 @@ export class GroupMember {
   }
 }
 
-/** The partitions in the assignment of a member, which has no bytes if there are none. */
-export function assignedPartitions(assignment: Buffer): TopicPartition[] {
-  if (assignment.length === 0) return [];
-  return decode(ConsumerProtocolAssignment, assignment).assignedPartitions.flatMap(({ topic, partitions }) =>
-    partitions.map(partition => ({ topic, partition })),
-  );
-}
-
 /** Gives each member, in the order of their ids, a range of the partitions of each topic that it wants. */
 export function rangeAssignment(
   subscriptions: ReadonlyMap<string, readonly string[]>,
@@ -209,18 +196,4 @@ export function rangeAssignment(
     }
   }
   return assignment;
-}
-
-/** `version int16`, then the message in that version: 0, which all clients read. */
-function encode<M extends Message>(message: M, value: Input<M>): Buffer {
-  const writer = new ByteWriter();
-  writer.int16(0);
-  codecOf(message, 0).encode(writer, value as never);
-  return writer.concat();
-}
-
-function decode<M extends Message>(message: M, bytes: Buffer): Infer<M> {
-  const reader = new ByteReader(bytes);
-  const version = Math.min(Math.max(0, reader.int16()), message.maxVersion);
-  return codecOf(message, version).decode(reader) as Infer<M>;
 }

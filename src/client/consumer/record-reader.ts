@@ -1,17 +1,11 @@
-import type { Offset } from '../../base/int64.ts';
 import type { HostAndPort } from '../connection/network-client.ts';
 import { Errors, isRetriable, KafkaError } from '../../protocol/errors.ts';
 import { FetchRequest, FetchResponse } from '../../protocol/messages/01-fetch.ts';
 import { type ClusterClient, RefusedError } from '../cluster/cluster-client.ts';
 import { type ReadRecord, readFetched } from './fetched-records.ts';
-import { EARLIEST, LATEST, listOffsets } from '../cluster/list-offsets.ts';
+import { EARLIEST, type LATEST, type Position, positionsAt } from '../cluster/list-offsets.ts';
 import { TopicLeaders } from '../cluster/topic-leaders.ts';
-import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
-
-/** Where a partition is read from next. */
-export interface Position extends TopicPartition {
-  readonly offset: Offset;
-}
+import { byTopic, partitionKey } from '../cluster/topic-partition.ts';
 
 export interface ReaderOptions {
   /** Leave out records of transactions that are open or aborted. */
@@ -48,8 +42,8 @@ export class RecordReader {
   async poll(waitMs: number): Promise<ReadRecord[]> {
     if (this.isStale) await this.leaders.refresh();
     this.isStale = false;
-    const { groups, homeless } = this.leaders.group(this.next);
-    if (homeless.length > 0) this.isStale = true;
+    const { groups, leaderless } = this.leaders.group(this.next);
+    if (leaderless.length > 0) this.isStale = true;
     if (groups.length === 0) {
       await this.client.pause(waitMs);
       return [];
@@ -121,28 +115,4 @@ export class RecordReader {
     this.positions.set(key, { ...position, offset: fetched.nextOffset });
     return fetched.records;
   }
-}
-
-/**
- * The positions of partitions at a time: of the first record from then on, or the end if there is none. `timestamp` may
- * be {@link EARLIEST} or {@link LATEST}.
- */
-export async function positionsAt(
-  client: ClusterClient,
-  partitions: readonly TopicPartition[],
-  timestamp: number,
-): Promise<Position[]> {
-  const found = await listOffsets(
-    client,
-    partitions.map(each => ({ ...each, timestamp })),
-  );
-  const positions = partitions.map(each => {
-    const answer = found.get(partitionKey(each.topic, each.partition))!;
-    if (answer instanceof KafkaError) throw answer;
-    return { ...each, offset: answer.offset };
-  });
-  const past = positions.filter(({ offset }) => offset === -1);
-  if (past.length === 0 || timestamp === LATEST) return positions;
-  const ends = await positionsAt(client, past, LATEST);
-  return [...positions.filter(({ offset }) => offset !== -1), ...ends];
 }

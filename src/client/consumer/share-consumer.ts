@@ -1,6 +1,6 @@
 import { add64, type Offset } from '../../base/int64.ts';
 import { randomUuidString } from '../../base/uuid.ts';
-import type { HostAndPort } from '../connection/network-client.ts';
+import { addressKey, type HostAndPort } from '../connection/network-client.ts';
 import { prepareCodecs } from '../../compression/codecs.ts';
 import { Errors, isRetriable, KafkaError } from '../../protocol/errors.ts';
 import {
@@ -12,10 +12,11 @@ import {
   ShareAcknowledgeRequest,
   ShareAcknowledgeResponse,
 } from '../../protocol/messages/79-share-acknowledge.ts';
-import { type ClusterClient, failOn, topLevel } from '../cluster/cluster-client.ts';
+import { type ClusterClient, failOn, hasCode, topLevel } from '../cluster/cluster-client.ts';
 import { askCoordinator } from '../cluster/coordinator.ts';
 import { type ReadRecord, readFetched } from './fetched-records.ts';
 import { TopicLeaders } from '../cluster/topic-leaders.ts';
+import { partitionKey } from '../cluster/topic-partition.ts';
 
 /** The result of processing a record, as ShareAcknowledge has it. */
 export const AcknowledgeType = { ACCEPT: 1, RELEASE: 2, REJECT: 3 } as const;
@@ -76,7 +77,7 @@ export class ShareConsumer {
     );
     if (byLeader.groups.length === 0) {
       await this.client.pause(Math.min(waitMs, 100));
-      if (byLeader.homeless.length > 0) await this.leaders.refresh();
+      if (byLeader.leaderless.length > 0) await this.leaders.refresh();
       return [];
     }
     const answers = await Promise.all(
@@ -95,7 +96,7 @@ export class ShareConsumer {
   async acknowledge(records: readonly SharedRecord[], type: AcknowledgeType): Promise<void> {
     const { groups } = this.leaders.group(records);
     for (const { leader, items } of groups) {
-      const session = this.sessions.get(keyOf(leader));
+      const session = this.sessions.get(addressKey(leader));
       if (session !== undefined) await this.sendAcknowledgements(session, items, type);
     }
   }
@@ -123,7 +124,7 @@ export class ShareConsumer {
     try {
       answer = await this.sendHeartbeat(this.memberEpoch);
     } catch (error) {
-      if (!(error instanceof KafkaError) || !REJOIN.has(error.code)) throw error;
+      if (!hasCode(error, REJOIN)) throw error;
       this.memberEpoch = 0;
       this.assigned = new Set();
       return;
@@ -158,7 +159,7 @@ export class ShareConsumer {
     partitions: readonly number[],
     waitMs: number,
   ): Promise<SharedRecord[]> {
-    const key = keyOf(leader);
+    const key = addressKey(leader);
     const session = this.sessions.get(key) ?? { leader, partitions: new Set(), epoch: 0 };
     this.sessions.set(key, session);
     const forgotten = [...session.partitions].filter(partition => !partitions.includes(partition));
@@ -211,7 +212,8 @@ export class ShareConsumer {
   } {
     const { partitionIndex: partition, errorCode, errorMessage, records: bytes, acquiredRecords } = answer;
     if (errorCode !== Errors.NONE) {
-      if (!isRetriable(errorCode)) failOn(`read ${this.topic}-${partition}`, { errorCode, errorMessage });
+      if (!isRetriable(errorCode))
+        failOn(`read ${partitionKey(this.topic, partition)}`, { errorCode, errorMessage });
       return { records: [], hasMoved: true };
     }
     const [first] = acquiredRecords;
@@ -266,5 +268,3 @@ export class ShareConsumer {
     session.epoch++;
   }
 }
-
-const keyOf = ({ host, port }: HostAndPort): string => `${host}:${port}`;

@@ -1,5 +1,5 @@
 import type { ClusterClient } from '../cluster/cluster-client.ts';
-import { consumeInGroup } from '../consumer/consume.ts';
+import { consumeInGroup } from '../consumer/consume-loop.ts';
 import type { ReaderOptions } from '../consumer/record-reader.ts';
 
 export interface ConsumerLoad extends Required<Pick<ReaderOptions, 'reset'>> {

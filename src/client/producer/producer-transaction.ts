@@ -6,8 +6,7 @@ import {
 } from '../../protocol/messages/24-add-partitions-to-txn.ts';
 import { EndTxnRequest, EndTxnResponse } from '../../protocol/messages/26-end-txn.ts';
 import { type ClusterClient, topLevel } from '../cluster/cluster-client.ts';
-import { takeTransactionalId } from '../admin/transactions.ts';
-import { askCoordinator, CoordinatorKind } from '../cluster/coordinator.ts';
+import { askCoordinator, CoordinatorKind, takeTransactionalId } from '../cluster/coordinator.ts';
 
 export interface ProducerIdentity {
   readonly id: Int64;

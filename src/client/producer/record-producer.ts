@@ -18,7 +18,8 @@ import { type ClusterClient, failOn, RefusedError, topLevel } from '../cluster/c
 import { partitionForKey } from './partitioner.ts';
 import type { ProducerIdentity, ProducerTransaction } from './producer-transaction.ts';
 import { TopicLeaders } from '../cluster/topic-leaders.ts';
-import type { TopicPartition } from '../cluster/topic-partition.ts';
+import { partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
+import { RetryTimer } from '../cluster/retry-timer.ts';
 
 export interface ProducerOptions {
   /** -1, the default: all replicas in sync have the records before they count as written. 1: the leader has. */
@@ -50,7 +51,7 @@ interface Batch extends TopicPartition {
 
 /** Uncompressed. Less than any sensible `max.message.bytes`; a smaller one is met by halves. */
 const BATCH_BYTES = 128 * 1024;
-const PATIENCE_MS = 30_000;
+const RETRY_TIMEOUT_MS = 30_000;
 /** With topic ids from 13 on. */
 const LAST_VERSION_WITH_NAMES = 12;
 /** From 12 on the broker adds partitions to a transaction, and expects a new epoch for each (KIP-890). */
@@ -123,7 +124,7 @@ export class RecordProducer {
       const { producerId, producerEpoch } = await this.client.ask(
         'get a producer id',
         { request: InitProducerIdRequest, response: InitProducerIdResponse },
-        { transactionalId: null, transactionTimeoutMs: PATIENCE_MS },
+        { transactionalId: null, transactionTimeoutMs: RETRY_TIMEOUT_MS },
         topLevel,
       );
       this.identity = { id: producerId, epoch: producerEpoch };
@@ -155,8 +156,7 @@ export class RecordProducer {
   private async sendBatch(batch: Batch): Promise<WrittenBatch[]> {
     const { records, partition } = batch;
     const bytes = this.encode(batch);
-    const { clock } = this.client.runtime;
-    const deadlineMs = clock.monotonicMs() + (this.options.timeoutMs ?? PATIENCE_MS);
+    const retry = new RetryTimer(this.client.runtime, this.options.timeoutMs ?? RETRY_TIMEOUT_MS);
     for (;;) {
       const error = await this.attempt(batch, bytes);
       if (!(error instanceof KafkaError) || error.code === Errors.DUPLICATE_SEQUENCE_NUMBER) {
@@ -174,9 +174,9 @@ export class RecordProducer {
         const before = await this.sendBatch({ ...batch, records: records.slice(0, middle) });
         return [...before, ...(await this.sendBatch({ ...batch, records: records.slice(middle) }))];
       }
-      const isLast = clock.monotonicMs() >= deadlineMs || error.code === Errors.UNKNOWN_TOPIC_OR_PARTITION;
+      const isLast = retry.isExpired || error.code === Errors.UNKNOWN_TOPIC_OR_PARTITION;
       if (!isRetriable(error.code) || isLast) throw error;
-      await this.client.pause(100);
+      await retry.pause();
       await this.leaders.refresh();
     }
   }
@@ -199,8 +199,8 @@ export class RecordProducer {
   /** Gives the offset of the first record, or what went wrong. */
   private async attempt(batch: Batch, bytes: Buffer): Promise<KafkaError | Offset> {
     const leader = this.leaders.leaderOf(batch);
-    if (leader === undefined) return this.leaders.whyNone(batch);
-    const what = `write to ${batch.topic}-${batch.partition}`;
+    if (leader === undefined) return this.leaders.noLeaderError(batch);
+    const what = `write to ${partitionKey(batch.topic, batch.partition)}`;
     if (bytes.length > REQUEST_MAX_BYTES) {
       return new RefusedError(
         Errors.MESSAGE_TOO_LARGE,

@@ -1,3 +1,5 @@
+import type { TopicPartition } from '../cluster/topic-partition.ts';
+
 /** A broker that may hold replicas. */
 export interface PlannedBroker {
   readonly id: number;
@@ -7,9 +9,7 @@ export interface PlannedBroker {
 }
 
 /** A partition as it is. The first replica is preferred as leader. */
-export interface PlannedPartition {
-  readonly topic: string;
-  readonly partition: number;
+export interface PlannedPartition extends TopicPartition {
   /** Broker ids. */
   readonly replicas: readonly number[];
   /** The size of one replica. */

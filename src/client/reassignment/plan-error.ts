@@ -1,7 +1,32 @@
-/** Partitions cannot be moved as asked. The message says why, and what to do. */
-export class PlanError extends Error {
-  constructor(message: string) {
-    super(message);
-    this.name = 'PlanError';
+import { Errors, KafkaError } from '../../protocol/errors.ts';
+
+/** Why partitions cannot be moved. A caller chooses its advice by this. */
+export type PlanObstacle =
+  /** The cluster has no such broker. */
+  | { readonly kind: 'unknown-broker'; readonly broker: number }
+  /** A broker that holds replicas is not running. */
+  | { readonly kind: 'broker-down'; readonly broker: number }
+  /** A broker does not catch up with the metadata. */
+  | { readonly kind: 'broker-behind'; readonly broker: number }
+  /** The broker that is to leave still runs: it gets new partitions, or registers again. */
+  | { readonly kind: 'broker-active'; readonly broker: number }
+  /** Fewer brokers would remain than a partition has replicas. */
+  | { readonly kind: 'too-few-brokers' }
+  /** A partition has no leader to copy from. */
+  | { readonly kind: 'partition-offline' }
+  /** Other reassignments are in progress. */
+  | { readonly kind: 'already-moving' }
+  /** The moves wait for brokers that are down. They stay in progress, throttled. */
+  | { readonly kind: 'stalled' }
+  /** Another client has changed or cancelled the moves. */
+  | { readonly kind: 'overridden' };
+
+/** A reassignment cannot be planned or finished. The message says what happened, and has no advice. */
+export class PlanError extends KafkaError {
+  readonly obstacle: PlanObstacle;
+
+  constructor(obstacle: PlanObstacle, message: string) {
+    super(Errors.INVALID_REPLICA_ASSIGNMENT, message);
+    this.obstacle = obstacle;
   }
 }

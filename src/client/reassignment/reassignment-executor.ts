@@ -16,12 +16,13 @@ import {
   ownSettings,
 } from '../admin/configs.ts';
 import { replicaSizes } from '../admin/log-dirs.ts';
-import { listReassignments, reassign } from '../admin/reassignments.ts';
+import { listReassignments, reassign, type Reassignment } from '../admin/reassignments.ts';
 import { listPartitions } from '../admin/topics.ts';
 import { ElectionType, electLeaders } from '../admin/elections.ts';
 import type { ClusterClient } from '../cluster/cluster-client.ts';
 import { type BrokerDescription, describeCluster } from '../cluster/cluster-nodes.ts';
 import { partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
+import { RetryTimer } from '../cluster/retry-timer.ts';
 
 /** Limits on how fast partitions are moved. */
 export interface MoveLimits {
@@ -42,6 +43,12 @@ export interface Progress {
 
 export interface ExecutionOptions extends MoveLimits {
   onProgress(progress: Progress): void;
+}
+
+/** The options of operations that first wait for the reassignments in progress. */
+export interface TakeOverOptions extends ExecutionOptions {
+  /** Called before the wait, if reassignments are in progress. */
+  onWaiting(ongoing: readonly Reassignment[]): void;
 }
 
 const POLL_MS = 500;
@@ -97,6 +104,14 @@ export class ReassignmentExecutor {
     await this.settle(plan);
   }
 
+  /** Clears the way for a new plan: finishes the reassignments in progress, or else removes leftover throttles. */
+  async takeOver(onWaiting: (ongoing: readonly Reassignment[]) => void): Promise<void> {
+    const ongoing = await listReassignments(this.client);
+    if (ongoing.length === 0) return await this.removeThrottles();
+    onWaiting(ongoing);
+    await this.finishOngoing();
+  }
+
   /** Waits for reassignments that somebody has started before, throttled as new ones. */
   async finishOngoing(): Promise<void> {
     const plan = (await listReassignments(this.client)).map(
@@ -124,7 +139,7 @@ export class ReassignmentExecutor {
   }
 
   /** Removes every throttle of replication that is set, whoever has left it. */
-  async removeThrottles(): Promise<void> {
+  private async removeThrottles(): Promise<void> {
     const topics = [...new Set((await listPartitions(this.client)).map(({ topic }) => topic))];
     const named = topics.map((name): ConfigResource => ({ type: ConfigType.topic, name }));
     const found = named.length === 0 ? [] : await ownSettings(this.client, named, REPLICAS);
@@ -163,9 +178,8 @@ export class ReassignmentExecutor {
     });
     if (problems.length === 0) return;
     throw new PlanError(
-      `nothing has moved for ${STALLED_MS / 1000} s: ${problems.join('; ')}. Start the brokers that are down, then ` +
-        'run this again. What was started stays so, throttled, until then; kafka-reassign-partitions.sh --cancel ' +
-        'takes it back',
+      { kind: 'stalled' },
+      `nothing has moved for ${STALLED_MS / 1000} s: ${problems.join('; ')}`,
     );
   }
 
@@ -174,8 +188,7 @@ export class ReassignmentExecutor {
    * elected: its partition is left with the leader that it has.
    */
   private async settle(plan: readonly PlannedChange[]): Promise<void> {
-    const { clock } = this.client.runtime;
-    const deadline = clock.monotonicMs() + SETTLE_MS;
+    const retry = new RetryTimer(this.client.runtime, SETTLE_MS, POLL_MS);
     for (;;) {
       const now = new Map((await listPartitions(this.client)).map(each => [nameOf(each), each]));
       const moved = plan.every(change => {
@@ -186,9 +199,9 @@ export class ReassignmentExecutor {
         const found = now.get(nameOf(change));
         return found !== undefined && found.leader !== change.to[0];
       });
-      if ((moved && others.length === 0) || clock.monotonicMs() > deadline) return;
+      if ((moved && others.length === 0) || retry.isExpired) return;
       if (others.length > 0) await electLeaders(this.client, ElectionType.PREFERRED, others);
-      await this.client.pause(POLL_MS);
+      await retry.pause();
     }
   }
 

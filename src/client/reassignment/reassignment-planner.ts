@@ -1,5 +1,6 @@
 import { Placement, type PlannedBroker, type PlannedPartition } from './placement.ts';
 import { PlanError } from './plan-error.ts';
+import { partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 
 /*
  * Plans of where replicas go. They are computed from what is known of the cluster and nothing else: who carries them
@@ -7,9 +8,7 @@ import { PlanError } from './plan-error.ts';
  */
 
 /** A partition whose replicas change, or their order. */
-export interface PlannedChange {
-  readonly topic: string;
-  readonly partition: number;
+export interface PlannedChange extends TopicPartition {
   /** Broker ids; the first is preferred as leader. */
   readonly from: readonly number[];
   readonly to: readonly number[];
@@ -37,8 +36,8 @@ export function planRebalance(
     const lost = replicas.find(id => !known.has(id));
     if (lost !== undefined) {
       throw new PlanError(
-        `${topic}-${partition} has a replica on broker ${lost}, which is not running: start it, or move its replicas ` +
-          `off with 'odradek cluster decommission ${lost}'`,
+        { kind: 'broker-down', broker: lost },
+        `${partitionKey(topic, partition)} has a replica on broker ${lost}, which is not running`,
       );
     }
   }
@@ -66,9 +65,10 @@ export function planDecommission(
   if (factor > brokers.length) {
     const { topic, partition } = affected.find(({ replicas }) => replicas.length === factor)!;
     throw new PlanError(
-      `${topic}-${partition} has ${factor} replicas and ${brokers.length} other ` +
+      { kind: 'too-few-brokers' },
+      `${partitionKey(topic, partition)} has ${factor} replicas and ${brokers.length} other ` +
         `${brokers.length === 1 ? 'broker is' : 'brokers are'} running: without broker ${leaving.id} its replication ` +
-        'factor cannot be kept. Add a broker first, or give its topic fewer replicas with kafka-reassign-partitions.sh',
+        'factor cannot be kept',
     );
   }
   // Replicas may be on brokers that are down: they stay where they are, and count.

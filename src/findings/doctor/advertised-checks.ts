@@ -1,10 +1,11 @@
 import { SOFTWARE } from '../../client/connection/client-connection.ts';
 import type { HostAndPort } from '../../client/connection/network-client.ts';
+import type { ConnectionSecurity } from '../../client/connection/connection-security.ts';
 import { formatHostAndPort } from '../../config/listeners.ts';
 import { Errors } from '../../protocol/errors.ts';
 import { MetadataRequest, MetadataResponse } from '../../protocol/messages/03-metadata.ts';
 import { ApiVersionsRequest, ApiVersionsResponse } from '../../protocol/messages/18-api-versions.ts';
-import type { ClusterClient, ConnectionSecurity } from '../../client/cluster/cluster-client.ts';
+import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
 import { type Examination, examine } from './endpoint-checks.ts';
 import type { Finding } from './finding.ts';
 

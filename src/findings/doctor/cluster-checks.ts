@@ -1,10 +1,11 @@
 import { silentLogger } from '../../base/logger.ts';
 import type { HostAndPort, VersionRange } from '../../client/connection/network-client.ts';
+import type { ConnectionSecurity } from '../../client/connection/connection-security.ts';
 import { formatHostAndPort } from '../../config/listeners.ts';
 import type { DescribeCausesResponse } from '../../protocol/messages/30000-describe-causes.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
-import { describeBroker } from '../../client/admin/broker-versions.ts';
-import { ClusterClient, type ConnectionSecurity } from '../../client/cluster/cluster-client.ts';
+import { describeBroker } from '../../client/admin/describe-broker.ts';
+import { ClusterClient } from '../../client/cluster/cluster-client.ts';
 import { durationText } from '../../base/time-text.ts';
 import { checkAdvertised, clusterIdAt } from './advertised-checks.ts';
 import { type Examination, examine } from './endpoint-checks.ts';

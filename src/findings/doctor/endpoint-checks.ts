@@ -5,13 +5,13 @@ import {
   NetworkClient,
   type VersionRange,
 } from '../../client/connection/network-client.ts';
+import type { ConnectionSecurity } from '../../client/connection/connection-security.ts';
 import { ApiKeys } from '../../protocol/api-keys.ts';
 import { Errors } from '../../protocol/errors.ts';
 import { MetadataRequest, MetadataResponse } from '../../protocol/messages/03-metadata.ts';
 import { SaslHandshakeRequest, SaslHandshakeResponse } from '../../protocol/messages/17-sasl-handshake.ts';
 import { ApiVersionsRequest, ApiVersionsResponse } from '../../protocol/messages/18-api-versions.ts';
 import type { Runtime, TlsSettings } from '../../runtime/runtime.ts';
-import type { ConnectionSecurity } from '../../client/cluster/cluster-client.ts';
 import { type Finding, messageOf } from './finding.ts';
 
 const TIMEOUT_MS = 5_000;

@@ -1,14 +1,9 @@
-import { resolve } from 'node:path';
-import { silentLogger } from '../../base/logger.ts';
-import { SaslLogin } from '../../client/connection/sasl-login.ts';
-import { parseSaslCredentials, type SaslCredentials } from '../../config/sasl-config.ts';
-import type { TlsSettings } from '../../runtime/runtime.ts';
-import { readListenerTls, TLS_FILE_KEYS, TlsProblem } from '../../security/tls/listener-tls.ts';
+import {
+  type ConnectionSecurity,
+  parseConnectionSecurity,
+} from '../../client/connection/connection-security.ts';
 import { readPropertiesFile } from '../../nodes/configuration-files.ts';
 import { type ToolContext, ToolError } from './tool-context.ts';
-import type { ConnectionSecurity } from '../../client/cluster/cluster-client.ts';
-
-const SECURITY_PROTOCOLS: readonly string[] = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'];
 
 /** Reads a properties file of Kafka's clients. Throws {@link ToolError}. */
 export function readClientProperties(context: ToolContext, path: string): Map<string, string> {
@@ -21,20 +16,10 @@ export function connectionSecurity(
   path: string,
   properties: ReadonlyMap<string, string>,
 ): ConnectionSecurity {
-  const values = new Map([['ssl.endpoint.identification.algorithm', 'https']]);
-  for (const [key, text] of properties) {
-    if (text === '') values.delete(key);
-    else values.set(key, TLS_FILE_KEYS.includes(key) ? resolve(context.workingDirectory, text) : text);
-  }
-  const protocol = values.get('security.protocol')?.toUpperCase() ?? 'PLAINTEXT';
-  if (!SECURITY_PROTOCOLS.includes(protocol)) {
-    throw new ToolError(`${path}: security.protocol must be one of ${SECURITY_PROTOCOLS.join(', ')}`);
-  }
-  const credentials = protocol.startsWith('SASL_') ? credentialsOf(context, path, values) : undefined;
-  return {
-    tls: protocol.endsWith('SSL') ? tlsSettingsOf(context, path, values) : undefined,
-    sasl: credentials && new SaslLogin(context.runtime, silentLogger, credentials),
-  };
+  const origin = { name: path, directory: context.workingDirectory };
+  const parsed = parseConnectionSecurity(context.runtime, properties, origin);
+  if (!parsed.ok) throw new ToolError(parsed.problem);
+  return parsed.value;
 }
 
 /** The keys among the properties of a client that do not concern connections with the given `security`. */
@@ -48,34 +33,4 @@ export function unusedByConnections(
     // Most files have the addresses. The command line replaces them, as in Kafka's tools.
     return key !== 'security.protocol' && key !== 'bootstrap.servers';
   });
-}
-
-function tlsSettingsOf(
-  { runtime }: ToolContext,
-  path: string,
-  values: ReadonlyMap<string, string>,
-): TlsSettings {
-  const { disk, clock } = runtime;
-  try {
-    const input = { owner: path, isServer: false, host: undefined, values, nowMs: clock.wallMs() };
-    return readListenerTls(input, file => disk.readFileSync(file)).settings;
-  } catch (error) {
-    if (error instanceof TlsProblem) throw new ToolError(error.message);
-    throw error;
-  }
-}
-
-function credentialsOf(
-  { workingDirectory }: ToolContext,
-  path: string,
-  values: ReadonlyMap<string, string>,
-): SaslCredentials {
-  const parsed = parseSaslCredentials(
-    values.get('sasl.mechanism') ?? 'GSSAPI',
-    values.get('sasl.jaas.config'),
-    values,
-    file => resolve(workingDirectory, file),
-  );
-  if (!parsed.ok) throw new ToolError(`${path}: ${parsed.problem}`);
-  return parsed.value;
 }

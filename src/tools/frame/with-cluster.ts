@@ -1,12 +1,12 @@
 import { silentLogger } from '../../base/logger.ts';
 import { ConnectionRefusedError, type HostAndPort } from '../../client/connection/network-client.ts';
-import { type Parsed, parseHostAndPort } from '../../config/listeners.ts';
+import { parseBootstrapServers } from '../../client/connection/bootstrap-servers.ts';
+import type { ConnectionSecurity } from '../../client/connection/connection-security.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { warnOfNoEffect } from './no-effect.ts';
 import { plainLine } from './plain-text.ts';
 import { type ToolContext, ToolError } from './tool-context.ts';
-import { ClusterClient, type ConnectionSecurity } from '../../client/cluster/cluster-client.ts';
-import { PlanError } from '../../client/reassignment/plan-error.ts';
+import { ClusterClient } from '../../client/cluster/cluster-client.ts';
 
 /** The options of commands that ask a cluster. */
 export const ADMIN_OPTIONS = {
@@ -68,21 +68,6 @@ export async function clusterAddress(
   return { bootstrap, security };
 }
 
-/** Parses a list of addresses as Kafka's clients do: they ignore a prefix such as `PLAINTEXT://`, and empty entries. */
-export function parseBootstrapServers(text: string): Parsed<HostAndPort[]> {
-  const parts = text
-    .split(',')
-    .map(part => part.trim())
-    .filter(part => part !== '');
-  const addresses: HostAndPort[] = [];
-  for (const part of parts.length === 0 ? [text] : parts) {
-    const parsed = parseHostAndPort(part.replace(/^[\w%.-]*:\/\//, ''));
-    if (!parsed.ok) return parsed;
-    addresses.push(parsed.value);
-  }
-  return { ok: true, value: addresses };
-}
-
 /**
  * Runs `run` with a client of a cluster, waits until the brokers know what it has changed, and closes the client. Rejects
  * with `KafkaError` if the cluster refuses.
@@ -102,7 +87,7 @@ export async function withClient<T>(
     const result = await run(client);
     // Commands that only read do not load it.
     if (client.hasChangedMetadata)
-      await (await import('../../client/admin/change-spread.ts')).awaitChangeSpread(client);
+      await (await import('../../client/admin/metadata-propagation.ts')).awaitPropagation(client);
     return result;
   } finally {
     client.close();
@@ -118,7 +103,6 @@ export async function withCluster<T>(
   try {
     return await withClient(context, args, run);
   } catch (error) {
-    if (error instanceof PlanError) throw new ToolError(error.message);
     throw error instanceof KafkaError ? toolErrorOf(error) : error;
   }
 }

@@ -8,12 +8,7 @@ import {
   PatternType,
   WILDCARD,
 } from '../../security/acl/acl.ts';
-import {
-  operationNamed,
-  operationNames,
-  OPERATIONS_OF,
-  RESOURCE_OPTIONS,
-} from '../../client/admin/acl-names.ts';
+import { operationNamed, operationNames, OPERATIONS_OF } from '../../client/admin/acl-names.ts';
 import { ANY_ACL, type AclFilter, createAcls, deleteAcls, listAcls } from '../../client/admin/acls.ts';
 import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
 import { withClient } from '../frame/with-cluster.ts';
@@ -21,6 +16,7 @@ import { printLines } from '../frame/output.ts';
 import { linesOf } from '../frame/input-lines.ts';
 import { streamsOf } from '../frame/process-streams.ts';
 import type { ToolContext } from '../frame/tool-context.ts';
+import { RESOURCE_OPTIONS } from '../frame/acl-options.ts';
 import { NODE_OPTIONS, nodeConnectionOf } from './common/common-options.ts';
 import { kafkaTool } from './common/kafka-tool.ts';
 import { ArgumentError, type ParsedOptions, UsageError } from './common/option-parser.ts';

@@ -1,6 +1,6 @@
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { describeCluster } from '../../client/cluster/cluster-nodes.ts';
-import { unregisterBroker, unregisterController } from '../../client/admin/unregister.ts';
+import { unregisterBroker, unregisterController } from '../../client/admin/unregister-nodes.ts';
 import { type AdminArguments, withClient } from '../frame/with-cluster.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { printApiVersions } from './broker-api-versions.ts';

@@ -2,11 +2,14 @@ import { KafkaError } from '../../protocol/errors.ts';
 import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
 import { listTopics } from '../../client/admin/topics.ts';
 import { withClient } from '../frame/with-cluster.ts';
-import { consumeInGroup, type ConsumeOptions, consumePartitions } from '../../client/consumer/consume.ts';
-import { EARLIEST, LATEST } from '../../client/cluster/list-offsets.ts';
+import {
+  consumeInGroup,
+  type ConsumeOptions,
+  consumePartitions,
+} from '../../client/consumer/consume-loop.ts';
+import { EARLIEST, LATEST, type Position, positionsAt } from '../../client/cluster/list-offsets.ts';
 import { PartitionWatch } from '../../client/consumer/partition-watch.ts';
 import { outputFailure, streamsOf } from '../frame/process-streams.ts';
-import { type Position, positionsAt } from '../../client/consumer/record-reader.ts';
 import { TopicLeaders } from '../../client/cluster/topic-leaders.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import {

@@ -1,7 +1,6 @@
 import { Errors, errorName, KafkaError } from '../../protocol/errors.ts';
 import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
 import { withClient } from '../frame/with-cluster.ts';
-import { commitOffsets, committedOffsets } from '../../client/cluster/coordinator.ts';
 import { partitionsNamed } from '../odradek/group/group-commands.ts';
 import {
   deleteGroup,
@@ -11,10 +10,11 @@ import {
   type ListedGroup,
   listGroups,
 } from '../../client/admin/groups.ts';
-import { planReset, withinLogs } from '../../client/consumer/reset-offsets.ts';
+import { planReset, withinLogs } from '../../client/admin/reset-offsets.ts';
 import { printLines } from '../frame/output.ts';
-import type { Position } from '../../client/consumer/record-reader.ts';
 import { partitionKey } from '../../client/cluster/topic-partition.ts';
+import { commitOffsets, committedOffsets } from '../../client/cluster/group-offsets.ts';
+import type { Position } from '../../client/cluster/list-offsets.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common/common-options.ts';
 import { printMembers, printOffsets, printState } from './consumer-group-tables.ts';

@@ -1,5 +1,5 @@
 import type { RecordHeader } from '../../record/record.ts';
-import { awaitChangeSpread } from '../../client/admin/change-spread.ts';
+import { awaitPropagation } from '../../client/admin/metadata-propagation.ts';
 import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
 import { createTopics, listTopics } from '../../client/admin/topics.ts';
 import { withClient } from '../frame/with-cluster.ts';
@@ -122,5 +122,5 @@ async function createIfMissing(context: ToolContext, client: ClusterClient, topi
     `Topic "${topic}" does not exist. Will create topic with 1 partition(s) and replication factor = 1`,
   );
   await createTopics(client, [{ name: topic, partitions: 1, replicationFactor: 1 }]);
-  await awaitChangeSpread(client);
+  await awaitPropagation(client);
 }

@@ -1,8 +1,9 @@
 import { KafkaError } from '../../protocol/errors.ts';
 import { listTopics } from '../../client/admin/topics.ts';
-import { parseBootstrapServers, withClient } from '../frame/with-cluster.ts';
-import { listOffsets, offsetTime } from '../../client/cluster/list-offsets.ts';
+import { withClient } from '../frame/with-cluster.ts';
+import { EARLIEST, LATEST, listOffsets } from '../../client/cluster/list-offsets.ts';
 import { partitionKey, type TopicPartition } from '../../client/cluster/topic-partition.ts';
+import { parseBootstrapServers } from '../../client/connection/bootstrap-servers.ts';
 import { ToolError } from '../frame/tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common/common-options.ts';
 import { exceptionText, kafkaTool } from './common/kafka-tool.ts';
@@ -74,8 +75,18 @@ export const getOffsetsTool = kafkaTool({
   },
 });
 
+/** The special timestamps of ListOffsets, by the names that `--time` takes. */
+const NAMED_TIMES: ReadonlyMap<string, number> = new Map([
+  ['latest', LATEST],
+  ['earliest', EARLIEST],
+  ['max-timestamp', -3],
+  ['earliest-local', -4],
+  ['latest-tiered', -5],
+  ['earliest-pending-upload', -6],
+]);
+
 function timeOf(text: string): number {
-  const timestamp = offsetTime(text) ?? (/^[+-]?\d{1,16}$/.test(text) ? Number(text) : undefined);
+  const timestamp = NAMED_TIMES.get(text) ?? (/^[+-]?\d{1,16}$/.test(text) ? Number(text) : undefined);
   if (timestamp !== undefined) return timestamp;
   throw new ArgumentError(
     `Malformed time argument ${text}. Please use -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or ` +

@@ -11,7 +11,7 @@ import {
   type QuorumState,
   removeVoter,
 } from '../../client/admin/quorum.ts';
-import { unregisterController } from '../../client/admin/unregister.ts';
+import { unregisterController } from '../../client/admin/unregister-nodes.ts';
 import { withClient } from '../frame/with-cluster.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { type CommandTool, kafkaCommand } from './command-tool.ts';

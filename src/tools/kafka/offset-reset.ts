@@ -1,4 +1,4 @@
-import type { ResetTarget } from '../../client/consumer/reset-offsets.ts';
+import type { ResetTarget } from '../../client/admin/reset-offsets.ts';
 import { EARLIEST, LATEST } from '../../client/cluster/list-offsets.ts';
 import { parseDuration, parseTime } from '../../base/time-text.ts';
 import type { ToolContext } from '../frame/tool-context.ts';

@@ -1,5 +1,5 @@
 import type { Offset } from '../../base/int64.ts';
-import type { Position } from '../../client/consumer/record-reader.ts';
+import type { Position } from '../../client/cluster/list-offsets.ts';
 import { readTextFile, type ToolContext, ToolError } from '../frame/tool-context.ts';
 
 /* The CSV file of `--reset-offsets`: `topic,partition,offset` or `group,topic,partition,offset` in each line. */

@@ -4,7 +4,7 @@ import { withClient } from '../frame/with-cluster.ts';
 import { findCoordinator } from '../../client/cluster/coordinator.ts';
 import { partitionsNamed } from '../odradek/group/group-commands.ts';
 import { deleteGroup, listGroups } from '../../client/admin/groups.ts';
-import { planReset, type ResetTarget, withinLogs } from '../../client/consumer/reset-offsets.ts';
+import { planReset, type ResetTarget, withinLogs } from '../../client/admin/reset-offsets.ts';
 import {
   deleteShareOffsets,
   describeShareGroup,
@@ -15,8 +15,7 @@ import {
   shareOffsets,
 } from '../../client/admin/share-groups.ts';
 import { printLines } from '../frame/output.ts';
-import { EARLIEST, LATEST } from '../../client/cluster/list-offsets.ts';
-import type { Position } from '../../client/consumer/record-reader.ts';
+import { EARLIEST, LATEST, type Position } from '../../client/cluster/list-offsets.ts';
 import { byTopic, partitionKey, type TopicPartition } from '../../client/cluster/topic-partition.ts';
 import { parseTime } from '../../base/time-text.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';

@@ -3,19 +3,19 @@ import { errorName, Errors, KafkaError } from '../../protocol/errors.ts';
 import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
 import { deleteTopics } from '../../client/admin/topics.ts';
 import { withClient } from '../frame/with-cluster.ts';
-import { commitOffsets, committedOffsets, findCoordinator } from '../../client/cluster/coordinator.ts';
+import { findCoordinator } from '../../client/cluster/coordinator.ts';
 import { partitionsNamed } from '../odradek/group/group-commands.ts';
 import { deleteGroup, deleteOffsets, type ListedGroup, listGroups } from '../../client/admin/groups.ts';
-import { planReset, withinLogs } from '../../client/consumer/reset-offsets.ts';
+import { planReset, withinLogs } from '../../client/admin/reset-offsets.ts';
 import {
   describeStreamsGroup,
   type StreamsGroup,
   type StreamsTasks,
 } from '../../client/admin/streams-groups.ts';
 import { printLines } from '../frame/output.ts';
-import { EARLIEST, LATEST, listOffsets } from '../../client/cluster/list-offsets.ts';
-import type { Position } from '../../client/consumer/record-reader.ts';
+import { EARLIEST, LATEST, listOffsets, type Position } from '../../client/cluster/list-offsets.ts';
 import { partitionKey, type TopicPartition } from '../../client/cluster/topic-partition.ts';
+import { commitOffsets, committedOffsets } from '../../client/cluster/group-offsets.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common/common-options.ts';
 import { printError } from './group-output.ts';

@@ -1,5 +1,5 @@
 import { withClient } from '../frame/with-cluster.ts';
-import { consumeInGroup } from '../../client/consumer/consume.ts';
+import { consumeInGroup } from '../../client/consumer/consume-loop.ts';
 import type { ReadRecord } from '../../client/consumer/fetched-records.ts';
 import { EARLIEST, LATEST } from '../../client/cluster/list-offsets.ts';
 import { outputFailure, streamsOf } from '../frame/process-streams.ts';

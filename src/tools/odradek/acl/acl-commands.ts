@@ -13,13 +13,13 @@ import {
   operationNamed,
   operationNames,
   OPERATIONS_OF,
-  RESOURCE_OPTIONS,
 } from '../../../client/admin/acl-names.ts';
 import { ANY_ACL, type AclFilter, createAcls, deleteAcls, listAcls } from '../../../client/admin/acls.ts';
 import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { camelCase, type Command, command } from '../../frame/command.ts';
 import { printJson, printTable } from '../../frame/output.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
+import { RESOURCE_OPTIONS } from '../../frame/acl-options.ts';
 
 const RESOURCES = {
   topic: { type: 'string', describe: 'The resource: a topic' },

@@ -13,7 +13,7 @@ import {
   isAllowing,
   StandardAuthorizer,
 } from '../../../security/acl/standard-authorizer.ts';
-import { operationName, RESOURCE_OPTIONS, resourceTypeName } from '../../../client/admin/acl-names.ts';
+import { operationName, resourceTypeName } from '../../../client/admin/acl-names.ts';
 import { listAcls } from '../../../client/admin/acls.ts';
 import { describeBrokerConfig } from '../../../client/admin/broker-config.ts';
 import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
@@ -21,6 +21,7 @@ import { describeCluster } from '../../../client/cluster/cluster-nodes.ts';
 import { printJson, printLines } from '../../frame/output.ts';
 import { shellWord } from '../../../runtime/shell-word.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
+import { RESOURCE_OPTIONS } from '../../frame/acl-options.ts';
 
 /** What somebody wants to do. */
 export interface Question {

@@ -1,21 +1,18 @@
 import { bytesText, textTable } from '../../frame/text-table.ts';
-import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
-import {
-  type ClusterView,
-  loadOf,
-  plannedPartitions,
-  readSettledCluster,
-  runningBrokers,
-} from '../../../client/reassignment/cluster-view.ts';
-import type { PlannedPartition } from '../../../client/reassignment/placement.ts';
+import type { ToolContext } from '../../frame/tool-context.ts';
+import { type ClusterView, loadOf, sizedPartitions } from '../../../client/admin/cluster-view.ts';
 import { progressPrinter } from './progress-line.ts';
-import { type MoveLimits, ReassignmentExecutor } from '../../../client/reassignment/reassignment-executor.ts';
-import { type PlannedChange, planRebalance } from '../../../client/reassignment/reassignment-planner.ts';
+import { withPlanAdvice } from './plan-advice.ts';
+import type { MoveLimits } from '../../../client/reassignment/reassignment-executor.ts';
+import type { PlannedChange } from '../../../client/reassignment/reassignment-planner.ts';
+import {
+  ongoingText,
+  previewRebalance,
+  rebalanceCluster,
+  type RebalancePlan,
+} from '../../../client/reassignment/rebalance.ts';
 import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
 import { partitionKey } from '../../../client/cluster/topic-partition.ts';
-import { describeCluster } from '../../../client/cluster/cluster-nodes.ts';
-import { listReassignments } from '../../../client/admin/reassignments.ts';
-import { listPartitions } from '../../../client/admin/topics.ts';
 
 export interface RebalanceOptions extends MoveLimits {
   readonly execute: boolean;
@@ -28,45 +25,27 @@ export async function rebalance(
   client: ClusterClient,
   { execute, json, throttle, concurrency }: RebalanceOptions,
 ): Promise<void> {
-  const onProgress = json ? () => {} : progressPrinter(context);
-  const { brokers } = await describeCluster(client);
-  const executor = new ReassignmentExecutor(client, brokers, {
-    throttle,
-    concurrency,
-    onProgress,
-  });
-  const ongoing = await listReassignments(client);
-  if (ongoing.length > 0) {
-    const first = partitionKey(ongoing[0]!.topic, ongoing[0]!.partition);
-    const what = `${ongoing.length} partitions that are being moved already, the first is ${first}`;
-    if (!execute) throw new ToolError(`there are ${what}: wait for the end of that, then ask again`);
-    if (!json) context.print(`Waiting for ${what}`);
-    await executor.finishOngoing();
-  } else if (execute) {
-    await executor.removeThrottles();
-  }
-  const view = await readSettledCluster(client);
-  const partitions = plannedPartitions(view);
-  const moves = planRebalance(runningBrokers(view), partitions);
-  const plan = [...moves, ...elections(view, moves)];
-  if (json) printJson(context, plan);
-  else printPlan(context, view, partitions, plan);
-  if (plan.length === 0 || !execute) {
-    if (plan.length > 0 && !json) context.print('\nNothing has been moved: --execute carries the plan out.');
+  const show = ({ view, changes }: RebalancePlan): void =>
+    json ? printJson(context, changes) : printPlan(context, view, changes);
+  const say = (line: string): void => {
+    if (!json) context.print(line);
+  };
+  if (!execute) {
+    const plan = await withPlanAdvice(previewRebalance(client));
+    show(plan);
+    if (plan.changes.length > 0) say('\nNothing has been moved: --execute carries the plan out.');
     return;
   }
-  await executor.execute(plan);
-  await verify(client, plan);
-  if (!json) context.print('Done: replicas and leaders are where the plan has them.');
-}
-
-/** Partitions that stay where they are, but are not led by their first replica although that is in sync. */
-function elections({ partitions }: ClusterView, moves: readonly PlannedChange[]): PlannedChange[] {
-  const moved = new Set(moves.map(({ topic, partition }) => partitionKey(topic, partition)));
-  return partitions
-    .filter(({ leader, replicas, isr }) => leader !== replicas[0] && isr.includes(replicas[0]!))
-    .filter(({ topic, partition }) => !moved.has(partitionKey(topic, partition)))
-    .map(({ topic, partition, replicas }) => ({ topic, partition, from: replicas, to: replicas, bytes: 0 }));
+  const { changes } = await withPlanAdvice(
+    rebalanceCluster(client, {
+      throttle,
+      concurrency,
+      onWaiting: ongoing => say(`Waiting for ${ongoingText(ongoing)}`),
+      onPlanned: show,
+      onProgress: json ? () => {} : progressPrinter(context),
+    }),
+  );
+  if (changes.length > 0) say('Done: replicas and leaders are where the plan has them.');
 }
 
 function printJson(context: ToolContext, plan: readonly PlannedChange[]): void {
@@ -81,12 +60,7 @@ function printJson(context: ToolContext, plan: readonly PlannedChange[]): void {
   context.print(JSON.stringify({ version: 1, partitions }, null, 2));
 }
 
-function printPlan(
-  context: ToolContext,
-  view: ClusterView,
-  before: readonly PlannedPartition[],
-  plan: readonly PlannedChange[],
-): void {
+function printPlan(context: ToolContext, view: ClusterView, plan: readonly PlannedChange[]): void {
   if (plan.length === 0) {
     const waiting = view.partitions.filter(({ leader, replicas }) => leader !== replicas[0]).length;
     context.print(
@@ -97,6 +71,7 @@ function printPlan(
     );
     return;
   }
+  const before = sizedPartitions(view);
   const targets = new Map(plan.map(each => [partitionKey(each.topic, each.partition), each.to]));
   const after = before.map(each => ({
     ...each,
@@ -125,22 +100,4 @@ function printPlan(
   for (const line of textTable(['broker', 'rack', 'replicas', 'leaders', 'size'], loads)) context.print(line);
   const bytes = plan.reduce((sum, each) => sum + each.bytes, 0);
   context.print(`\n${plan.length} partitions change, ${bytesText(bytes)} are copied.`);
-}
-
-/** Holds what the cluster says against the plan. */
-async function verify(client: ClusterClient, plan: readonly PlannedChange[]): Promise<void> {
-  const now = new Map(
-    (await listPartitions(client)).map(each => [partitionKey(each.topic, each.partition), each]),
-  );
-  const wrong = plan.flatMap(({ topic, partition, to }) => {
-    const name = partitionKey(topic, partition);
-    const found = now.get(name);
-    if (found === undefined || found.replicas.join() === to.join()) return [];
-    return [`${name}: replicas ${found.replicas.join(', ')} instead of ${to.join(', ')}`];
-  });
-  if (wrong.length > 0) {
-    throw new ToolError(
-      `somebody else has moved partitions meanwhile, or has cancelled the move:\n${wrong.join('\n')}`,
-    );
-  }
 }

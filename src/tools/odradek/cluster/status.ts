@@ -1,69 +1,39 @@
-import { hostRisks } from '../../../client/admin/host-risks.ts';
 import { bytesText, textTable } from '../../frame/text-table.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
-import { versionOf } from '../../../client/admin/broker-versions.ts';
-import { ConfigType, describeConfigs } from '../../../client/admin/configs.ts';
-import { isSilent, quorumHealth } from '../../../client/admin/quorum-health.ts';
+import { isSilent } from '../../../client/admin/quorum-health.ts';
 import type { PartitionDescription } from '../../../client/admin/topics.ts';
-import { listReassignments } from '../../../client/admin/reassignments.ts';
 import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
 import { partitionKey } from '../../../client/cluster/topic-partition.ts';
-import {
-  type ClusterView,
-  loadOf,
-  plannedPartitions,
-  readCluster,
-} from '../../../client/reassignment/cluster-view.ts';
+import { clusterStatus } from '../../../client/admin/cluster-status.ts';
 
 /** Partitions that are listed one by one. */
 const LISTED_MAX = 20;
 
 /** `odradek cluster status` */
 export async function printStatus(context: ToolContext, client: ClusterClient, json: boolean): Promise<void> {
-  const view = await readCluster(client);
-  const quorum = await quorumHealth(client);
-  const reassigning = await listReassignments(client);
-  const planned = plannedPartitions(view);
-  const versions = await Promise.all(
-    view.brokers.map(each => (each.fenced ? null : versionOf(client, each.id, each))),
-  );
-  const brokers = view.brokers.map(({ id, host, port, rack, fenced }, index) => {
-    const { replicas, preferred, bytes } = loadOf(id, planned);
-    const leaders = view.partitions.filter(({ leader }) => leader === id).length;
-    const state = fenced ? 'not running' : 'running';
-    return {
-      id,
-      address: `${host}:${port}`,
-      rack,
-      state,
-      leaders,
-      preferred,
-      replicas,
-      bytes,
-      version: versions[index],
-    };
-  });
+  const { clusterId, quorum, partitions, hostRisks, ...status } = await clusterStatus(client);
+  const brokers = status.brokers.map(each => ({
+    id: each.id,
+    address: `${each.host}:${each.port}`,
+    rack: each.rack,
+    state: each.fenced ? 'not running' : 'running',
+    leaders: each.leaders,
+    preferred: each.preferred,
+    replicas: each.replicas,
+    bytes: each.bytes,
+    version: each.version,
+  }));
   const controllers = quorum.voters.map(({ id, lag, silentMs }) => ({
     id,
     role: id === quorum.leaderId ? 'leader' : 'follower',
     state: isSilent({ silentMs }) ? `silent for ${Math.round(silentMs / 1000)} s` : 'running',
     lag,
   }));
-  const offline = view.partitions.filter(({ leader }) => leader < 0);
-  const underReplicated = view.partitions.filter(({ isr, replicas }) => isr.length < replicas.length);
-  const hosts = new Set(view.brokers.map(({ host }) => host.toLowerCase()));
-  // On a single host everything depends on it, which needs no table.
-  const risks =
-    hosts.size === 1
-      ? []
-      : hostRisks(view.brokers, view.partitions, await minInsyncReplicasOf(client, crowdedPartitions(view)));
   if (json) {
-    const partitions = { total: view.partitions.length, offline, underReplicated, reassigning };
-    const state = { clusterId: view.clusterId, brokers, controllers, partitions, hostRisks: risks };
-    context.print(JSON.stringify(state, null, 2));
+    context.print(JSON.stringify({ clusterId, brokers, controllers, partitions, hostRisks }, null, 2));
     return;
   }
-  context.print(`Cluster ${view.clusterId}`);
+  context.print(`Cluster ${clusterId}`);
   context.print('');
   const print = (lines: readonly string[]): void => {
     for (const line of lines) context.print(line);
@@ -92,41 +62,19 @@ export async function printStatus(context: ToolContext, client: ClusterClient, j
     ),
   );
   context.print('');
+  const { total, offline, underReplicated, reassigning } = partitions;
   context.print(
-    `${view.partitions.length} partitions: ${offline.length} without a leader, ${underReplicated.length} with ` +
+    `${total} partitions: ${offline.length} without a leader, ${underReplicated.length} with ` +
       `replicas that are not in sync, ${reassigning.length} being moved`,
   );
   for (const each of underReplicated.slice(0, LISTED_MAX)) context.print(`  ${lineOf(each)}`);
   if (underReplicated.length > LISTED_MAX) context.print(`  and ${underReplicated.length - LISTED_MAX} more`);
-  for (const { host, partitions } of risks) {
+  for (const { host, partitions } of hostRisks) {
     context.print(
       `If host ${host} fails, ${partitions.length} partitions have fewer replicas than min.insync.replicas ` +
         `(${partitions[0]}${partitions.length > 1 ? ', ...' : ''}): see 'odradek cluster rebalance'`,
     );
   }
-}
-
-/** The partitions that have two replicas on one host. */
-function crowdedPartitions({ brokers, partitions }: ClusterView): PartitionDescription[] {
-  const hostOf = new Map(brokers.map(({ id, host }) => [id, host.toLowerCase()]));
-  return partitions.filter(
-    ({ replicas }) => new Set(replicas.map(id => hostOf.get(id))).size < replicas.length,
-  );
-}
-
-/** The `min.insync.replicas` of the topics of `partitions`, by topic. */
-export async function minInsyncReplicasOf(
-  client: ClusterClient,
-  partitions: readonly PartitionDescription[],
-): Promise<Map<string, number>> {
-  const topics = [...new Set(partitions.map(({ topic }) => topic))];
-  const configs = await describeConfigs(client, ConfigType.topic, topics);
-  return new Map(
-    Array.from(configs, ([topic, entries]) => [
-      topic,
-      Number(entries.find(({ name }) => name === 'min.insync.replicas')?.value ?? 1),
-    ]),
-  );
 }
 
 function lineOf({ topic, partition, leader, replicas, isr }: PartitionDescription): string {

@@ -8,10 +8,10 @@ import { partitionNamed } from '../../../findings/partition-name.ts';
 import { TopicLeaders } from '../../../client/cluster/topic-leaders.ts';
 import { parseTime } from '../../../base/time-text.ts';
 import { ToolError } from '../../frame/tool-context.ts';
-import { commitOffsets, committedOffsets } from '../../../client/cluster/coordinator.ts';
 import { partitionKey, type TopicPartition } from '../../../client/cluster/topic-partition.ts';
+import { commitOffsets, committedOffsets } from '../../../client/cluster/group-offsets.ts';
 import { deleteGroup, describeGroup, groupPositions, listGroups } from '../../../client/admin/groups.ts';
-import { planReset, type ResetTarget } from '../../../client/consumer/reset-offsets.ts';
+import { planReset, type ResetTarget } from '../../../client/admin/reset-offsets.ts';
 import {
   findShareGroup,
   setShareOffsets,

@@ -1,12 +1,12 @@
 import { GROWTH_DELAY_MS } from '../../../controller/internal-topics.ts';
-import { plannedPartitions, readSettledCluster } from '../../../client/reassignment/cluster-view.ts';
 import { decommission } from '../cluster/decommission.ts';
 import { progressPrinter } from '../cluster/progress-line.ts';
-import { type MoveLimits, ReassignmentExecutor } from '../../../client/reassignment/reassignment-executor.ts';
-import { planFewerReplicas } from '../../../client/reassignment/reassignment-planner.ts';
+import type { MoveLimits } from '../../../client/reassignment/reassignment-executor.ts';
+import { lowerReplicationFactors } from '../../../client/reassignment/decommission.ts';
 import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
 import { describeCluster } from '../../../client/cluster/cluster-nodes.ts';
 import { rebalance } from '../cluster/rebalance.ts';
+import { withPlanAdvice } from '../cluster/plan-advice.ts';
 import type { NodeSupervisor } from '../../../nodes/node-supervisor.ts';
 import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
@@ -65,18 +65,16 @@ async function dropReplicas(
   leaving: readonly number[],
   limits: MoveLimits,
 ): Promise<void> {
-  const { brokers } = await describeCluster(client);
-  const options = { onProgress: progressPrinter(context), ...limits };
-  const executor = new ReassignmentExecutor(client, brokers, options);
-  await executor.finishOngoing();
-  // Brokers that are down count: they will be back.
-  const factorMax = brokers.length - leaving.length;
-  const partitions = plannedPartitions(await readSettledCluster(client));
-  const plan = planFewerReplicas(leaving, factorMax, partitions);
-  if (plan.length === 0) return;
-  const topics = [...new Set(plan.map(({ topic }) => topic))].join(', ');
-  context.print(
-    `Lowering the replication factor to ${factorMax}, the number of brokers that stay: ${topics}`,
+  await withPlanAdvice(
+    lowerReplicationFactors(client, leaving, {
+      ...limits,
+      onPlanned(plan, factorMax) {
+        const topics = [...new Set(plan.map(({ topic }) => topic))].join(', ');
+        context.print(
+          `Lowering the replication factor to ${factorMax}, the number of brokers that stay: ${topics}`,
+        );
+      },
+      onProgress: progressPrinter(context),
+    }),
   );
-  await executor.execute(plan);
 }

@@ -1,6 +1,6 @@
 import { formatHostAndPort } from '../../../config/listeners.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import { versionOf } from '../../../client/admin/broker-versions.ts';
+import { versionOf } from '../../../client/admin/describe-broker.ts';
 import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
 import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
 import { printJson, printTable } from '../../frame/output.ts';

@@ -1,10 +1,10 @@
 import { VERSION } from '../../../base/version.ts';
-import { versionOf } from '../../../client/admin/broker-versions.ts';
+import { versionOf } from '../../../client/admin/describe-broker.ts';
 import { isSilent, quorumHealth } from '../../../client/admin/quorum-health.ts';
 import { listPartitions } from '../../../client/admin/topics.ts';
+import { minInsyncReplicasOf } from '../../../client/admin/cluster-status.ts';
 import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
 import { partitionKey } from '../../../client/cluster/topic-partition.ts';
-import { minInsyncReplicasOf } from '../cluster/status.ts';
 import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
 import { stopProcesses } from '../server/server-stop.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';

@@ -3,12 +3,15 @@ import { ADMIN_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { command } from '../../frame/command.ts';
 import { parseTime } from '../../../base/time-text.ts';
 import { ToolError } from '../../frame/tool-context.ts';
-import { consumeInGroup, type ConsumeOptions, consumePartitions } from '../../../client/consumer/consume.ts';
-import { EARLIEST, LATEST } from '../../../client/cluster/list-offsets.ts';
+import {
+  consumeInGroup,
+  type ConsumeOptions,
+  consumePartitions,
+} from '../../../client/consumer/consume-loop.ts';
+import { EARLIEST, LATEST, type Position, positionsAt } from '../../../client/cluster/list-offsets.ts';
 import { PartitionWatch } from '../../../client/consumer/partition-watch.ts';
 import { outputFailure, streamsOf } from '../../frame/process-streams.ts';
 import { jsonLine, recordFormat } from './record-lines.ts';
-import { type Position, positionsAt } from '../../../client/consumer/record-reader.ts';
 import { partitionKey, type TopicPartition } from '../../../client/cluster/topic-partition.ts';
 
 export const consumeCommand = command({

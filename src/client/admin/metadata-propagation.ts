@@ -23,7 +23,7 @@ const ASKED_MAX = 32;
  *
  * Brokers that cannot be asked are skipped. Never rejects with `KafkaError`.
  */
-export async function awaitChangeSpread(client: ClusterClient): Promise<void> {
+export async function awaitPropagation(client: ClusterClient): Promise<void> {
   if (!client.hasChangedMetadata || client.asksControllers) return;
   client.hasChangedMetadata = false;
   const wait = { isOver: false };

@@ -1,8 +1,7 @@
 import { add64, type Offset } from '../../base/int64.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import type { ClusterClient } from '../cluster/cluster-client.ts';
-import { EARLIEST, LATEST, listOffsets } from '../cluster/list-offsets.ts';
-import { type Position, positionsAt } from './record-reader.ts';
+import { EARLIEST, LATEST, listOffsets, type Position, positionsAt } from '../cluster/list-offsets.ts';
 import { partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 import { ToolError } from '../../base/tool-error.ts';
 

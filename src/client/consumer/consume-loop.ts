@@ -2,13 +2,13 @@ import { add64 } from '../../base/int64.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import { prepareCodecs } from '../../compression/codecs.ts';
 import type { ClusterClient } from '../cluster/cluster-client.ts';
-import { commitOffsets, committedOffsets } from '../cluster/coordinator.ts';
 import { GroupMember, isRebalance, type MemberOptions } from './group-member.ts';
 import type { ReadRecord } from './fetched-records.ts';
-import { type EARLIEST, LATEST } from '../cluster/list-offsets.ts';
+import { type EARLIEST, LATEST, type Position, positionsAt } from '../cluster/list-offsets.ts';
 import type { PartitionWatch } from './partition-watch.ts';
-import { type Position, positionsAt, type ReaderOptions, RecordReader } from './record-reader.ts';
+import { type ReaderOptions, RecordReader } from './record-reader.ts';
 import { partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
+import { commitOffsets, committedOffsets } from '../cluster/group-offsets.ts';
 
 /** How records are taken from a cluster until somebody has enough. */
 export interface ConsumeOptions extends ReaderOptions {

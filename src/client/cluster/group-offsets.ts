@@ -1,0 +1,92 @@
+import type { Offset } from '../../base/int64.ts';
+import { Errors } from '../../protocol/errors.ts';
+import { OffsetCommitRequest, OffsetCommitResponse } from '../../protocol/messages/08-offset-commit.ts';
+import { OffsetFetchRequest, OffsetFetchResponse } from '../../protocol/messages/09-offset-fetch.ts';
+import { type ClusterClient, failOn, type Failure } from './cluster-client.ts';
+import { byTopic, partitionKey, type TopicPartition } from './topic-partition.ts';
+import { askCoordinator } from './coordinator.ts';
+
+/** An offset that a group has committed, or is to commit. */
+export interface CommittedOffset extends TopicPartition {
+  readonly offset: Offset;
+  readonly metadata?: string | null;
+  /** Of the record before it; -1 if the client has not told it. Not committed by the tools. */
+  readonly leaderEpoch?: number;
+}
+
+/** A member that commits; tools that change the offsets of a group from outside have none. */
+export interface MemberIdentity {
+  readonly memberId: string;
+  readonly generation: number;
+}
+
+/** With topic ids from 10 on. */
+const LAST_VERSION_WITH_NAMES = 9;
+
+/** What a group has committed, by {@link partitionKey}. */
+export async function committedOffsets(
+  client: ClusterClient,
+  group: string,
+): Promise<Map<string, CommittedOffset>> {
+  const what = `read the offsets of group ${group}`;
+  const answer = await askCoordinator(
+    client,
+    group,
+    what,
+    { request: OffsetFetchRequest, response: OffsetFetchResponse },
+    version =>
+      version >= 8
+        ? { groups: [{ groupId: group, topics: null }], requireStable: false }
+        : { groupId: group, topics: null },
+    response => response.groups[0] ?? response,
+    { minVersion: 2, maxVersion: LAST_VERSION_WITH_NAMES },
+  );
+  const offsets = new Map<string, CommittedOffset>();
+  for (const { name, partitions } of answer.groups[0]?.topics ?? answer.topics) {
+    for (const { partitionIndex, committedOffset, committedLeaderEpoch, metadata, errorCode } of partitions) {
+      failOn(what, { errorCode });
+      if (committedOffset === -1) continue;
+      const partition = { topic: name, partition: partitionIndex };
+      offsets.set(partitionKey(name, partitionIndex), {
+        ...partition,
+        offset: committedOffset,
+        metadata,
+        leaderEpoch: committedLeaderEpoch,
+      });
+    }
+  }
+  return offsets;
+}
+
+/** Commits offsets: as a member, or, for a group without members, from outside. */
+export async function commitOffsets(
+  client: ClusterClient,
+  group: string,
+  offsets: readonly CommittedOffset[],
+  member: MemberIdentity = { memberId: '', generation: -1 },
+): Promise<void> {
+  if (offsets.length === 0) return;
+  const firstFailure = ({ topics }: OffsetCommitResponse): Failure | undefined =>
+    topics.flatMap(({ partitions }) => partitions).find(({ errorCode }) => errorCode !== Errors.NONE);
+  await askCoordinator(
+    client,
+    group,
+    `commit offsets of group ${group}`,
+    { request: OffsetCommitRequest, response: OffsetCommitResponse },
+    {
+      groupId: group,
+      generationIdOrMemberEpoch: member.generation,
+      memberId: member.memberId,
+      topics: Array.from(byTopic(offsets), ([name, items]) => ({
+        name,
+        partitions: items.map(({ partition, offset, metadata }) => ({
+          partitionIndex: partition,
+          committedOffset: offset,
+          committedMetadata: metadata ?? '',
+        })),
+      })),
+    },
+    firstFailure,
+    { minVersion: 2, maxVersion: LAST_VERSION_WITH_NAMES },
+  );
+}
