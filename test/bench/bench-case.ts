@@ -1,12 +1,15 @@
 import type { BrokerProcess } from '../support/broker-process.ts';
 import type { ClusterProcess } from '../support/cluster-process.ts';
-import type { TlsAccess } from './tls-listener.ts';
+import type { Setup, WarmBrokers } from './warm-brokers.ts';
 
 /** How long and how much: `full` for figures that count, `quick` to see that everything runs. */
 export interface Scale {
   readonly name: 'full' | 'quick';
   /** Multiplies record counts and byte counts. */
   readonly share: number;
+  /** The measured time of a round with prebuilt requests. Rounds with other clients take a multiple of it. */
+  readonly roundSeconds: number;
+  /** The measured time and the warm-up of a case that starts its own brokers. */
   readonly seconds: number;
   readonly warmUpSeconds: number;
   readonly partitionsPerTopic: number;
@@ -19,6 +22,7 @@ export interface Scale {
 export const FULL: Scale = {
   name: 'full',
   share: 1,
+  roundSeconds: 2,
   seconds: 15,
   warmUpSeconds: 5,
   partitionsPerTopic: 1_000,
@@ -30,6 +34,7 @@ export const FULL: Scale = {
 export const QUICK: Scale = {
   name: 'quick',
   share: 0.02,
+  roundSeconds: 0.3,
   seconds: 2,
   warmUpSeconds: 1,
   partitionsPerTopic: 20,
@@ -60,8 +65,6 @@ interface Round {
 
 export interface BenchContext extends Round {
   readonly broker: BrokerProcess;
-  /** For a case that says `hasTls`. */
-  readonly tls: TlsAccess | undefined;
   /** Memory that the broker uses once all garbage is collected; for a case that says `looksAtLiveMemory`. */
   liveBytes(): Promise<number>;
 }
@@ -77,18 +80,32 @@ interface CaseInfo {
   readonly figures: Readonly<Record<string, FigureInfo>>;
 }
 
-/** A case of one broker alone. */
+/** One round of a {@link WarmCase}. It leaves no data behind. */
+export type WarmRound = () => Promise<Figures>;
+
+/** A case of brokers that keep running from round to round. The warm-up watches the first of its figures. */
+export interface WarmCase extends CaseInfo {
+  readonly setup: Setup;
+  /** The least warm-up, for a load so light that compilers need long. */
+  readonly warmUpSeconds?: number;
+  /** Makes what all rounds need. `atEnd` takes functions that run after the last round, also after a failure. */
+  prepare(
+    brokers: WarmBrokers,
+    scale: Scale,
+    atEnd: (close: () => unknown) => void,
+  ): WarmRound | Promise<WarmRound>;
+}
+
+/** A case of one broker that is started anew for each round. */
 export interface BenchCase extends CaseInfo {
   /** Of the broker, alike for both kinds. */
   readonly properties?: Readonly<Record<string, string>>;
   /** Has a probe loaded into the broker, which costs some of its time to start. */
   readonly looksAtLiveMemory?: boolean;
-  /** The broker has a listener with TLS beside its usual ones. */
-  readonly hasTls?: boolean;
   run(context: BenchContext): Promise<Figures>;
 }
 
-/** A case of three brokers. */
+/** A case of three brokers that are started anew for each round. */
 export interface ClusterBenchCase extends CaseInfo {
   /** Of every node, alike for both kinds of broker. */
   readonly properties?: Readonly<Record<string, string>>;
@@ -100,7 +117,7 @@ export interface PartCase extends CaseInfo {
   runPart(scale: Scale): Figures | Promise<Figures>;
 }
 
-export type AnyBenchCase = BenchCase | ClusterBenchCase | PartCase;
+export type AnyBenchCase = WarmCase | BenchCase | ClusterBenchCase | PartCase;
 
 export function median(values: readonly number[]): number | undefined {
   const sorted = [...values].sort((a, b) => a - b);
@@ -108,4 +125,20 @@ export function median(values: readonly number[]): number | undefined {
   const upper = sorted[middle];
   if (upper === undefined) return undefined;
   return sorted.length % 2 === 1 ? upper : (upper + (sorted[middle - 1] ?? upper)) / 2;
+}
+
+/** Nearest-rank percentiles: for few values, the 99th percentile is the largest. NaN where there is no value. */
+export function percentiles<const Shares extends readonly number[]>(
+  values: readonly number[],
+  shares: Shares,
+): { -readonly [Index in keyof Shares]: number } {
+  const sorted = Float64Array.from(values).sort();
+  const at = (share: number) => sorted[Math.max(0, Math.ceil(sorted.length * share) - 1)] ?? Number.NaN;
+  return shares.map(at) as { -readonly [Index in keyof Shares]: number };
+}
+
+export async function timed(work: () => Promise<unknown>): Promise<number> {
+  const startedAt = performance.now();
+  await work();
+  return performance.now() - startedAt;
 }

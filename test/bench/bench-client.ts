@@ -2,14 +2,16 @@ import { join } from 'node:path';
 import { CreateTopicsRequest, CreateTopicsResponse } from '../../src/protocol/messages/19-create-topics.ts';
 import { ListOffsetsRequest, ListOffsetsResponse } from '../../src/protocol/messages/02-list-offsets.ts';
 import { MetadataRequest, MetadataResponse } from '../../src/protocol/messages/03-metadata.ts';
+import type { Infer } from '../../src/protocol/schema.ts';
 import { projectRoot } from '../support/project.ts';
 import { runCommand } from '../support/run-command.ts';
 import { BenchConnection } from './bench-connection.ts';
-import type { LoadOptions, LoadResult } from './load-generator.ts';
+import type { LoadResult } from './load.ts';
+import type { LoadOptions } from './load-generator.ts';
 
 const PATIENCE_MS = 120_000;
 
-/** Creates topics one after the other, as a tool would, over one connection. */
+/** Creates topics one after the other, as a tool would, over one connection. They get the default number of replicas. */
 export async function createTopics(
   port: number,
   names: readonly string[],
@@ -20,7 +22,7 @@ export async function createTopics(
   const configs = Object.entries(settings).map(([name, value]) => ({ name, value }));
   for (const name of names) {
     const answer = await client.send(CreateTopicsRequest, CreateTopicsResponse, 5, {
-      topics: [{ name, numPartitions: partitions, replicationFactor: 1, assignments: [], configs }],
+      topics: [{ name, numPartitions: partitions, replicationFactor: -1, assignments: [], configs }],
       timeoutMs: 60_000,
     });
     const code = answer.topics[0]?.errorCode;
@@ -29,40 +31,70 @@ export async function createTopics(
   client.close();
 }
 
-/** Waits until every partition of the topics has a leader that serves: Metadata and ListOffsets say so. */
+/** Partition indexes by the name of their topic. */
+export type Partitions = ReadonlyMap<string, readonly number[]>;
+
+/**
+ * Waits until every partition of the topics has a leader that serves: Metadata and ListOffsets say so. Returns the
+ * partitions of each leader, by its port.
+ */
 export async function waitForLeaders(
   port: number,
   names: readonly string[],
   partitions: number,
-): Promise<void> {
-  const client = await BenchConnection.open(port);
+): Promise<ReadonlyMap<number, Partitions>> {
   const deadline = performance.now() + PATIENCE_MS;
-  const indexes = Array.from({ length: partitions }, (_, partitionIndex) => partitionIndex);
   while (performance.now() < deadline) {
-    const metadata = await client.send(MetadataRequest, MetadataResponse, 8, {
-      topics: names.map(name => ({ name })),
-      allowAutoTopicCreation: false,
-    });
-    const led = metadata.topics.every(
-      topic =>
-        topic.partitions.length === partitions && topic.partitions.every(({ leaderId }) => leaderId >= 0),
-    );
-    if (led) {
-      const offsets = await client.send(ListOffsetsRequest, ListOffsetsResponse, 5, {
-        replicaId: -1,
-        topics: names.map(name => ({
-          name,
-          partitions: indexes.map(partitionIndex => ({ partitionIndex, timestamp: -1 })),
-        })),
-      });
-      if (offsets.topics.every(topic => topic.partitions.every(({ errorCode }) => errorCode === 0))) {
-        client.close();
-        return;
-      }
-    }
+    const leaders = await leadersOf(port, names, partitions);
+    const serving = await Promise.all([...(leaders ?? [])].map(([leader, led]) => serves(leader, led)));
+    if (leaders !== undefined && serving.every(Boolean)) return leaders;
     await new Promise(resolve => setTimeout(resolve, 10));
   }
   throw new Error('not every partition has a leader');
+}
+
+/** Returns undefined while a partition has no leader. */
+async function leadersOf(
+  port: number,
+  names: readonly string[],
+  partitions: number,
+): Promise<Map<number, Partitions> | undefined> {
+  const { brokers, topics } = await metadataOf(port, names);
+  const leaders = new Map(
+    brokers.map(({ nodeId, port }) => [nodeId, { port, led: new Map<string, number[]>() }]),
+  );
+  for (const topic of topics) {
+    if (topic.partitions.length !== partitions) return undefined;
+    for (const { partitionIndex, leaderId } of topic.partitions) {
+      const led = leaders.get(leaderId)?.led;
+      if (led === undefined) return undefined;
+      if (!led.has(topic.name!)) led.set(topic.name!, []);
+      led.get(topic.name!)!.push(partitionIndex);
+    }
+  }
+  return new Map([...leaders.values()].filter(({ led }) => led.size > 0).map(({ port, led }) => [port, led]));
+}
+
+export async function metadataOf(
+  port: number,
+  names: readonly string[],
+): Promise<Infer<typeof MetadataResponse>> {
+  const client = await BenchConnection.open(port);
+  const body = { topics: names.map(name => ({ name })), allowAutoTopicCreation: false };
+  return client.send(MetadataRequest, MetadataResponse, 8, body).finally(() => client.close());
+}
+
+async function serves(port: number, partitions: Partitions): Promise<boolean> {
+  const client = await BenchConnection.open(port);
+  const { topics } = await client.send(ListOffsetsRequest, ListOffsetsResponse, 5, {
+    replicaId: -1,
+    topics: [...partitions].map(([name, indexes]) => ({
+      name,
+      partitions: indexes.map(partitionIndex => ({ partitionIndex, timestamp: -1 })),
+    })),
+  });
+  client.close();
+  return topics.every(topic => topic.partitions.every(({ errorCode }) => errorCode === 0));
 }
 
 /** Creates topics whose partitions serve when this returns. */
@@ -75,6 +107,15 @@ export async function createServingTopics(
   await createTopics(port, names, partitions, settings);
   await waitForLeaders(port, names, partitions);
 }
+
+/** The usual shape of a load of the load generator. */
+export const RAW = {
+  topic: 'raw',
+  connections: 4,
+  window: 5,
+  recordBytes: 100,
+  recordsPerRequest: 160,
+} as const;
 
 /** Runs the load generator in a process of its own. */
 export async function load(options: LoadOptions): Promise<LoadResult> {

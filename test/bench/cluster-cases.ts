@@ -1,11 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterProcess } from '../support/cluster-process.ts';
 import { activeController, createTopic, electPreferredLeaders } from '../support/cluster-process-admin.ts';
-import type { ClusterBenchCase, FigureInfo, Figures } from './bench-case.ts';
+import { type ClusterBenchCase, type FigureInfo, type Figures, percentiles, timed } from './bench-case.ts';
 import { FailoverProbe } from './failover-probe.ts';
-import { producerPerformance, type ProducerShape } from './kafka-tools.ts';
 
-const GB = 1e9;
 const MB = 1e6;
 const PATIENCE_MS = 300_000;
 
@@ -17,70 +15,7 @@ function residentMb(cluster: ClusterProcess): number {
   return all.reduce((sum, bytes) => sum + bytes, 0) / all.length / MB;
 }
 
-async function createServingTopic(cluster: ClusterProcess, name: string, partitions: number): Promise<void> {
-  await createTopic(cluster, { name, partitions, configs: { 'min.insync.replicas': '2' } }, PATIENCE_MS);
-  await cluster.waitUntilHealthy([name], PATIENCE_MS);
-}
-
-function producerCase(name: string, about: string, shape: ProducerShape): ClusterBenchCase {
-  return {
-    name,
-    about,
-    figures: {
-      'records per second': { unit: 'records/s', better: 'more', barRatio: 2 },
-      throughput: { unit: 'MB/s', better: 'more' },
-      'CPU of all brokers': { unit: 's/GB', better: 'less', barRatio: 0.33 },
-      'latency p50': { unit: 'ms', better: 'less' },
-      'latency p99': { unit: 'ms', better: 'less' },
-      'resident memory of a broker': MEMORY,
-    },
-    async runOnCluster({ cluster, scale }) {
-      await createServingTopic(cluster, 'load', shape.partitions);
-      const records = Math.ceil(shape.records * scale.share);
-      const warmUp = { ...shape, records: Math.ceil(records / 5) };
-      await producerPerformance(cluster.bootstrap, 'load', warmUp);
-      const cpuBefore = cluster.cpuSeconds();
-      const result = await producerPerformance(cluster.bootstrap, 'load', { ...shape, records });
-      const cpu = cluster.cpuSeconds() - cpuBefore;
-      return {
-        'records per second': result.recordsPerSecond,
-        throughput: (result.recordsPerSecond * shape.recordBytes) / MB,
-        'CPU of all brokers': cpu / ((records * shape.recordBytes) / GB),
-        'latency p50': result.p50,
-        'latency p99': result.p99,
-        'resident memory of a broker': residentMb(cluster),
-      };
-    },
-  };
-}
-
-const PACE = 5_000;
-
-const latency: ClusterBenchCase = {
-  name: 'cluster-latency',
-  about: 'ProducerPerformance at 5,000 records/s of 1 KB over 6 partitions, acks=all, 3 replicas',
-  figures: {
-    p50: { unit: 'ms', better: 'less' },
-    p99: { unit: 'ms', better: 'less', barRatio: 0.5 },
-    'p99.9': { unit: 'ms', better: 'less' },
-    'CPU of all brokers': { unit: 's/s', better: 'less' },
-  },
-  async runOnCluster({ cluster, scale }) {
-    await createServingTopic(cluster, 'latency', 6);
-    const shape = { recordBytes: 1000, partitions: 6, throughput: PACE };
-    const records = PACE * scale.seconds * 2;
-    await producerPerformance(cluster.bootstrap, 'latency', {
-      ...shape,
-      records: PACE * scale.warmUpSeconds * 2,
-    });
-    const cpuBefore = cluster.cpuSeconds();
-    const { p50, p99, p999 } = await producerPerformance(cluster.bootstrap, 'latency', { ...shape, records });
-    const cpu = (cluster.cpuSeconds() - cpuBefore) / (records / PACE);
-    return { p50, p99, 'p99.9': p999, 'CPU of all brokers': cpu };
-  },
-};
-
-const start: ClusterBenchCase = {
+export const clusterStart: ClusterBenchCase = {
   name: 'cluster-start',
   about: 'three empty, formatted directories, all nodes at once',
   figures: {
@@ -96,13 +31,7 @@ const start: ClusterBenchCase = {
   },
 };
 
-/** The shares are exact for few values: the 99th percentile of ten is the largest. */
-function percentile(values: readonly number[], share: number): number {
-  const sorted = [...values].sort((a, b) => a - b);
-  return sorted[Math.max(0, Math.ceil(sorted.length * share) - 1)] ?? Number.NaN;
-}
-
-const failover: ClusterBenchCase = {
+export const failover: ClusterBenchCase = {
   name: 'cluster-failover',
   about: 'time without acknowledged writes after kill -9 of a leader, sessions of 3 s on both',
   properties: {
@@ -129,11 +58,12 @@ const failover: ClusterBenchCase = {
       leaders.push(await timeFailover(cluster, ids, 'leader'));
       controllers.push(await timeFailover(cluster, ids, 'controller'));
     }
+    const [leader, both] = [percentiles(leaders, [0.5, 0.99]), percentiles(controllers, [0.5, 0.99])];
     return {
-      'leader, p50': percentile(leaders, 0.5),
-      'leader, p99': percentile(leaders, 0.99),
-      'leader and active controller, p50': percentile(controllers, 0.5),
-      'leader and active controller, p99': percentile(controllers, 0.99),
+      'leader, p50': leader[0],
+      'leader, p99': leader[1],
+      'leader and active controller, p50': both[0],
+      'leader and active controller, p99': both[1],
     };
   },
 };
@@ -168,7 +98,7 @@ async function timeFailover(
 
 const TOPICS = 10;
 
-const manyPartitions: ClusterBenchCase = {
+export const clusterPartitions: ClusterBenchCase = {
   name: 'cluster-partitions',
   about: '10 topics of 1,000 partitions with 3 replicas each',
   // Kafka's own defaults: a start with so many partitions may take longer than a short session.
@@ -239,26 +169,3 @@ async function controllerFailover(cluster: ClusterProcess, names: readonly strin
     'controller failover, every partition led': everyLeader,
   };
 }
-
-async function timed(work: () => Promise<unknown>): Promise<number> {
-  const startedAt = performance.now();
-  await work();
-  return performance.now() - startedAt;
-}
-
-export const CLUSTER_CASES: readonly ClusterBenchCase[] = [
-  producerCase(
-    'cluster-produce-1kx6',
-    'ProducerPerformance, 1 KB records over 6 partitions, acks=all, 3 replicas, 2 in sync',
-    { recordBytes: 1000, partitions: 6, records: 1_000_000 },
-  ),
-  producerCase(
-    'cluster-produce-100x6',
-    'ProducerPerformance, 100 B records over 6 partitions, acks=all, 3 replicas, 2 in sync',
-    { recordBytes: 100, partitions: 6, records: 5_000_000 },
-  ),
-  latency,
-  start,
-  failover,
-  manyPartitions,
-];

@@ -99,7 +99,7 @@ export const compaction: BenchCase = {
     const part = cleanablePart(dataDirectory);
     if (cleanedUpTo(dataDirectory, TOPIC, 0) > 0) throw new Error('the log was cleaned before its time');
     await writeBack();
-    const producer = await PacedProducer.start(port, BESIDE);
+    const producer = new PacedProducer({ port }, BESIDE);
     try {
       await sleep(scale.warmUpSeconds * 1000);
       producer.takeLatencies();

@@ -1,7 +1,7 @@
 import { ProduceRequest, ProduceResponse } from '../../src/protocol/messages/00-produce.ts';
 import { askMetadata, type ClusterProcess } from '../support/cluster-process.ts';
 import { BenchConnection } from './bench-connection.ts';
-import { plainBatch } from './load-generator.ts';
+import { plainBatch } from './prebuilt-requests.ts';
 
 const PRODUCE_VERSION = 7;
 const ACKS_ALL = -1;

@@ -2,8 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { OffsetCommitRequest, OffsetCommitResponse } from '../../src/protocol/messages/08-offset-commit.ts';
 import { OffsetFetchRequest, OffsetFetchResponse } from '../../src/protocol/messages/09-offset-fetch.ts';
 import { HeartbeatRequest, HeartbeatResponse } from '../../src/protocol/messages/12-heartbeat.ts';
-import type { BenchCase } from './bench-case.ts';
-import { createServingTopics } from './bench-client.ts';
+import { percentiles, type WarmCase } from './bench-case.ts';
 import { BenchConnection, check, waitForCoordinators } from './bench-connection.ts';
 import {
   classicGroup,
@@ -13,27 +12,24 @@ import {
   joinClassic,
   syncClassic,
 } from './group-members.ts';
-import { offsetsLoad } from './offsets-load-case.ts';
-import { shareGroup } from './share-group-case.ts';
+import type { Setup } from './warm-brokers.ts';
 
-const MB = 1e6;
-const TOPIC = 'read';
+/** Without the property both brokers wait a second between two assignments. */
+const SETUP: Setup = { nodes: 1, properties: { 'group.consumer.assignment.interval.ms': '0' } };
 
-function rebalanceCase(name: string, protocol: string, group: GroupKind): BenchCase {
+function rebalanceCase(name: string, protocol: string, group: GroupKind): WarmCase {
   return {
     name,
     about: `50 members of the ${protocol} protocol join a new group at once; 500 partitions`,
-    // Without it both brokers wait a second between two assignments.
-    properties: { 'group.consumer.assignment.interval.ms': '0' },
+    setup: SETUP,
     figures: {
       'first join to stable': { unit: 'ms', better: 'less', barRatio: 0.7 },
       slowest: { unit: 'ms', better: 'less' },
       'broker CPU': { unit: 'ms each', better: 'less' },
     },
-    async run({ broker, scale }) {
-      const shape = { topic: TOPIC, partitions: 500, members: 50 };
-      await createServingTopics(broker.port, [TOPIC], shape.partitions);
-      const connections = await openConnections(broker.port, shape.members);
+    async prepare(brokers, scale, atEnd) {
+      const shape = { topic: await brokers.createTopic({ partitions: 500 }), partitions: 500, members: 50 };
+      const connections = await openConnections(brokers.port, shape.members, atEnd);
       await waitForCoordinators(connections[0]!);
       const form = async (groupId: string): Promise<number> => {
         const startedAt = performance.now();
@@ -42,18 +38,15 @@ function rebalanceCase(name: string, protocol: string, group: GroupKind): BenchC
         await leave();
         return tookMs;
       };
-      const count = scale.name === 'full' ? 30 : 2;
-      for (let i = 0; i < count; i++) await form(`warm-up-${i}`);
-      const times: number[] = [];
-      const cpuBefore = broker.cpuSeconds();
-      for (let i = 0; i < count; i++) times.push(await form(`group-${i}`));
-      const cpu = broker.cpuSeconds() - cpuBefore;
-      for (const connection of connections) connection.close();
-      times.sort((a, b) => a - b);
-      return {
-        'first join to stable': times[Math.floor(count / 2)] ?? Number.NaN,
-        slowest: times.at(-1) ?? Number.NaN,
-        'broker CPU': (cpu * 1000) / count,
+      const count = scale.name === 'full' ? 20 : 2;
+      let formed = 0;
+      return async () => {
+        const times: number[] = [];
+        const [, cpu] = await brokers.withCpu(async () => {
+          for (let i = 0; i < count; i++) times.push(await form(`${name}-${formed++}`));
+        });
+        const [middle, slowest] = percentiles(times, [0.5, 1]);
+        return { 'first join to stable': middle, slowest, 'broker CPU': (cpu * 1000) / count };
       };
     },
   };
@@ -62,37 +55,29 @@ function rebalanceCase(name: string, protocol: string, group: GroupKind): BenchC
 const COMMITTED_PARTITIONS = 4;
 const HEARTBEAT_EVERY = 3;
 
-const commits: BenchCase = {
+const commits: WarmCase = {
   name: 'commits',
   about: '1,000 groups of one member commit 4 partitions once a second, and beat every 3 s',
+  setup: SETUP,
+  warmUpSeconds: 40,
   figures: {
-    'broker CPU': { unit: 's/s', better: 'less', barRatio: 0.4 },
+    'broker CPU': { unit: 's/s', better: 'less', barRatio: 0.55 },
     'latency p50': { unit: 'ms', better: 'less' },
     'latency p99': { unit: 'ms', better: 'less' },
-    'resident memory': { unit: 'MB', better: 'less' },
   },
-  async run({ broker, scale }) {
-    await createServingTopics(broker.port, [TOPIC], COMMITTED_PARTITIONS);
-    const connections = await openConnections(broker.port, 1_000);
+  async prepare(brokers, scale, atEnd) {
+    const topic = await brokers.createTopic({ partitions: COMMITTED_PARTITIONS });
+    const connections = await openConnections(brokers.port, 1_000, atEnd);
     await waitForCoordinators(connections[0]!);
     const groups: CommittingGroup[] = [];
     for (const [index, connection] of connections.entries())
-      groups.push(await CommittingGroup.join(connection, `commits-${index}`));
-    // At this low rate the compilers need long for their work.
-    await commitEverySecond(groups, 3 * scale.seconds);
-    const cpuBefore = broker.cpuSeconds();
-    const startedAt = performance.now();
-    const latencies = await commitEverySecond(groups, scale.seconds);
-    const cpu = broker.cpuSeconds() - cpuBefore;
-    const seconds = (performance.now() - startedAt) / 1000;
-    for (const group of groups) await group.verify();
-    for (const connection of connections) connection.close();
-    latencies.sort((a, b) => a - b);
-    return {
-      'broker CPU': cpu / seconds,
-      'latency p50': latencies[Math.floor(latencies.length * 0.5)] ?? Number.NaN,
-      'latency p99': latencies[Math.floor(latencies.length * 0.99)] ?? Number.NaN,
-      'resident memory': broker.residentBytes() / MB,
+      groups.push(await CommittingGroup.join(connection, `commits-${index}`, topic));
+    const seconds = Math.ceil(2 * scale.roundSeconds);
+    return async () => {
+      const [latencies, cpu] = await brokers.withCpu(() => commitEverySecond(groups, seconds));
+      for (const group of groups) await group.verify();
+      const [p50, p99] = percentiles(latencies, [0.5, 0.99]);
+      return { 'broker CPU': cpu / seconds, 'latency p50': p50, 'latency p99': p99 };
     };
   },
 };
@@ -101,21 +86,24 @@ const commits: BenchCase = {
 class CommittingGroup {
   private readonly connection: BenchConnection;
   private readonly identity: Pick<GroupShape, 'groupId'> & { memberId: string; generationId: number };
+  private readonly topic: string;
   private committed = 0;
 
-  private constructor(connection: BenchConnection, identity: CommittingGroup['identity']) {
+  private constructor(connection: BenchConnection, identity: CommittingGroup['identity'], topic: string) {
+    this.topic = topic;
     this.connection = connection;
     this.identity = identity;
   }
 
-  static async join(connection: BenchConnection, groupId: string): Promise<CommittingGroup> {
-    const shape = { groupId, topic: TOPIC, partitions: COMMITTED_PARTITIONS };
+  static async join(connection: BenchConnection, groupId: string, topic: string): Promise<CommittingGroup> {
+    // The session must outlast the other broker's warm-up, during which this group is silent.
+    const shape = { groupId, topic, partitions: COMMITTED_PARTITIONS, sessionMs: 600_000 };
     const joined = await joinClassic(connection, shape);
     const partitions = await syncClassic(connection, shape, joined);
     if (partitions?.length !== COMMITTED_PARTITIONS)
       throw new Error('the only member has not all partitions');
     const { memberId, generationId } = joined;
-    return new CommittingGroup(connection, { groupId, memberId, generationId });
+    return new CommittingGroup(connection, { groupId, memberId, generationId }, topic);
   }
 
   async commit(): Promise<void> {
@@ -130,7 +118,7 @@ class CommittingGroup {
       groupId,
       memberId,
       generationIdOrMemberEpoch: generationId,
-      topics: [{ name: TOPIC, partitions }],
+      topics: [{ name: this.topic, partitions }],
     });
     const codes = answer.topics.flatMap(topic => topic.partitions.map(({ errorCode }) => errorCode));
     if (codes.length !== COMMITTED_PARTITIONS)
@@ -194,16 +182,22 @@ async function commitEverySecond(groups: readonly CommittingGroup[], seconds: nu
   return latencies;
 }
 
-async function openConnections(port: number, count: number): Promise<BenchConnection[]> {
+async function openConnections(
+  port: number,
+  count: number,
+  atEnd: (close: () => void) => void,
+): Promise<BenchConnection[]> {
   const connections: BenchConnection[] = [];
-  for (let i = 0; i < count; i++) connections.push(await BenchConnection.open(port));
+  for (let i = 0; i < count; i++) {
+    const connection = await BenchConnection.open(port);
+    atEnd(() => connection.close());
+    connections.push(connection);
+  }
   return connections;
 }
 
-export const GROUP_CASES: readonly BenchCase[] = [
+export const GROUP_CASES: readonly WarmCase[] = [
   rebalanceCase('classic-rebalance', 'classic', classicGroup),
   rebalanceCase('consumer-rebalance', 'consumer', consumerGroup),
   commits,
-  offsetsLoad,
-  shareGroup,
 ];

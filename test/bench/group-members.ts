@@ -23,6 +23,8 @@ export interface GroupShape {
   readonly groupId: string;
   readonly topic: string;
   readonly partitions: number;
+  /** Of a classic member. Default 45 s. */
+  readonly sessionMs?: number;
   readonly members: number;
 }
 
@@ -119,12 +121,12 @@ async function classicMember(
 
 export async function joinClassic(
   connection: BenchConnection,
-  { groupId, topic }: Pick<GroupShape, 'groupId' | 'topic'>,
+  { groupId, topic, sessionMs = SESSION_MS }: Pick<GroupShape, 'groupId' | 'topic' | 'sessionMs'>,
   memberId = '',
 ): Promise<JoinGroupResponse> {
   const body = {
     groupId,
-    sessionTimeoutMs: SESSION_MS,
+    sessionTimeoutMs: sessionMs,
     rebalanceTimeoutMs: REBALANCE_MS,
     memberId,
     protocolType: 'consumer',
@@ -132,7 +134,7 @@ export async function joinClassic(
   };
   const joined = await connection.send(JoinGroupRequest, JoinGroupResponse, 9, body);
   if (joined.errorCode === Errors.MEMBER_ID_REQUIRED)
-    return joinClassic(connection, { groupId, topic }, joined.memberId);
+    return joinClassic(connection, { groupId, topic, sessionMs }, joined.memberId);
   check('JoinGroup', joined.errorCode);
   return joined;
 }

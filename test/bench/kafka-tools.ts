@@ -32,7 +32,7 @@ export interface ProducerResult {
   readonly p999: number;
 }
 
-/** One ProducerPerformance run with acks=all. Returns its last line's figures. */
+/** One ProducerPerformance run with acks=all. Returns its figures without the first third, in which the client warms up. */
 export async function producerPerformance(
   bootstrap: string,
   topic: string,
@@ -52,6 +52,7 @@ export async function producerPerformance(
   const output = await kafkaTool('ProducerPerformance', [
     ...args,
     ...pace,
+    ...['--warmup-records', `${Math.ceil(shape.records / 3)}`],
     '--bootstrap-server',
     bootstrap,
     ...properties,

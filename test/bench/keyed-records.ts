@@ -1,7 +1,8 @@
 import { crc32c } from '../../src/base/crc32c.ts';
 import { ATTRIBUTES_POSITION, CRC_POSITION } from '../../src/record/record-batch.ts';
 import { batch } from '../oracle/raw-batch.ts';
-import { Channel, checkProduced, open, produceFrame } from './load-generator.ts';
+import { produceEach } from './load.ts';
+import { produceFrame } from './prebuilt-requests.ts';
 
 /** As many records of 1 KB as Kafka's producer puts into a batch of its default size, 16 KB. */
 const BATCH_RECORDS = 16;
@@ -27,7 +28,7 @@ export class KeyedRequests {
     );
     const value = 'x'.repeat(VALUE_BYTES);
     const records = batch({ records: marks.map(key => ({ key, value })) });
-    this.request = produceFrame(topic, 0, records);
+    this.request = produceFrame(topic, [{ index: 0, records }]);
     this.batchStart = this.request.indexOf(records);
     this.keyStarts = marks.map(mark => this.request.indexOf(mark));
     this.keys = keys;
@@ -51,29 +52,5 @@ export class KeyedRequests {
 /** Writes at least `records` records with keys drawn from as many as that into partition 0. */
 export async function fillWithKeys(port: number, topic: string, records: number): Promise<void> {
   const requests = new KeyedRequests(topic, records);
-  const socket = await open(port);
-  await new Promise<void>((resolve, reject) => {
-    let left = Math.ceil(records / BATCH_RECORDS);
-    let inFlight = 0;
-    const send = () => {
-      left--;
-      inFlight++;
-      channel.write(requests.next());
-    };
-    const channel = new Channel(socket, answer => {
-      try {
-        checkProduced(answer, topic);
-      } catch (error) {
-        channel.end();
-        return reject(error);
-      }
-      inFlight--;
-      if (left > 0) return send();
-      if (inFlight > 0) return;
-      channel.end();
-      resolve();
-    });
-    socket.on('close', () => reject(new Error('the broker closed the connection')));
-    while (left > 0 && inFlight < IN_FLIGHT) send();
-  });
+  await produceEach(port, Math.ceil(records / BATCH_RECORDS), IN_FLIGHT, () => requests.next());
 }

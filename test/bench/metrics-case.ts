@@ -3,10 +3,9 @@ import { temporaryFolder } from '../support/broker-target.ts';
 import { freePort } from '../support/free-ports.ts';
 import { odradek } from '../support/odradek-process.ts';
 import type { Figures, PartCase, Scale } from './bench-case.ts';
-import { createServingTopics, load } from './bench-client.ts';
+import { createServingTopics, load, RAW } from './bench-client.ts';
 
 const GB = 1e9;
-const LOAD = { topic: 'raw', connections: 4, window: 5, recordBytes: 100, recordsPerRequest: 160 } as const;
 /** In each turn both brokers have their load at once: the cost of the page cache changes from second to second. */
 const TURNS = 15;
 const TOPICS = 10;
@@ -14,14 +13,14 @@ const TOPICS = 10;
 async function startBroker(folder: string, properties: Record<string, string>): Promise<BrokerProcess> {
   const broker = await BrokerProcess.create(odradek(), { workDirectory: folder, properties });
   await broker.start();
-  await createServingTopics(broker.port, [LOAD.topic], LOAD.connections);
+  await createServingTopics(broker.port, [RAW.topic], RAW.connections);
   return broker;
 }
 
 /** CPU seconds of the broker for each GB that it takes. */
 async function costOf(broker: BrokerProcess, maxSeconds: number): Promise<number> {
   const before = broker.cpuSeconds();
-  const options = { ...LOAD, kind: 'produce', port: broker.port, maxBytes: Number.MAX_SAFE_INTEGER } as const;
+  const options = { ...RAW, kind: 'produce', port: broker.port, maxBytes: Number.MAX_SAFE_INTEGER } as const;
   const { bytes } = await load({ ...options, maxSeconds });
   return (broker.cpuSeconds() - before) / (bytes / GB);
 }

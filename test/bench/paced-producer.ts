@@ -1,5 +1,5 @@
-import type { Socket } from 'node:net';
-import { Channel, checkProduced, open, openTls, plainBatch, produceFrame } from './load-generator.ts';
+import { Channel, type Endpoint } from './channel.ts';
+import { checkProduced, plainBatch, produceFrame } from './prebuilt-requests.ts';
 
 const EVERY_MS = 5;
 const RECORDS = 10;
@@ -10,40 +10,27 @@ const RECORD_BYTES = 1_000;
  * measures how long each answer takes.
  */
 export class PacedProducer {
-  private readonly topic: string;
-  private readonly socket: Socket;
   private readonly channel: Channel;
   private readonly timer: NodeJS.Timeout;
   private readonly sentAt: number[] = [];
   private latencies: number[] = [];
   private failure: unknown;
 
-  private constructor(topic: string, socket: Socket) {
-    this.topic = topic;
-    this.socket = socket;
-    const request = produceFrame(topic, 0, plainBatch(RECORD_BYTES, RECORDS));
-    this.channel = new Channel(socket, answer => this.take(answer));
+  constructor(endpoint: Endpoint, topic: string) {
+    const request = produceFrame(topic, [{ index: 0, records: plainBatch(RECORD_BYTES, RECORDS) }]);
+    this.channel = new Channel(endpoint, {
+      onAnswer: (answer, start) => {
+        this.latencies.push(performance.now() - this.sentAt.shift()!);
+        checkProduced(answer, start);
+      },
+      onFailure: error => {
+        this.failure = error;
+      },
+    });
     this.timer = setInterval(() => {
       this.sentAt.push(performance.now());
       this.channel.write(request);
     }, EVERY_MS);
-    socket.on('close', () => {
-      this.failure ??= new Error('the broker closed the connection');
-    });
-  }
-
-  static async start(port: number, topic: string, { hasTls = false } = {}): Promise<PacedProducer> {
-    return new PacedProducer(topic, await (hasTls ? openTls(port) : open(port)));
-  }
-
-  private take(answer: Buffer): void {
-    const now = performance.now();
-    this.latencies.push(now - (this.sentAt.shift() ?? now));
-    try {
-      checkProduced(answer, this.topic);
-    } catch (error) {
-      this.failure ??= error;
-    }
   }
 
   /** Latencies in ms since the last call, sorted; those of requests not answered yet count as they are so far. */
@@ -57,7 +44,6 @@ export class PacedProducer {
 
   end(): void {
     clearInterval(this.timer);
-    this.socket.removeAllListeners('close');
     this.channel.end();
   }
 }

@@ -1,16 +1,12 @@
-import { MetadataRequest, MetadataResponse } from '../../src/protocol/messages/03-metadata.ts';
 import { type BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
 import { odradek } from '../support/odradek-process.ts';
 import type { FigureInfo, Figures, PartCase, Scale } from './bench-case.ts';
-import { createTopics, load } from './bench-client.ts';
-import { BenchConnection } from './bench-connection.ts';
-import type { LoadResult } from './load-generator.ts';
-import { RAW } from './raw-cases.ts';
+import { createTopics, load, metadataOf, type Partitions, RAW, waitForLeaders } from './bench-client.ts';
+import type { LoadResult } from './load.ts';
 
 const GB = 1e9;
 const MB = 1e6;
-const PATIENCE_MS = 120_000;
 const BROKERS = [1, 2, 4];
 /** With a connection each, so that the load is the same however many brokers there are. */
 const PARTITIONS = 8;
@@ -33,40 +29,17 @@ function host(count: number): BrokerLaunch {
   };
 }
 
-async function metadataOf(port: number, topics: readonly string[]) {
-  const client = await BenchConnection.open(port);
-  try {
-    return await client.send(MetadataRequest, MetadataResponse, 8, {
-      topics: topics.map(name => ({ name })),
-      allowAutoTopicCreation: false,
-    });
-  } finally {
-    client.close();
-  }
-}
-
-/** The partitions that each broker leads, by its port. */
-async function partitionsByPort(port: number, count: number): Promise<Map<number, number[]>> {
-  for (const deadline = performance.now() + PATIENCE_MS; performance.now() < deadline; ) {
-    const { brokers, topics } = await metadataOf(port, [RAW.topic]);
-    const byPort = new Map<number, number[]>();
-    for (const { partitionIndex, leaderId } of topics[0]?.partitions ?? []) {
-      const leader = brokers.find(({ nodeId }) => nodeId === leaderId);
-      if (leader !== undefined) byPort.set(leader.port, [...(byPort.get(leader.port) ?? []), partitionIndex]);
-    }
-    const led = [...byPort.values()].flat().length;
-    if (led === PARTITIONS && byPort.size === count) return byPort;
-  }
-  throw new Error(`the partitions are not led by ${count} brokers`);
-}
-
 /** One load generator for each broker, so that one of them is not the limit. */
-async function loadAll(partitions: ReadonlyMap<number, number[]>, maxSeconds: number): Promise<LoadResult[]> {
+async function loadAll(
+  partitions: ReadonlyMap<number, Partitions>,
+  maxSeconds: number,
+): Promise<LoadResult[]> {
   const options = { ...RAW, kind: 'produce', maxSeconds, maxBytes: Number.MAX_SAFE_INTEGER } as const;
   return Promise.all(
-    [...partitions].map(([port, ofBroker]) =>
-      load({ ...options, port, connections: ofBroker.length, partitions: ofBroker }),
-    ),
+    [...partitions].map(([port, led]) => {
+      const ofBroker = led.get(RAW.topic)!;
+      return load({ ...options, port, connections: ofBroker.length, partitions: ofBroker });
+    }),
   );
 }
 
@@ -82,7 +55,8 @@ async function runHost(count: number, scale: Scale): Promise<readonly [number, n
   try {
     await broker.start();
     await createTopics(broker.port, [RAW.topic], PARTITIONS);
-    const partitions = await partitionsByPort(broker.port, count);
+    const partitions = await waitForLeaders(broker.port, [RAW.topic], PARTITIONS);
+    if (partitions.size !== count) throw new Error(`the partitions are not led by ${count} brokers`);
     await loadAll(partitions, scale.warmUpSeconds);
     const cpuBefore = broker.cpuSeconds();
     const results = await loadAll(partitions, scale.seconds);

@@ -11,13 +11,11 @@ import {
 } from '../../src/protocol/messages/76-share-group-heartbeat.ts';
 import { ShareFetchRequest, ShareFetchResponse } from '../../src/protocol/messages/78-share-fetch.ts';
 import type { Input } from '../../src/protocol/schema.ts';
-import type { BenchCase } from './bench-case.ts';
-import { createServingTopics, load } from './bench-client.ts';
+import type { WarmCase } from './bench-case.ts';
 import { BenchConnection, check, waitForCoordinators } from './bench-connection.ts';
-import { RAW } from './raw-cases.ts';
+import { filledTopic } from './fetch-cases.ts';
+import { SHAPES } from './json-records.ts';
 
-const MB = 1e6;
-const GROUP = 'workers';
 const MEMBERS = 10;
 const PARTITIONS = 5;
 const GROUP_RESOURCE = 32;
@@ -26,61 +24,60 @@ const ACCEPT = 1;
 const RECORDS = 500;
 const HEARTBEAT_MS = 20;
 
-export const shareGroup: BenchCase = {
+export const shareGroup: WarmCase = {
   name: 'share-group',
   about:
     '10 members of a share group accept 100 B records of 5 partitions, with each fetch those of the one before',
-  properties: {
-    'share.coordinator.state.topic.replication.factor': '1',
-    'share.coordinator.state.topic.min.isr': '1',
+  setup: {
+    nodes: 1,
+    properties: {
+      'share.coordinator.state.topic.replication.factor': '1',
+      'share.coordinator.state.topic.min.isr': '1',
+    },
   },
   figures: {
     acknowledged: { unit: 'records/s', better: 'more', barRatio: 1.5 },
     'broker CPU': { unit: 's/million', better: 'less', barRatio: 0.5 },
-    'resident memory': { unit: 'MB', better: 'less' },
   },
-  async run({ broker, scale }) {
-    const { port } = broker;
-    await createServingTopics(port, [RAW.topic], PARTITIONS);
-    const maxBytes = 2e9 * Math.max(scale.share, 0.05);
-    const filling = { ...RAW, port, connections: PARTITIONS, maxSeconds: 120, maxBytes };
-    const { requests } = await load({ ...filling, kind: 'produce' });
+  async prepare(brokers, scale, atEnd) {
+    const { port } = brokers;
+    const { topic, requests } = await filledTopic(brokers, PARTITIONS, 1e9 * Math.max(scale.share, 0.05));
     const admin = await BenchConnection.open(port);
+    atEnd(() => admin.close());
     await waitForCoordinators(admin);
-    await readFromStart(admin);
-    const { topics } = await admin.send(MetadataRequest, MetadataResponse, 12, {
-      topics: [{ name: RAW.topic }],
-    });
-    const topicId = topics[0]!.topicId;
-    admin.close();
-    const records = requests * RAW.recordsPerRequest;
-    // The warm-up of a fast broker must leave records to measure with.
-    const delivered = new Delivered(records / 3);
-    const members = await Promise.all(
-      Array.from({ length: MEMBERS }, () => ShareMember.join(port, topicId, delivered)),
-    );
-    await runAll(members, scale.warmUpSeconds);
-    delivered.wanted = records;
-    const before = delivered.acknowledged;
-    const cpuBefore = broker.cpuSeconds();
-    const seconds = await runAll(members, scale.seconds);
-    const cpu = broker.cpuSeconds() - cpuBefore;
-    const acknowledged = delivered.acknowledged - before;
-    delivered.verify();
-    for (const member of members) member.close();
-    return {
-      acknowledged: acknowledged / seconds,
-      'broker CPU': cpu / (acknowledged / 1e6),
-      'resident memory': broker.residentBytes() / MB,
+    const { topics } = await admin.send(MetadataRequest, MetadataResponse, 12, { topics: [{ name: topic }] });
+    let groups = 0;
+    return async () => {
+      const group = { groupId: `workers-${groups++}`, topic, topicId: topics[0]!.topicId };
+      await readFromStart(admin, group.groupId);
+      const delivered = new Delivered(requests * SHAPES.small.records);
+      const members = await Promise.all(
+        Array.from({ length: MEMBERS }, () => ShareMember.join(port, group, delivered)),
+      );
+      // The first fetches wait until the share partitions have loaded.
+      do await runAll(members, scale.roundSeconds / 10);
+      while (delivered.acknowledged === 0);
+      const before = delivered.acknowledged;
+      const [seconds, cpu] = await brokers.withCpu(() => runAll(members, scale.roundSeconds));
+      const acknowledged = delivered.acknowledged - before;
+      delivered.verify();
+      for (const member of members) member.close();
+      return { acknowledged: acknowledged / seconds, 'broker CPU': cpu / (acknowledged / 1e6) };
     };
   },
 };
 
-async function readFromStart(connection: BenchConnection): Promise<void> {
+interface Group {
+  readonly groupId: string;
+  readonly topic: string;
+  readonly topicId: string;
+}
+
+async function readFromStart(connection: BenchConnection, groupId: string): Promise<void> {
   const configs = [{ name: 'share.auto.offset.reset', configOperation: 0, value: 'earliest' }];
   const types = [IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse] as const;
   const { responses } = await connection.send(...types, 1, {
-    resources: [{ resourceType: GROUP_RESOURCE, resourceName: GROUP, configs }],
+    resources: [{ resourceType: GROUP_RESOURCE, resourceName: groupId, configs }],
     validateOnly: false,
   });
   check('IncrementalAlterConfigs', responses[0]?.errorCode ?? -1);
@@ -97,7 +94,7 @@ async function runAll(members: readonly ShareMember[], seconds: number): Promise
 class Delivered {
   acknowledged = 0;
   /** With so many records the members stop. */
-  wanted: number;
+  private readonly wanted: number;
   private readonly seen = new Map<number, Uint8Array>();
   private acquired = 0;
 
@@ -134,7 +131,7 @@ type Acknowledgement = NonNullable<NonNullable<FetchBody['topics']>[number]['par
 class ShareMember {
   private readonly connection: BenchConnection;
   private readonly memberId: string;
-  private readonly topicId: string;
+  private readonly group: Group;
   private readonly partitions: readonly number[];
   private readonly delivered: Delivered;
   private sessionEpoch = 0;
@@ -145,31 +142,31 @@ class ShareMember {
   private constructor(
     connection: BenchConnection,
     memberId: string,
-    topicId: string,
+    group: Group,
     partitions: readonly number[],
     delivered: Delivered,
   ) {
     this.connection = connection;
     this.memberId = memberId;
-    this.topicId = topicId;
+    this.group = group;
     this.partitions = partitions;
     this.delivered = delivered;
   }
 
   /** Returns when the member has partitions, as all have their share of in the end. */
-  static async join(port: number, topicId: string, delivered: Delivered): Promise<ShareMember> {
+  static async join(port: number, group: Group, delivered: Delivered): Promise<ShareMember> {
     const connection = await BenchConnection.open(port);
     const memberId = randomUUID();
     const types = [ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse] as const;
     let memberEpoch = 0;
     for (;;) {
-      const subscription = memberEpoch === 0 ? { subscribedTopicNames: [RAW.topic] } : {};
-      const body = { groupId: GROUP, memberId, memberEpoch, ...subscription };
+      const subscription = memberEpoch === 0 ? { subscribedTopicNames: [group.topic] } : {};
+      const body = { groupId: group.groupId, memberId, memberEpoch, ...subscription };
       const answer = await connection.send(...types, 1, body);
       check('ShareGroupHeartbeat', answer.errorCode);
       memberEpoch = answer.memberEpoch;
       const partitions = answer.assignment?.topicPartitions[0]?.partitions ?? [];
-      if (partitions.length > 0) return new ShareMember(connection, memberId, topicId, partitions, delivered);
+      if (partitions.length > 0) return new ShareMember(connection, memberId, group, partitions, delivered);
       await sleep(HEARTBEAT_MS);
     }
   }
@@ -184,14 +181,14 @@ class ShareMember {
       ? this.partitions.map(partitionIndex => ({ partitionIndex, acknowledgementBatches: [] }))
       : this.acknowledgements;
     const answer = await this.connection.send(ShareFetchRequest, ShareFetchResponse, 1, {
-      groupId: GROUP,
+      groupId: this.group.groupId,
       memberId: this.memberId,
       shareSessionEpoch: this.sessionEpoch++,
       maxWaitMs: 500,
       minBytes: 1,
       maxRecords: RECORDS,
       batchSize: RECORDS,
-      topics: partitions.length === 0 ? [] : [{ topicId: this.topicId, partitions }],
+      topics: partitions.length === 0 ? [] : [{ topicId: this.group.topicId, partitions }],
       forgottenTopicsData: [],
     });
     check('ShareFetch', answer.errorCode);

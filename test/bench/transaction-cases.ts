@@ -1,5 +1,3 @@
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   FindCoordinatorRequest,
@@ -9,23 +7,15 @@ import {
   InitProducerIdRequest,
   InitProducerIdResponse,
 } from '../../src/protocol/messages/22-init-producer-id.ts';
-import type { BrokerProcess } from '../support/broker-process.ts';
 import { compileJava } from '../support/client-tools.ts';
 import { runCommand } from '../support/run-command.ts';
-import type { BenchCase } from './bench-case.ts';
-import { createServingTopics } from './bench-client.ts';
+import type { BenchCase, WarmCase } from './bench-case.ts';
 import { BenchConnection } from './bench-connection.ts';
-import { CLIENT_FLAGS, consumerPerformance } from './kafka-tools.ts';
+import { consumerRound } from './java-client-cases.ts';
+import { CLIENT_FLAGS } from './kafka-tools.ts';
+import { ONE_BROKER } from './warm-brokers.ts';
 
-const MB = 1e6;
-const TOPIC = 'transactional';
 const PARTITIONS = 6;
-const RECORD_BYTES = 100;
-/** Of one broker alone: the topic of transaction state has one replica. */
-const SINGLE_BROKER: Readonly<Record<string, string>> = {
-  'transaction.state.log.replication.factor': '1',
-  'transaction.state.log.min.isr': '1',
-};
 
 interface TransactionalLoad {
   readonly producers: number;
@@ -46,7 +36,8 @@ interface TransactionalResult {
 }
 
 async function transactionalLoad(
-  { bootstrap }: BrokerProcess,
+  bootstrap: string,
+  topic: string,
   options: TransactionalLoad,
 ): Promise<TransactionalResult> {
   const classPath = await compileJava('transactional-load', '4.4.0');
@@ -60,43 +51,43 @@ async function transactionalLoad(
     seconds,
     transactions,
   ];
-  const args = [...CLIENT_FLAGS, '-cp', classPath, 'Main', bootstrap, TOPIC, ...numbers.map(String)];
+  const args = [...CLIENT_FLAGS, '-cp', classPath, 'Main', bootstrap, topic, ...numbers.map(String)];
   const { stdout } = await runCommand('java', args, { timeoutMs: 600_000 });
   const [count = 0, took = 0, p50 = 0, p99 = 0] = stdout.trim().split('\t').map(Number);
   return { transactions: count, seconds: took, p50: p50 / 1000, p99: p99 / 1000 };
 }
 
-const transactions: BenchCase = {
+export const transactions: WarmCase = {
   name: 'transactions',
   about: 'transactions of 100 records of 100 B over 6 partitions, 4 producers',
-  properties: SINGLE_BROKER,
+  setup: ONE_BROKER,
   figures: {
     'transactions per second': { unit: '1/s', better: 'more', barRatio: 1.5 },
     'commit p50': { unit: 'ms', better: 'less' },
     'commit p99': { unit: 'ms', better: 'less', barRatio: 1 },
     'broker CPU': { unit: 'ms each', better: 'less', barRatio: 0.5 },
-    'resident memory': { unit: 'MB', better: 'less' },
   },
-  async run({ broker, scale }) {
-    await createServingTopics(broker.port, [TOPIC], PARTITIONS);
+  prepare(brokers, scale) {
+    const seconds = Math.ceil(3 * scale.roundSeconds);
+    // No warm-up in the client: the CPU time must belong to the transactions that are counted.
     const shape = {
       producers: 4,
       recordsPerTransaction: 100,
       abortEvery: 0,
       warmUpSeconds: 0,
+      seconds,
       transactions: 1e9,
     };
-    await transactionalLoad(broker, { ...shape, seconds: scale.warmUpSeconds });
-    const cpuBefore = broker.cpuSeconds();
-    const result = await transactionalLoad(broker, { ...shape, seconds: scale.seconds });
-    const cpu = broker.cpuSeconds() - cpuBefore;
-    return {
-      'transactions per second': result.transactions / result.seconds,
-      'commit p50': result.p50,
-      'commit p99': result.p99,
-      'broker CPU': (cpu / result.transactions) * 1000,
-      'resident memory': broker.residentBytes() / MB,
-    };
+    return () =>
+      brokers.withTopic({ partitions: PARTITIONS }, async topic => {
+        const [result, cpu] = await brokers.withCpu(() => transactionalLoad(brokers.bootstrap, topic, shape));
+        return {
+          'transactions per second': result.transactions / result.seconds,
+          'commit p50': result.p50,
+          'commit p99': result.p99,
+          'broker CPU': (cpu / result.transactions) * 1000,
+        };
+      });
   },
 };
 
@@ -104,10 +95,9 @@ const IDLE_ID = 'each idle transactional id';
 const IDLE_ID_RESIDENT = 'each, resident memory';
 const IDLE_IDS = 10_000;
 
-const transactionalIds: BenchCase = {
+export const transactionalIds: BenchCase = {
   name: 'transactional-ids',
   about: 'memory in use for 10,000 transactional ids that have had their producer id and do nothing',
-  properties: SINGLE_BROKER,
   looksAtLiveMemory: true,
   figures: {
     [IDLE_ID]: { unit: 'KB', better: 'less', barValue: 2 },
@@ -147,23 +137,23 @@ async function initProducerIds(port: number, prefix: string, count: number): Pro
   client.close();
 }
 
-const consumeCommitted: BenchCase = {
+export const consumeCommitted: WarmCase = {
   name: 'consume-committed',
   about:
     'ConsumerPerformance, read_committed, over transactions of 500 records in 6 partitions, one in ten aborted',
-  properties: SINGLE_BROKER,
+  setup: ONE_BROKER,
   figures: {
     throughput: { unit: 'MB/s', better: 'more', barRatio: 1 },
     'broker CPU': { unit: 's/GB', better: 'less' },
   },
-  async run({ broker, scale, workDirectory }) {
-    await createServingTopics(broker.port, [TOPIC], PARTITIONS);
+  async prepare(brokers, scale) {
+    const topic = await brokers.createTopic({ partitions: PARTITIONS });
     const recordsPerTransaction = 500;
-    // Some 2 GB: a shorter run has a client whose compilers are still at work.
-    const count = Math.ceil(40_000 * scale.share);
+    // Some 1 GB: a shorter run has a client whose compilers are still at work.
+    const count = Math.ceil(20_000 * scale.share);
     const producers = 4;
     const perProducer = Math.ceil(count / producers);
-    await transactionalLoad(broker, {
+    await transactionalLoad(brokers.bootstrap, topic, {
       producers,
       recordsPerTransaction,
       abortEvery: 10,
@@ -172,15 +162,6 @@ const consumeCommitted: BenchCase = {
       transactions: count,
     });
     const committed = producers * (perProducer - Math.floor(perProducer / 10)) * recordsPerTransaction;
-    const configFile = join(workDirectory, 'consumer.properties');
-    writeFileSync(configFile, 'auto.offset.reset=earliest\nisolation.level=read_committed\n');
-    const once = () => consumerPerformance(broker.bootstrap, TOPIC, committed, configFile);
-    await once();
-    const cpuBefore = broker.cpuSeconds();
-    const { mbPerSecond } = await once();
-    const cpu = broker.cpuSeconds() - cpuBefore;
-    return { throughput: mbPerSecond, 'broker CPU': cpu / ((committed * RECORD_BYTES) / 1e9) };
+    return consumerRound(brokers, topic, committed, 'read_committed');
   },
 };
-
-export const TRANSACTION_CASES: readonly BenchCase[] = [transactions, transactionalIds, consumeCommitted];

@@ -1,0 +1,124 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { runCommand } from '../support/run-command.ts';
+import type { WarmCase } from './bench-case.ts';
+import { clientBatches } from './client-batches.ts';
+import { Load, type Reader } from './load.ts';
+import { produceFrame } from './prebuilt-requests.ts';
+import { cost, leadIn, measure, sendersTo, UNCOMPRESSED, WINDOW } from './produce-cases.ts';
+import { ONE_BROKER, type WarmBrokers, writeBack } from './warm-brokers.ts';
+
+/** Loads of prebuilt Fetch requests. */
+
+const GB = 1e9;
+const MB = 1e6;
+const PARTITIONS = [0, 1, 2, 3];
+
+/** A topic with uncompressed batches, all written back to the disk. Also returns the number of batches. */
+export async function filledTopic(
+  brokers: WarmBrokers,
+  partitions: number,
+  bytes: number,
+): Promise<{ topic: string; requests: number }> {
+  const shape = { ...UNCOMPRESSED, partitions, connections: partitions };
+  const topic = await brokers.createTopic(shape);
+  const load = Load.produce(await sendersTo(brokers, topic, shape), WINDOW);
+  await load.run(600, bytes);
+  const requests = await load.stop();
+  await writeBack(brokers.folder.path);
+  return { topic, requests };
+}
+
+/** Drops the segments of a topic from the page cache. */
+async function dropFromCache(brokers: WarmBrokers, topic: string): Promise<void> {
+  for (const folder of brokers.partitionFolders(topic)) {
+    for (const name of readdirSync(folder).filter(each => each.endsWith('.log'))) {
+      await runCommand('dd', [`if=${join(folder, name)}`, 'iflag=nocache', 'count=0', 'status=none']);
+    }
+  }
+}
+
+export const rawFetch: WarmCase = {
+  name: 'raw-fetch',
+  about: 'fetches of up to 1 MiB from 1 GB in the page cache, 4 connections',
+  setup: ONE_BROKER,
+  figures: {
+    throughput: { unit: 'MB/s', better: 'more', barRatio: 1.2 },
+    'broker CPU': cost('s/GB', 1.1),
+    'latency p99': cost('ms'),
+  },
+  async prepare(brokers, scale) {
+    const { topic } = await filledTopic(brokers, PARTITIONS.length, GB * scale.share);
+    const readers = PARTITIONS.map(partition => ({ port: brokers.port, topic, partitions: [partition] }));
+    return async () => {
+      const [{ bytes, seconds, p99Ms }, cpu] = await measure(brokers, Load.fetch(readers, 'rewind'), scale);
+      return { throughput: bytes / MB / seconds, 'broker CPU': cpu / (bytes / GB), 'latency p99': p99Ms };
+    };
+  },
+};
+
+const FOLLOWERS = 100;
+
+export const manyFollowers: WarmCase = {
+  name: 'followers',
+  about: `${FOLLOWERS} consumers follow the same 4 partitions; a producer of lz4 batches stays ${WINDOW} batches ahead of them`,
+  setup: ONE_BROKER,
+  figures: {
+    delivered: { unit: 'MB/s', better: 'more', barRatio: 1 },
+    'broker CPU': cost('s/GB', 1),
+  },
+  async prepare(brokers, scale) {
+    const { port } = brokers;
+    const batches = await clientBatches('java', 'lz4', 'small');
+    return () =>
+      brokers.withTopic({ partitions: PARTITIONS.length }, async topic => {
+        const requests = batches.map((records, turn) =>
+          produceFrame(topic, [{ index: turn % PARTITIONS.length, records }]),
+        );
+        const readers = Array.from(
+          { length: FOLLOWERS },
+          (): Reader => ({ port, topic, partitions: PARTITIONS }),
+        );
+        const [{ bytes, seconds }, cpu] = await measure(
+          brokers,
+          Load.follow(readers, { port, requests }, WINDOW),
+          scale,
+        );
+        return { delivered: bytes / MB / seconds, 'broker CPU': cpu / (bytes / GB) };
+      });
+  },
+};
+
+export const oldData: WarmCase = {
+  name: 'old-data',
+  about: 'the load of raw-produce, while a consumer reads 4 other partitions that are not in the page cache',
+  setup: ONE_BROKER,
+  figures: {
+    produced: { unit: 'MB/s', better: 'more', barRatio: 1 },
+    'read from disk': { unit: 'MB/s', better: 'more', barRatio: 1 },
+    'produce p99': cost('ms', 1),
+    'broker CPU': cost('s/GB of both', 1),
+  },
+  async prepare(brokers, scale) {
+    const { topic: old } = await filledTopic(brokers, PARTITIONS.length, GB * scale.share);
+    return () =>
+      brokers.withTopic(UNCOMPRESSED, async topic => {
+        await dropFromCache(brokers, old);
+        const producers = Load.produce(await sendersTo(brokers, topic, UNCOMPRESSED), WINDOW);
+        await leadIn(producers, scale);
+        const consumer = Load.fetch([{ port: brokers.port, topic: old, partitions: PARTITIONS }], 'end');
+        // The round ends early if the consumer has read everything.
+        const reading = () =>
+          consumer.run(scale.roundSeconds).finally(() => Promise.all([producers.stop(), consumer.stop()]));
+        const [[produced, read], cpu] = await brokers.withCpu(() =>
+          Promise.all([producers.run(scale.roundSeconds), reading()]),
+        );
+        return {
+          produced: produced.bytes / MB / produced.seconds,
+          'read from disk': read.bytes / MB / read.seconds,
+          'produce p99': produced.p99Ms,
+          'broker CPU': cpu / ((produced.bytes + read.bytes) / GB),
+        };
+      });
+  },
+};

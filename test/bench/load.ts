@@ -1,0 +1,193 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { percentiles } from './bench-case.ts';
+import { Channel, type Endpoint } from './channel.ts';
+import { checkProduced, MovingFetch, produceFrame } from './prebuilt-requests.ts';
+
+export interface LoadResult {
+  readonly seconds: number;
+  readonly requests: number;
+  /** Bytes of Produce requests that were acknowledged, or of record batches that were fetched. */
+  readonly bytes: number;
+  readonly p50Ms: number;
+  readonly p99Ms: number;
+  readonly p999Ms: number;
+}
+
+/** One connection of producers. It takes turns among its requests. */
+export interface Sender extends Endpoint {
+  readonly requests: readonly Buffer[];
+}
+
+/** One connection of consumers. */
+export interface Reader extends Endpoint {
+  readonly topic: string;
+  readonly partitions: readonly number[];
+}
+
+/** One request for each batch. A request has a batch for each of the partitions. */
+export function produceRequests(
+  topic: string,
+  partitions: readonly number[],
+  batches: readonly Buffer[],
+): Buffer[] {
+  return batches.map((_, turn) =>
+    produceFrame(
+      topic,
+      partitions.map((index, place) => ({ index, records: batches[(turn + place) % batches.length]! })),
+    ),
+  );
+}
+
+/**
+ * A closed loop of prebuilt requests: each answer causes the next request. It reads only error codes and offsets, so it
+ * leaves nearly all CPU time to the broker. The first error ends the load, and `run` throws it.
+ */
+export class Load {
+  private readonly channels: Channel[] = [];
+  private readonly ended = new AbortController();
+  private failure: unknown;
+  private inFlight = 0;
+  private bytes = 0;
+  private bytesMax = Number.POSITIVE_INFINITY;
+  private latencies: number[] = [];
+
+  /** Keeps `window` Produce requests in flight on each connection. */
+  static produce(senders: readonly Sender[], window: number): Load {
+    const load = new Load();
+    for (const sender of senders) {
+      const send = load.producer(sender, () => send());
+      for (let i = 0; i < window; i++) send();
+    }
+    return load;
+  }
+
+  /** Reads from the start of the partitions. At their end a reader starts again, or the load ends. */
+  static fetch(readers: readonly Reader[], atEnd: 'rewind' | 'end'): Load {
+    const load = new Load();
+    for (const reader of readers) {
+      load.consumer(reader, 0, fetch => {
+        if (fetch.bytes > 0) return;
+        if (atEnd === 'rewind') fetch.rewind();
+        else load.ended.abort();
+      });
+    }
+    return load;
+  }
+
+  /**
+   * Readers that wait at the end of the log. The sender stays `lead` batches ahead of the average reader, so the rate is
+   * the one at which the broker can serve all readers. Only the Fetch requests are counted.
+   */
+  static follow(readers: readonly Reader[], sender: Sender, lead: number): Load {
+    const load = new Load();
+    const send = load.producer(sender, undefined);
+    let delivered = 0;
+    for (const reader of readers) {
+      load.consumer(reader, 500, ({ batches }) => {
+        for (delivered += batches; delivered >= readers.length; delivered -= readers.length) send();
+      });
+    }
+    for (let i = 0; i < lead; i++) send();
+    return load;
+  }
+
+  /** Counts the answers of the next `seconds`, or until the load ends or has moved `bytesMax`. The load goes on. */
+  async run(seconds: number, bytesMax = Number.POSITIVE_INFINITY): Promise<LoadResult> {
+    this.latencies = [];
+    this.bytes = 0;
+    this.bytesMax = bytesMax;
+    const startedAt = performance.now();
+    await sleep(seconds * 1000, undefined, { signal: this.ended.signal }).catch(() => {});
+    const tookSeconds = (performance.now() - startedAt) / 1000;
+    if (this.failure !== undefined) throw this.failure;
+    const { bytes, latencies } = this;
+    const [p50Ms, p99Ms, p999Ms] = percentiles(latencies, [0.5, 0.99, 0.999]);
+    return { seconds: tookSeconds, requests: latencies.length, bytes, p50Ms, p99Ms, p999Ms };
+  }
+
+  /** Waits for the answers in flight and closes the connections. Returns the number of requests since `run` began. */
+  async stop(): Promise<number> {
+    this.ended.abort();
+    while (this.inFlight > 0 && this.failure === undefined) await sleep(2);
+    for (const channel of this.channels) channel.end();
+    if (this.failure !== undefined) throw this.failure;
+    return this.latencies.length;
+  }
+
+  /** Returns the function that sends the next request. Answers are counted only if there is `onAnswer`. */
+  private producer({ requests, ...endpoint }: Sender, onAnswer: (() => void) | undefined): () => void {
+    let sent = 0;
+    let answered = 0;
+    const send = this.connect(endpoint, (answer, start, tookMs) => {
+      checkProduced(answer, start);
+      if (onAnswer === undefined) return;
+      this.count(requests[answered++ % requests.length]!.length, tookMs);
+      onAnswer();
+    });
+    return () => send(requests[sent++ % requests.length]!);
+  }
+
+  private consumer(reader: Reader, maxWaitMs: number, onAnswer: (fetch: MovingFetch) => void): void {
+    const fetch = new MovingFetch(reader.topic, reader.partitions, maxWaitMs);
+    const send = this.connect(reader, (answer, start, tookMs) => {
+      fetch.take(answer, start);
+      this.count(fetch.bytes, tookMs);
+      onAnswer(fetch);
+      send(fetch.request);
+    });
+    send(fetch.request);
+  }
+
+  private count(bytes: number, tookMs: number): void {
+    this.latencies.push(tookMs);
+    this.bytes += bytes;
+    if (this.bytes >= this.bytesMax) this.ended.abort();
+  }
+
+  private connect(
+    endpoint: Endpoint,
+    onAnswer: (answer: Buffer, start: number, tookMs: number) => void,
+  ): (request: Buffer) => void {
+    const sentAt: number[] = [];
+    const { signal } = this.ended;
+    const channel = new Channel(endpoint, {
+      onAnswer: (answer, start) => {
+        this.inFlight--;
+        onAnswer(answer, start, performance.now() - sentAt.shift()!);
+      },
+      onFailure: error => {
+        this.failure ??= error;
+        this.ended.abort();
+      },
+    });
+    this.channels.push(channel);
+    return request => {
+      if (signal.aborted) return;
+      this.inFlight++;
+      sentAt.push(performance.now());
+      channel.write(request);
+    };
+  }
+}
+
+/** Sends `count` Produce requests over one connection, `window` of them in flight, and waits for their answers. */
+export function produceEach(
+  port: number,
+  count: number,
+  window: number,
+  requestOf: (index: number) => Buffer,
+): Promise<void> {
+  return new Promise((resolve, reject) => {
+    let sent = 0;
+    let answered = 0;
+    const onAnswer = (answer: Buffer, start: number): void => {
+      checkProduced(answer, start);
+      if (sent < count) channel.write(requestOf(sent++));
+      if (++answered < count) return;
+      channel.end();
+      resolve();
+    };
+    const channel = new Channel({ port }, { onAnswer, onFailure: reject });
+    while (sent < Math.min(window, count)) channel.write(requestOf(sent++));
+  });
+}

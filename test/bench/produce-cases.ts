@@ -1,0 +1,172 @@
+import type { FigureInfo, Scale, WarmCase } from './bench-case.ts';
+import { waitForLeaders } from './bench-client.ts';
+import { CLIENTS, type Codec, clientBatches, plainBatches } from './client-batches.ts';
+import { Load, type LoadResult, produceRequests, type Sender } from './load.ts';
+import { ONE_BROKER, type Setup, THREE_BROKERS, type TopicShape, type WarmBrokers } from './warm-brokers.ts';
+
+/** Loads of prebuilt Produce requests with acks=all. The broker sets their rate, not the client. */
+
+/** Requests in flight on each connection: the default of the Java producer. */
+export const WINDOW = 5;
+
+/** Ratios to Apache Kafka. */
+interface Bars {
+  readonly rate: number;
+  readonly cpu?: number;
+  readonly p99?: number;
+}
+
+interface ProduceShape extends TopicShape {
+  readonly setup?: Setup;
+  /** To each leader. */
+  readonly connections: number;
+  /** Default 1. A leader with fewer partitions gets requests for all of them. */
+  readonly partitionsPerRequest?: number;
+  batches(): Buffer[] | Promise<Buffer[]>;
+}
+
+/** The connections of a shape. They take the partitions of each leader in turn. */
+export async function sendersTo(brokers: WarmBrokers, topic: string, shape: ProduceShape): Promise<Sender[]> {
+  const batches = await shape.batches();
+  const leaders = await waitForLeaders(brokers.port, [topic], shape.partitions);
+  return [...leaders].flatMap(([port, led]) => {
+    const all = led.get(topic)!;
+    const width = Math.min(all.length, shape.partitionsPerRequest ?? 1);
+    return Array.from({ length: shape.connections }, (_, connection) => {
+      const partitions = Array.from(
+        { length: width },
+        (_, place) => all[(connection * width + place) % all.length]!,
+      );
+      const requests = produceRequests(topic, partitions, batches);
+      return { port: brokers.tls?.port ?? port, hasTls: brokers.tls !== undefined, requests };
+    });
+  });
+}
+
+/** Runs a load until it is steady: the first requests of a round open connections and files. */
+export async function leadIn(load: Load, scale: Scale): Promise<void> {
+  for (let turn = 0; turn < 200; turn++) {
+    if ((await load.run(scale.roundSeconds / 10)).requests > 0 && turn > 0) return;
+  }
+  throw new Error('the broker does not answer');
+}
+
+/** Measures one round of a load and stops the load. */
+export async function measure(
+  brokers: WarmBrokers,
+  load: Load,
+  scale: Scale,
+): Promise<[result: LoadResult, cpuSeconds: number]> {
+  try {
+    await leadIn(load, scale);
+    return await brokers.withCpu(() => load.run(scale.roundSeconds));
+  } finally {
+    await load.stop();
+  }
+}
+
+/** A figure of which less is better. */
+export function cost(unit: string, barRatio?: number): FigureInfo {
+  return { unit, better: 'less', ...(barRatio === undefined ? {} : { barRatio }) };
+}
+
+function produceCase(name: string, about: string, shape: ProduceShape, bars: Bars): WarmCase {
+  return {
+    name,
+    about,
+    setup: shape.setup ?? ONE_BROKER,
+    figures: {
+      rate: { unit: 'requests/s', better: 'more', barRatio: bars.rate },
+      'broker CPU': cost('µs/request', bars.cpu),
+      throughput: { unit: 'MB/s as sent', better: 'more' },
+      'latency p99': cost('ms', bars.p99),
+      'resident memory': cost('MB'),
+    },
+    prepare: (brokers, scale) => () =>
+      brokers.withTopic(shape, async topic => {
+        const load = Load.produce(await sendersTo(brokers, topic, shape), WINDOW);
+        const [{ requests, bytes, seconds, p99Ms }, cpu] = await measure(brokers, load, scale);
+        return {
+          rate: requests / seconds,
+          'broker CPU': (cpu * 1e6) / requests,
+          throughput: bytes / 1e6 / seconds,
+          'latency p99': p99Ms,
+          'resident memory': brokers.residentMb(),
+        };
+      }),
+  };
+}
+
+const FOUR = { partitions: 4, connections: 4 } as const;
+export const UNCOMPRESSED: ProduceShape = { ...FOUR, batches: () => plainBatches('small') };
+const SIZES = { small: '160 × 100 B', large: '500 × 1 KB' } as const;
+
+export const REQUEST_CASES: readonly WarmCase[] = [
+  produceCase('raw-produce', `uncompressed, ${SIZES.small}`, UNCOMPRESSED, { rate: 2, cpu: 0.3, p99: 0.3 }),
+  produceCase(
+    'wide-requests',
+    '50 partitions a request, 4 × 100 B each, 200 partitions, 8 connections',
+    { partitions: 200, partitionsPerRequest: 50, connections: 8, batches: () => plainBatches('four') },
+    { rate: 1.5, cpu: 0.5 },
+  ),
+  produceCase(
+    'single-records',
+    'one record of 100 B a request, 64 partitions and connections',
+    { partitions: 64, connections: 64, batches: () => plainBatches('one') },
+    { rate: 1.5, cpu: 0.5 },
+  ),
+];
+
+function codecCases(codec: Codec, size: keyof typeof SIZES, bars: Bars): WarmCase[] {
+  return CLIENTS.map(client =>
+    produceCase(
+      `${codec}-${size}-${client}`,
+      `${codec} from ${client}, ${SIZES[size]}`,
+      { ...FOUR, batches: () => clientBatches(client, codec, size) },
+      bars,
+    ),
+  );
+}
+
+export const CODEC_CASES: readonly WarmCase[] = [
+  ...codecCases('lz4', 'small', { rate: 1.5, cpu: 0.5 }),
+  ...codecCases('lz4', 'large', { rate: 1.5, cpu: 0.6 }),
+  ...codecCases('zstd', 'small', { rate: 1.5, cpu: 0.6 }),
+  ...codecCases('zstd', 'large', { rate: 1.5, cpu: 0.6 }),
+  ...codecCases('gzip', 'small', { rate: 1.5, cpu: 0.6 }),
+  ...codecCases('gzip', 'large', { rate: 1.5, cpu: 0.6 }),
+  ...codecCases('snappy', 'small', { rate: 1.8, cpu: 0.45 }),
+  produceCase(
+    'recompress',
+    `lz4 from franz-go into a topic with compression.type=zstd, ${SIZES.small}`,
+    {
+      ...FOUR,
+      configs: { 'compression.type': 'zstd' },
+      batches: () => clientBatches('franz-go', 'lz4', 'small'),
+    },
+    { rate: 1.2, cpu: 0.8 },
+  ),
+];
+
+export const keyedOnCluster: WarmCase = produceCase(
+  'cluster-keyed',
+  'keyed lz4 from java over 100 partitions with 3 replicas; a request has 40 × 200 B for each partition of its leader',
+  {
+    setup: THREE_BROKERS,
+    partitions: 100,
+    partitionsPerRequest: 100,
+    connections: 1,
+    batches: () => clientBatches('java', 'lz4', 'keyed'),
+  },
+  { rate: 1, cpu: 1 },
+);
+
+export const TLS_BROKER: Setup = { nodes: 1, hasTls: true };
+
+/** The load needs little CPU for its side of TLS, where a Java client needs more than the broker. */
+export const rawProduceOverTls: WarmCase = produceCase(
+  'tls-raw-produce',
+  `uncompressed, ${SIZES.small}, over TLS`,
+  { ...UNCOMPRESSED, setup: TLS_BROKER },
+  { rate: 1.5, cpu: 0.6, p99: 1 },
+);

@@ -1,0 +1,165 @@
+import { readdirSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { DeleteTopicsRequest, DeleteTopicsResponse } from '../../src/protocol/messages/20-delete-topics.ts';
+import { type BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
+import { temporaryFolder } from '../support/broker-target.ts';
+import { ClusterProcess, combinedNodes } from '../support/cluster-process.ts';
+import { runCommand } from '../support/run-command.ts';
+import { createServingTopics } from './bench-client.ts';
+import { BenchConnection, check } from './bench-connection.ts';
+import { type TlsAccess, tlsListener } from './tls-listener.ts';
+
+const PATIENCE_MS = 120_000;
+
+/** The brokers that a case needs. Cases that follow each other and name the same object share the brokers. */
+export interface Setup {
+  readonly nodes: 1 | 3;
+  /** The broker has a listener with TLS beside its usual ones. Only for one node. */
+  readonly hasTls?: boolean;
+  readonly properties?: Readonly<Record<string, string>>;
+}
+
+export const ONE_BROKER: Setup = { nodes: 1 };
+export const THREE_BROKERS: Setup = { nodes: 3 };
+
+const PROPERTIES = {
+  // Kafka's defaults: a short session would end under full load.
+  'broker.heartbeat.interval.ms': '2000',
+  'broker.session.timeout.ms': '9000',
+  // The files of a deleted topic go at once. Apache Kafka also looks for such topics at this interval.
+  'log.segment.delete.delay.ms': '100',
+  'log.initial.task.delay.ms': '100',
+};
+
+export interface TopicShape {
+  readonly partitions: number;
+  readonly configs?: Readonly<Record<string, string>>;
+}
+
+/** One or three nodes of one kind that serve many rounds, so that their compilers finish their work only once. */
+export class WarmBrokers {
+  readonly name: string;
+  readonly nodes: readonly BrokerProcess[];
+  readonly tls: TlsAccess | undefined;
+  readonly folder: ReturnType<typeof temporaryFolder>;
+  /** Whether a case has warmed the brokers up. */
+  isWarm = false;
+  private topicCount = 0;
+  private readonly topics = new Set<string>();
+
+  private constructor(
+    name: string,
+    nodes: readonly BrokerProcess[],
+    folder: WarmBrokers['folder'],
+    tls?: TlsAccess,
+  ) {
+    this.name = name;
+    this.nodes = nodes;
+    this.folder = folder;
+    this.tls = tls;
+  }
+
+  static async start(launch: BrokerLaunch, setup: Setup): Promise<WarmBrokers> {
+    const folder = temporaryFolder('bench');
+    const tls = setup.hasTls ? await tlsListener(folder.path) : undefined;
+    const properties = { ...PROPERTIES, ...setup.properties };
+    const workDirectory = folder.path;
+    const nodes =
+      setup.nodes === 1
+        ? [
+            await BrokerProcess.create(launch, {
+              ...tls?.options,
+              workDirectory,
+              properties: { ...tls?.options.properties, ...properties },
+            }),
+          ]
+        : (
+            await ClusterProcess.create({ workDirectory, nodes: combinedNodes(launch), properties })
+          ).nodes.map(node => node.process);
+    const brokers = new WarmBrokers(launch.name, nodes, folder, tls?.access);
+    try {
+      await Promise.all(nodes.map(node => node.start()));
+    } catch (error) {
+      await brokers.dispose();
+      throw error;
+    }
+    return brokers;
+  }
+
+  /** The plaintext port of the first node. */
+  get port(): number {
+    return this.nodes[0]!.port;
+  }
+
+  get bootstrap(): string {
+    return this.nodes.map(node => node.bootstrap).join(',');
+  }
+
+  /** Runs `work`, and also returns the CPU seconds that all nodes used meanwhile. */
+  async withCpu<T>(work: () => Promise<T>): Promise<[result: T, cpuSeconds: number]> {
+    const cpuSeconds = () => this.nodes.reduce((sum, node) => sum + node.cpuSeconds(), 0);
+    const before = cpuSeconds();
+    const result = await work();
+    return [result, cpuSeconds() - before];
+  }
+
+  /** The mean over the nodes. */
+  residentMb(): number {
+    return this.nodes.reduce((sum, node) => sum + node.residentBytes(), 0) / this.nodes.length / 1e6;
+  }
+
+  /** Creates a topic with a replica on each node and returns its name. It lives until the end of the case. */
+  async createTopic({ partitions, configs }: TopicShape): Promise<string> {
+    const name = `load-${this.topicCount++}`;
+    this.topics.add(name);
+    await createServingTopics(this.port, [name], partitions, configs);
+    return name;
+  }
+
+  /** Runs `work` with a new topic and deletes the topic, so that the next round does not pay for its write-back. */
+  async withTopic<T>(shape: TopicShape, work: (topic: string) => Promise<T>): Promise<T> {
+    const topic = await this.createTopic(shape);
+    const result = await work(topic);
+    await this.deleteTopics([topic]);
+    return result;
+  }
+
+  /** Deletes topics, by default all. Waits until their files are gone and the file system has written everything else. */
+  async deleteTopics(topicNames: readonly string[] = [...this.topics]): Promise<void> {
+    if (topicNames.length === 0) return;
+    const connection = await BenchConnection.open(this.port);
+    const body = { topicNames: [...topicNames], timeoutMs: PATIENCE_MS };
+    const { responses } = await connection.send(DeleteTopicsRequest, DeleteTopicsResponse, 5, body);
+    connection.close();
+    for (const { errorCode } of responses) check('DeleteTopics', errorCode);
+    const deadline = performance.now() + PATIENCE_MS;
+    for (const topic of topicNames) {
+      while (this.partitionFolders(topic).length > 0) {
+        if (performance.now() > deadline)
+          throw new Error(`${this.name} does not remove the files of ${topic}`);
+        await sleep(20);
+      }
+      this.topics.delete(topic);
+    }
+    await writeBack(this.folder.path);
+  }
+
+  /** The folders of a topic's partitions on all nodes. */
+  partitionFolders(topic: string): string[] {
+    return this.nodes.flatMap(({ dataDirectory }) =>
+      readdirSync(dataDirectory)
+        .filter(name => name.startsWith(`${topic}-`))
+        .map(name => `${dataDirectory}/${name}`),
+    );
+  }
+
+  async dispose(): Promise<void> {
+    await Promise.all(this.nodes.map(node => node.kill()));
+    this.folder.remove();
+  }
+}
+
+/** Waits until the file system of a path has no dirty pages. */
+export async function writeBack(path: string): Promise<void> {
+  await runCommand('sync', ['--file-system', path], { timeoutMs: 600_000 });
+}
