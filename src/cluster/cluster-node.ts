@@ -13,22 +13,22 @@ import { Incarnation } from './incarnation.ts';
 
 export interface NodeSettings {
   readonly config: KafkaConfig;
-  /** Where clients find it: of its client listener, or of its controller listener if it is no broker. */
+  /** The host of the node's client listener, or of its controller listener if the node is not a broker. */
   readonly host: string;
   readonly port: number;
   readonly directory: string;
 }
 
-/** What a node has of the cluster that it is in. */
+/** The parts of the cluster that a node uses. */
 export interface NodeSurroundings {
   readonly runtime: Runtime;
   readonly network: FaultNetwork;
   readonly logger: Logger;
-  /** An error code to answer a request with, in place of what it asks for. */
+  /** Returns the error code with which a request is to fail, or `undefined` if it is to be handled. */
   intercept(nodeId: number, context: RequestContext): number | undefined;
-  /** Resolves when the node is known to the others as one that may lead. */
+  /** Resolves when the cluster has unfenced the node, so that it can lead partitions. */
   whenKnown(node: ClusterNode): Promise<void>;
-  /** The modules that the configuration of the node names. */
+  /** The policy modules that the node's configuration names. */
   readonly policies: Policies | undefined;
 }
 
@@ -42,14 +42,14 @@ export class ClusterNode {
   readonly port: number;
   /** `host:port` */
   readonly address: string;
-  /** Holds its logs. */
+  /** The directory of the node's logs. */
   readonly directory: string;
   private readonly config: KafkaConfig;
   private readonly surroundings: NodeSurroundings;
   private life: { readonly incarnation: Incarnation; readonly server: KafkaRaftServer } | undefined;
   private current: NodeState = 'stopped';
   private onKilled: (() => void) | undefined;
-  /** One change of state after the other. */
+  /** Runs the starts and stops one after the other. */
   private queue: Promise<void> = Promise.resolve();
 
   constructor({ config, host, port, directory }: NodeSettings, surroundings: NodeSurroundings) {
@@ -74,31 +74,33 @@ export class ClusterNode {
     return this.life?.server.metadata();
   }
 
-  /** `undefined` while the node does not run, and for one that is no controller. */
+  /** The node's controller; `undefined` if the node is down or is not a controller. */
   get controller(): QuorumController | undefined {
     return this.life?.server.controllerServices?.controller;
   }
 
-  /** Whom the node takes for the active controller; `undefined` if it knows none, or does not run. */
+  /** The id of the active controller as this node knows it; `undefined` if it knows none or is down. */
   get activeController(): number | undefined {
     return this.life?.server.quorum?.leaderAndEpoch().leaderId;
   }
 
-  /** Starts a node that does not run; resolves when it serves and the others know it. Rejects with what it fails of. */
+  /**
+   * Starts a stopped node. Resolves when it serves and the other nodes know it. Rejects with the error of the start.
+   */
   start(): Promise<void> {
     return this.enqueue(async () => {
       if (this.life === undefined) await this.begin();
     });
   }
 
-  /** Stops as an operator does: leadership is handed over first, then everything is written and closed. */
+  /** Stops cleanly: the node hands over its leaderships, then writes and closes its files. */
   stop(): Promise<void> {
     return this.enqueue(() => this.end());
   }
 
   /**
-   * Ends as by `kill -9`, at once: connections break off, nothing is written or said any more. The promise resolves when
-   * its files are closed.
+   * Ends the node like `kill -9`: its connections break, and it writes and sends nothing more. Resolves when its files
+   * are closed.
    */
   kill(): Promise<void> {
     const { life } = this;
@@ -106,12 +108,12 @@ export class ClusterNode {
     this.life = undefined;
     this.current = 'killed';
     const ended = life.incarnation.kill();
-    // A start or stop under way never ends by itself now.
+    // A start or stop in progress can no longer finish, so reject it.
     this.onKilled?.();
     return this.enqueue(() => ended);
   }
 
-  /** Stops if need be, and starts again on the same directory and ports. */
+  /** Stops the node if it runs, and starts it again on the same directory and ports. */
   restart(): Promise<void> {
     return this.enqueue(async () => {
       await this.end();
@@ -137,7 +139,7 @@ export class ClusterNode {
     this.life = life;
     this.current = 'starting';
     server.failed.then(() => {
-      // It has logged why, and stops by itself.
+      // The server has already logged the cause of its failure.
       if (this.life === life) this.stop().catch(() => {});
     });
     try {
@@ -166,7 +168,7 @@ export class ClusterNode {
     await life.incarnation.kill();
   }
 
-  /** `work`, or a rejection when the node is killed before it is done. */
+  /** Settles like `work`, but rejects if the node is killed first. */
   private async unlessKilled(work: Promise<void>): Promise<void> {
     const killed = new Promise<void>((_, reject) => {
       this.onKilled = () => reject(new Error(`node ${this.id} was killed`));

@@ -20,17 +20,17 @@ import { clientListener, HOST } from './node-plan.ts';
 import { checkOneOf, checkOptions, shown } from './option-check.ts';
 import { aclsOf } from './user-rights.ts';
 
-/** May do everything. */
+/** The super user. */
 const ADMIN = 'admin';
 /**
- * The nodes: they connect to each other without TLS, on listeners of their own. Clients use another listener, where
- * everybody has to log in.
+ * The principal of the nodes, which connect to each other without TLS on their own listeners. Clients use another
+ * listener, which requires a login.
  */
 const NODES = 'ANONYMOUS';
 const VALID_DAYS = 365;
 const MECHANISMS: readonly LoginMechanism[] = ['SCRAM-SHA-512', 'SCRAM-SHA-256', 'PLAIN'];
 const USER_OPTIONS: readonly (keyof UserOptions)[] = ['password', 'mechanism', 'allow', 'deny'];
-/** What Kafka's own syntax takes without quotes. */
+/** The user names that need no quotes in Kafka's configuration syntax. */
 const USER_NAME = /^[\w.@-]+$/;
 
 export type ScramUpsertion = AlterUserScramCredentialsRequest['upsertions'][number];
@@ -54,7 +54,7 @@ export class ClusterSecurity {
   private readonly users: ReadonlyMap<string, User>;
   private readonly randomBytes: (size: number) => Buffer;
 
-  /** Throws RangeError for options that make no sense. */
+  /** Throws RangeError for invalid options. */
   constructor(options: SecurityOptions, { nowMs, randomBytes }: SecuritySources) {
     checkOptions('security', options, ['users']);
     const { users = {} } = options;
@@ -95,7 +95,7 @@ export class ClusterSecurity {
     };
   }
 
-  /** The credentials of the users of SCRAM, for AlterUserScramCredentials. */
+  /** The credentials of the SCRAM users, for AlterUserScramCredentials. */
   credentials(): ScramUpsertion[] {
     return [...this.users.values()].flatMap(({ user: name, password, mechanism: mechanismName }) => {
       const mechanism = scramMechanism(mechanismName);

@@ -4,7 +4,7 @@ import type { AclOperation } from '../server/access.ts';
 import type { KafkajsSettings } from '../nodes/security/client-settings.ts';
 import type { LoginMechanism } from '../nodes/security/secured-configuration.ts';
 
-/* The face of a cluster that runs in this process: what its users see. */
+/* The public types of a cluster that runs in this process. */
 
 /**
  * ```text
@@ -19,60 +19,60 @@ export type NodeState = 'starting' | 'running' | 'stopped' | 'killed';
 export type ErrorName = keyof typeof Errors;
 
 export interface FailNextOptions {
-  /** How many requests fail. 1 if left out. */
+  /** How many requests fail. Default: 1. */
   readonly times?: number;
-  /** The id of the broker whose requests fail; of any broker if left out. */
+  /** The id of the broker whose requests fail. Default: any broker. */
   readonly broker?: number;
 }
 
 /** A topic that is created before {@link createCluster} resolves. */
 export interface TopicOptions {
-  /** `num.partitions` if left out, which is 1. */
+  /** Default: `num.partitions`, which is 1. */
   readonly partitions?: number;
-  /** `default.replication.factor` if left out: 3, or as many as there are brokers. */
+  /** Default: `default.replication.factor`, which is 3, or the number of brokers if that is lower. */
   readonly replicationFactor?: number;
-  /** Keys of topics, such as `cleanup.policy`. */
+  /** Topic configuration, such as `cleanup.policy`. */
   readonly configs?: Readonly<Record<string, string | number | boolean>>;
 }
 
 /**
- * An ACL, or several, in the words of `kafka-acls.sh`: an option `--transactional-id` is `transactionalId` here. It names
- * at least one resource, and may name several.
+ * One or more ACLs, with the option names of `kafka-acls.sh` in camel case: `--transactional-id` is `transactionalId`.
+ * At least one resource must be named.
  */
 export interface Rights {
-  /** What a producer needs: Write, Describe and Create for `topic`, Write and Describe for `transactionalId`. */
+  /** The rights of a producer: Write, Describe and Create for `topic`, Write and Describe for `transactionalId`. */
   readonly producer?: boolean;
-  /** What a consumer needs: Read and Describe for `topic`, Read for `group`. */
+  /** The rights of a consumer: Read and Describe for `topic`, Read for `group`. */
   readonly consumer?: boolean;
   /** `'All'` if neither this, `producer` nor `consumer` is given. */
   readonly operation?: AclOperation | 'All' | readonly (AclOperation | 'All')[];
-  /** `'*'` stands for all topics; so it does for the resources below. */
+  /** `'*'` matches all topics. The other resource types accept `'*'` too. */
   readonly topic?: string | readonly string[];
   readonly group?: string | readonly string[];
   readonly transactionalId?: string | readonly string[];
   readonly delegationToken?: string | readonly string[];
-  /** Users, as `User:name`, whose delegation tokens are meant. */
+  /** The users, as `User:name`, to whose delegation tokens the rights apply. */
   readonly userPrincipal?: string | readonly string[];
   readonly cluster?: boolean;
-  /** `'prefixed'`: the names above are beginnings of names. `'literal'` if left out. */
+  /** With `'prefixed'` the resource names are prefixes. Default: `'literal'`. */
   readonly resourcePatternType?: 'literal' | 'prefixed';
-  /** The IP address that the user comes from. Any if left out. */
+  /** The IP address from which the user connects. Default: any address. */
   readonly host?: string;
 }
 
 export interface UserOptions {
-  /** `<name>-secret` if left out. */
+  /** Default: `<name>-secret`. */
   readonly password?: string;
-  /** `'SCRAM-SHA-512'` if left out. */
+  /** Default: `'SCRAM-SHA-512'`. */
   readonly mechanism?: LoginMechanism;
-  /** What the user may do: nothing if left out. */
+  /** The operations that the user is allowed. Default: none. */
   readonly allow?: Rights | readonly Rights[];
-  /** What the user may not do, whatever else allows it. */
+  /** The operations that the user is denied, even if `allow` covers them. */
   readonly deny?: Rights | readonly Rights[];
 }
 
 export interface SecurityOptions {
-  /** By name. The user `admin`, who may do everything, is always there and can be given a password here. */
+  /** The users by name. The super user `admin` always exists, and can be given a password here. */
   readonly users?: Readonly<Record<string, UserOptions>>;
 }
 
@@ -87,31 +87,33 @@ export interface ClientSettings {
 }
 
 export interface ClusterOptions {
-  /** How many brokers, with the ids 1, 2 and so on. 3 if left out. */
+  /** The number of brokers. Their ids are 1, 2 and so on. Default: 3. */
   readonly brokers?: number;
-  /** The port of the first broker. A free one if left out. */
+  /** The port of the first broker. Default: a free port. */
   readonly port?: number;
-  /** Topics that are there when {@link createCluster} resolves: the number of partitions by name, or more about it. */
+  /**
+   * Topics that exist when {@link createCluster} resolves, by name: the number of partitions, or the topic's options.
+   */
   readonly topics?: Readonly<Record<string, number | TopicOptions>>;
   /**
-   * Clients connect by TLS, log in, and may do what ACLs allow. `true`: there is one user, `admin`, who may do everything.
-   * {@link Cluster.clientSettings} says how to connect. If left out, everybody may do everything without TLS.
+   * Clients must connect by TLS and log in, and ACLs are enforced. With `true` the only user is the super user `admin`.
+   * {@link Cluster.clientSettings} returns the settings for clients. Default: plaintext, without logins and ACLs.
    */
   readonly security?: boolean | SecurityOptions;
   /**
-   * `'combined'`: brokers are the controllers, all of 3 or 5, otherwise as many as give an odd number up to 5. A number:
-   * so many nodes that are controllers only, with the ids 101, 102 and so on. `'combined'` if left out.
+   * With `'combined'`, the default, brokers are also the controllers: the largest odd number of them, at most 5. A
+   * number gives that many dedicated controllers, with the ids 101, 102 and so on.
    */
   readonly controllers?: 'combined' | number;
-  /** Racks, given to the brokers in turn. */
+  /** Rack names, assigned to the brokers round-robin. */
   readonly racks?: readonly string[];
-  /** Keys of `server.properties` for every node, on top of the ones that {@link createCluster} chooses. */
+  /** Keys of `server.properties` for every node. They override the defaults of {@link createCluster}. */
   readonly properties?: Readonly<Record<string, string | number | boolean>>;
-  /** Hears what the nodes log; the field `node` says which. Nothing is logged if left out. */
+  /** Receives the log of all nodes, with the node's id in the field `node`. Default: nothing is logged. */
   readonly logger?: Logger;
   /**
-   * Where the nodes keep their files, which stay there: a later cluster with as many nodes goes on with them. A
-   * temporary directory if left out, removed by `close`.
+   * The directory for the nodes' files. It is kept, and a later cluster with the same number of nodes reuses the data.
+   * Default: a temporary directory, which `close` removes.
    */
   readonly directory?: string;
 }
@@ -126,53 +128,53 @@ export interface Node {
   readonly port: number;
   /** `host:port` */
   readonly address: string;
-  /** Holds its logs. */
+  /** The directory of the node's logs. */
   readonly directory: string;
   readonly state: NodeState;
   /**
-   * Ends as by `kill -9`, at once: connections break off, nothing is written or said any more. The promise resolves when
-   * its files are closed.
+   * Ends the node like `kill -9`: its connections break, and it writes and sends nothing more. Resolves when its files
+   * are closed.
    */
   kill(): Promise<void>;
-  /** Stops as an operator does: leadership is handed over first, then everything is written and closed. */
+  /** Stops cleanly: the node hands over its leaderships, then writes and closes its files. */
   stop(): Promise<void>;
-  /** Stops if need be, and starts again on the same directory and ports. Resolves when it serves. */
+  /** Stops the node if it runs, and starts it again on the same directory and ports. Resolves when it serves. */
   restart(): Promise<void>;
 }
 
 /** A whole cluster in this process, on real TCP ports of the loopback interface. */
 export interface Cluster {
   readonly clusterId: string;
-  /** `host:port` of each broker, with commas between. */
+  /** `host:port` of each broker, separated by commas. */
   readonly bootstrapServers: string;
   /** The certificate that clients must trust (PEM); `undefined` without `security`. */
   readonly ca: string | undefined;
   /**
-   * How a client connects as one of the users of `security`, `admin` if left out. Without `security` there are no users,
-   * and the settings are those of a plaintext connection.
+   * Returns the client settings for one of the users of `security`, by default `admin`. Without `security` it returns
+   * the settings of a plaintext connection.
    */
   clientSettings(user?: string): ClientSettings;
   readonly brokers: readonly Node[];
-  /** The brokers that are controllers too, or the nodes that are nothing else. */
+  /** The nodes with the controller role: combined nodes, or dedicated controllers. */
   readonly controllers: readonly Node[];
-  /** The active controller. Waits until the nodes that run know one. */
+  /** The active controller. Waits until the running nodes have elected one. */
   activeController(): Promise<Node>;
-  /** The broker that leads a partition. Waits until one that runs does. */
+  /** The broker that leads a partition. Waits until a running broker leads it. */
   leaderOf(topic: string, partition?: number): Promise<Node>;
   /** Waits until every partition has a leader and all of its replicas in sync. */
   inSync(): Promise<void>;
   /**
-   * Withholds what nodes send each other, as a network does that drops packets: connections stay open, and what was
-   * sent arrives when the partition heals. Each of `a` is cut off from each of `b`. Clients reach all nodes all the
-   * time, also a leader that was cut off: it tells them that it leads until it hears of its successor, as Kafka's does.
+   * Cuts each node of `a` off from each node of `b`, like a network that drops packets: connections stay open, and the
+   * bytes arrive when the partition heals. Clients can still reach all nodes. As in Kafka, a leader that is cut off
+   * claims to lead until it learns of its successor.
    */
   partition(
     a: Node | number | readonly (Node | number)[],
     b: Node | number | readonly (Node | number)[],
   ): void;
-  /** Ends all partitions. */
+  /** Ends all network partitions. */
   heal(): void;
-  /** Whatever nodes send, to each other and to clients, arrives `ms` later from now on; 0 ends that. */
+  /** Delays all bytes that nodes send, to each other and to clients, by `ms`. 0 ends the delay. */
   delay(ms: number): void;
   /**
    * The next request of an API (`'Produce'`) that a client sends is answered with an error and has no other effect.

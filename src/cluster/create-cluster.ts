@@ -28,7 +28,7 @@ import {
   propertiesOf,
 } from './node-plan.ts';
 
-/* What the package exports. */
+/* The exports of the package. */
 
 export type { LogFields, Logger } from '../base/logger.ts';
 export type {
@@ -53,14 +53,14 @@ export type {
   UserOptions,
 } from './cluster.ts';
 
-/** For whatever the cluster has to reach by itself. */
+/** How long to wait for the cluster to reach a state, such as having an active controller. */
 const PATIENCE_MS = 30_000;
 const POLL_MS = 5;
-/** For a topic that was just created to reach the metadata of a broker. */
+/** How long to wait for a new topic to appear in a broker's metadata. */
 const APPEARANCE_MS = 1_000;
 
 /**
- * Starts a cluster in this process, for tests of what talks to one.
+ * Starts a cluster in this process, for testing programs that use Kafka.
  *
  * ```ts
  * import { createCluster } from 'odradek';
@@ -74,12 +74,12 @@ const APPEARANCE_MS = 1_000;
  * await cluster.close();
  * ```
  *
- * It is the server itself, on a disk and a network of its own: timeouts are shorter than Kafka's so that tests are
- * short, topics have three replicas (as many as there are brokers, if less) of which two must be in sync, and internal
- * topics have few partitions. `properties` overrides all of that.
+ * The nodes are real servers, with real files and sockets. Some defaults differ from Kafka's: timeouts are shorter, topics
+ * have three replicas (or one for each broker, if there are fewer) of which two must be in sync, and internal topics have
+ * few partitions. `properties` overrides these defaults.
  *
- * Resolves when all brokers serve. Rejects with `RangeError` for options that make no sense, with `ConfigError` for
- * properties that are wrong, and with what keeps a node from starting.
+ * Resolves when all brokers serve. Rejects with `RangeError` for invalid options, with `ConfigError` for invalid
+ * properties, and with the error of a node that fails to start.
  */
 export async function createCluster(options: ClusterOptions = {}): Promise<Cluster> {
   const plan = planNodes(options);
@@ -195,7 +195,7 @@ class LocalCluster implements Cluster {
         hostName: HOST,
       });
       this.format(config);
-      // Relative to where the test runs, as the server's own are to where it is started.
+      // Paths of policies are relative to the test's working directory, as they are for a server.
       const policies = await loadPolicies(this.runtime, this.logger, config, resolve());
       const settings = { config, host: HOST, port: node.isBroker ? client : controller, directory };
       return new ClusterNode(settings, {
@@ -245,7 +245,7 @@ class LocalCluster implements Cluster {
   async activeController(): Promise<ClusterNode> {
     return this.eventually('the nodes that run know no active controller', () => {
       const running = this.nodes.filter(({ state }) => state === 'running');
-      // A controller that was cut off takes itself for active for a while: the word of most counts.
+      // A controller that was cut off considers itself active for a while, so ask a majority.
       return this.controllers.find(controller => {
         const followers = running.filter(node => node.activeController === controller.id);
         return controller.state === 'running' && followers.length > running.length / 2;
@@ -310,7 +310,7 @@ class LocalCluster implements Cluster {
   private async closeParts(): Promise<void> {
     this.network.heal();
     this.network.delay(0);
-    // Nobody will read what is in a temporary directory.
+    // A temporary directory is removed, so its nodes need no clean stop.
     await Promise.all(this.nodes.map(node => (this.isTemporary ? node.kill() : node.stop())));
     await this.network.close();
     await this.runtime.executor.close();
@@ -336,7 +336,7 @@ class LocalCluster implements Cluster {
     });
   }
 
-  /** Waits until the cluster has let a broker in and the broker knows it. */
+  /** Waits until the controller has unfenced a broker, and the broker has seen that. */
   private async whenKnown(node: ClusterNode): Promise<void> {
     if (!node.isBroker) return;
     await this.eventually(`broker ${node.id} has started, but the cluster has not let it in`, () =>
@@ -354,7 +354,7 @@ class LocalCluster implements Cluster {
     return newest;
   }
 
-  /** What `look` gives once it gives something. Rejects with `problem` if it does not for long. */
+  /** Polls `look` until it returns a value. Rejects with `problem` after the timeout. */
   private async eventually<T>(
     problem: string,
     look: () => T | undefined,

@@ -10,7 +10,7 @@ interface Rule {
   left: number;
 }
 
-/** The requests that are to fail: each rule answers so many of them, in the order in which the rules were made. */
+/** The rules of `failNext`. Each rule fails a number of requests, and the oldest rule applies first. */
 export class FailingRequests {
   private readonly rules: Rule[] = [];
 
@@ -23,7 +23,7 @@ export class FailingRequests {
     this.rules.length = 0;
   }
 
-  /** The error code to answer a request with, if it is one that is to fail; it counts as one that has. */
+  /** Returns the error code if a rule applies to the request, and counts the request against that rule. */
   take(broker: number, { apiKey }: Pick<RequestContext, 'apiKey'>): number | undefined {
     const at = this.rules.findIndex(
       rule => rule.apiKey === apiKey && (rule.broker === undefined || rule.broker === broker),

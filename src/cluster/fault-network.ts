@@ -10,12 +10,12 @@ import type {
   TlsSettings,
 } from '../runtime/runtime.ts';
 
-/** Connections that wait to be accepted by the system, on each port. */
+/** The length of the accept queue of each port. */
 const BACKLOG = 511;
 
 /**
- * Where ports are taken from: below the ones that systems give to outgoing connections, so that none of those takes the
- * port of a node while it is down.
+ * The start of the port range. The range is below the system's ephemeral ports, so that no outgoing connection takes
+ * the port of a node that is down.
  */
 const FIRST_PORT = 10_000;
 const LAST_PORT = 32_000;
@@ -26,9 +26,9 @@ interface Reservation {
   readonly nodeId: number;
   /** `undefined` while the node is down: connections are refused then. */
   server: ServerSocket | undefined;
-  /** The end of the last one: the port is free when it resolves. */
+  /** Resolves when the previous server socket has closed and the port is free. */
   closed: Promise<void>;
-  /** `undefined` before the node listens for the first time: who connects then is cut off at once. */
+  /** `undefined` until the node listens for the first time. Earlier connections are closed at once. */
   accept: ((socket: Socket) => void) | undefined;
   readonly hasTls: boolean;
   /** The settings of TLS for a new connection, once the node listens. */
@@ -56,7 +56,7 @@ export class FaultNetwork {
   private readonly runtime: Runtime;
   private readonly host: string;
   private readonly reservations = new Map<number, Reservation>();
-  /** By its own port, which node opened a connection that is now open. */
+  /** The node that opened each open connection, by the connection's local port. */
   private readonly openedBy = new Map<number, number>();
   /** Pairs of nodes as `from>to`. */
   private readonly cuts = new Set<string>();
@@ -70,8 +70,8 @@ export class FaultNetwork {
   }
 
   /**
-   * Binds a port for a listener of `nodeId`: a free one, unless `wanted` says which. Rejects if that is in use. `hasTls`:
-   * the listener will have TLS.
+   * Binds a port for a listener of `nodeId`: `wanted`, or else a free one. Rejects if `wanted` is in use. `hasTls` says
+   * that the listener will use TLS.
    */
   async reserve(nodeId: number, { wanted, hasTls = false }: ReserveOptions = {}): Promise<number> {
     for (let attempt = 1; ; attempt++) {
@@ -119,7 +119,7 @@ export class FaultNetwork {
     };
   }
 
-  /** Withholds what `a` and `b` send each other. */
+  /** Holds back the bytes that `a` and `b` send each other. */
   partition(a: number, b: number): void {
     if (a === b) return;
     this.cuts.add(`${a}>${b}`);
@@ -138,7 +138,7 @@ export class FaultNetwork {
     for (const listener of [...this.onHeal]) listener();
   }
 
-  /** What a node sends from now on arrives `ms` later. */
+  /** Delays all bytes that nodes send from now on by `ms`. */
   delay(ms: number): void {
     this.delayMs = ms;
   }
@@ -214,7 +214,7 @@ export class FaultNetwork {
     return faulty;
   }
 
-  /** Waits for the end of a partition, as long as a connection may take to open. */
+  /** Waits until a partition has healed, for at most the connection timeout. */
   private healed(
     from: number,
     to: number | undefined,
@@ -257,11 +257,11 @@ function refuse(socket: Socket): void {
   socket.destroy();
 }
 
-/** What a socket has to know of the way to its peer. */
+/** The state of the network path between a socket and its peer. */
 interface Link {
   isCut(): boolean;
   delayMs(): number;
-  /** The connection is closed on both sides. */
+  /** Called when both sides have closed the connection. */
   onGone(): void;
 }
 
@@ -294,7 +294,7 @@ class FaultSocket implements Socket {
   private heldBytes = 0;
   private timerRuns = false;
   private ending = false;
-  /** The owner has destroyed it, or has been told of its end. */
+  /** Whether the owner has destroyed the socket, or has been told that it closed. */
   private over = false;
 
   constructor(runtime: Runtime, socket: Socket, link: Link) {
@@ -322,7 +322,7 @@ class FaultSocket implements Socket {
       socket.handshake &&
       (async () => {
         const peer = await socket.handshake!();
-        // A connection with TLS reads from when it gets its handlers after the handshake.
+        // A TLS socket starts reading only when it gets its handlers after the handshake.
         socket.setHandlers(handlers);
         return peer;
       });
@@ -350,7 +350,7 @@ class FaultSocket implements Socket {
     this.flush();
   }
 
-  /** Sends what is due; called again when a partition heals. */
+  /** Sends the held bytes that are due. Called again when a partition heals. */
   flush(): void {
     if (this.link.isCut()) return;
     if (this.over) {
@@ -403,7 +403,7 @@ class FaultSocket implements Socket {
     this.runtime.timers.soon(() => this.close(undefined));
   }
 
-  /** Destroys the real socket, whatever is between it and the peer. */
+  /** Destroys the real socket, even during a partition. */
   abandon(): void {
     this.socket.destroy();
   }

@@ -7,7 +7,7 @@ import { checkOptions, shown } from './option-check.ts';
 
 const TOPIC_OPTIONS: readonly (keyof TopicOptions)[] = ['partitions', 'replicationFactor', 'configs'];
 const TIMEOUT_MS = 30_000;
-/** Stands for the default of the cluster. */
+/** Kafka's value for "use the cluster's default". */
 const DEFAULT_COUNT = -1;
 
 type CreatableTopic = CreateTopicsRequest['topics'][number];
@@ -39,9 +39,9 @@ export function firstTopics({ topics = {} }: ClusterOptions): CreatableTopic[] {
 }
 
 /**
- * Writes the users, ACLs and topics that a cluster begins with. Topics that an earlier cluster on the same directory
- * had stay as they are. Rejects with RangeError for a topic that the controller refuses, with NOT_CONTROLLER if it is
- * no longer active.
+ * Writes the first users, ACLs and topics of a cluster. Topics from an earlier cluster on the same directory stay
+ * unchanged. Rejects with RangeError if the controller refuses a topic, and with NOT_CONTROLLER if it is no longer
+ * active.
  */
 export async function writeFirstMetadata(
   controller: QuorumController,

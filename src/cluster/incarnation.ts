@@ -28,11 +28,11 @@ import type { ListenerTlsInput } from '../security/tls/listener-tls.ts';
 import { READ_TLS_TASK, readTlsInWorker } from '../security/tls/read-tls-task.ts';
 
 /**
- * The effects of one life of a node, from its start to its end, which may be a `kill -9` in a process that goes on.
+ * The runtime of one run of a node. It simulates `kill -9` inside a process that keeps running.
  *
- * After {@link kill} nothing of that life has an effect any more: its timers do not fire, its promises do not settle,
- * its sockets are destroyed, what it would still write is not written. Code that was about to run when it died may run
- * to its next `await`; it finds everything in order and changes nothing.
+ * After {@link kill} the node has no more effects: its timers do not fire, its promises do not settle, its sockets are
+ * destroyed and its writes are dropped. Code that was already scheduled may run to its next `await`. Its calls succeed
+ * but change nothing.
  */
 export class Incarnation implements Runtime {
   readonly clock: Clock;
@@ -43,14 +43,14 @@ export class Incarnation implements Runtime {
   readonly executor: Executor;
   readonly http: HttpClient | undefined;
   readonly httpServer: HttpServer | undefined;
-  /** Drops what the dead would still say. */
+  /** Drops log lines after the kill. */
   readonly logger: Logger;
   private readonly runtime: Runtime;
   private readonly life: Life;
 
   /**
-   * `network` is where node `nodeId` is on; the rest of `runtime` and `logger`, which gets the node as a field of each
-   * line, are shared by all nodes of the process.
+   * `network` is the view of node `nodeId`. `runtime` and `logger` are shared by all nodes of the process; each log
+   * line gets the node's id as a field.
    */
   constructor(nodeId: number, runtime: Runtime, network: Network, logger: Logger) {
     const life = new Life();
@@ -68,7 +68,7 @@ export class Incarnation implements Runtime {
     this.network = new MortalNetwork(life, network);
     this.executor = {
       run: (task, input) => life.guard(runTask(runtime, task, input)),
-      // It is not this node's alone.
+      // All nodes share the executor, so one node must not close it.
       close: () => Promise.resolve(),
     };
     this.logger = new MortalLogger(life, nodeId, logger);
@@ -79,25 +79,25 @@ export class Incarnation implements Runtime {
   }
 
   /**
-   * Ends this life. The effect is immediate; the promise resolves when the disk has done what it had already been given
-   * and descriptors and locks are free, so that another life may begin.
+   * Kills the node at once. Resolves when pending disk operations have finished and descriptors and locks are free, so
+   * that the node can start again.
    */
   async kill(): Promise<void> {
     this.life.end();
-    // Code that the end has interrupted runs up to its next `await` before files are closed under it.
+    // Let interrupted code run to its next `await` before its files are closed.
     await new Promise<void>(resolve => this.runtime.timers.soon(resolve));
     await this.life.drained();
     this.life.releaseAll();
   }
 }
 
-/** Keys are read in this thread: it takes a millisecond or two, and starting a worker a hundred. */
+/** Reads TLS keys in this thread: that takes 1 or 2 ms, and starting a worker takes 100 ms. */
 async function runTask(runtime: Runtime, task: string, input: unknown): Promise<unknown> {
   if (task !== READ_TLS_TASK) return runtime.executor.run(task, input);
   return readTlsInWorker(input as ListenerTlsInput, runtime);
 }
 
-/** Whether the node lives, and what it holds. */
+/** Whether the node is alive, and the resources that it holds. */
 class Life {
   alive = true;
   readonly timers = new Set<Timer>();
@@ -108,7 +108,7 @@ class Life {
   private pending = 0;
   private onDrained: (() => void) | undefined;
 
-  /** Passes on how `work` ends, unless the node has died meanwhile. */
+  /** Settles like `work`, but never settles if the node is killed first. */
   guard<T>(work: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       work.then(
@@ -122,7 +122,7 @@ class Life {
     });
   }
 
-  /** As {@link guard}, for work on files: another life begins only when it is done. */
+  /** Like {@link guard}, for a disk operation. The node can start again only after the operation has finished. */
   guardDisk<T>(work: Promise<T>): Promise<T> {
     this.pending++;
     const settled = (): void => {
@@ -142,7 +142,7 @@ class Life {
     this.sockets.clear();
   }
 
-  /** Nothing that was given to the system is under way any more. */
+  /** Resolves when no disk operation is pending. */
   drained(): Promise<void> {
     if (this.pending === 0) return Promise.resolve();
     return new Promise(resolve => {
@@ -222,7 +222,7 @@ class MortalTimers implements Timers {
   }
 }
 
-/** A server that closes with `life`, also if it opens only after that. */
+/** Wraps a server socket so that it closes when the node is killed, even if it opens only after the kill. */
 async function mortalServer(life: Life, listening: Promise<ServerSocket>): Promise<ServerSocket> {
   listening.then(
     server => {
@@ -338,7 +338,7 @@ class MortalSocket implements Socket {
   }
 }
 
-/** Reads go on after the end, for what they give is of no consequence; nothing is changed any more. */
+/** A disk that drops all changes after the kill. Reads still work, because they are harmless. */
 class MortalDisk implements Disk {
   readonly parallelOperations: number;
   private readonly life: Life;
@@ -482,7 +482,7 @@ class MortalFile implements DiskFile {
   }
 
   closeSync(): void {
-    // A write under way when the node died must find its descriptor open: all are closed at the end of it.
+    // After a kill, pending writes still need the descriptor. The kill closes all files once they have finished.
     if (this.life.alive && this.life.files.delete(this.file)) this.file.closeSync();
   }
 

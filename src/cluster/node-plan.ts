@@ -2,11 +2,11 @@ import type { ClusterOptions } from './cluster.ts';
 import { checkOptions } from './option-check.ts';
 
 export const HOST = '127.0.0.1';
-/** Clients connect to it, and nobody else. */
+/** The name of the listener for clients. */
 const PLAIN_LISTENER = 'PLAINTEXT';
-/** Its name in a secured cluster. */
+/** The name of the listener for clients in a secured cluster. */
 const SECURED_LISTENER = 'SASL_SSL';
-/** Brokers connect to it. */
+/** The name of the listener for connections between brokers. */
 const INTERNAL_LISTENER = 'INTERNAL';
 const CONTROLLER_LISTENER = 'CONTROLLER';
 export const FIRST_BROKER_ID = 1;
@@ -14,7 +14,7 @@ const FIRST_CONTROLLER_ID = 101;
 const NODES_MAX = 100;
 const COMBINED_CONTROLLERS_MAX = 5;
 const PORT_MAX = 65_535;
-/** The names of {@link ClusterOptions}. */
+/** The keys of {@link ClusterOptions}. */
 const OPTIONS: readonly (keyof ClusterOptions)[] = [
   'brokers',
   'port',
@@ -27,7 +27,7 @@ const OPTIONS: readonly (keyof ClusterOptions)[] = [
   'directory',
 ];
 
-/** Nothing is far away here: failures are noticed in a second, and what is done now and then is done more often. */
+/** Short timeouts and intervals for a local cluster: a failure is noticed within about a second. */
 const TIMINGS: Readonly<Record<string, string>> = {
   'controller.quorum.election.timeout.ms': '300',
   'controller.quorum.election.backoff.max.ms': '100',
@@ -42,7 +42,7 @@ const TIMINGS: Readonly<Record<string, string>> = {
   'group.initial.rebalance.delay.ms': '0',
 };
 
-/** What {@link createCluster} must choose itself. */
+/** The keys that {@link createCluster} sets itself, and that `properties` may not override. */
 const CHOSEN_KEYS: ReadonlySet<string> = new Set([
   'process.roles',
   'node.id',
@@ -67,7 +67,7 @@ export interface PlannedNode {
   readonly rack: string | undefined;
 }
 
-/** The nodes of a cluster with these options, which are checked. Throws RangeError. */
+/** Checks the options and returns the nodes of the cluster. Throws RangeError. */
 export function planNodes(options: ClusterOptions): PlannedNode[] {
   checkOptions('createCluster', options, OPTIONS);
   const { brokers = 3, controllers = 'combined', racks = [], properties = {}, port } = options;
@@ -122,11 +122,11 @@ export function clientListener(isSecured: boolean): string {
   return isSecured ? SECURED_LISTENER : PLAIN_LISTENER;
 }
 
-/** What the configuration of a node depends on, besides its own ports. */
+/** The inputs of a node's configuration, besides its own ports. */
 interface NodeSurroundings {
   /** The value of `controller.quorum.voters`. */
   readonly voters: string;
-  /** Holds its logs. */
+  /** The directory of the node's logs. */
   readonly directory: string;
   /** How many brokers there are. */
   readonly brokers: number;
@@ -134,7 +134,7 @@ interface NodeSurroundings {
   readonly security: Readonly<Record<string, string>> | undefined;
 }
 
-/** The configuration of a node, as far as {@link createCluster} chooses it. */
+/** The configuration keys that {@link createCluster} sets for a node. */
 export function propertiesOf(
   { node, client, internal, controller }: NodePorts,
   { voters, directory, brokers, security }: NodeSurroundings,

@@ -18,7 +18,7 @@ export function checkOneOf(owner: string, value: unknown, known: readonly string
   throw new RangeError(`${owner}: ${shown(value)}: it is one of ${listed(known)}`);
 }
 
-/** A value in the message of an error. */
+/** Formats a value for an error message. */
 export function shown(value: unknown): string {
   return typeof value === 'string' ? `'${value}'` : (JSON.stringify(value) ?? String(value));
 }

@@ -10,7 +10,7 @@ export function readPropertiesFile(context: NodeContext, path: string): Properti
   return parsePropertiesFile(path, readFile(context, path));
 }
 
-/** What the configuration of a node is read from. Overrides are `key=value`. */
+/** Collects the input of the configuration loader. Overrides are `key=value`. */
 export function configInput(context: NodeContext, path: string, overrides: readonly string[]): ConfigInput {
   return {
     file: readPropertiesFile(context, path),
@@ -31,7 +31,7 @@ function parseOverride(text: string): [string, string] {
   return [text.slice(0, equals).trim(), text.slice(equals + 1)];
 }
 
-/** Loads the configuration of a node; all that is wrong with it is one {@link ToolError}. */
+/** Loads the configuration of a node. Throws one {@link ToolError} that lists all problems. */
 export function loadConfig(
   context: NodeContext,
   path: string,

@@ -3,7 +3,7 @@ import { LOCK_FILE } from '../log/log-file-names.ts';
 import { LockedError } from '../runtime/runtime.ts';
 import type { NodeContext } from './node-context.ts';
 
-/** The process that holds the directories of a node, in a list; none if it does not run. */
+/** Returns the id of the process that has locked one of `directories`, or an empty list if none has. */
 export function holders(context: NodeContext, directories: readonly string[]): number[] {
   for (const directory of directories) {
     const pid = holderOf(context, join(directory, LOCK_FILE));
@@ -12,7 +12,7 @@ export function holders(context: NodeContext, directories: readonly string[]): n
   return [];
 }
 
-/** The process that holds a lock file. */
+/** Returns the id of the process that holds a lock file. */
 export function holderOf({ runtime: { disk } }: NodeContext, path: string): number | undefined {
   if (disk.statSync(path) === undefined) return undefined;
   try {

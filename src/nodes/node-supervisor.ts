@@ -2,11 +2,11 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { type LogFormat, SUPERVISED_VARIABLE, type SupervisedNode } from './supervised-node.ts';
 import type { NodeContext } from './node-context.ts';
 
-/** The operations on files of one node; each log directory has its share of them. */
+/** The size of the thread pool for file operations, divided among the nodes of a machine. */
 const POOL_THREADS = 16;
-/** In MB, as `kafka-server-start.sh` has it: a heap that starts larger is collected less often. */
+/** The initial heap in MB, as in `kafka-server-start.sh`: a heap that starts larger is collected less often. */
 const HEAP_START = 128;
-/** In MB, as in that script too: a small young generation saves memory. */
+/** The semi-space in MB, as in `kafka-server-start.sh`: a small young generation saves memory. */
 const SEMI_SPACE = 4;
 
 export interface SupervisorOptions {
@@ -14,16 +14,16 @@ export interface SupervisorOptions {
   readonly programPath: string;
   /** Whether the nodes colour their logs. */
   readonly hasColors: boolean;
-  /** Whether a node that ends by itself is started again, too, and not only one that a signal has killed. */
+  /** Whether a node that exits by itself is restarted too. A node that a signal has killed is always restarted. */
   readonly restartsAll: boolean;
-  /** How many nodes the machine is divided among. */
+  /** The number of nodes that share the machine's threads and memory. */
   readonly sharers: number;
   /** The `--log-level` of the nodes. */
   readonly logLevel?: string;
   readonly output: NodeOutput;
 }
 
-/** Where the lines of nodes, and those about them, go. */
+/** Receives the output of the nodes, and the supervisor's messages about them. */
 export interface NodeOutput {
   /** The `--log-format` of the nodes. */
   readonly format: LogFormat;
@@ -31,7 +31,7 @@ export interface NodeOutput {
   log(nodeId: number, line: string): void;
   /** A line of a node's standard error output. */
   error(nodeId: number, line: string): void;
-  /** The end of a node's process. */
+  /** Reports that a node's process has ended. */
   event(nodeId: number, level: 'info' | 'warn', text: string): void;
 }
 
@@ -47,13 +47,13 @@ export function prefixedOutput(context: NodeContext, format: LogFormat): NodeOut
 
 interface NodeProcess {
   readonly isController: boolean;
-  /** Signals its newest process, and ends the wait before its next start. */
+  /** Signals the node's current process, and cancels the wait for a restart. */
   kill(signal: 'SIGTERM' | 'SIGKILL'): void;
-  /** Resolves when it has ended for good. */
+  /** Resolves when the node has ended and will not be restarted. */
   readonly ended: Promise<void>;
 }
 
-/** A node is started again after so long, which doubles with each end soon after a start. */
+/** The delay before a restart. It doubles each time that a node ends soon after its start. */
 const RESTART_MS = 2_000;
 const RESTART_MAX_MS = 60_000;
 
@@ -64,7 +64,7 @@ const RESTART_MAX_MS = 60_000;
 export class NodeSupervisor {
   private readonly context: NodeContext;
   private readonly options: SupervisorOptions;
-  /** By node id, in the order of their start. */
+  /** The nodes by id, in the order in which they were started. */
   private readonly processes = new Map<number, NodeProcess>();
   private readonly retired = new Set<number>();
   private isStopping = false;
@@ -82,7 +82,7 @@ export class NodeSupervisor {
     this.processes.set(nodeId, superviseNode(this.context, node, this.options, isOver));
   }
 
-  /** Stops one node for good. */
+  /** Stops one node without restarting it. */
   async retire(nodeId: number): Promise<void> {
     this.retired.add(nodeId);
     const node = this.processes.get(nodeId);
@@ -90,7 +90,7 @@ export class NodeSupervisor {
     await node?.ended;
   }
 
-  /** Resolves with the exit code when all nodes have ended, also those that were started meanwhile. */
+  /** Resolves with the exit code when all nodes have ended, including nodes that were added meanwhile. */
   async ended(): Promise<number> {
     for (const { ended } of this.processes.values()) await ended;
     return this.isStopping ? 0 : 1;
@@ -127,7 +127,7 @@ function superviseNode(
       if (signal === null && !options.restartsAll)
         return tell(`${how}; start it again with: odradek server start ${node.path}`);
       if (clock.monotonicMs() - startedMs > RESTART_MAX_MS) delayMs = RESTART_MS;
-      // Somebody has stopped it, and wants the next one.
+      // Exit code 0 means a deliberate stop, as in a rolling restart, so restart at once.
       const waitMs = code === 0 ? 0 : delayMs;
       tell(`${how}; it is started again${waitMs === 0 ? '' : ` in ${waitMs / 1000} s`}`);
       await new Promise<void>(resolveRest => {
@@ -169,11 +169,11 @@ function startProcess(
       UV_THREADPOOL_SIZE: String(Math.max(4, Math.ceil(POOL_THREADS / sharers))),
       ...context.environment,
       [SUPERVISED_VARIABLE]: '1',
-      // The node writes to a pipe, whose end may be a terminal.
+      // The node sees only a pipe, although its lines end up on a terminal.
       ...(hasColors ? { FORCE_COLOR: '1' } : {}),
     },
     stdio: 'pipe',
-    // Ctrl-C of the terminal would go to all of them at the same time.
+    // A process group of its own keeps the terminal's Ctrl-C from stopping all nodes at the same time.
     detached: true,
   });
   printLines(child.stdout!, line => output.log(nodeId, line));
@@ -216,8 +216,8 @@ function printLines(stream: NodeJS.ReadableStream, print: (line: string) => void
 }
 
 /**
- * The last node first, each handing over its leadership to ones that still run. The ones that the metadata quorum needs
- * stop together at the end: one of them alone would wait for a controller in vain.
+ * Stops the nodes in reverse order, so that each hands its leaderships to nodes that still run. The last majority of
+ * controllers stops together, because a single one would wait in vain for an active controller.
  */
 async function stopInOrder(processes: readonly NodeProcess[]): Promise<void> {
   const left = [...processes];

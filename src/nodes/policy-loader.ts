@@ -8,13 +8,13 @@ import { createRunWithin } from '../runtime/node/run-within.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { ToolError } from '../base/tool-error.ts';
 
-/** A module that has not loaded by then waits for something that it should not need. */
+/** The timeout for loading a policy module. */
 const LOAD_MAX_MS = 10_000;
 const TYPESCRIPT: ReadonlySet<string> = new Set(['.ts', '.mts', '.cts']);
 
 /**
  * Loads the modules that `create.topic.policy` and `alter.config.policy` name, if the node is a controller. Throws
- * `ToolError` for a module that cannot be used: topics must not be created without the rules that somebody made.
+ * `ToolError` for an unusable module, because the node must not run without the configured rules.
  */
 export async function loadPolicies(
   runtime: Runtime,
@@ -97,7 +97,7 @@ function reasonOf(error: unknown, path: string): string {
   return isCommonJs ? `${text}${hint}` : text;
 }
 
-/** Node strips the types of a file itself, from some version on. */
+/** Whether this version of Node can import TypeScript files. */
 function readsTypeScript(): boolean {
   const { typescript } = process.features as { readonly typescript?: unknown };
   return typescript === 'strip' || typescript === 'transform';

@@ -2,9 +2,9 @@ import type { KafkaConfig } from '../config/kafka-config.ts';
 
 /** A node that runs as a process of its own. */
 export interface SupervisedNode {
-  /** Its configuration file. */
+  /** The path of the node's configuration file. */
   readonly path: string;
-  /** `key=value` that counts more than the file. */
+  /** `key=value` pairs that override the file. */
   readonly overrides: readonly string[];
   readonly config: KafkaConfig;
 }

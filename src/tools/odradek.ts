@@ -9,7 +9,7 @@ import { complainLines } from './frame/plain-text.ts';
 import { processStreams } from './frame/process-streams.ts';
 import { type ToolContext, ToolError } from './frame/tool-context.ts';
 
-/* The `odradek` command as a program. What is imported here is loaded by every command. */
+/* The entry of the `odradek` command. Every command loads the modules that this file imports statically. */
 
 const output = new StandardOutput();
 
@@ -49,7 +49,7 @@ function programPath(): string {
   return /\bodradek(\.m?js)?$/.test(called) ? called : fileURLToPath(import.meta.url);
 }
 
-/** Without a command a broker is started, with options for that if there are any. */
+/** Whether the arguments are empty, or only options for starting a local broker. */
 function startsHere([first]: readonly string[]): boolean {
   return first === undefined || /^(-[pd]|--(port|data-dir|memory))\b/.test(first);
 }

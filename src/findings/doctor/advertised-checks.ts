@@ -13,7 +13,7 @@ const LOOPBACK = /^(localhost|127\.|::1$)/;
 /** A failure of one of these checks may mean that the address does not lead to the broker. */
 const OF_ADDRESS: ReadonlySet<Finding['check']> = new Set(['name', 'reachable', 'protocol']);
 
-/** The cluster as a client has found it at its first address. */
+/** The cluster as the client sees it at its bootstrap address. */
 export interface Origin {
   readonly client: ClusterClient;
   readonly security: ConnectionSecurity;
@@ -64,7 +64,7 @@ export async function checkAdvertised(
   return { findings: [...findings, { ...about, result: 'ok', detail }], versions };
 }
 
-/** Completes the sentence "set ...". */
+/** Returns the `advertised.listeners` advice for broker `id`, as the end of the sentence "set ...". */
 async function betterAddress(origin: Origin, id: number): Promise<string> {
   const example = (await isBroker(origin, id, origin.from))
     ? `, such as ${formatHostAndPort(origin.from)}`

@@ -11,14 +11,14 @@ import { checkAdvertised, clusterIdAt } from './advertised-checks.ts';
 import { type Examination, examine } from './endpoint-checks.ts';
 import type { Finding } from './finding.ts';
 
-/** A larger difference confuses people who compare logs, and tokens and certificates that begin or end soon. */
+/** A larger clock difference makes logs hard to compare, and upsets the validity of tokens and certificates. */
 const CLOCK_DIFFERENCE_MS = 5_000;
 
 /** A broker that answers at its address. */
 interface ReachedBroker {
   readonly id: number;
   readonly apis: ReadonlyMap<number, VersionRange>;
-  /** Empty if the broker does not tell it. */
+  /** The broker's version; empty if the broker does not report it. */
   readonly version: string;
 }
 
@@ -43,7 +43,7 @@ export async function examineCluster(
   const [from] = usable;
   if (from === undefined) return findings;
 
-  // Only the first address is asked: the others may be of another cluster.
+  // Ask only the first address: the other addresses may belong to another cluster.
   const client = new ClusterClient(runtime, silentLogger, [from], security);
   try {
     const origin = { client, security, from, clusterId: await clusterIdAt(client, from) };

@@ -19,7 +19,7 @@ const MAX_FRAME_BYTES = 100 * 1024 * 1024;
 
 const API_VERSIONS = { request: ApiVersionsRequest, response: ApiVersionsResponse };
 
-/** The settings with which it is found out whether a listener has TLS at all. */
+/** TLS settings for probing whether a listener uses TLS at all. */
 const ANY_TLS: TlsSettings = {
   privateKey: undefined,
   certificateChain: undefined,
@@ -33,11 +33,11 @@ const ANY_TLS: TlsSettings = {
 
 export interface Examination {
   readonly findings: readonly Finding[];
-  /** `undefined` if a client cannot use the address. */
+  /** The API versions at the address; `undefined` if a client cannot use the address. */
   readonly versions: ReadonlyMap<number, VersionRange> | undefined;
 }
 
-/** Takes the steps of a client that connects to an address, and ends with the first that fails. */
+/** Runs the steps by which a client connects to an address, and stops at the first step that fails. */
 export async function examine(
   runtime: Runtime,
   address: HostAndPort,
@@ -80,7 +80,7 @@ const checkName: Step = async ({ network }, { host }) => {
   }
 };
 
-/** What to do if a connection cannot be opened, by the code of the error. */
+/** Advice for a connection that cannot be opened, by the system's error code. */
 const NETWORK_ADVICE: ReadonlyMap<unknown, string> = new Map([
   [
     'ECONNREFUSED',
@@ -171,7 +171,7 @@ async function speaksTls({ network }: Runtime, { host, port }: HostAndPort): Pro
     socket.destroy();
     return true;
   } catch (error) {
-    // A certificate that is not trusted is one.
+    // An untrusted certificate still shows that the listener uses TLS.
     return /certificate/.test(messageOf(error));
   }
 }

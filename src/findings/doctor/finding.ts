@@ -1,11 +1,11 @@
-/** What a check has found. */
+/** The result of one check. */
 export interface Finding {
   readonly check: 'name' | 'reachable' | 'tls' | 'protocol' | 'login' | 'advertised' | 'versions' | 'clock';
-  /** `host:port`, or what else the check was about. */
+  /** The subject of the check, usually `host:port`. */
   readonly target: string;
   readonly result: 'ok' | 'warning' | 'failed';
   readonly detail: string;
-  /** What to do about it. */
+  /** How to fix the problem. */
   readonly advice?: string | undefined;
 }
 

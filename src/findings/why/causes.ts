@@ -11,7 +11,7 @@ export interface ToldCause {
   /** Ms since the epoch, by the clock of the broker. */
   readonly timestamp: number;
   readonly broker: number;
-  /** What it is about: the name of a topic, a group, a user or client id, or a broker. */
+  /** The name of the topic, group, user, client id or broker that the decision concerns. */
   readonly subject: string;
   readonly message: string;
   readonly details: Readonly<Record<string, string>>;
@@ -20,21 +20,24 @@ export interface ToldCause {
 /** The journal of one broker. */
 export interface Journal {
   readonly broker: number;
-  /** Ms since the epoch. What was before is forgotten. `undefined` if there is a {@link problem}. */
+  /** The start of the journal, in ms since the epoch. `undefined` if there is a {@link problem}. */
   readonly since: number | undefined;
-  /** Why the broker does not tell. */
+  /** Why the broker's journal could not be read. */
   readonly problem?: string;
 }
 
 export interface History {
-  /** Of all brokers, the oldest first. */
+  /** The causes of all brokers, the oldest first. */
   readonly causes: readonly ToldCause[];
   readonly journals: readonly Journal[];
 }
 
 const API = { request: DescribeCausesRequest, response: DescribeCausesResponse };
 
-/** Asks every broker for its causes. Without `name`: of all subjects of the type. Rejects if the client may not know. */
+/**
+ * Asks every broker for the causes of subject `name`, or of all subjects of the type. Rejects if the client is not
+ * authorized.
+ */
 export async function historyOf(client: ClusterClient, type: SubjectType, name?: string): Promise<History> {
   const body = { subjectType: type, subjectName: name ?? null };
   const brokers = await client.brokers();

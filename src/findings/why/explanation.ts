@@ -1,16 +1,16 @@
 import type { History } from './causes.ts';
 
-/** What a command of `odradek why` has found. */
+/** The result of a command of `odradek why`. */
 export interface Explanation {
   /** The reasons, the most important one first. */
   readonly answers: readonly string[];
-  /** What to do. */
+  /** The steps that the user can take. */
   readonly advice: readonly string[];
-  /** What the brokers have noted; left out if the cluster's state says all. */
+  /** The entries of the brokers' journals; left out if the cluster's state explains everything. */
   readonly history?: History;
 }
 
-/** Without those that are there already. */
+/** Removes duplicates and `undefined`. */
 export function distinct(texts: Iterable<string | undefined>): string[] {
   return [...new Set(texts)].filter(text => text !== undefined);
 }

@@ -9,7 +9,7 @@ import type { Explanation } from './explanation.ts';
 
 const FOR_ONE_BROKER = 2;
 
-/** Kafka's numbers for where a value comes from, in words. */
+/** The names of Kafka's config sources, by their numbers in the protocol. */
 const SOURCES: ReadonlyMap<number, string> = new Map([
   [1, 'set for the topic'],
   [FOR_ONE_BROKER, 'set for this broker while the cluster runs'],
@@ -19,7 +19,7 @@ const SOURCES: ReadonlyMap<number, string> = new Map([
   [8, 'set for the group'],
 ]);
 
-/** Why a key has its value: in a topic, or on each broker. */
+/** Explains where the value of a key comes from, for a topic or for each broker. */
 export async function whyConfig(
   client: ClusterClient,
   key: string,
@@ -74,7 +74,7 @@ function adviceOnDifferences(
     : ['The brokers have different values. If that is not meant, make their files equal and restart them.'];
 }
 
-/** A topic or a broker, in words, with all its keys. */
+/** The description of a topic or a broker, with all its configuration entries. */
 type Owner = readonly [name: string, configs: readonly ConfigEntry[]];
 
 const DETAILS = { synonyms: true, documentation: true };
@@ -104,7 +104,7 @@ function notesOf(owner: string, configs: readonly ConfigEntry[]): string[] {
   });
 }
 
-/** The value that counts, then those that it hides, the strongest first. */
+/** Lists the effective value, then the values that it overrides, in order of precedence. */
 function ladderOf(
   owner: string,
   { name, value, configSource, isSensitive, synonyms }: ConfigEntry,
@@ -121,14 +121,14 @@ function ladderOf(
   ];
 }
 
-/** Who has changed the key. */
+/** The journal entries of the changes to `keys`. */
 async function changesOf(client: ClusterClient, keys: ReadonlySet<string>, topic?: string): Promise<History> {
   const histories: History[] = [];
   if (topic !== undefined) histories.push(await historyOf(client, 'topic', topic));
   try {
     histories.push(await historyOf(client, 'broker'));
   } catch (error) {
-    // Those of brokers need a right that readers of a topic need not have.
+    // The brokers' history needs a cluster right, which a reader of the topic may lack.
     if (!(error instanceof KafkaError) || topic === undefined) throw error;
   }
   const causes = histories.flatMap(history => history.causes);

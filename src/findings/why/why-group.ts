@@ -4,7 +4,7 @@ import { describeGroup } from '../../client/admin/groups.ts';
 import { historyOf, type ToldCause } from './causes.ts';
 import { distinct, type Explanation } from './explanation.ts';
 
-/** What to do about a cause, by a part of its message or of the reason that a client gave. */
+/** Advice by a pattern in the message of a cause, or in the reason that a client gave. */
 const ADVICE: readonly (readonly [RegExp, string])[] = [
   [
     /has not sent heartbeats|session has expired/,
@@ -28,7 +28,7 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
   ],
 ];
 
-/** Why a group is in the state that it is in: who has come and gone, and for which reason. */
+/** Explains the state of a group: which members have joined and left, and why. */
 export async function whyGroup(client: ClusterClient, id: string): Promise<Explanation> {
   const history = await historyOf(client, 'group', id);
   const answers = [await stateOf(client, id)];
@@ -36,7 +36,7 @@ export async function whyGroup(client: ClusterClient, id: string): Promise<Expla
   if (last !== undefined) answers.push(`Last to go: ${departure(last)}.`);
   const texts = history.causes.map(({ message, details }) => `${message} ${details['reason'] ?? ''}`);
   const advice = ADVICE.filter(([pattern], index) => {
-    // One that joins is nothing unusual.
+    // Joins are normal, so the last advice needs more than five of them.
     const isUsual = index === ADVICE.length - 1;
     return texts.filter(text => pattern.test(text)).length > (isUsual ? 5 : 0);
   }).map(([, text]) => text);

@@ -13,7 +13,7 @@ import type { Suggest } from '../suggest.ts';
 import { historyOf } from './causes.ts';
 import { distinct, type Explanation } from './explanation.ts';
 
-/** Why a partition is behind: for people, with what to do. */
+/** The reason why a partition lags, with advice. */
 interface Reason {
   readonly text: string;
   readonly advice?: string;
@@ -71,10 +71,10 @@ export async function whyLag(
 }
 
 interface Observations {
-  /** The position a moment earlier. */
+  /** The group's position at the first of the two looks. */
   readonly before: GroupPosition | undefined;
   readonly lastStable: Int64 | undefined;
-  /** Client ids that quotas hold back. */
+  /** The client ids that are throttled by a quota. */
   readonly throttled: ReadonlySet<string>;
   readonly watchMs: number;
 }
@@ -150,7 +150,7 @@ async function throttledClients(
     );
     return new Set(ids.filter(id => recent.some(({ details }) => details['clientId'] === id)));
   } catch (error) {
-    // It needs a right that readers of a group need not have.
+    // The history of quotas needs a cluster right, which a reader of the group may lack.
     if (!(error instanceof KafkaError)) throw error;
     return new Set();
   }

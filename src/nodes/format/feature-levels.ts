@@ -13,7 +13,7 @@ import {
 } from '../../metadata/metadata-version.ts';
 import { ToolError } from '../../base/tool-error.ts';
 
-/* What Kafka's tools say of features and releases without asking a cluster. */
+/* The feature levels of releases, which the tools print without asking a cluster. */
 
 const { METADATA_VERSION, KRAFT_VERSION } = FeatureName;
 
@@ -28,7 +28,7 @@ export function levelsOf(version: MetadataVersion): Map<string, number> {
 }
 
 function levelOf(name: string, { level }: MetadataVersion, defaults: ReadonlyMap<string, number>): number {
-  // It is not in the metadata: from the release on that has it, new storage gets it.
+  // kraft.version is not a metadata record. New storage gets level 1 since the release that introduced it.
   if (name === KRAFT_VERSION) return level >= KRAFT_VERSION_SINCE ? 1 : 0;
   return defaults.get(name) ?? 0;
 }
@@ -52,7 +52,7 @@ export function versionMapping(release: string | undefined): string[] {
   );
 }
 
-/** `feature=level`. Throws {@link ToolError}. */
+/** Parses `feature=level`. Throws {@link ToolError}. */
 export function parseLevel(text: string): [string, number] {
   const equals = text.indexOf('=');
   if (equals < 0) throw new ToolError(`Can't parse feature=level string ${text}: equals sign not found.`);

@@ -7,24 +7,24 @@ import { ToolError } from '../../base/tool-error.ts';
 
 /** The file with the arguments of `storage format` that all nodes of a cluster have in common. */
 export const FORMAT_ARGUMENTS_FILE = 'format.args';
-/** The same for the controllers only: the first voters of a cluster whose voters are in its metadata log. */
+/** The file with the further arguments for controllers: the initial voters of a dynamic quorum. */
 export const CONTROLLER_ARGUMENTS_FILE = 'controllers.args';
 
 /**
- * Replaces each argument `@FILE` by the lines of the file, as `kafka-storage.sh` does: what is secret in them is then not
- * in the list of processes.
+ * Replaces each argument `@FILE` by the lines of the file, as `kafka-storage.sh` does. This keeps secrets out of the
+ * process list.
  */
 export function withArgumentFiles(context: NodeContext, args: readonly string[]): string[] {
   return args.flatMap(arg => (arg.startsWith('@') ? argumentsIn(context, arg.slice(1)) : [arg]));
 }
 
-/** The arguments of a file, one a line. */
+/** Reads a file with one argument per line. */
 export function argumentsIn(context: NodeContext, path: string): string[] {
   const lines = readTextFile(context, path).split(/\r?\n/);
   return lines.at(-1) === '' ? lines.slice(0, -1) : lines;
 }
 
-/** What `format.args` in `directory` says; `undefined` if there is no such file. */
+/** Parses `format.args` in `directory`; `undefined` if there is no such file. */
 export function clusterFormatArguments(
   context: NodeContext,
   directory: string,
@@ -46,7 +46,7 @@ export function clusterFormatArguments(
   };
 }
 
-/** The value of `--initial-controllers`. Throws {@link ToolError}. */
+/** Parses the value of `--initial-controllers`. Throws {@link ToolError}. */
 export function parseListedVoters(text: string): ListedVoter[] {
   return text.split(',').map(parseListedVoter);
 }

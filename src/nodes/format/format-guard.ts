@@ -13,9 +13,9 @@ import type { NodeContext } from '../node-context.ts';
 import { ToolError } from '../../base/tool-error.ts';
 
 /*
- * A directory that is missing may be new, or on a disk that is not mounted. Commands that format by themselves ask here
- * first. They go on only if nothing shows that the node has run before, and if a new cluster would have no controllers
- * elsewhere.
+ * A missing directory may be new, or on a disk that is not mounted. Commands that format automatically call these
+ * checks first. They format only if nothing shows that the node has run before, and if the configuration names no
+ * controllers on other machines.
  */
 
 /** The evidence of an earlier start. */
@@ -108,7 +108,7 @@ function beginAnewAdvice({ paths }: EarlierLife): string {
   );
 }
 
-/** Throws {@link ToolError} if new `nodes` need controllers that are not among them: those have another cluster id. */
+/** Throws {@link ToolError} if new `nodes` name controllers elsewhere, which would have another cluster id. */
 export function refuseSecondCluster(context: NodeContext, nodes: readonly SupervisedNode[]): void {
   const elsewhere = controllersElsewhere(context, nodes);
   if (elsewhere === undefined) return;

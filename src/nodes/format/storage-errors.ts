@@ -3,14 +3,14 @@ import type { LockedError } from '../../runtime/runtime.ts';
 import { directoriesOf } from './storage-formatter.ts';
 import { ToolError } from '../../base/tool-error.ts';
 
-/* Why a command cannot start a node on its directories. */
+/* The errors of commands that cannot start a node on its directories. */
 
 export function inUseError({ path, holderPid }: LockedError): ToolError {
   const holder = holderPid === undefined ? 'another process' : `process ${holderPid}`;
   return new ToolError(`${path}: the directory is in use by ${holder}; stop that one first`);
 }
 
-/** For the only controller of a cluster. */
+/** The error for unformatted storage of a cluster's only controller. */
 export function notFormattedError(config: KafkaConfig): ToolError {
   const voters = config.quorumVoters.length > 0 ? '' : ' --standalone';
   return new ToolError(

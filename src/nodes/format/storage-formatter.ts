@@ -32,7 +32,7 @@ import { METADATA_DIRECTORY } from '../../server/quorum/metadata-log-names.ts';
 import { FIRST_SNAPSHOT_FILE } from '../../server/quorum/snapshot-files.ts';
 import { describeUnownedData, findUnownedData } from '../../server/unowned-data.ts';
 
-/** Who the first voters are. `fixed`: those of `controller.quorum.voters`. */
+/** The initial voters of the quorum. With `fixed` they come from `controller.quorum.voters`. */
 export type InitialVoters =
   | { readonly kind: 'fixed' }
   | { readonly kind: 'standalone' }
@@ -51,7 +51,7 @@ export interface FormatOptions {
   readonly clusterId: string;
   /** `4.4` or `4.4-IV2`; the newest if it is not given. */
   readonly releaseVersion?: string | undefined;
-  /** Levels of features other than those that come with the release. */
+  /** Feature levels that replace the release's defaults. */
   readonly features?: ReadonlyMap<string, number>;
   /** Records of users who can log in from the start. */
   readonly credentials?: readonly MetadataRecord[];
@@ -60,7 +60,7 @@ export interface FormatOptions {
   readonly ignoreFormatted: boolean;
 }
 
-/** The storage cannot be formatted so. */
+/** The storage cannot be formatted with the given options. */
 export class FormatError extends Error {
   constructor(message: string) {
     super(message);
@@ -71,7 +71,7 @@ export class FormatError extends Error {
 export interface FormatResult {
   /** Directories that were formatted now. */
   readonly formatted: readonly string[];
-  /** `4.4-IV2` */
+  /** The name of the metadata version, such as `4.4-IV2`. */
   readonly metadataVersion: string;
 }
 
@@ -104,7 +104,7 @@ export function formatStorage(runtime: Runtime, config: KafkaConfig, options: Fo
   }
 }
 
-/** All directories of a node, that of the metadata log first. */
+/** All directories of a node, beginning with the metadata log directory. */
 export function directoriesOf({ metadataLogDir, logDirs }: KafkaConfig): string[] {
   return [...new Set([metadataLogDir, ...logDirs])];
 }
@@ -112,7 +112,7 @@ export function directoriesOf({ metadataLogDir, logDirs }: KafkaConfig): string[
 interface Levels {
   readonly metadataVersion: number;
   readonly kraftVersion: number;
-  /** In the order of their records. */
+  /** The level of each feature, in the order in which the records are written. */
   readonly records: ReadonlyMap<string, number>;
 }
 
@@ -231,9 +231,9 @@ function isFormatted(
 }
 
 /**
- * Formatting a directory that has lost its `meta.properties` would begin a new cluster over the data in it. Beside other
- * directories of the node the data of partitions is no obstacle: it belongs to the same cluster, and is used again.
- * Throws {@link MetaPropertiesError}.
+ * Throws {@link MetaPropertiesError} if a directory has data but no `meta.properties`: formatting it would begin a new
+ * cluster over that data. Partition data is accepted if the node has other formatted directories, because it then
+ * belongs to the same cluster and is used again.
  */
 export function refuseUnownedData(
   { disk, random }: Runtime,

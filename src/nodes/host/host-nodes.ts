@@ -11,7 +11,7 @@ import { formattedIndexes, HostPlanError, planHost } from './host-plan.ts';
 
 /* Finds the brokers of a host: their configurations, directories and processes. */
 
-/** The configuration of a host, as its commands are given it. */
+/** The configuration file of a host, with the overrides from the command line. */
 export interface HostFile {
   readonly config: string;
   readonly override: readonly string[];

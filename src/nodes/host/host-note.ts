@@ -5,8 +5,8 @@ import type { SupervisedNode } from '../supervised-node.ts';
 import type { NodeContext } from '../node-context.ts';
 
 /*
- * A small file outside of the data says that a host has run. It is the only sign of that while the disk of the data is
- * not mounted. It lies beside the configuration file or, if that cannot be written, in the working directory.
+ * A small file outside of the log directories records that a host has run. It is the only evidence while the data disk
+ * is not mounted. It is stored beside the configuration file or, if that is not writable, in the working directory.
  */
 
 export interface HostNote {
@@ -28,7 +28,7 @@ export function readHostNote(context: NodeContext, first: SupervisedNode): HostN
   return { path, clusterId: entries.find(({ key }) => key === 'cluster.id')?.value ?? 'ID' };
 }
 
-/** Complains if no place can be written. */
+/** Writes the note, or warns if neither place is writable. */
 export function writeHostNote(context: NodeContext, first: SupervisedNode, clusterId: string): void {
   if (readHostNote(context, first)?.clusterId === clusterId) return;
   const text = `# While this file exists, 'odradek host start' begins no new cluster for this node.\ncluster.id=${clusterId}\n`;

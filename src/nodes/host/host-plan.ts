@@ -5,7 +5,7 @@ import { readMetaProperties } from '../../log/directories/meta-properties.ts';
 import type { Disk } from '../../runtime/runtime.ts';
 import { sharesOf } from './host-shares.ts';
 
-/** There are no such brokers; the message says why. */
+/** The configuration does not allow the requested number of brokers. */
 export class HostPlanError extends Error {
   constructor(message: string) {
     super(message);
@@ -17,10 +17,10 @@ const PORT_MAX = 65_535;
 export const BROKERS_MAX = 1_000;
 
 /**
- * The overrides of one configuration file by which `count` brokers of one host run from it: `key=value`, a list for each
- * broker. The first one is the node of the file; the others are brokers only. Their ids count up from its own, their
- * ports from its ports, past those that the file uses, and their directories are beside its directories, with the id at
- * the end. So a broker stays the same when others are added. Throws {@link HostPlanError}.
+ * Returns the `key=value` overrides with which each of `count` brokers runs from one configuration file. The first
+ * broker is the node of the file; the others have only the broker role. Their ids and ports count up from the first
+ * broker's, skipping the ports that the file uses. Their directories are the first broker's with the id as a suffix. A
+ * broker therefore keeps its id, ports and directories when others are added. Throws {@link HostPlanError}.
  */
 export function planHost(config: KafkaConfig, count: number): string[][] {
   if (!config.processRoles.has('broker')) {
@@ -92,7 +92,7 @@ function listenersOf(config: KafkaConfig, ports: Set<number>): string[] {
   });
   const overrides = [`listeners=${listeners.map(formatEndPoint).join()}`];
   if (config.isSet('advertised.listeners') && !config.advertisesDialledAddress) {
-    // Where clients are told another port than the one that is listened at, that one counts up in the same way.
+    // An advertised port that differs from the listening port is shifted by the same amount.
     const advertised = config.advertisedListeners.map(endPoint => ({
       ...endPoint,
       port: endPoint.port + (moved.get(endPoint.listenerName) ?? 0),
@@ -102,7 +102,7 @@ function listenersOf(config: KafkaConfig, ports: Set<number>): string[] {
   return overrides;
 }
 
-/** The first port from `port` on that is not taken; it is then. The system chooses a port for 0. */
+/** Returns the first free port from `port` on, and adds it to `taken`. Port 0 stays 0: the system chooses. */
 function nextPort(port: number, taken: Set<number>): number {
   if (port === 0) return 0;
   let next = port;

@@ -1,16 +1,16 @@
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import { DOUBLE_MAX, INT_MAX } from '../../config/key-definition.ts';
 
-/** What a broker gets of a limit that a configuration sets for the whole host. */
+/** One broker's share of a limit that the configuration sets for the whole host. */
 export interface HostShare {
   readonly key: string;
   readonly total: number;
   readonly share: number;
 }
 
-/** The largest value stands for no limit. */
+/** Limits that a listener can override. `INT_MAX` means no limit. */
 const LISTENER_LIMITS = ['max.connections', 'max.connection.creation.rate'] as const;
-/** For one thread `log.cleaner.dedupe.buffer.size` must be more than half of it. */
+/** The least dedupe buffer for one cleaner thread. The configuration demands more than 1 MiB. */
 const DEDUPE_BYTES_MIN = 2_097_152;
 
 /**
@@ -21,7 +21,7 @@ const DEDUPE_BYTES_MIN = 2_097_152;
 export function sharesOf(config: KafkaConfig, count: number): HostShare[] {
   const shares: HostShare[] = [];
   const divide = (key: string, total: number, least = 1): number => {
-    // A value below the least one, such as 0 connections, is meant as it is.
+    // A value below the minimum, such as 0 connections, is deliberate and stays unchanged.
     const share = total > least ? Math.max(least, Math.floor(total / count)) : total;
     if (share !== total) shares.push({ key, total, share });
     return share;

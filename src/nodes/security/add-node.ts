@@ -35,7 +35,7 @@ export function addNode(context: NodeContext, source: string, directory: string)
   const hosts = hostsOf(config);
   const keyStore = join(directory, `${name}.pem`);
   const configuration = join(directory, `${name}.properties`);
-  // Where the voters are in the metadata log, a new controller adds itself to them.
+  // In a dynamic quorum, a new controller adds itself to the voters.
   const isNewVoter = config.processRoles.has('controller') && config.quorumVoters.length === 0;
   const joins = isNewVoter && !config.isSet(AUTO_JOIN) ? `${AUTO_JOIN}=true\n` : '';
   const content = `${securedConfiguration(text, file, config, {

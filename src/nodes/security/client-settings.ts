@@ -19,7 +19,7 @@ export interface KafkajsSettings {
   readonly sasl: KafkajsLogin;
 }
 
-/** A type for each mechanism, as kafkajs has it. */
+/** A union with one type for each mechanism, as in the types of kafkajs. */
 type KafkajsLogin = {
   [Name in LoginMechanism]: {
     readonly mechanism: Lowercase<Name>;
@@ -28,7 +28,7 @@ type KafkajsLogin = {
   };
 }[LoginMechanism];
 
-/** A new object each time: kafkajs keeps its login in the one that it is given. */
+/** Returns a new object each time, because kafkajs stores its login in the object that it is given. */
 export function kafkajsSettings(access: ClientAccess): KafkajsSettings {
   const { brokers, login, authority, mechanism = LOGIN_MECHANISM } = access;
   return {
@@ -55,7 +55,7 @@ export function kafkajsProgram({ brokers, login, authorityPath }: ClientAccess):
   ];
 }
 
-/** For librdkafka and what is built on it: kcat, and the clients of Confluent for Python, Go and .NET. */
+/** The settings for librdkafka and its users: kcat, and Confluent's clients for Python, Go and .NET. */
 export function librdkafkaSettings(access: ClientAccess): Record<string, string> {
   return {
     'bootstrap.servers': access.brokers.join(','),

@@ -7,7 +7,7 @@ import { type NodeFiles, SecuredDirectory } from './secured-directory.ts';
 import { AUTHORITY_FILE, AUTHORITY_KEY_FILE, replaceFiles } from './secured-files.ts';
 import { AUTHORITY_DAYS, hostsOf } from './security-init.ts';
 
-/** How long a running node takes at most to notice a new file and to use it. */
+/** The longest time that a running node takes to load a changed key store. */
 const RELOAD_SECONDS = 10;
 
 /** Gives nodes new keys and certificates of the current authority: all nodes, or the ones with `ids`. */
@@ -46,7 +46,7 @@ export function renewNodes(context: NodeContext, directory: string, ids: readonl
   ]);
 }
 
-/** The nodes whose certificates are of another authority than the current one. */
+/** The nodes whose certificates were issued by an earlier authority. */
 function outdatedNodes(secured: SecuredDirectory): NodeFiles[] {
   return secured.nodes().filter(node => secured.certificateOf(node).issuer !== secured.authority.certificate);
 }
@@ -64,14 +64,14 @@ export function renewAuthority(context: NodeContext, directory: string): void {
   }
   const randomBytes = (size: number): Buffer => runtime.random.bytes(size);
   const authority = createAuthority({
-    // Another name than that of the old one: clients find the issuer of a certificate by it.
+    // The name must differ from the old authority's, because clients find a certificate's issuer by name.
     commonName: `Kafka authority ${randomUuid(randomBytes)}`,
     validDays: AUTHORITY_DAYS,
     nowMs: runtime.clock.wallMs(),
     randomBytes,
   });
   const trusted = [authority.certificate, secured.authority.certificate].join('');
-  // In this order: a key whose certificate nobody trusts could not issue any.
+  // Trust the new certificate before the key is replaced, so that an interruption never leaves an untrusted key.
   replaceFiles(context, [
     { path: join(directory, AUTHORITY_FILE), content: trusted, isPrivate: false },
     { path: join(directory, AUTHORITY_KEY_FILE), content: authority.privateKey, isPrivate: true },
@@ -87,7 +87,7 @@ export function renewAuthority(context: NodeContext, directory: string): void {
   ]);
 }
 
-/** Leaves only the current authority in the file of trusted ones. Refuses while a node has a certificate of another. */
+/** Removes all but the current authority from the trust file. Refuses while a node has a certificate of an old one. */
 export function dropOldAuthorities(context: NodeContext, directory: string): void {
   const secured = new SecuredDirectory(context, directory);
   if (secured.trusted.length === 1) throw new ToolError(`${directory}: there is no old authority`);

@@ -5,13 +5,13 @@ export type LoginMechanism = 'SCRAM-SHA-512' | 'SCRAM-SHA-256' | 'PLAIN';
 
 /** The mechanism by which clients, and brokers among themselves, log in. */
 export const LOGIN_MECHANISM: LoginMechanism = 'SCRAM-SHA-512';
-/** The name that the certificate of each node has: `User:CN=node` at the controllers. */
+/** The common name in each node's certificate. The controllers see it as `User:CN=node`. */
 export const NODE_COMMON_NAME = 'node';
 
 const AUTHORIZER = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer';
 const SECURITY_KEY =
   /^(listener\.name\.[^.]+\.)?([a-z0-9-]+\.)?(ssl|sasl)\.|^(authorizer\.class\.name|super\.users)$/;
-/** The listener name that Kafka's own examples use; it would say the opposite of what the listener does. */
+/** The listener name of Kafka's examples. A listener with TLS is renamed, because this name would mislead. */
 const PLAINTEXT_NAME = 'PLAINTEXT';
 const SECURED_NAME = 'SASL_SSL';
 
@@ -63,14 +63,14 @@ export type TransitionStep = 'add' | 'switch' | 'finished';
 /** The listeners of a running cluster get TLS under new names and at other ports. */
 export interface Transition {
   readonly step: TransitionStep;
-  /** The port of a listener with TLS is that of its plaintext listener and so much more. */
+  /** The port of a TLS listener is that of its plaintext listener plus this offset. */
   readonly portOffset: number;
 }
 
 /**
- * The text of a configuration with TLS on every listener. Controllers, and brokers that connect to them, prove who they
- * are by their certificates; everybody else logs in by SCRAM. Lines of other keys, and comments, stay as they are.
- * Without `transition` it is for a new cluster, whose listeners keep their ports.
+ * Returns the text of a configuration with TLS on every listener. On controller listeners nodes authenticate by their
+ * certificates; on all others clients and brokers log in by SCRAM. Comments and unrelated keys stay unchanged. Without
+ * `transition` the result is for a new cluster, whose listeners keep their ports.
  */
 export function securedConfiguration(
   text: string,
@@ -113,7 +113,7 @@ class SecuredListeners {
     return this.transition === undefined ? name : `${name}_TLS`;
   }
 
-  /** The names that nodes use for their own connections come first. */
+  /** The listener names of the current step. The names that nodes connect to come first. */
   inUse(names: readonly string[]): string[] {
     const secured = names.map(name => this.secured(name));
     if (this.step === 'finished') return secured;
@@ -146,7 +146,7 @@ class SecuredListeners {
 
 type Values = Map<string, string | undefined>;
 
-/** Sets the listeners. `undefined` takes a key out. */
+/** Sets the listener keys. The value `undefined` removes a key. */
 function setListeners(
   values: Values,
   file: PropertiesFile,
@@ -178,7 +178,7 @@ function setListeners(
   const interBroker = listeners.inUse([interBrokerListenerName])[0]!;
   values.set('inter.broker.listener.name', interBroker);
   const controllerNames = listeners.inUse(controllerListenerNames);
-  // A node without controllers has one listener name to connect by.
+  // A node without the controller role lists only the listeners that it connects to.
   values.set(
     'controller.listener.names',
     (isController ? controllerNames : controllerNames.slice(0, controllerListenerNames.length)).join(','),
@@ -232,7 +232,7 @@ function setAuthorization(
   if (step === 'add') return;
   values.set('authorizer.class.name', AUTHORIZER);
   const names = [adminUser, nodeLogin.user, `CN=${NODE_COMMON_NAME}`];
-  // Nodes that are still in the step before connect without a name.
+  // Nodes that are still at the step `add` connect without a login.
   if (step === 'switch') names.push('ANONYMOUS');
   values.set('super.users', superUsers ?? names.map(name => `User:${name}`).join(';'));
   if (step === 'switch') values.set('allow.everyone.if.no.acl.found', 'true');
@@ -251,7 +251,7 @@ export function loginEntry(
   return `org.apache.kafka.common.security.${loginModule} required ${given.join(' ')};`;
 }
 
-/** Puts new values where the old ones stand, and those of new keys at the end. */
+/** Replaces values in their lines, and appends new keys. */
 function withValues(
   text: string,
   file: PropertiesFile,
@@ -259,7 +259,7 @@ function withValues(
 ): string {
   const lines: (string | undefined)[] = text.split(/\r\n|\r|\n/);
   const placed = new Set<string>();
-  // From the end: of a key that is there twice, the last one counts.
+  // Go backwards, because the last line of a repeated key takes effect.
   for (const { key, line } of file.entries.toReversed()) {
     if (!values.has(key)) continue;
     const value = values.get(key);

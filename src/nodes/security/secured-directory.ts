@@ -12,11 +12,11 @@ export const NODE_DAYS = 730;
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----\n?/g;
 const NODE_FILE = /^node-(\d+)\.properties$/;
 
-/** A node of a secured cluster, by its files. */
+/** The files of one node of a secured cluster. */
 export interface NodeFiles {
   readonly id: number;
   readonly configuration: string;
-  /** Its private key and its certificate. */
+  /** The file with the node's private key and certificate. */
   readonly keyStore: string;
   readonly config: KafkaConfig;
 }
@@ -47,7 +47,7 @@ export class SecuredDirectory {
     this.authority = { certificate, privateKey };
   }
 
-  /** The nodes that it has configurations of. */
+  /** The nodes that have a configuration in the directory. */
   nodes(): NodeFiles[] {
     const { context, path } = this;
     const absolute = resolve(context.workingDirectory, path);

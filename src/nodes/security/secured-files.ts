@@ -6,21 +6,21 @@ import { ToolError } from '../../base/tool-error.ts';
 
 export const AUTHORITY_KEY_FILE = 'authority.key';
 export const AUTHORITY_FILE = 'authority.pem';
-/** Not `.properties`: `cluster start` takes each of those for a node. */
+/** The name does not end in `.properties`, because `cluster start` takes each such file for a node. */
 export const ADMIN_FILE = 'admin.conf';
-/** It is there while the others are written: an interrupted command is known by it. */
+/** This file exists while the others are written, and so marks an interrupted command. */
 const UNFINISHED_FILE = 'unfinished';
 
 export interface NewFile {
   readonly path: string;
   readonly content: string;
-  /** It holds a secret: only its owner may read it. */
+  /** Whether the file holds a secret, so that only its owner may read it. */
   readonly isPrivate: boolean;
 }
 
 /**
- * Writes all files or, if one of them is there already, none. What an interrupted run has left in `directory` is
- * written anew: nothing can be in use of it.
+ * Writes all files, or none if one of them exists. Files that an interrupted run has left in `directory` are
+ * overwritten, because nothing can be using them.
  */
 export function writeNewFiles(context: NodeContext, directory: string, files: readonly NewFile[]): void {
   const { disk } = context.runtime;
@@ -47,13 +47,13 @@ export function writeNewFiles(context: NodeContext, directory: string, files: re
   disk.syncDirectorySync(absolute(directory));
 }
 
-/** Replaces files one by one, each in one step: whoever reads it meanwhile gets the old or the new one. */
+/** Replaces each file atomically, so that a reader gets either the old or the new content. */
 export function replaceFiles(context: NodeContext, files: readonly NewFile[]): void {
   const { disk } = context.runtime;
   for (const file of files) {
     const path = resolve(context.workingDirectory, file.path);
     const next = `${path}.new`;
-    // Left by an interrupted run.
+    // An interrupted run may have left this file.
     disk.removeFileSync(next);
     writeFile(context, next, file);
     disk.renameSync(next, path);

@@ -41,31 +41,31 @@ const PASSWORD_BYTES = 16;
 const SCRAM_ITERATIONS = 8_192;
 
 export interface SecurityOptions {
-  /** Configurations of nodes: files, or directories of them. */
+  /** The nodes' configuration files, or directories of such files. */
   readonly sources: readonly string[];
   /** Where the files are written. */
   readonly directory: string;
-  /** Nodes keep their data in directories of this one; by default where their configurations say. */
+  /** The parent of the nodes' log directories. Default: the directories in their configurations. */
   readonly dataDirectory?: string;
-  /** The cluster has data already. It is noticed if its storage is on this machine. */
+  /** Whether the cluster already has data. This is detected if its storage is on this machine. */
   readonly isRunning?: boolean;
-  /** How far the ports with TLS of a running cluster are from its plaintext ports. */
+  /** The offset of the TLS ports from the plaintext ports, for a running cluster. */
   readonly portOffset?: number;
 }
 
 export interface SecuredNode {
   readonly id: number;
-  /** Path of its new configuration. */
+  /** The path of the node's new configuration. */
   readonly configuration: string;
-  /** Names and addresses in its certificate. */
+  /** The names and addresses in the node's certificate. */
   readonly hosts: readonly string[];
-  /** How its storage is formatted if no configuration names the voters: as the only controller, or one of several. */
+  /** How a controller of a dynamic quorum is formatted: as the only voter, or as one of the listed voters. */
   readonly firstVoters: 'standalone' | 'listed' | undefined;
-  /** Paths of the configurations on the way of a running cluster to {@link configuration}; none for a new one. */
+  /** The paths of the intermediate configurations before {@link configuration}. Empty for a new cluster. */
   readonly steps: readonly string[];
 }
 
-/** Where the configurations of the steps of a running cluster are, in order. */
+/** The directories for the intermediate configurations of a running cluster, in order. */
 export const STEP_DIRECTORIES: readonly (readonly [TransitionStep, string])[] = [
   ['add', 'step-1'],
   ['switch', 'step-2'],
@@ -177,7 +177,7 @@ export function initSecurity(context: NodeContext, options: SecurityOptions): Se
     authorityPath: resolve(context.workingDirectory, trustStore),
     authority: authority.certificate,
   };
-  // `cluster start --secure` takes this file as the sign that all others are there.
+  // Write this file last: `cluster start --secure` takes it as proof that all the others exist.
   add(ADMIN_FILE, `${settingLines(javaSettings(access)).join('\n')}\n`, true);
   writeNewFiles(context, directory, files);
   return {
@@ -227,7 +227,7 @@ function readSources(context: NodeContext, { sources }: SecurityOptions): Source
   return nodes;
 }
 
-/** A file, or the `.properties` files of a directory. */
+/** Returns `path` if it is a file, or else the `.properties` files in it. */
 function configurationsAt(context: NodeContext, path: string): string[] {
   const { disk } = context.runtime;
   const absolute = resolve(context.workingDirectory, path);
@@ -255,7 +255,7 @@ function isController(config: KafkaConfig): boolean {
   return config.processRoles.has('controller');
 }
 
-/** What clients, other nodes, and tools on the machine itself connect to. */
+/** The host names and addresses at which clients, other nodes and local tools reach a node. */
 export function hostsOf(config: KafkaConfig): string[] {
   const endPoints = [
     ...config.advertisedListeners,
@@ -267,7 +267,7 @@ export function hostsOf(config: KafkaConfig): string[] {
   return [...new Set([...hosts, 'localhost', '127.0.0.1', '::1'])];
 }
 
-/** The user with its salted password, for `--add-scram`: it does not give the password away. */
+/** The `--add-scram` argument for a user. It holds the salted password, and so does not reveal the password. */
 function scramArgument({ user, password }: Login, randomBytes: (size: number) => Buffer): string {
   const salt = Buffer.from(scramText(randomBytes(SALT_SEED_BYTES)), 'utf8');
   const salted = saltedPassword(scramMechanism(LOGIN_MECHANISM)!, password, salt, SCRAM_ITERATIONS);

@@ -3,7 +3,7 @@ import { NodeRuntime } from '../../runtime/node/node-runtime.ts';
 import { protocolDocument } from '../../server/handlers/print-protocol.ts';
 import { configurationDocument } from './configuration-document.ts';
 
-/* Prints the documents that come from the code into a directory: `node dist/tools/print-docs.js docs`. */
+/* Writes the generated pages of the manual into a directory: `node dist/tools/docs/print-docs.js docs`. */
 
 const { disk } = new NodeRuntime();
 const directory = resolve(process.argv[2] ?? 'docs');

@@ -30,7 +30,7 @@ export function unusedByConnections(
   return [...properties.keys()].filter(key => {
     if (key.startsWith('sasl.')) return sasl === undefined;
     if (key.startsWith('ssl.')) return tls === undefined;
-    // Most files have the addresses. The command line replaces them, as in Kafka's tools.
+    // Most files set `bootstrap.servers`. The command line overrides it, as in Kafka's tools.
     return key !== 'security.protocol' && key !== 'bootstrap.servers';
   });
 }

@@ -46,7 +46,7 @@ export function command<const O extends OptionTable, const P extends PositionalT
   return { positionals: {}, ...definition };
 }
 
-/** The command that `args` begin with. */
+/** Finds the command with the given name. */
 export function commandNamed(commands: readonly Command[], name: string | undefined): Command | undefined {
   return commands.find(({ usage }) => usage.split(' ')[0] === name);
 }
@@ -107,7 +107,7 @@ function isPlain({ type, choices }: Options, value: unknown): boolean {
   });
 }
 
-/** Gives words to the positionals of a usage; `undefined` if there are too few or too many. */
+/** Assigns words to the positionals of a usage; `undefined` if they do not fit. */
 function placeWords(
   usage: string,
   positionals: PositionalTable,
@@ -130,7 +130,7 @@ function placeWords(
   return words.length > at ? undefined : placed;
 }
 
-/** `bootstrap-server` as `bootstrapServer`. */
+/** Converts `bootstrap-server` to `bootstrapServer`. */
 export function camelCase(name: string): string {
   return name.replace(/-([a-z])/g, (_, letter: string) => letter.toUpperCase());
 }

@@ -5,8 +5,8 @@ const RETURN = 0x0d;
 const UTF8_MARK = Buffer.from('\ufeff');
 
 /**
- * The lines of an input without their ends, as many at a time as have come. A last line without an end counts. A UTF-8
- * byte-order mark at the start of the input is dropped; all other bytes stay as they are.
+ * Yields the lines of an input in batches, as they arrive, without their line ends. The last line needs no line end. A
+ * UTF-8 byte-order mark at the start is dropped; all other bytes stay unchanged.
  */
 export async function* linesOf(input: AsyncIterable<Buffer>): AsyncGenerator<Buffer[], void, undefined> {
   let rest: Buffer[] = [];

@@ -1,6 +1,6 @@
 import type { ToolContext } from './tool-context.ts';
 
-/** Says that options or properties which the user has given change nothing. */
+/** Warns that options or properties which the user has given have no effect. */
 export function warnOfNoEffect(context: ToolContext, names: readonly string[]): void {
   if (names.length === 0) return;
   context.complain(

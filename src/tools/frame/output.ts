@@ -4,7 +4,7 @@ import type { ToolContext } from './tool-context.ts';
 
 export { heading };
 
-/** A table, with its head in bold where colours are. */
+/** Prints a table. Its head is bold if the output has colours. */
 export function printTable(
   context: ToolContext,
   head: readonly string[],
@@ -19,7 +19,7 @@ export function printLines(context: ToolContext, lines: Iterable<string>): void 
   for (const line of lines) context.print(line);
 }
 
-/** What `--json` prints. 64-bit integers beyond the safe ones are strings. */
+/** Prints the output of `--json`. 64-bit integers beyond the safe range become strings. */
 export function printJson(context: ToolContext, value: unknown): void {
   const text = JSON.stringify(value, (_, each) => (typeof each === 'bigint' ? String(each) : each), 2);
   printLines(context, text.split('\n'));

@@ -27,7 +27,7 @@ export function heading(context: ToolContext, text: string): string {
   return hasColors(context) ? `${BOLD}${plainLine(text)}${PLAIN}` : text;
 }
 
-/** A line of JSON stays valid: the characters that JSON itself does not escape get its `\u` form. */
+/** Escapes the control characters of a line, except tabs. A line of JSON stays valid JSON. */
 export function plainLine(line: string): string {
   return line
     .replace(/[\u007f-\u009f]/g, character => `\\u00${character.charCodeAt(0).toString(16)}`)

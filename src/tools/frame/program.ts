@@ -11,7 +11,7 @@ export interface Noun {
   load(context: ToolContext): Promise<readonly Command[]>;
 }
 
-/** A command that stands by itself: `odradek produce`. */
+/** A command without a noun: `odradek produce`. */
 export interface Verb {
   /** As in {@link Command}. */
   readonly usage: string;

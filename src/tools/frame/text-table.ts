@@ -36,7 +36,7 @@ function widthOf(text: string): number {
 
 const UNITS = ['B', 'kB', 'MB', 'GB', 'TB'];
 
-/** `1.2 GB` */
+/** Formats a size, such as `1.2 GB`. */
 export function bytesText(bytes: number): string {
   let value = bytes;
   let unit = 0;

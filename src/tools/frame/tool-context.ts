@@ -16,11 +16,11 @@ export interface ToolContext extends NodeContext {
   readonly streams?: ToolStreams | undefined;
 }
 
-/** What commands that read or write records have of the process. */
+/** The standard streams, for commands that read or write records. */
 export interface ToolStreams {
   /** The standard input. */
   readonly input: AsyncIterable<Buffer>;
-  /** Whether somebody types the input. */
+  /** Whether the input is a terminal. */
   readonly isTyped: boolean;
   /** Writes to the standard output. Resolves to false if that fails: the disk is full, or the reader has gone. */
   write(bytes: Buffer): Promise<boolean>;

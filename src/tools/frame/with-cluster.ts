@@ -32,9 +32,9 @@ export const READ_OPTIONS = {
 export interface AdminArguments {
   readonly bootstrapServer: string;
   readonly commandConfig: string | undefined;
-  /** `bootstrapServer` has the addresses of controllers. */
+  /** Whether `bootstrapServer` names controllers instead of brokers. */
   readonly asksControllers?: boolean;
-  /** Properties of the client that count more than those of the file. */
+  /** Client properties that override the file. */
   readonly properties?: ReadonlyMap<string, string>;
   /** The properties that the tool reads itself. Others get a warning, unless the connection uses them. */
   readonly usedProperties?: readonly string[];
@@ -81,11 +81,11 @@ export async function withClient<T>(
   const { asksControllers = false } = args;
   const client = new ClusterClient(context.runtime, silentLogger, bootstrap, security, { asksControllers });
   try {
-    // Only one of the controllers does most things: which one is found by asking all of them.
+    // Most requests need the active controller, so find it first.
     if (asksControllers)
       await (await import('../../client/cluster/cluster-nodes.ts')).describeCluster(client);
     const result = await run(client);
-    // Commands that only read do not load it.
+    // Import lazily: commands that only read do not need this module.
     if (client.hasChangedMetadata)
       await (await import('../../client/admin/metadata-propagation.ts')).awaitPropagation(client);
     return result;
@@ -94,7 +94,7 @@ export async function withClient<T>(
   }
 }
 
-/** As {@link withClient}; what the cluster refuses is a {@link ToolError}, with what to do about it. */
+/** Like {@link withClient}, but turns a `KafkaError` into a {@link ToolError} with advice. */
 export async function withCluster<T>(
   context: ToolContext,
   args: AdminArguments,
@@ -107,7 +107,7 @@ export async function withCluster<T>(
   }
 }
 
-/** What to do about an error that has a usual cause. */
+/** Advice for errors that have a usual cause. */
 const ADVICE: ReadonlyMap<number, string> = new Map([
   [Errors.UNKNOWN_TOPIC_OR_PARTITION, "'odradek topic list' shows the topics that there are."],
   [
@@ -125,7 +125,7 @@ const ADVICE: ReadonlyMap<number, string> = new Map([
   [Errors.TOPIC_ALREADY_EXISTS, 'Choose another name, or leave it as it is with --if-not-exists.'],
 ]);
 
-/** A failed request for a person: what happened, and what to do. */
+/** Turns the error of a request into a message with advice. */
 export function toolErrorOf(error: KafkaError): ToolError {
   const advice =
     error instanceof ConnectionRefusedError

@@ -6,7 +6,7 @@ import { complainOf } from './common/kafka-tool.ts';
 import { ArgumentError, type OptionTable, optionsHelp, ParsedOptions } from './common/option-parser.ts';
 import { successorNote } from './common/removed-options.ts';
 
-/** What stands after the name of a tool, or after that of a subcommand. */
+/** The options and the action of a tool, or of one of its subcommands. */
 export interface KafkaCommand {
   /** One sentence, without a full stop. */
   readonly about: string;
@@ -17,11 +17,11 @@ export interface KafkaCommand {
   run(context: ToolContext, options: ParsedOptions): Promise<number>;
 }
 
-/** One of the tools of Apache Kafka that take their arguments as argparse does, most of them with subcommands. */
+/** A tool of Apache Kafka that parses its arguments in the style of argparse. Most of these tools have subcommands. */
 export interface CommandTool {
   readonly name: string;
   readonly about: string;
-  /** What stands before the subcommand. */
+  /** The options that precede the subcommand. */
   readonly options: OptionTable;
   readonly oneOf?: readonly string[];
   readonly commands: Readonly<Record<string, KafkaCommand>>;
@@ -71,7 +71,7 @@ export async function runCommandTool(
   return answer(context, command, options);
 }
 
-/** A tool of this kind without subcommands. */
+/** An argparse-style tool without subcommands. */
 export type PlainTool = KafkaCommand & { readonly name: string };
 
 export async function runPlainTool(
@@ -127,7 +127,7 @@ function printHelp(
   return 0;
 }
 
-/** What comes before the first word that is neither an option nor the argument of one, and the rest. */
+/** Splits `args` at the first word that is neither an option nor an option's argument. */
 function splitAtWord(table: OptionTable, args: readonly string[]): [readonly string[], readonly string[]] {
   let index = 0;
   while (index < args.length && /^-./.test(args[index]!)) {
@@ -139,7 +139,7 @@ function splitAtWord(table: OptionTable, args: readonly string[]): [readonly str
   return [args.slice(0, index), args.slice(index)];
 }
 
-/** The option that `--name`, `--name=value` or `-n` is. */
+/** Returns the name of the option in `--name`, `--name=value` or `-n`. */
 function nameOf(table: OptionTable, word: string): string | undefined {
   const [, long, short] = /^(?:--([^=]+)(?:=.*)?|-([^-]))$/s.exec(word) ?? [];
   if (long !== undefined) return Object.hasOwn(table, long) ? long : undefined;

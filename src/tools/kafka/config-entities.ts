@@ -1,7 +1,7 @@
 import { ConfigType } from '../../client/admin/configs.ts';
 import { ArgumentError, type ParsedOptions } from './common/option-parser.ts';
 
-/** What `kafka-configs.sh` can configure, by the names that `--entity-type` takes. */
+/** The entity types of `kafka-configs.sh`, by the names that `--entity-type` takes. */
 export const ENTITY_TYPES = {
   'broker-loggers': ConfigType.brokerLogger,
   topics: ConfigType.topic,
@@ -14,10 +14,10 @@ export const ENTITY_TYPES = {
 } as const;
 export type EntityType = keyof typeof ENTITY_TYPES;
 
-/** One thing that is configured. */
+/** An entity that has a configuration, such as a topic or a user. */
 export interface Entity {
   readonly type: EntityType;
-  /** '' for the default of the type, `undefined` for all of the type. */
+  /** '' for the type's default entity, `undefined` for all entities of the type. */
   readonly name: string | undefined;
 }
 
@@ -41,7 +41,7 @@ export const ENTITY_OPTIONS = {
 
 type Name = keyof typeof ENTITY_OPTIONS;
 
-/** In the order in which Apache Kafka's tool looks at them. */
+/** The flags that name entities, in the order in which Apache Kafka's tool reads them. */
 const FLAGS: readonly (readonly [Name, EntityType])[] = [
   ['topic', 'topics'],
   ['client', 'clients'],
@@ -58,7 +58,7 @@ const DEFAULT_FLAGS: readonly (readonly [Name, EntityType])[] = [
   ['broker-defaults', 'brokers'],
   ['ip-defaults', 'ips'],
 ];
-/** Types of which a default can be changed. */
+/** The entity types that have a default entity. */
 const WITH_DEFAULT: readonly EntityType[] = ['users', 'clients', 'brokers', 'ips'];
 const BY_BROKER_ID: readonly EntityType[] = ['brokers', 'broker-loggers'];
 

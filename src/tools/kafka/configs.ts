@@ -154,7 +154,7 @@ function refuseUnknown(what: string, keys: readonly string[], known: readonly st
   if (unknown.length > 0) throw new ArgumentError(`Invalid ${what}(s): ${unknown.join(',')}`);
 }
 
-/** A broker has the configuration of its own and its loggers; `undefined` for what any node knows. */
+/** The broker to ask for its own configuration or loggers; `undefined` if any node can answer. */
 async function ownerOf(client: ClusterClient, type: ConfigType, name: string) {
   const isOfNode = name !== '' && (type === ConfigType.broker || type === ConfigType.brokerLogger);
   if (!isOfNode) return undefined;
@@ -165,7 +165,7 @@ async function ownerOf(client: ClusterClient, type: ConfigType, name: string) {
   return address;
 }
 
-/** The configuration by the names of its keys: what was set for just this resource, or all. */
+/** Returns the entries by key: either those set on this resource itself, or all of them. */
 async function configOf(
   client: ClusterClient,
   type: EntityType,
@@ -343,7 +343,7 @@ async function alterUser(
   );
 }
 
-/** `iterations=8192,password=secret` */
+/** Parses `iterations=8192,password=secret`. */
 function credentialOf(mechanism: string, text: string): { iterations: number; password: string } {
   const [, number, password] = /^(?:iterations=(-?\d*),)?password=(.*)$/s.exec(text) ?? [];
   if (password === undefined) throw new ArgumentError(`Invalid credential property for ${mechanism}`);

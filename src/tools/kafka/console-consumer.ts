@@ -139,7 +139,7 @@ export const consoleConsumerTool = kafkaTool({
             printed.push(formatOrSkip(record));
           }
         } finally {
-          // The records before one that cannot be printed are printed.
+          // Print the records that precede the one that cannot be formatted.
           await write(Buffer.concat(printed));
         }
         lastMs = clock.monotonicMs();
@@ -218,7 +218,7 @@ async function clientProperties(context: ToolContext, options: Options): Promise
   return new Map([...(await propertiesIn(context, file)), ...words]);
 }
 
-/** The group by whatever way it is given. */
+/** The group id, from the option or from the properties. */
 function groupOf(options: Options, properties: ReadonlyMap<string, string>): string | undefined {
   const given = [options.value('group'), properties.get('group.id')].filter(group => group !== undefined);
   const groups = [...new Set(given)];
@@ -245,7 +245,7 @@ function resetOf(
   return given === 'earliest' ? EARLIEST : LATEST;
 }
 
-/** Where `--offset` begins: an offset, or one of Kafka's numbers for a time. */
+/** Parses `--offset`: an offset, or Kafka's special timestamp for the earliest or latest offset. */
 function startOf(options: Options): { readonly offset?: number; readonly timestamp: number } | undefined {
   const text = options.value('offset');
   if (text === undefined) return undefined;

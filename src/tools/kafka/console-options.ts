@@ -3,10 +3,10 @@ import type { ToolContext } from '../frame/tool-context.ts';
 import { FORMATTER_PROPERTIES, type MessageFormatter, messageFormatter } from './message-formatter.ts';
 import { type ParsedOptions, UsageError } from './common/option-parser.ts';
 
-/** The words of Kafka's console consumers for an output that fails. */
+/** The message of Kafka's console consumers when the output fails. */
 export const OUTPUT_FAILED = 'Unable to write to standard out, closing consumer.';
 
-/** An option that has an old name and a new one is given by one of them; the old one gets a warning. */
+/** Refuses an option that is given under both its old and its new name. The old name alone gets a warning. */
 export function refuseBoth<Name extends string>(
   context: ToolContext,
   options: ParsedOptions<Name>,
@@ -46,7 +46,7 @@ export const CONSUMER_OUTPUT_OPTIONS = {
   'enable-systest-events': { describe: 'Print shutdown_complete at the end.' },
 } as const;
 
-/** How records are printed. Throws {@link UsageError}. */
+/** Returns the formatter that the options ask for. Throws {@link UsageError}. */
 export async function formatterOf(
   context: ToolContext,
   options: ParsedOptions<FormatterOption>,
@@ -61,7 +61,7 @@ export async function formatterOf(
   return (await import('./named-formatters.ts')).namedFormatter(className, properties);
 }
 
-/** The properties that say how records are printed, from wherever they are given. */
+/** Collects the formatter's properties from all options that can give them. */
 async function formatterProperties(
   context: ToolContext,
   options: ParsedOptions<FormatterOption>,

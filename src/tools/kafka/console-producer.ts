@@ -92,7 +92,7 @@ export const consoleProducerTool = kafkaTool({
               if (options.has('sync')) await producer.send(records.splice(0));
             }
           } finally {
-            // The lines before a wrong one are written.
+            // Send the lines that precede the wrong one.
             if (records.length > 0) await producer.send(records.splice(0));
           }
         }

@@ -46,7 +46,7 @@ const OPTIONS = {
 type Options = ParsedOptions<keyof typeof OPTIONS>;
 
 const DEFAULT_GROUP = 'console-share-consumer';
-/** A wait for records may be as long as it takes to notice that it is over. */
+/** The longest wait of one fetch. It bounds how late the tool notices that it has to end. */
 const WAIT_MS = 250;
 
 /** `kafka-console-share-consumer.sh` */

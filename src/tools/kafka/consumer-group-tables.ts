@@ -31,7 +31,7 @@ function printColumns<Row>(context: ToolContext, all: readonly Column<Row>[], ro
   );
 }
 
-/** Says what there is to say of a state. Returns whether there are rows to print. */
+/** Prints the note that belongs to the group's state. Returns whether there are rows to print. */
 function hasRows(context: ToolContext, { id, state }: DescribedGroup, rows: number): boolean {
   if (state === 'Empty') printNote(context, `Consumer group '${id}' has no active members.`);
   else if (state === 'Dead') printError(context, `Consumer group '${id}' does not exist.`);

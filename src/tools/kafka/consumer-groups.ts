@@ -80,7 +80,7 @@ export const consumerGroupsTool = kafkaTool({
     } catch (error) {
       if (error instanceof ToolError) throw new UsageError(error.message);
       if (!(error instanceof KafkaError)) throw error;
-      // Apache Kafka's tool prints the exception inside of another one, and ends as if all were well.
+      // Apache Kafka's tool prints the exception wrapped in another one, and exits with code 0.
       printError(
         context,
         `Executing consumer group command failed due to ${exceptionName(error.code)}: ${reasonOf(error)}`,

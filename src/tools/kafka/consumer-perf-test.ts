@@ -135,7 +135,7 @@ function ratesOf(bytes: number, records: number, ms: number): [string, string] {
   return [(bytes / MEGABYTE / seconds).toFixed(4), (records / seconds).toFixed(4)];
 }
 
-/** Returns how many records are wanted. */
+/** Checks the options, and returns the number of records to read. */
 function checkOptions(context: ToolContext, options: Options): number {
   options.require('bootstrap-server');
   refuseBoth(context, options, ['messages', 'num-records'], 'messages');

@@ -89,7 +89,7 @@ async function textsOf(options: Options): Promise<RecordReader | undefined> {
   return wantsTexts ? readers.plainTexts : undefined;
 }
 
-/** Prints a file. Gives what is wrong with it, in lines for the end. */
+/** Prints a file. Returns the lines about its problems, which are printed at the end. */
 function dumpFile(
   context: ToolContext,
   options: Options,
@@ -159,7 +159,7 @@ function dumpBatches(
   ];
 }
 
-/** An index with the log of its segment. */
+/** Runs an action on an index file and the log file of its segment. */
 function withIndex<T>(
   context: ToolContext,
   file: string,

@@ -114,7 +114,7 @@ function levelsWanted(
       throw new ToolError('Can not specify `release-version` with other feature flags.');
     }
     const levels = levelsOf(releaseNamed(release));
-    // To raise a feature to 0 would be refused.
+    // An upgrade to level 0 would be refused, so leave such features out.
     return new Map([...levels].filter(([, level]) => !isUpgrade || level > 0));
   }
   const levels: [string, number][] = [];
@@ -153,7 +153,7 @@ async function change(
   throw new ToolError(`${failures} out of ${levels.size} operation(s) failed.`);
 }
 
-/** Subcommands that print what a release of Kafka means, without asking a cluster. */
+/** The subcommands that print the feature levels of a release, without asking a cluster. */
 export const VERSION_COMMANDS = {
   'version-mapping': kafkaCommand({
     about: 'Print the levels of features that come with a release',

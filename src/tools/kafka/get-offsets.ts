@@ -68,7 +68,7 @@ export const getOffsetsTool = kafkaTool({
           lines.push([key, `${topic}:${partition}:${answer.offset}`]);
         }
       }
-      // By the text topic-partition, as Apache Kafka's tool does it: 10 comes before 2.
+      // Sort by the text `topic-partition`, as Apache Kafka's tool does: 10 comes before 2.
       for (const [, line] of lines.sort(([a], [b]) => (a < b ? -1 : 1))) context.print(line);
     });
     return 0;

@@ -12,7 +12,7 @@ export function printNote(context: ToolContext, message: string): void {
   context.complain(message);
 }
 
-/** Prints rows with a blank line before them. Columns have a least width; the last one has none. */
+/** Prints a blank line and then the rows. Each column but the last has a minimum width. */
 export function printRows(
   context: ToolContext,
   widths: readonly number[],

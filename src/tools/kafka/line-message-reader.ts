@@ -13,7 +13,7 @@ export const READER_PROPERTIES: readonly string[] = [
   'null.marker',
 ];
 
-/** A line that does not fit what the properties say of lines. */
+/** An input line that lacks the format which the properties describe. */
 export class LineError extends Error {}
 
 /**

@@ -42,7 +42,7 @@ export const logDirsTool = kafkaTool({
       );
       context.print(`Received log directory information from brokers ${asked.map(({ id }) => id).join(',')}`);
       const result = {
-        // In the order of fields that Apache Kafka's tool has: some scripts look for text.
+        // Keep the field order of Apache Kafka's tool, because some scripts search the JSON as text.
         brokers: described.map(({ broker, logDirs }) => ({
           broker,
           logDirs: logDirs.map(({ replicas, errorCode, path }) => ({

@@ -4,12 +4,12 @@ import { ToolError } from '../frame/tool-context.ts';
 import { doubleText, floatText } from './common/java-text.ts';
 import { UsageError } from './common/option-parser.ts';
 
-/** Gives the bytes that are printed for a record. Throws {@link ToolError} for one that it cannot read. */
+/** Returns the bytes to print for a record. Throws {@link ToolError} if it cannot decode the record. */
 export type MessageFormatter = (record: ReadRecord) => Buffer;
 
 const PACKAGE = 'org.apache.kafka.common.serialization.';
 
-/** What Kafka's deserializers print, by the names of their classes. */
+/** The equivalents of Kafka's deserializers, by class name. */
 const DESERIALIZERS: ReadonlyMap<string, (bytes: Buffer) => string | Buffer> = new Map<
   string,
   (bytes: Buffer) => string | Buffer

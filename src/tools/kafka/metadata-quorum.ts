@@ -148,7 +148,7 @@ const addController = kafkaCommand({
   },
 });
 
-/** The controller that a configuration is of, with the id of its metadata directory. */
+/** Reads a controller's configuration, and the id of its metadata directory. */
 async function voterIn(context: ToolContext, path: string) {
   const { readClientProperties } = await import('../frame/command-config.ts');
   const { readMetaProperties } = await import('../../log/directories/meta-properties.ts');

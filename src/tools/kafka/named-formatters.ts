@@ -32,7 +32,7 @@ export function namedFormatter(className: string, properties: ReadonlyMap<string
   throw new UsageError(`--formatter: ${className} cannot be loaded without Java; ${PACKAGE}* has ${known}`);
 }
 
-/** Prints the records whose key is a message that `shown` matches, as JSON. Like Kafka it ends no line. */
+/** Formats as JSON the records whose key type matches `shown`. As in Kafka, no line end is added. */
 function coordinatorFormatter(module: Readonly<Record<string, unknown>>, shown = /^/): MessageFormatter {
   const records = new CoordinatorJson(module);
   return record => {

@@ -22,7 +22,7 @@ export const RESET_OPTIONS = {
   export: { describe: 'Print what --reset-offsets does as CSV.' },
 } as const satisfies Readonly<Record<string, OptionSpec>>;
 
-/** Of these one must be given. */
+/** The options of which exactly one must be given. */
 export const RESET_SCENARIOS: readonly (keyof typeof RESET_OPTIONS)[] = [
   'to-offset',
   'shift-by',
@@ -33,7 +33,7 @@ export const RESET_SCENARIOS: readonly (keyof typeof RESET_OPTIONS)[] = [
   'to-current',
   'from-file',
 ];
-/** Where the offsets go, by the one scenario that is given. Throws {@link UsageError}. */
+/** Returns the reset target of the given scenario option. Throws {@link UsageError}. */
 export function resetTargetOf(
   context: ToolContext,
   options: ParsedOptions<keyof typeof RESET_OPTIONS>,

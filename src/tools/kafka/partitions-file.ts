@@ -27,7 +27,7 @@ function isFields(value: unknown): value is Fields {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** Reads the partitions of such a list, each with what `more` makes of its other fields. */
+/** Reads the list `partitions` of a JSON file. `more` parses the other fields of each entry. */
 export function readPartitions<T>(
   context: ToolContext,
   path: string,

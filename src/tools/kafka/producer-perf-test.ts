@@ -166,7 +166,7 @@ async function propertiesOf(context: ToolContext, options: Options): Promise<Map
   return new Map([...read, ...options.properties('producer-props', 'command-property')]);
 }
 
-/** `undefined` if nothing asks for transactions. */
+/** The transaction settings; `undefined` if no option or property asks for transactions. */
 function transactionsOf(context: ToolContext, options: Options, properties: ReadonlyMap<string, string>) {
   const id = options.value('transactional-id') ?? properties.get('transactional.id');
   const durationMs = options.integer('transaction-duration-ms', Number.MAX_SAFE_INTEGER);

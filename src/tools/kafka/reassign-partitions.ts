@@ -195,7 +195,7 @@ function refuseTwice(what: string, items: readonly (string | number)[]): void {
   throw new ArgumentError(`${what} contains duplicate entries: [${[...new Set(twice)].join(', ')}]`);
 }
 
-/** Where the partitions of topics are. Rejects if a topic does not exist. */
+/** The current replicas of the topics' partitions. Rejects if a topic does not exist. */
 async function assignments(client: ClusterClient, names: readonly string[]): Promise<PartitionPlan[]> {
   const topics = new Map((await listTopics(client)).map(topic => [topic.name, topic.partitions]));
   return [...new Set(names)].flatMap(topic => {
@@ -234,7 +234,7 @@ async function execute(context: ToolContext, client: ClusterClient, options: Opt
   await startMoves(context, client, moves, options.integer('timeout') ?? DIRECTORY_TIMEOUT_MS);
 }
 
-/** Where partitions are now, with the directories of their replicas: the way back. */
+/** The current assignment with each replica's directory, as JSON for a rollback. */
 async function currentText(client: ClusterClient, partitions: readonly PartitionPlan[]): Promise<string> {
   const moves = partitions.flatMap(({ topic, partition, replicas }) =>
     replicas.map(broker => ({ topic, partition, broker, directory: '' })),
@@ -378,7 +378,7 @@ async function cancel(context: ToolContext, client: ClusterClient, options: Opti
   if (moving.length === 0) {
     context.print('None of the specified partition moves are active.');
   } else {
-    // A replica that is sent to where it is already is moved no longer.
+    // Moving a replica to its current directory cancels its move.
     const back = moving.map(({ move, current }) => ({ ...move, directory: current! }));
     await startMoves(context, client, back, options.integer('timeout') ?? DIRECTORY_TIMEOUT_MS);
   }

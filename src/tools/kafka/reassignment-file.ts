@@ -3,7 +3,7 @@ import type { ToolContext } from '../frame/tool-context.ts';
 import { ArgumentError } from './common/option-parser.ts';
 import { duplicatesIn, readPartitions } from './partitions-file.ts';
 
-/** Where a partition is to be. */
+/** The target replicas of a partition. */
 export interface PartitionPlan extends TopicPartition {
   /** Ids of brokers. */
   readonly replicas: readonly number[];
@@ -16,7 +16,7 @@ export interface ReplicaMove extends TopicPartition {
 }
 
 export interface ReassignmentPlan {
-  /** By topic and number. */
+  /** The plans, sorted by topic and partition. */
   readonly partitions: readonly PartitionPlan[];
   readonly moves: readonly ReplicaMove[];
 }
@@ -63,7 +63,7 @@ function compareMoves(a: ReplicaMove, b: ReplicaMove): number {
   return a.broker - b.broker || comparePartitions(a, b);
 }
 
-/** Throws {@link ArgumentError} if the plan cannot be carried out, whatever the cluster is. */
+/** Throws {@link ArgumentError} if the plan is invalid in itself, without a look at the cluster. */
 export function checkPlan(partitions: readonly PartitionPlan[]): void {
   if (partitions.length === 0) throw new ArgumentError('Partition reassignment list cannot be empty');
   if (partitions.some(({ replicas }) => replicas.length === 0)) {
@@ -83,7 +83,7 @@ export function checkPlan(partitions: readonly PartitionPlan[]): void {
   }
 }
 
-/** The same file again. `directoryOf` says where a replica is; without it any directory will do. */
+/** Formats a reassignment file. `directoryOf` gives each replica's directory; without it the directory is `any`. */
 export function reassignmentText(
   partitions: readonly PartitionPlan[],
   directoryOf: (partition: TopicPartition, broker: number) => string | undefined = () => undefined,

@@ -5,12 +5,12 @@ import { partitionKey } from '../../client/cluster/topic-partition.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import type { ReplicaMove } from './reassignment-file.ts';
 
-/** How far a replica is on its way to another directory of its broker. */
+/** The progress of a replica's move to another directory of its broker. */
 export interface MoveState {
   readonly move: ReplicaMove;
-  /** The directory where it is; `undefined` if it is in none that can be used. */
+  /** The replica's current directory; `undefined` if it is in no usable directory. */
   readonly current: string | undefined;
-  /** The directory that it is being copied to. */
+  /** The directory to which the replica is being copied. */
   readonly next: string | undefined;
   readonly isActive: boolean;
 }
@@ -63,7 +63,7 @@ export function moveLine({ move, current, next }: MoveState): string {
 
 const RETRY_MS = 100;
 
-/** Begins moves between directories. A replica that is still on its way to its broker is waited for. */
+/** Starts moves between directories. Waits for replicas that do not exist on their broker yet. */
 export async function startMoves(
   context: ToolContext,
   client: ClusterClient,

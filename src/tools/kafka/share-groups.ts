@@ -300,7 +300,7 @@ function printOffsets(
   printRows(context, [15, 15, -10, ...(isVerbose ? [-13] : []), -13], [head, ...rows]);
 }
 
-/** Says that a group has no members. Returns whether there are rows to print. */
+/** Prints a note if the group has no members. Returns whether there are rows to print. */
 function hasRows(context: ToolContext, { id, state }: DescribedShareGroup, rows: number): boolean {
   if (state === 'Empty') printNote(context, `Share group '${id}' has no active members.`);
   return rows > 0;

@@ -146,7 +146,7 @@ function checkOptions(options: Options): void {
   }
 }
 
-/** Prints rows whose columns have a least width; the last one has none. `gaps`: what stands after columns, if no space. */
+/** Prints rows in which each column but the last has a minimum width. `gaps` replaces the space after a column. */
 function printRows(
   context: ToolContext,
   widths: readonly number[],
@@ -354,7 +354,7 @@ function statesOf(text: string): string[] {
   throw new UsageError(`Invalid state list '${text}'. Valid states are: ${STATES.join(', ')}`);
 }
 
-/** Says that a group has no members. Returns whether it has some. */
+/** Prints a note if the group has no members. Returns whether it has members. */
 function hasMembers(context: ToolContext, { id, state, members }: StreamsGroup): boolean {
   if (members.length > 0 && state === 'Empty')
     printError(context, `Streams group '${id}' has no active members.`);
@@ -401,7 +401,7 @@ function printMembers(context: ToolContext, group: StreamsGroup, isVerbose: bool
     tasksText(each.assignment, '') + tasksText(each.targetAssignment, 'TARGET-'),
   ]);
   const widths = [idWidth, 25, 15, memberWidth, 15, 15, processWidth, clientWidth];
-  // Apache Kafka's tool has no space there.
+  // Apache Kafka's tool prints no space after the third column.
   printRows(context, widths, [head, ...rows], { 2: '' });
 }
 
@@ -542,7 +542,7 @@ const INTERNAL: readonly RegExp[] = [
   /.-KTABLE-FK-JOIN-SUBSCRIPTION-(REGISTRATION|RESPONSE)-\d+-topic$/,
 ];
 
-/** The internal topics of an application, by their names; others are not deleted with it. */
+/** The application's internal topics, recognized by their names. Other topics are never deleted with it. */
 function internalTopicsOf(
   context: ToolContext,
   { id, inputTopics, repartitionTopics, changelogTopics }: StreamsGroup,

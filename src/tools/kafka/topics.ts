@@ -287,13 +287,13 @@ function partitionLine(
   return fields.join('\t');
 }
 
-/** Without the replicas that are only there while the partition moves. */
+/** The replication factor, without the replicas that exist only during a reassignment. */
 function replicationFactor(
   { replicas }: TopicPartitionState,
   reassignment: Reassignment | undefined,
 ): number {
   const changing = [...(reassignment?.adding ?? []), ...(reassignment?.removing ?? [])];
-  // A move that has ended in the meantime does not count.
+  // Ignore a reassignment that has ended in the meantime.
   const isMoving = replicas.some(id => changing.includes(id));
   return isMoving ? reassignment!.replicas.length - reassignment!.adding.length : replicas.length;
 }

@@ -33,7 +33,7 @@ const BROKER = { argument: 'id', describe: 'The replica to ask, in place of the 
 
 type Shared = ParsedOptions<keyof typeof SHARED>;
 
-/** Asks the cluster; a refusal is printed after `failure`, and the exit code is 1 then. */
+/** Runs a request. If the cluster refuses it, prints `failure` and the reason, and the exit code is 1. */
 async function asking<T>(
   context: ToolContext,
   options: Shared,
@@ -48,7 +48,7 @@ async function asking<T>(
   }
 }
 
-/** A code alone tells a person little. */
+/** Describes an error in words, because its code alone tells the user little. */
 function reason(error: KafkaError): string {
   return error.code === Errors.TRANSACTIONAL_ID_NOT_FOUND ? 'the ID could not be found' : reasonOf(error);
 }

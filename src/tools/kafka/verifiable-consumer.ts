@@ -80,7 +80,7 @@ export const verifiableConsumerTool: PlainTool = {
         }),
       );
       print('shutdown_complete');
-      // Apache Kafka's tool says so whenever its process ends.
+      // Apache Kafka's tool prints this event whenever its process ends.
       if (!isOver) print('shutdown_requested');
       return 0;
     },

@@ -4,7 +4,7 @@ import { type Command, command, commandNamed } from '../frame/command.ts';
 import type { Program } from '../frame/program.ts';
 import { KAFKA_TOOL_NAMES } from '../frame/kafka-tool-names.ts';
 
-/** What a shell may put in the place of the word that is being typed. */
+/** The candidates for the word that is being typed. */
 interface Place {
   readonly words: readonly string[];
   readonly options: readonly string[];
@@ -12,7 +12,7 @@ interface Place {
 
 const NOTHING: Place = { words: [], options: [] };
 
-/** The words that go on from `words`, the last of which is being typed. */
+/** Returns the completions of the last of `words`. */
 async function completionsOf(
   program: Program,
   context: ToolContext,
@@ -63,7 +63,7 @@ function nameIn(usage: string): string {
   return usage.split(' ')[0]!;
 }
 
-/** For each shell: what to put into its start file. `words` is what they call. */
+/** The completion script of each shell. Each script calls `odradek completion words`. */
 const SCRIPTS: Readonly<Record<string, string>> = {
   bash: `_odradek() {
   local IFS=$'\\n'

@@ -1,7 +1,7 @@
 import type { AdminArguments } from '../../frame/with-cluster.ts';
 import type { OptionSpec, ParsedOptions } from './option-parser.ts';
 
-/** How a tool is told where the cluster is. */
+/** The options that name the cluster and the client's settings. */
 export const CONNECTION_OPTIONS = {
   'bootstrap-server': { argument: 'host:port,...', describe: 'REQUIRED: brokers to connect to.' },
   'command-config': {
@@ -20,7 +20,7 @@ export const NODE_OPTIONS = {
   },
 } as const satisfies Readonly<Record<string, OptionSpec>>;
 
-/** The values of {@link CONNECTION_OPTIONS}, as the commands of `odradek` have them. */
+/** Converts the values of {@link CONNECTION_OPTIONS} to the arguments of `withClient`. */
 export function connectionOf(options: ParsedOptions<keyof typeof CONNECTION_OPTIONS>): AdminArguments {
   return {
     bootstrapServer: options.value('bootstrap-server')!,

@@ -13,13 +13,13 @@ export interface KafkaTool {
   /** One sentence, without a full stop. */
   readonly about: string;
   readonly options: OptionTable;
-  /** Wrong options are answered with the help, not with the message alone. */
+  /** Whether wrong options print the help as well as the message. */
   readonly helpsAlways?: boolean;
-  /** Its lines hold keys and values of records, which are printed as they are. */
+  /** Whether the output holds keys and values of records, which must not be escaped. */
   readonly printsRecords?: boolean;
-  /** What comes before the message of wrong arguments. */
+  /** The prefix of the message about wrong arguments. */
   readonly complaint?: string;
-  /** Puts options in the place of words, for tools that once took those. */
+  /** Converts positional arguments to options, for tools whose older versions took positionals. */
   readonly prepare?: (context: ToolContext, args: readonly string[]) => readonly string[];
   /** Resolves to the exit code. */
   run(context: ToolContext, options: ParsedOptions): Promise<number>;
@@ -71,7 +71,7 @@ export async function runKafkaTool(
   }
 }
 
-/** Prints why a tool failed, and gives the exit code. Throws what is no answer to a person. */
+/** Prints why a tool failed, and returns the exit code. Rethrows unexpected errors. */
 export function complainOf(context: ToolContext, error: unknown, complaint = ''): number {
   if (error instanceof KafkaError) context.complain(`ERROR ${exceptionText(error)}`);
   else if (error instanceof ArgumentError || error instanceof ToolError) {
@@ -80,18 +80,18 @@ export function complainOf(context: ToolContext, error: unknown, complaint = '')
   return 1;
 }
 
-/** What Java makes of an error: its class, and the message. */
+/** Formats an error like a Java exception: the class, then the message. */
 export function exceptionText(error: KafkaError): string {
   return `${exceptionName(error.code)}: ${reasonOf(error)}`;
 }
 
-/** The message that Kafka's clients give an error: what the broker says, without what was asked for. */
+/** The message that Kafka's clients give an error: the broker's text, without a description of the request. */
 export function reasonOf(error: KafkaError): string {
   if (error instanceof RefusedError) return error.reason ?? errorName(error.code);
   return error.message;
 }
 
-/** The classes of Kafka's client whose names are not those of the code. */
+/** The exception classes of Kafka's client whose names do not follow from the error's name. */
 const EXCEPTIONS: ReadonlyMap<number, string> = new Map([
   [Errors.UNKNOWN_SERVER_ERROR, 'UnknownServerException'],
   [Errors.CORRUPT_MESSAGE, 'CorruptRecordException'],

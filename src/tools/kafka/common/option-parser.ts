@@ -2,7 +2,7 @@ import { successorNote } from './removed-options.ts';
 
 /** An option of one of Kafka's tools. */
 export interface OptionSpec {
-  /** What the argument is, for the help. Without it the option takes none. */
+  /** The name of the option's argument in the help. Without it, the option takes no argument. */
   readonly argument?: string;
   /** The argument may be left out. */
   readonly isOptional?: boolean;
@@ -28,7 +28,7 @@ export function withoutEffect(argument?: string): OptionSpec {
 
 export type OptionTable = Readonly<Record<string, OptionSpec>>;
 
-/** Wrong arguments: the message is printed with the options that there are. */
+/** Wrong arguments. The message is printed together with the list of options. */
 export class UsageError extends Error {
   constructor(message: string) {
     super(message);
@@ -36,7 +36,7 @@ export class UsageError extends Error {
   }
 }
 
-/** Wrong arguments of which Kafka's tools say no more than the message. */
+/** Wrong arguments for which Kafka's tools print only the message. */
 export class ArgumentError extends Error {
   constructor(message: string) {
     super(message);
@@ -45,9 +45,9 @@ export class ArgumentError extends Error {
 }
 
 /**
- * The command line of one of Kafka's tools, read as those read it: `--name value`, `--name=value` and `-name value` are
- * the same, an option takes the next word whatever it looks like, options may come more than once, and words that
- * belong to none are kept aside. Throws {@link ArgumentError}.
+ * Parses a command line as Kafka's tools do. `--name value`, `--name=value` and `-name value` are equivalent. An option
+ * takes the next word, even one that starts with a dash, and may be repeated. Words that belong to no option are kept
+ * in `words`. Throws {@link ArgumentError}.
  */
 export class ParsedOptions<Name extends string = string> {
   /** Words that belong to no option. */
@@ -129,7 +129,7 @@ export class ParsedOptions<Name extends string = string> {
     return value;
   }
 
-  /** The `key=value` words of an option; what has no value has an empty one. */
+  /** The `key=value` arguments of an option. A key without a value gets an empty one. */
   properties(...names: readonly Name[]): Map<string, string> {
     return new Map(
       names
@@ -166,7 +166,7 @@ export class ParsedOptions<Name extends string = string> {
 const WIDTH = 100;
 const NAMES_WIDTH = 38;
 
-/** The options with what they do, in lines for a terminal. */
+/** Returns the help lines that describe the options. */
 export function optionsHelp(table: OptionTable): string[] {
   const lines = ['Option'.padEnd(NAMES_WIDTH) + 'Description', '------'.padEnd(NAMES_WIDTH) + '-----------'];
   for (const [name, { argument, describe }] of Object.entries(table).sort(([a], [b]) => (a < b ? -1 : 1))) {

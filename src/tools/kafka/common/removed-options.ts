@@ -1,7 +1,7 @@
 const BOOTSTRAP = 'use --bootstrap-server with the address of a broker';
 const UNNEEDED = 'leave it out';
 
-/** Options that the tools of Apache Kafka had before 4.0, and what to do without them. */
+/** The options that Apache Kafka removed in 4.0, each with advice on its replacement. */
 const REMOVED: ReadonlyMap<string, string> = new Map([
   ['zookeeper', BOOTSTRAP],
   ['broker-list', BOOTSTRAP],

@@ -15,7 +15,7 @@ export interface CoordinatorPart {
   readonly json: string;
 }
 
-/** Decodes the records of one of the cluster's own topics: `type int16 | key` and `version int16 | value`. */
+/** Decodes the records of an internal topic: `type int16 | key` and `version int16 | value`. */
 export class CoordinatorJson {
   private readonly keys: ReadonlyMap<number, Message>;
   private readonly values: ReadonlyMap<number, Message>;

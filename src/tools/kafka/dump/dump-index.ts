@@ -7,7 +7,7 @@ import { RecordBatch } from '../../../record/record-batch.ts';
 import type { DiskFile } from '../../../runtime/runtime.ts';
 import { batchesInFile } from './log-file-reader.ts';
 
-/** An index file with the log that it is of. */
+/** An index file and the log file of its segment. */
 export interface IndexInput {
   readonly bytes: Buffer;
   readonly baseOffset: Int64;
@@ -17,11 +17,11 @@ export interface IndexInput {
 export interface OffsetEntry {
   readonly offset: Int64;
   readonly position: number;
-  /** The last offset of the batch there; `undefined` if there is none. */
+  /** The last offset of the batch at the entry's position; `undefined` if there is no batch. */
   readonly found: Int64 | undefined;
 }
 
-/** The entries of an offset index. A file that was preallocated ends in zeros, which are none. */
+/** Yields the entries of an offset index. The zeros at the end of a preallocated file are not entries. */
 export function* offsetEntries({
   bytes,
   baseOffset,
@@ -61,9 +61,9 @@ function take<T>(items: Iterable<T>, count: number): T[] {
 export interface TimeEntry {
   readonly timestamp: Int64;
   readonly offset: Int64;
-  /** The last offset of the first batch that reaches so far; -1 if there is none. */
+  /** The last offset of the first batch that reaches the entry's offset; -1 if there is none. */
   readonly foundOffset: Int64;
-  /** The latest time in that batch. */
+  /** The largest timestamp of the batch at `foundOffset`. */
   readonly foundTimestamp: Int64;
 }
 
@@ -106,7 +106,7 @@ export function* abortedLines(bytes: Buffer): Generator<string, void, undefined>
   }
 }
 
-/** The lines for a snapshot of producers, or what is wrong with it. */
+/** Returns the lines for a producer snapshot, or the reason why it cannot be read. */
 export function producerLines(bytes: Buffer): {
   readonly lines: readonly string[];
   readonly problem?: string;

@@ -25,9 +25,9 @@ import type { RecordReader } from './record-texts.ts';
 export interface LogDumpOptions {
   /** Print each record too. */
   readonly withRecords: boolean;
-  /** What to print of keys and values; `undefined` for nothing. */
+  /** Formats keys and values; `undefined` if they are not printed. */
   readonly texts: RecordReader | undefined;
-  /** Leave out all but keys and values. */
+  /** Print only keys and values. */
   readonly onlyTexts: boolean;
   readonly maxBytes: number;
   print(line: string): void;
@@ -36,7 +36,7 @@ export interface LogDumpOptions {
 /** Offsets that follow each other in a log with a gap between them. */
 export type OffsetGap = readonly [before: number | bigint, after: number | bigint];
 
-/** Prints the batches of a log or snapshot file. Gives gaps between records, and bytes at the end that are no batch. */
+/** Prints the batches of a log or snapshot file. Returns the offset gaps and the number of invalid bytes at the end. */
 export function dumpLog(
   file: DiskFile,
   options: LogDumpOptions,

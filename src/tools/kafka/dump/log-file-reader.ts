@@ -16,7 +16,7 @@ export interface FileBatch {
 
 const HEADER_BYTES = MAGIC_POSITION + 1;
 
-/** Batches from `start` on, up to what is no whole batch any more. Only one of them is in memory at a time. */
+/** Yields the batches from `start` up to the first incomplete one. Only one batch is in memory at a time. */
 export function* batchesInFile(file: DiskFile, start = 0): Generator<FileBatch, void, undefined> {
   const end = file.sizeSync();
   const header = Buffer.alloc(HEADER_BYTES);
@@ -24,7 +24,7 @@ export function* batchesInFile(file: DiskFile, start = 0): Generator<FileBatch, 
   while (position + HEADER_BYTES <= end) {
     if (file.readSync(header, 0, HEADER_BYTES, position) < HEADER_BYTES) return;
     const size = header.readInt32BE(BATCH_LENGTH_POSITION) + LOG_OVERHEAD;
-    // A length that does not fit is what a crash has left, or damage: nothing can be read after it.
+    // An impossible length comes from a crash or from damage. Nothing after it can be read.
     if (size < HEADER_BYTES || position + size > end) return;
     const bytes = Buffer.alloc(size);
     file.readSync(bytes, 0, size, position);

@@ -9,8 +9,8 @@ import {
 import { doubleText } from '../common/java-text.ts';
 
 /**
- * A decoded message as Kafka's tools print it: fields in the order of the definition, bytes in base64, 64-bit integers
- * in full. A field that the version does not have is left out, and a tagged one that has its default.
+ * Formats a decoded message as Kafka's tools do: fields in the order of the definition, bytes in base64, 64-bit
+ * integers in full. Fields that the version lacks are left out, and so are tagged fields with their default value.
  */
 export function messageJson(message: Message, version: number, data: unknown): string {
   return structJson(message.fields, version, data as Readonly<Record<string, unknown>>);

@@ -8,7 +8,7 @@ import type { KafkaRecord } from '../../../record/record.ts';
 import { CoordinatorJson, type CoordinatorPart } from './coordinator-json.ts';
 import { messageJson } from './message-json.ts';
 
-/** What is printed of a record's key and value. */
+/** The printed form of a record's key and value. */
 export interface RecordTexts {
   readonly key: string | undefined;
   readonly payload: string | undefined;
@@ -22,7 +22,7 @@ export const plainTexts: RecordReader = ({ key, value }) => ({
   payload: value?.toString('utf8'),
 });
 
-/** Keys and values of one of the cluster's own topics as JSON. */
+/** Formats the keys and values of an internal topic as JSON. */
 function coordinatorTexts(module: Readonly<Record<string, unknown>>): RecordReader {
   const records = new CoordinatorJson(module);
   return ({ key: keyBytes, value, offset }) => {
@@ -50,7 +50,7 @@ function valueText({ message, number, data, json }: CoordinatorPart): string {
   return `{"version":"${number}","data":${isOfConsumers ? withProtocol(json) : json}}`;
 }
 
-/** Members of a group of consumers, with what they have subscribed and been assigned in place of its bytes. */
+/** Replaces the subscription and assignment bytes of a consumer group's members by their decoded form. */
 function withProtocol(text: string): string {
   return text.replace(/"(subscription|assignment)":"([A-Za-z0-9+/=]*)"/g, (whole, name, base64) => {
     const message = name === 'subscription' ? ConsumerProtocolSubscription : ConsumerProtocolAssignment;

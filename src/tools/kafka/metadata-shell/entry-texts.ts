@@ -11,7 +11,7 @@ import {
 
 /* The texts of the files in the metadata shell: as Apache Kafka's shell prints its Java objects. */
 
-/** By their numbers in the protocol. */
+/** The security protocols, by their numbers in the protocol. */
 const SECURITY_PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'];
 
 export function optionalText(value: string | null | undefined): string {

@@ -15,7 +15,7 @@ import {
   registrationText,
 } from './entry-texts.ts';
 
-/** A file with its text, or a directory, whose entries are made when it is looked into. */
+/** The text of a file, or a directory whose entries are computed on access. */
 export type MetadataNode = string | (() => ReadonlyMap<string, MetadataNode>);
 
 /** The metadata of a cluster as a tree of files, laid out as in the metadata shell of Apache Kafka. */

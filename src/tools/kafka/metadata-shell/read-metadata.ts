@@ -6,7 +6,7 @@ import { RecordBatch } from '../../../record/record-batch.ts';
 import type { DiskFile } from '../../../runtime/runtime.ts';
 import { batchesInFile } from '../dump/log-file-reader.ts';
 
-/** The metadata that a snapshot holds, or that the records of a part of the metadata log make. */
+/** Builds the metadata image from a snapshot, or from a segment of the metadata log. */
 export function readMetadata(file: DiskFile): MetadataImage {
   const delta = new MetadataDelta(MetadataImage.EMPTY);
   let provenance: MetadataProvenance = NO_PROVENANCE;

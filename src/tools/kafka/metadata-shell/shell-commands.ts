@@ -1,9 +1,9 @@
 import type { MetadataNode } from './metadata-tree.ts';
 
-/** What the shell's commands need: where somebody is in the tree, and where output goes. */
+/** The state of the shell: the current directory, and the output. */
 export interface ShellState {
   readonly root: MetadataNode;
-  /** Names from the root on. */
+  /** The path of the current directory, as names from the root. */
   directory: readonly string[];
   readonly history: string[];
   print(line: string): void;
@@ -12,7 +12,7 @@ export interface ShellState {
 interface ShellCommand {
   readonly usage: string;
   readonly about: string;
-  /** It makes sense only where one command follows the other. */
+  /** Whether the command is only useful in an interactive shell. */
   readonly isInteractive?: boolean;
   run(state: ShellState, args: readonly string[]): void;
 }
@@ -159,7 +159,7 @@ function entriesOf(node: MetadataNode): ReadonlyMap<string, MetadataNode> {
   return typeof node === 'string' ? new Map() : node();
 }
 
-/** What a path leads to; * and ? stand for parts of names. */
+/** Finds the nodes that match a path, which may contain the wildcards * and ?. */
 function find({ root, directory }: ShellState, target: string): readonly Found[] {
   const names = target.startsWith('/') ? target.split('/') : [...directory, ...target.split('/')];
   const way: string[] = [];

@@ -86,7 +86,7 @@ const list = command({
   },
   async run(context, args) {
     const resource = resourceIn(args);
-    // MATCH finds whatever concerns the name: the name itself, prefixes of it, and *.
+    // MATCH finds all patterns that apply to the name: the name itself, its prefixes, and *.
     const filter = {
       ...ANY_ACL,
       ...(resource && { ...resource, patternType: PatternType.MATCH }),

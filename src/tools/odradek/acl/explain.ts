@@ -23,7 +23,7 @@ import { shellWord } from '../../../runtime/shell-word.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 import { RESOURCE_OPTIONS } from '../../frame/acl-options.ts';
 
-/** What somebody wants to do. */
+/** The operation whose authorization is to be explained. */
 export interface Question {
   /** `Type:name` */
   readonly principal: string;

@@ -9,15 +9,14 @@ import { initSecurity } from '../../../nodes/security/security-init.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { supervise } from '../server/supervise.ts';
 
-/** Of the cluster of `--secure`. */
+/** The directory of the cluster that `--secure` starts. */
 const SECURE_DIRECTORY = 'data/secure';
 
 /**
- * `odradek cluster start`: one process for each configuration of a directory, with one cluster id for all that is not
- * formatted yet. Their output comes with the node in front. A node that a signal has killed is started again, as a
- * supervisor does; one that ends by itself, or is asked to, stays down. The first signal stops the nodes one after the
- * other, a second one ends them at once. With `secure`, the cluster is another one with TLS and logins, made from the
- * same configurations.
+ * `odradek cluster start`: runs one process for each configuration in a directory, after formatting new storage with
+ * one cluster id. Each output line is prefixed with its node's id. A node that a signal has killed is restarted; a node
+ * that exits by itself stays down. With `secure` it runs a separate cluster with TLS and logins, made from the same
+ * configurations. Resolves to the exit code.
  */
 export async function startCluster(
   context: ToolContext,
@@ -34,7 +33,7 @@ export async function startCluster(
   return await supervise(context, nodes, { restartsAll: false, sharers: 1, output }).ended();
 }
 
-/** The secured configurations that are made from those of `source` the first time. Their data is beside them. */
+/** Returns the directory of the secured configurations and their data. The first call makes them from `source`. */
 function securedDirectory(context: ToolContext, source: string): string {
   const admin = join(SECURE_DIRECTORY, ADMIN_FILE);
   if (context.runtime.disk.statSync(resolve(context.workingDirectory, admin)) === undefined) {

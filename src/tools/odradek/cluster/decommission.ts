@@ -12,11 +12,11 @@ import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
 import { describeCluster } from '../../../client/cluster/cluster-nodes.ts';
 
 export interface DecommissionOptions extends MoveLimits {
-  /** A controller is taken out of the metadata quorum too, where voters are in its log. */
+  /** Whether a controller is also removed from the voters of a dynamic quorum. */
   readonly removeVoter: boolean;
-  /** Brokers that get none of its replicas, because they leave too. */
+  /** Brokers that get none of the replicas, because they are leaving too. */
   readonly avoided?: readonly number[];
-  /** Ends the process of the broker when it is empty. Without it, that is left to the user. */
+  /** Stops the broker's process once it has no replicas. Without it, the user has to stop the broker. */
   readonly stop?: () => Promise<void>;
 }
 
@@ -65,7 +65,7 @@ function isVoter({ voters }: QuorumHealth, node: number): boolean {
   return voters.some(({ id }) => id === node);
 }
 
-/** Whether `--remove-voter` can be done is found out before anything moves. */
+/** Checks that `--remove-voter` is possible, before anything is moved. */
 function checkVoter(node: number, quorum: QuorumHealth): void {
   if (!isVoter(quorum, node)) {
     throw new ToolError(`--remove-voter: node ${node} is no voter of the metadata quorum`);
@@ -80,7 +80,7 @@ function checkVoter(node: number, quorum: QuorumHealth): void {
   }
 }
 
-/** What is left to do about a node that still votes. */
+/** Advice for a node that is still a voter. */
 function voterAdvice(node: number, { voters, isDynamic }: QuorumHealth): string {
   const counts = `node ${node} is a controller too and one of the ${voters.length} voters of the metadata quorum`;
   if (isDynamic) {

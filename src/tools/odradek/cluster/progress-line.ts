@@ -4,7 +4,7 @@ import type { Progress } from '../../../client/reassignment/reassignment-executo
 
 const PERIOD_MS = 2_000;
 
-/** Prints how far a move is: when partitions have arrived, and now and then in between. */
+/** Prints the progress of a move: whenever partitions finish, and at intervals in between. */
 export function progressPrinter(context: ToolContext): (progress: Progress) => void {
   let shown = '';
   let shownDone = -1;

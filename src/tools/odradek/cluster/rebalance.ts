@@ -49,7 +49,7 @@ export async function rebalance(
 }
 
 function printJson(context: ToolContext, plan: readonly PlannedChange[]): void {
-  // The form that kafka-reassign-partitions takes and prints, with what is besides.
+  // The JSON format of kafka-reassign-partitions, with additional fields.
   const partitions = plan.map(({ topic, partition, from, to, bytes }) => ({
     topic,
     partition,

@@ -6,7 +6,7 @@ import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
 import { partitionKey } from '../../../client/cluster/topic-partition.ts';
 import { clusterStatus } from '../../../client/admin/cluster-status.ts';
 
-/** Partitions that are listed one by one. */
+/** The most partitions that are listed one by one. */
 const LISTED_MAX = 20;
 
 /** `odradek cluster status` */

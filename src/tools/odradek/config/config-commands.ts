@@ -15,7 +15,7 @@ import { keyValues, OVERRIDE_OPTION } from '../../frame/key-values.ts';
 import { printJson, printTable } from '../../frame/output.ts';
 import { ToolError } from '../../frame/tool-context.ts';
 
-/** What has a configuration in the cluster, by the words for it. */
+/** The types of configuration resources, by their names on the command line. */
 const KINDS: Readonly<Record<string, ConfigType>> = {
   topic: ConfigType.topic,
   broker: ConfigType.broker,
@@ -23,7 +23,7 @@ const KINDS: Readonly<Record<string, ConfigType>> = {
   logger: ConfigType.brokerLogger,
   metrics: ConfigType.clientMetrics,
 };
-/** In the place of a broker's id: what counts for every broker that has nothing of its own. */
+/** Stands in place of a broker id for the cluster-wide default of all brokers. */
 const ALL_BROKERS = 'all';
 
 const TARGET = {
@@ -36,7 +36,7 @@ const TARGET = {
   name: { type: 'string', demandOption: true, describe: 'Its name or id; "all" for the default of brokers' },
 } as const;
 
-/** Where values come from, by Kafka's numbers. */
+/** The names of Kafka's config sources, by their numbers in the protocol. */
 const SOURCES: readonly string[] = [
   ...['unknown', 'topic', 'broker', 'all brokers', 'file of the broker', 'default', 'logger'],
   ...['subscription', 'group'],
@@ -44,7 +44,7 @@ const SOURCES: readonly string[] = [
 
 interface Target {
   readonly type: ConfigType;
-  /** As requests have it. */
+  /** The name of the resource in requests. */
   readonly name: string;
   readonly from: HostAndPort | undefined;
 }

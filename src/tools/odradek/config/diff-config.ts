@@ -17,9 +17,9 @@ import { textTable } from '../../frame/text-table.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 
 export interface ConfigDiffOptions {
-  /** Of the broker; that of the file if it is left out. */
+  /** The id of the broker. Default: the `node.id` of the file. */
   readonly broker: number | undefined;
-  /** Keys that are equal everywhere too. */
+  /** Whether keys without a difference are shown too. */
   readonly all: boolean;
   readonly json: boolean;
 }
@@ -31,19 +31,19 @@ interface DiffRow {
   /** `server.properties:7`, or `default`. */
   readonly fileSource: string;
   readonly running: string | null;
-  /** Which of the places that have a value counts. */
+  /** The source of the effective value. */
   readonly counts: 'this broker' | 'cluster default' | 'start' | 'default';
   readonly clusterDefault: string | null;
   readonly thisBroker: string | null;
   readonly differs: boolean;
-  /** The file's value is not the one that the broker has been started with. */
+  /** Whether the file's value differs from the value with which the broker was started. */
   readonly restart: boolean;
   readonly note: string;
 }
 
 const VALUE_WIDTH_MAX = 36;
 
-/** `odradek config diff`: a file beside the broker that was started with it, and what was set for it since then. */
+/** `odradek config diff`: compares a file with the static and dynamic configuration of a running broker. */
 export async function diffConfig(
   context: ToolContext,
   client: ClusterClient,
@@ -62,7 +62,7 @@ export async function diffConfig(
   if (broker.fenced)
     throw new ToolError(`broker ${id} is not running: start it, or give --broker of another`);
   const running = new Map((await describeBrokerConfig(client, broker)).map(entry => [entry.name, entry]));
-  // Brokers do not speak of Kafka's internal keys unless they are given.
+  // Brokers describe Kafka's internal keys only if they are set.
   const known = [...report.entries].filter(
     ([key, { source }]) => running.has(key) || source.kind !== 'default',
   );
@@ -86,7 +86,7 @@ function nodeIdOf({ entries }: ConfigReport): number {
   throw new ToolError('the file has no node.id: say with --broker which broker it is to be compared with');
 }
 
-/** A broker says of `broker.id` that it is `node.id`, unless its file has both. */
+/** A broker reports `node.id` as the value of `broker.id`, unless its file sets both. */
 function entryOf({ entries }: ConfigReport, key: string): ConfigEntry | undefined {
   const entry = entries.get(key);
   return key === 'broker.id' && entry?.source.kind === 'default' ? entries.get('node.id') : entry;
@@ -123,7 +123,7 @@ function rowOf(key: string, report: ConfigReport, entry: BrokerConfigEntry | und
   };
 }
 
-/** What it takes for the file to count. */
+/** Says what the user must do for the file's value to take effect. */
 function noteOf(
   changed: boolean,
   entry: BrokerConfigEntry | undefined,
@@ -136,7 +136,7 @@ function noteOf(
   return entry?.readOnly === false ? 'after a restart, or set it while it runs' : 'after a restart';
 }
 
-/** Whether two texts mean the same: blanks in lists, capitals of booleans, Java's word before the name of a class. */
+/** Compares two values, ignoring blanks in lists, the case of booleans, and Java's prefix before a class name. */
 function sameValue(key: string, a: string | null, b: string | null): boolean {
   if (a === b) return true;
   const definition = brokerKey(key);

@@ -57,7 +57,7 @@ const set = command({
   },
 });
 
-/** From `feature=level` words, or all of a release. */
+/** Returns the levels from `feature=level` words, or all levels of a release. */
 function levelsWanted(words: readonly string[], release: string | undefined): Map<string, number> {
   if (words.length > 0 === (release !== undefined)) {
     throw new ToolError('feature set: say which levels, as metadata.version=30, or a --release');

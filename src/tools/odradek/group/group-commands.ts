@@ -98,7 +98,7 @@ async function groupAndPositions(client: ClusterClient, id: string) {
   return { group, partitions: await groupPositions(client, group) };
 }
 
-/** The present offsets of a group of any type, by {@link partitionKey}, and what sets them. */
+/** Returns the offsets of a group of any type, keyed by {@link partitionKey}, and the function that sets them. */
 async function offsetsOf(client: ClusterClient, group: string) {
   if ((await findShareGroup(client, group)) === undefined)
     return { present: await committedOffsets(client, group), set: commitOffsets };

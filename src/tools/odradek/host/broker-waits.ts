@@ -13,7 +13,7 @@ export interface HostAccess {
   readonly timeout: number;
 }
 
-/** Whether the broker serves, and all its replicas are in sync, as it knows itself. */
+/** Whether the broker is unfenced and all its replicas are in sync, according to its own metadata. */
 export async function isInSync(client: ClusterClient, { config }: SupervisedNode): Promise<boolean> {
   const { host, port } = config.advertisedListeners[0]!;
   const { brokers } = await describeCluster(client);
@@ -24,7 +24,7 @@ export async function isInSync(client: ClusterClient, { config }: SupervisedNode
   );
 }
 
-/** Asks until `condition` holds. Throws `ToolError` with `problem` after `seconds`. */
+/** Polls until `condition` holds. Throws `ToolError` with `problem` after `seconds`. */
 export async function waitFor(
   { runtime: { clock, timers } }: ToolContext,
   seconds: number,

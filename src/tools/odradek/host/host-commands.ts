@@ -191,7 +191,7 @@ function checkTimeout({ timeout }: { readonly timeout: number }): void {
   if (!(timeout > 0)) throw new ToolError('--timeout: it must be a number of seconds');
 }
 
-/** Where clients find the cluster: the addresses that the brokers share; else those of each. */
+/** The bootstrap servers for clients: the addresses that the brokers share, or else each broker's own. */
 function bootstrapServers(nodes: readonly SupervisedNode[]): string {
   const [first] = nodes;
   const { bootstrapListeners, advertisedListeners } = first!.config;
@@ -225,7 +225,7 @@ function refuseRunning(context: ToolContext, first: SupervisedNode, nodes: reado
   }
 }
 
-/** The directories of the other brokers are beside those of the first: they must be on the same disk. */
+/** Refuses a log directory that is a mount point: the other brokers' directories beside it would be on another disk. */
 function refuseRootsOfDisks({ runtime: { disk } }: ToolContext, config: KafkaConfig): void {
   for (const directory of config.logDirs) {
     if (disk.statSync(directory) === undefined) continue;

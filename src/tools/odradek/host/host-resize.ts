@@ -46,7 +46,8 @@ export function resizeHost(
         isInSync(client, node),
       );
     }
-    // Internal topics get replicas on brokers that have just joined: that must not cross a plan.
+    // Internal topics gain replicas on brokers that have just joined. Wait for that, so that it does not disturb the
+    // plan.
     await new Promise<void>(resolve => context.runtime.timers.after(GROWTH_DELAY_MS + 1_000, resolve));
     if (leaving.length === 0) return rebalance(context, client, { execute: true, json: false, ...limits });
     const ids = leaving.map(({ config }) => config.nodeId);

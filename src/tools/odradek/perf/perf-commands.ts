@@ -21,7 +21,7 @@ function checkCount(option: string, value: number, least = 1): void {
   throw new ToolError(`${option}: it must be a whole number from ${least} on`);
 }
 
-/** Says on a terminal how far it is. The result alone is on the standard output. */
+/** Returns a function that shows progress on a terminal. The standard output gets only the result. */
 function progress(context: ToolContext, json: boolean): (line: string) => void {
   return json || !context.terminal ? () => {} : line => context.complain(line);
 }

@@ -22,7 +22,7 @@ const describe = command({
         role,
         endOffset: logEndOffset,
         lag: leader === undefined ? null : sub64(leader.logEndOffset, logEndOffset),
-        // By the clock of the leader, which fetches from nobody and is up to date all the time.
+        // Measured by the leader's clock. The leader's own last fetch time is always the present.
         silentMs: isKnown ? Math.max(0, Number(sub64(leader.lastFetchTimestamp, lastFetchTimestamp))) : null,
         addresses: (listeners.get(replicaId) ?? []).map(({ host, port }) => `${host}:${port}`),
       };

@@ -26,7 +26,7 @@ interface EntityArguments {
   readonly otherIps?: boolean | undefined;
 }
 
-/** Who a quota is for: names by Kafka's types, `null` for the default of a type. */
+/** Returns the quota's entity: a name for each entity type, or `null` for the type's default. */
 function entityOf(args: EntityArguments): Map<string, string | null> {
   const entity = new Map<string, string | null>();
   const add = (type: string, name: string | undefined, isDefault: boolean | undefined): void => {
@@ -50,7 +50,7 @@ const list = command({
   async run(context, args) {
     const found = await withCluster(context, args, client => describeQuotas(client, []));
     const lines = found.map(({ entity, values }) => {
-      // An absent field: the quota does not look at it. null: all that have nothing of their own.
+      // An absent field is not part of the entity. `null` means the default for all names without a quota of their own.
       const names = {
         user: entity.get(QuotaEntityType.USER),
         clientId: entity.get(QuotaEntityType.CLIENT_ID),

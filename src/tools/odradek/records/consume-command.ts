@@ -108,7 +108,9 @@ export const consumeCommand = command({
   },
 });
 
-/** Where `--from` says that reading begins: an offset in each partition, or a time or one of Kafka's numbers for it. */
+/**
+ * The parsed value of `--from`: an offset, a timestamp, or Kafka's special timestamp for the earliest or latest offset.
+ */
 interface Start {
   readonly offset?: number;
   readonly timestamp: number;

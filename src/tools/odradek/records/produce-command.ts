@@ -77,7 +77,7 @@ export const produceCommand = command({
         try {
           for (const line of lines) records.push(...recordsOf(line));
         } finally {
-          // The lines before a wrong one are written.
+          // Send the lines that precede the wrong one.
           if (records.length > 0) {
             const count = await producer.partitionCount();
             await producer.send(records.map(record => ({ ...record, partition: route(record, count) })));

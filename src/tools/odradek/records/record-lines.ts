@@ -36,7 +36,10 @@ export function jsonLine({ topic, partition, offset, timestamp, key, value, head
   );
 }
 
-/** Reads a line of {@link jsonLine}. Only `value` is needed; `topic` and `offset` do not count. Throws {@link ToolError}. */
+/**
+ * Parses a line of {@link jsonLine}. Only `value` is required; `topic` and `offset` are ignored. Throws
+ * {@link ToolError}.
+ */
 export function recordOfJson(line: Buffer | string, lineNumber: number, nowMs: number): RoutedRecord {
   const wrong = (what: string): ToolError => new ToolError(`line ${lineNumber} of the input: ${what}`);
   if (typeof line !== 'string' && !isUtf8(line)) {
@@ -95,7 +98,7 @@ const TOKENS: Readonly<Record<string, (record: ReadRecord) => string | Buffer>> 
   '%': () => '%',
 };
 
-/** A format as `%p:%o %k=%v\n`, which gives the bytes of a record. Throws {@link ToolError}. */
+/** Compiles a format such as `%p:%o %k=%v\n` into a function that formats a record. Throws {@link ToolError}. */
 export function recordFormat(format: string): (record: ReadRecord) => Buffer {
   const escaped = format.replace(/\\([nt0\\])/g, (_, letter: string) => ESCAPES[letter]!);
   const parts = escaped.split(/%(.)/s).map((text, index): ((record: ReadRecord) => string | Buffer) => {

@@ -11,7 +11,7 @@ import {
 import { ADMIN_FILE } from '../../../nodes/security/secured-files.ts';
 import type { SecuredCluster, SecuredNode } from '../../../nodes/security/security-init.ts';
 
-/** What `odradek security init --json` prints. */
+/** The output of `odradek security init --json`. */
 export function securedClusterJson(cluster: SecuredCluster): unknown {
   const { directory, clusterId, files, nodes, access, hasAuthorizer } = cluster;
   return {
@@ -30,7 +30,10 @@ export function securedClusterJson(cluster: SecuredCluster): unknown {
   };
 }
 
-/** Prints what was made, the settings of clients, and what to do next. `isStarting`: the nodes need not be started. */
+/**
+ * Prints the files that were made, the client settings and the next steps. `isStarting` leaves out how to start the
+ * nodes.
+ */
 export function printSecuredCluster(
   context: ToolContext,
   cluster: SecuredCluster,
@@ -93,7 +96,7 @@ function listOf(names: readonly string[]): string {
   return `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 }
 
-/** From a running plaintext cluster to a secured one. Clients can connect all the time. */
+/** The steps that take a running cluster from plaintext to TLS, while clients stay able to connect. */
 function transitionSteps(cluster: SecuredCluster, plaintextBrokers: readonly string[]): Step[] {
   const { directory, nodes } = cluster;
   const restart = (title: string, configurationOf: (node: SecuredNode) => string): Step => ({

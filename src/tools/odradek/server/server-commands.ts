@@ -30,7 +30,7 @@ function startCommand(terminal: boolean): Command {
 
 const VALUE = { type: 'string', requiresArg: true } as const;
 
-/** Without a choice all nodes are stopped, so every argument that could get lost on its way is an error. */
+/** This command stops all nodes if no argument selects any, so an argument that would be ignored must be an error. */
 const stop = command({
   usage: 'stop [node]',
   summary: 'stop the node of a configuration or data directory, or all nodes of this user on this machine',

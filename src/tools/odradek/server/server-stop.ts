@@ -11,13 +11,13 @@ import { holders } from '../../../nodes/lock-holders.ts';
 export interface StopOptions {
   /** A configuration file or a data directory. */
   readonly node: string | undefined;
-  /** All nodes are stopped also without it, if nothing else chooses any. */
+  /** Stop all nodes. This is also the default if no other option selects nodes. */
   readonly all: boolean | undefined;
-  /** Counts more than `processRole`, as in Apache Kafka. */
+  /** Takes precedence over `processRole`, as in Apache Kafka. */
   readonly nodeId: string | undefined;
-  /** As `process.roles` has it. */
+  /** The roles, in the format of `process.roles`. */
   readonly processRole: string | undefined;
-  /** With or without `SIG`. */
+  /** The name of the signal, with or without `SIG`. */
   readonly signal: string;
   /** In seconds. */
   readonly timeout: string;
@@ -91,11 +91,11 @@ function chosenProcesses(context: ToolContext, { node, all, nodeId, processRole 
 
 interface RunningServer {
   readonly pid: number;
-  /** Its command line behind `server start`. */
+  /** The process's arguments after `server start`. */
   readonly words: readonly string[];
 }
 
-/** Servers among the processes of this machine, where the system lists them as Linux does. */
+/** Finds the running servers in Linux's `/proc`. */
 function runningServers(context: ToolContext): RunningServer[] {
   const { disk } = context.runtime;
   if (disk.statSync('/proc/self/cmdline') === undefined) {
@@ -111,7 +111,7 @@ function runningServers(context: ToolContext): RunningServer[] {
         servers.push({ pid: Number(name), words: words.slice(at + 3) });
       }
     } catch {
-      // It has ended meanwhile.
+      // The process has ended meanwhile.
     }
   }
   return servers;
@@ -125,7 +125,7 @@ function configOf(context: ToolContext, pid: number, words: readonly string[]): 
     .boolean('format-if-new')
     .option('override', OVERRIDE_OPTION)
     .parseSync();
-  // Where the process was started, as the system shows it to others.
+  // The working directory of the server's process.
   const workingDirectory = `/proc/${pid}/cwd`;
   try {
     return loadConfig({ ...context, workingDirectory }, String(paths[0]), override).config;
@@ -136,7 +136,7 @@ function configOf(context: ToolContext, pid: number, words: readonly string[]): 
   }
 }
 
-/** Whether the process was there to get the signal; 0 only asks. */
+/** Sends a signal, and returns whether the process exists. Signal 0 only checks. */
 function signal(pid: number, name: NodeJS.Signals | 0): boolean {
   try {
     process.kill(pid, name);

@@ -69,7 +69,7 @@ export async function startServer(
     server.failed.then(() => server.stop()).then(() => done(1));
     return true;
   } catch (error) {
-    // A stop ends a start under way, and says itself how it went.
+    // A stop aborts a start in progress, and reports its own result.
     if (!isStopping()) throw startFailure(error);
     return false;
   }
@@ -77,7 +77,7 @@ export async function startServer(
 
 const ACCEPT_LOG_PERIOD_MS = 10_000;
 
-/** The effects of the server; connections that cannot be taken (no descriptors are left) are logged. */
+/** The server's runtime. It logs connections that cannot be accepted, as when no descriptors are left. */
 function serverRuntime(logger: Logger, tasks: NonNullable<NodeRuntimeOptions['tasks']>): NodeRuntime {
   const runtime: NodeRuntime = new NodeRuntime({
     tasks,
@@ -88,7 +88,7 @@ function serverRuntime(logger: Logger, tasks: NonNullable<NodeRuntimeOptions['ta
   return runtime;
 }
 
-/** Formats storage that is new if that is wanted, and otherwise says how to. */
+/** Formats new storage if `formatIfNew` is set. Otherwise it throws an error that explains how to format. */
 async function prepareStorage(
   context: ToolContext,
   config: KafkaConfig,
@@ -138,7 +138,7 @@ function startFailure(error: unknown): unknown {
   if (error instanceof MetaPropertiesError || error instanceof KafkaError)
     return new ToolError(error.message);
   const { code, message } = error as { code?: unknown; message: string };
-  // The system's errors name what was tried and where.
+  // The message of a system error already names the operation and the path or address.
   if (typeof code === 'string' && /^E[A-Z0-9]+$/.test(code)) return new ToolError(message);
   return error;
 }

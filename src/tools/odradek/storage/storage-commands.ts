@@ -158,7 +158,7 @@ const dependencies = command({
 export const STORAGE_COMMANDS: readonly Command[] = [format, info, uuid, mapping, dependencies];
 
 function checkedClusterId(text: string): string {
-  // Kafka takes ids whose last character has bits that stand for nothing; its own documentation has such a one.
+  // Kafka accepts ids whose last character has unused bits set, and its own documentation shows such an id.
   if (/^[A-Za-z0-9_-]{22}$/.test(text) && text !== ZERO_UUID && text !== METADATA_TOPIC_ID) return text;
   throw new ToolError(
     `Cluster ID string ${text} does not appear to be a valid UUID: 22 characters of URL-safe base64; 'random-uuid' makes one`,
@@ -234,7 +234,7 @@ function printSection(context: ToolContext, title: string, lines: readonly strin
   if (lines.length > 0) context.print([title, ...lines.map(line => `  ${line}`), ''].join('\n'));
 }
 
-/** Failures that are answers, not defects. */
+/** Turns the expected failures of formatting into a {@link ToolError}. */
 function attempt<T>(action: () => T): T {
   try {
     return action();
