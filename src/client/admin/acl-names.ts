@@ -1,6 +1,6 @@
 import { AclOperationCode, AclResourceType, nameIn } from '../../security/acl/acl.ts';
 
-/** `CLUSTER_ACTION` as people write it: `ClusterAction`. */
+/** Turns `CLUSTER_ACTION` into `ClusterAction`. */
 function pascalCase(name: string): string {
   return name
     .split('_')
@@ -13,18 +13,18 @@ export function resourceTypeName(code: number): string {
   return pascalCase(nameIn(AclResourceType, code));
 }
 
-/** The names of all operations, as commands take them. */
+/** The names of all operations, separated by commas. */
 export function operationNames(): string {
   const codes = Object.values(AclOperationCode).filter(code => code > AclOperationCode.ALL);
   return [...codes, AclOperationCode.ALL].map(operationName).join(', ');
 }
 
-/** The name of an operation as commands take it: `Read`, `DescribeConfigs`. */
+/** The name of an operation: `Read`, `DescribeConfigs`. */
 export function operationName(code: number): string {
   return pascalCase(nameIn(AclOperationCode, code));
 }
 
-/** The number of an operation, however its name is written: `Read`, `describe-configs`. */
+/** The code of an operation. Case and separators in the name are ignored: `Read`, `describe-configs`. */
 export function operationNamed(name: string): number | undefined {
   const plain = (text: string): string => text.replace(/[-_ ]/g, '').toLowerCase();
   return Object.entries(AclOperationCode).find(([each]) => plain(each) === plain(name))?.[1];
@@ -32,7 +32,7 @@ export function operationNamed(name: string): number | undefined {
 
 const { READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS } = AclOperationCode;
 
-/** The operations that there are on each type of resource; ALL goes with every type. */
+/** The operations that apply to each resource type. ALL applies to every type. */
 export const OPERATIONS_OF: ReadonlyMap<number, readonly number[]> = new Map([
   [
     AclResourceType.TOPIC,

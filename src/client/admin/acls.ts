@@ -10,7 +10,7 @@ import {
 } from '../../security/acl/acl.ts';
 import { type ClusterClient, failOn, topLevel } from '../cluster/cluster-client.ts';
 
-/** Which ACLs are meant. `null` and the ANY of each table stand for all values. */
+/** Selects ACLs. `null` and the code ANY match all values. */
 export interface AclFilter {
   readonly resourceType: number;
   readonly resourceName: string | null;
@@ -31,7 +31,7 @@ export const ANY_ACL: AclFilter = {
   permissionType: AclPermission.ANY,
 };
 
-/** Rejects with SECURITY_DISABLED where the cluster has no authorizer. */
+/** Rejects with SECURITY_DISABLED if the cluster has no authorizer. */
 export async function listAcls(client: ClusterClient, filter: AclFilter = ANY_ACL): Promise<Acl[]> {
   const { resources } = await client.ask(
     'list the ACLs',
@@ -54,7 +54,7 @@ export async function createAcls(client: ClusterClient, acls: readonly Acl[]): P
   for (const { errorCode, errorMessage } of results) failOn('create the ACL', { errorCode, errorMessage });
 }
 
-/** Deletes what one of the filters matches, and returns it. */
+/** Deletes the ACLs that match any of the filters, and returns them. */
 export async function deleteAcls(client: ClusterClient, filters: readonly AclFilter[]): Promise<Acl[]> {
   const { filterResults } = await client.ask(
     'delete ACLs',

@@ -5,16 +5,16 @@ import type { ClusterClient } from '../cluster/cluster-client.ts';
 import { type BrokerDescription, describeCluster } from '../cluster/cluster-nodes.ts';
 import { partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 
-/** What a tool has read of a cluster at one moment. */
+/** A snapshot of a cluster's brokers, partitions and replica sizes. */
 export interface ClusterView {
   readonly clusterId: string;
   readonly brokers: readonly BrokerDescription[];
   readonly partitions: readonly PartitionDescription[];
-  /** By broker id and {@link partitionKey}, bytes; without the brokers that did not answer. */
+  /** The replica sizes in bytes, by broker id and {@link partitionKey}. Brokers that did not answer are missing. */
   readonly sizes: ReadonlyMap<number, ReadonlyMap<string, number>>;
 }
 
-/** A view without the sizes, which are much to ask for. */
+/** A view without the replica sizes, which cost a request to every broker. */
 export type ClusterOutline = Omit<ClusterView, 'sizes'>;
 
 export async function readOutline(client: ClusterClient): Promise<ClusterOutline> {
@@ -33,7 +33,7 @@ export async function withSizes(client: ClusterClient, outline: ClusterOutline):
     try {
       sizes.set(broker.id, await replicaSizes(client, broker));
     } catch (error) {
-      // Plans and tables can do without: sizes only say which of two equal moves is cheaper.
+      // Sizes are optional: a plan uses them only to choose between equally good moves.
       if (!(error instanceof KafkaError)) throw error;
     }
   }
@@ -56,10 +56,10 @@ export function sizedPartitions({ partitions, sizes }: ClusterView): SizedPartit
   }));
 }
 
-/** What a broker holds. */
+/** The replicas on one broker. */
 export interface BrokerLoad {
   readonly replicas: number;
-  /** Partitions whose first replica it has. */
+  /** The number of partitions that have this broker as their preferred leader. */
   readonly preferred: number;
   readonly bytes: number;
 }

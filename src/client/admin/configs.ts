@@ -14,7 +14,7 @@ import {
 import type { Infer } from '../../protocol/schema.ts';
 import { type ClusterClient, failOn, topLevel } from '../cluster/cluster-client.ts';
 
-/** Kafka's numbers for what a configuration can be of. */
+/** The resource types of DescribeConfigs. */
 export const ConfigType = { topic: 2, broker: 4, brokerLogger: 8, clientMetrics: 16, group: 32 } as const;
 export type ConfigType = (typeof ConfigType)[keyof typeof ConfigType];
 
@@ -29,19 +29,19 @@ export interface ConfigSetting extends ConfigResource {
   readonly value: string | null;
 }
 
-/** Kafka's number for a value that nobody has set. */
+/** The config source of a default value. */
 const DEFAULT_SOURCE = 5;
 const SET = 0;
 const DELETE = 1;
 
 export type ConfigEntry = Infer<typeof DescribeConfigsResponse>['results'][number]['configs'][number];
 
-/** Whether somebody has set the value: for this resource, for all of its kind, or in the file of the broker. */
+/** Whether the value is set anywhere: on the resource, as a cluster default, or in the broker's file. */
 export function isSet({ configSource }: ConfigEntry): boolean {
   return configSource !== DEFAULT_SOURCE;
 }
 
-/** Kafka's numbers for values that were set for just the resource. */
+/** For each resource type, the config source of values that are set on the resource itself. */
 const OWN_SOURCES: Readonly<Record<ConfigType, number>> = {
   [ConfigType.topic]: 1,
   [ConfigType.broker]: 2,
@@ -51,7 +51,7 @@ const OWN_SOURCES: Readonly<Record<ConfigType, number>> = {
 };
 const ALL_BROKERS_SOURCE = 3;
 
-/** Whether somebody has set the value for just this resource; '' is the default of all brokers. */
+/** Whether the value is set on the resource itself. The broker with the name '' stands for the cluster default. */
 export function isOwn(type: ConfigType, name: string, { configSource }: ConfigEntry): boolean {
   const isOfAll = type === ConfigType.broker && name === '';
   return configSource === (isOfAll ? ALL_BROKERS_SOURCE : OWN_SOURCES[type]);
@@ -62,7 +62,7 @@ export async function listConfigResources(client: ClusterClient, type: ConfigTyp
   const { configResources } = await client.ask(
     'list configurations',
     { request: ListConfigResourcesRequest, response: ListConfigResourcesResponse },
-    // The first version lists those of client metrics only.
+    // Version 0 lists only client metrics, and has no field for the type.
     type === ConfigType.clientMetrics
       ? version => (version >= 1 ? { resourceTypes: [type] } : {})
       : { resourceTypes: [type] },
@@ -71,7 +71,7 @@ export async function listConfigResources(client: ClusterClient, type: ConfigTyp
   return configResources.map(({ resourceName }) => resourceName).sort();
 }
 
-/** The configurations of resources of one type, by name. Those of a broker must be asked `from` that broker. */
+/** The configurations of resources of one type, by name. For a broker, `from` must be that broker's address. */
 export async function describeConfigs(
   client: ClusterClient,
   type: ConfigType,
@@ -104,7 +104,7 @@ export async function describeConfigs(
   return new Map(results.map(({ resourceName, configs }) => [resourceName, configs]));
 }
 
-/** Returns those of `keys` that are set on the resources themselves. A broker must be asked for its own, at `from`. */
+/** Returns the `keys` that are set on the resources themselves. For a broker, `from` must be its address. */
 export async function ownSettings(
   client: ClusterClient,
   resources: readonly ConfigResource[],

@@ -17,7 +17,7 @@ import {
 import type { Int64 } from '../../base/int64.ts';
 import { type ClusterClient, topLevel } from '../cluster/cluster-client.ts';
 
-/** A principal of Kafka: `User` and `alice`. */
+/** A principal, such as the type `User` with the name `alice`. */
 export interface Principal {
   readonly principalType: string;
   readonly principalName: string;
@@ -27,7 +27,7 @@ export interface Principal {
 export interface DelegationToken {
   readonly id: string;
   readonly hmac: Buffer;
-  /** `Type:name`, like the others. */
+  /** `Type:name`, as are the requester and the renewers. */
   readonly owner: string;
   readonly requester: string;
   readonly renewers: readonly string[];
@@ -40,7 +40,7 @@ function text({ principalType, principalName }: Principal): string {
   return `${principalType}:${principalName}`;
 }
 
-/** `maxLifetimeMs`: -1 for what the brokers allow. Without an owner it is whoever asks. */
+/** A `maxLifetimeMs` of -1 takes the brokers' limit. Without `owner`, the token belongs to the logged-in user. */
 export async function createToken(
   client: ClusterClient,
   renewers: readonly Principal[],
@@ -74,7 +74,7 @@ export async function createToken(
   };
 }
 
-/** Gives when the token expires now. */
+/** Resolves to the token's new expiry time. */
 export async function renewToken(client: ClusterClient, hmac: Buffer, renewPeriodMs: number): Promise<Int64> {
   const { expiryTimestampMs } = await client.ask(
     'renew the delegation token',
@@ -85,7 +85,7 @@ export async function renewToken(client: ClusterClient, hmac: Buffer, renewPerio
   return expiryTimestampMs;
 }
 
-/** Gives when the token expires now. `expiryTimePeriodMs`: -1 for at once. */
+/** Resolves to the token's new expiry time. An `expiryTimePeriodMs` of -1 expires the token at once. */
 export async function expireToken(
   client: ClusterClient,
   hmac: Buffer,
@@ -100,7 +100,7 @@ export async function expireToken(
   return expiryTimestampMs;
 }
 
-/** The tokens of some owners, or all that whoever asks may see. */
+/** The tokens of `owners`. If the list is empty, all tokens that the logged-in user may see. */
 export async function describeTokens(
   client: ClusterClient,
   owners: readonly Principal[],

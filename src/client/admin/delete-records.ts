@@ -5,13 +5,13 @@ import { TopicLeaders } from '../cluster/topic-leaders.ts';
 import { type ClusterClient, RefusedError, REQUEST_TIMEOUT_MS } from '../cluster/cluster-client.ts';
 import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 
-/** The first offset that stays. */
+/** Records before this offset are deleted. */
 export interface DeletionPoint extends TopicPartition {
-  /** -1 for the end: nothing stays that is committed now. */
+  /** -1 stands for the high watermark. */
   readonly offset: Offset;
 }
 
-/** Deletes the records before an offset. Gives the first offset that each partition has then, or why it failed. */
+/** Deletes records. Resolves to each partition's new log start offset or its error, by {@link partitionKey}. */
 export async function deleteRecords(
   client: ClusterClient,
   points: readonly DeletionPoint[],
@@ -21,7 +21,7 @@ export async function deleteRecords(
   try {
     await leaders.refresh();
   } catch (error) {
-    // One topic that does not exist: the others are not touched then.
+    // If one topic does not exist, no records are deleted from any topic.
     if (!(error instanceof KafkaError)) throw error;
     return new Map(points.map(({ topic, partition }) => [partitionKey(topic, partition), error]));
   }

@@ -25,7 +25,7 @@ export async function describeBroker(
   }
 }
 
-/** The version of Odradek that a broker runs; `null` if it does not tell. */
+/** The version of Odradek that a broker runs; `null` if unknown. */
 export async function versionOf(
   client: ClusterClient,
   id: number,

@@ -3,18 +3,18 @@ import { ElectLeadersRequest, ElectLeadersResponse } from '../../protocol/messag
 import { type ClusterClient, RefusedError, REQUEST_TIMEOUT_MS, topLevel } from '../cluster/cluster-client.ts';
 import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 
-/** Kafka's numbers for kinds of elections. */
+/** The election types of ElectLeaders. */
 export const ElectionType = { PREFERRED: 0, UNCLEAN: 1 } as const;
 export type ElectionType = (typeof ElectionType)[keyof typeof ElectionType];
 
 export interface ElectionResult extends TopicPartition {
-  /** `undefined` if there is a new leader; ELECTION_NOT_NEEDED if the right one led already. */
+  /** `undefined` if a new leader was elected; ELECTION_NOT_NEEDED if the right replica was the leader already. */
   readonly error: KafkaError | undefined;
 }
 
 /**
- * Elects the first replica of partitions, or, with UNCLEAN, a replica that may lack records where none leads.
- * `undefined` for all partitions that need it.
+ * PREFERRED elects the first replica of each partition. UNCLEAN elects a replica that may lack records, if the
+ * partition has no leader. Without `partitions`, it covers all partitions that need an election.
  */
 export async function electLeaders(
   client: ClusterClient,

@@ -12,7 +12,7 @@ import {
 
 export interface FeatureDescription {
   readonly name: string;
-  /** The levels that the node can live with. */
+  /** The range of levels that the node supports. */
   readonly min: number;
   readonly max: number;
   /** The level of the cluster; 0 if the feature is off. */
@@ -22,11 +22,11 @@ export interface FeatureDescription {
 export interface FeaturesDescription {
   /** The last offset of the metadata log that the node has applied; -1 if that is not known. */
   readonly epoch: number | bigint;
-  /** By name. */
+  /** Sorted by name. */
   readonly features: readonly FeatureDescription[];
 }
 
-/** What a node supports: its APIs with their versions, and features. */
+/** Asks a node for its API versions and features. */
 export function askApiVersions(client: ClusterClient, from?: HostAndPort): Promise<ApiVersionsResponse> {
   return client.askAt(
     from,
@@ -52,11 +52,11 @@ export async function describeFeatures(
   return { epoch: finalizedFeaturesEpoch, features: features.sort((a, b) => (a.name < b.name ? -1 : 1)) };
 }
 
-/** Kafka's numbers for whether a level may go down, and at what price. */
+/** The upgrade types of UpdateFeatures. An unsafe downgrade may lose metadata. */
 export const FeatureChange = { UPGRADE: 1, SAFE_DOWNGRADE: 2, UNSAFE_DOWNGRADE: 3 } as const;
 export type FeatureChange = (typeof FeatureChange)[keyof typeof FeatureChange];
 
-/** Changes the levels of features. Gives each feature's refusal, or `undefined` where it was done. */
+/** Changes feature levels. Resolves to each feature's error, or `undefined` if it was changed. */
 export async function updateFeatures(
   client: ClusterClient,
   levels: ReadonlyMap<string, number>,
@@ -84,7 +84,7 @@ export async function updateFeatures(
       answered.set(feature, new RefusedError(errorCode, `change ${feature}`, errorMessage ?? undefined));
     }
   } catch (error) {
-    // From version 2 on one answer stands for all: either each was changed, or none.
+    // From version 2 on, one error code covers all features: either all were changed, or none.
     if (!(error instanceof RefusedError)) throw error;
     for (const name of levels.keys()) answered.set(name, error);
   }

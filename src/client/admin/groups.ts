@@ -20,7 +20,7 @@ export interface ListedGroup {
   readonly id: string;
   /** `consumer` for consumers; empty for a group that only has offsets. */
   readonly protocolType: string;
-  /** `Stable`, `Empty` and so on; empty if the broker does not tell. */
+  /** `Stable`, `Empty` and so on; empty if the broker is too old to report it. */
   readonly state: string;
   /** `Classic`, `Consumer`, `Share`, `Streams`. */
   readonly type: string;
@@ -36,12 +36,12 @@ export interface DescribedMember {
   readonly progress?: MemberProgress;
 }
 
-/** How far a member has followed the assignment of its group (KIP-848). */
+/** A member's progress towards the target assignment of its group (KIP-848). */
 export interface MemberProgress {
   readonly epoch: number;
-  /** The partitions that it is to have. */
+  /** The member's target assignment. */
   readonly target: readonly TopicPartition[];
-  /** False for a member that still speaks the classic protocol; `undefined` if the broker does not tell. */
+  /** False for a member that still uses the classic protocol; `undefined` if the broker does not report it. */
   readonly isUpgraded: boolean | undefined;
 }
 
@@ -50,26 +50,26 @@ export interface DescribedGroup {
   readonly state: string;
   readonly assignor: string;
   readonly members: readonly DescribedMember[];
-  /** Classic groups have neither. */
+  /** Classic groups have no `epoch` and no `assignmentEpoch`. */
   readonly epoch?: number;
   readonly assignmentEpoch?: number;
 }
 
-/** How far a group is in a partition. */
+/** A group's progress in one partition. */
 export interface GroupPosition extends TopicPartition {
-  /** `undefined` if it has committed nothing. */
+  /** The committed offset; `undefined` if there is none. */
   readonly offset: Offset | undefined;
   /** The leader epoch that was committed with the offset, if any. */
   readonly leaderEpoch?: number | undefined;
-  /** `undefined` if the partition has no leader that could tell. */
+  /** The partition's end offset; `undefined` if the leader could not be asked. */
   readonly end: Offset | undefined;
-  /** Records that the group has not taken yet; `undefined` if one of the two is not known. */
+  /** `end - offset`; `undefined` if either is unknown. */
   readonly lag: Int64 | undefined;
   /** The member that reads the partition. */
   readonly member: DescribedMember | undefined;
 }
 
-/** All groups, by id. Each broker tells those that it coordinates. */
+/** Lists all groups, sorted by id. It asks every broker, because each knows only the groups that it coordinates. */
 export async function listGroups(client: ClusterClient): Promise<ListedGroup[]> {
   const brokers = await client.brokers();
   const answers = await Promise.all(
@@ -94,19 +94,19 @@ export async function listGroups(client: ClusterClient): Promise<ListedGroup[]> 
   return groups.sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
-/** Whether consumers make up the group, or somebody has committed offsets in its name. */
+/** Whether the group is a consumer group, or has only committed offsets. */
 export function isConsumerGroup({ type, protocolType }: ListedGroup): boolean {
   const kind = type.toLowerCase();
   return kind === 'consumer' || (kind === 'classic' && (protocolType === 'consumer' || protocolType === ''));
 }
 
-/** Errors with which a broker says that a group is not of the type that it was asked for: another one is tried. */
+/** Errors that a describe API returns for a group of another type. */
 const OTHER_GROUP_TYPE: ReadonlySet<number> = new Set([
   Errors.GROUP_ID_NOT_FOUND,
   Errors.UNSUPPORTED_VERSION,
 ]);
 
-/** A group of consumers or streams with its members. Rejects with GROUP_ID_NOT_FOUND if it does not exist. */
+/** Describes a consumer, classic or streams group. Rejects with GROUP_ID_NOT_FOUND if it does not exist. */
 export async function describeGroup(client: ClusterClient, id: string): Promise<DescribedGroup> {
   try {
     return await describeConsumerGroup(client, id);
@@ -135,7 +135,7 @@ async function describeClassicGroup(client: ClusterClient, id: string): Promise<
     { request: DescribeGroupsRequest, response: DescribeGroupsResponse },
     { groups: [id] },
     ({ groups: [group] }) => {
-      // Before version 6 a group that does not exist is a dead one.
+      // Before version 6, a missing group is reported with the state Dead.
       const isMissing = group?.errorCode === Errors.NONE && group.groupState === 'Dead';
       return isMissing ? { errorCode: Errors.GROUP_ID_NOT_FOUND } : group;
     },
@@ -194,7 +194,7 @@ function partitionsOf({
   );
 }
 
-/** How far a group is in every partition that it reads or has read, by topic and number. */
+/** A group's progress in each partition that is assigned or has a committed offset, sorted by topic and number. */
 export async function groupPositions(
   client: ClusterClient,
   { id, members }: DescribedGroup,
@@ -233,7 +233,7 @@ export async function deleteGroup(client: ClusterClient, id: string): Promise<vo
   );
 }
 
-/** Forgets what a group has committed in partitions. Resolves to the error code of each, by {@link partitionKey}. */
+/** Deletes committed offsets of a group. Resolves to each partition's error code, by {@link partitionKey}. */
 export async function deleteOffsets(
   client: ClusterClient,
   id: string,

@@ -2,7 +2,7 @@ import type { PartitionDescription } from './topics.ts';
 import type { BrokerDescription } from '../cluster/cluster-nodes.ts';
 import { partitionKey } from '../cluster/topic-partition.ts';
 
-/** A host whose failure would stop writes with acks=all to partitions that have replicas elsewhere or could have. */
+/** A host, and the partitions that would refuse writes with acks=all if that host failed. */
 export interface HostRisk {
   readonly host: string;
   readonly partitions: readonly string[];
@@ -27,10 +27,10 @@ export function hostRisks(
       const host = hostOf.get(id);
       if (host !== undefined) onHost.set(host, (onHost.get(host) ?? 0) + 1);
     }
-    // A partition never asks for more replicas than it has.
+    // The effective `min.insync.replicas` is at most the replication factor.
     const needed = Math.min(minInsyncReplicas.get(topic) ?? 1, replicas.length);
     for (const [host, count] of onHost) {
-      // One replica lost is what any broker can do.
+      // Losing a single replica is the risk of any broker, not of the host.
       if (count < 2 || replicas.length - count >= needed) continue;
       const names = atRisk.get(host);
       if (names === undefined) atRisk.set(host, [partitionKey(topic, partition)]);

@@ -13,17 +13,17 @@ import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-par
 
 export interface ReplicaInfo extends TopicPartition {
   readonly size: number | bigint;
-  /** How many records it is behind: the leader, or the copy that it is to replace. */
+  /** The number of records that the replica is behind the leader; for a future replica, behind the current replica. */
   readonly offsetLag: number | bigint;
-  /** It is being copied from another directory of the broker, and will replace the replica there. */
+  /** The replica is being copied from another directory of the broker, and will replace the replica there. */
   readonly isFuture: boolean;
 }
 
 export interface LogDirDescription {
   readonly path: string;
-  /** NONE, or why it cannot be used. */
+  /** NONE, or the error that makes the directory unusable. */
   readonly errorCode: number;
-  /** -1 if the broker does not tell. */
+  /** -1 if the broker does not report it. */
   readonly totalBytes: number | bigint;
   readonly usableBytes: number | bigint;
   readonly isCordoned: boolean;
@@ -70,12 +70,12 @@ export async function replicaSizes(
   );
 }
 
-/** A replica of a broker, and the directory there that it is to be in. */
+/** A replica, and its target directory on its broker. */
 export interface ReplicaPlace extends TopicPartition {
   readonly directory: string;
 }
 
-/** Starts to move replicas of one broker between its directories. Gives those that it has begun with. */
+/** Starts to move replicas between the directories of one broker. Resolves to the moves that have started. */
 export async function moveReplicas<T extends ReplicaPlace>(
   client: ClusterClient,
   { id, host, port }: Pick<BrokerDescription, 'id' | 'host' | 'port'>,
@@ -101,7 +101,7 @@ export async function moveReplicas<T extends ReplicaPlace>(
   );
   return results.flatMap(({ topicName, partitions }) =>
     partitions.flatMap(({ partitionIndex, errorCode }) => {
-      // It is being moved to this broker, and not there yet.
+      // The replica is being reassigned to this broker and has not arrived yet.
       if (errorCode === Errors.REPLICA_NOT_AVAILABLE) return [];
       failOn(`move replica ${partitionKey(topicName, partitionIndex)} of broker ${id}`, { errorCode });
       return places.filter(({ topic, partition }) => topic === topicName && partition === partitionIndex);

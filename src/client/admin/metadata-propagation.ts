@@ -47,7 +47,8 @@ async function awaitBrokers(client: ClusterClient, wait: { readonly isOver: bool
     { includeClusterAuthorizedOperations: true },
     topLevel,
   );
-  // A user who may not ask the quorum would leave a denial in the audit log. The most advanced broker stands in for it.
+  // Asking the quorum without the right would leave a denial in the audit log. Without it, the target is the highest
+  // offset of any broker.
   const mayAskQuorum = (clusterAuthorizedOperations & (1 << AclOperationCode.DESCRIBE)) !== 0;
   let target: Int64 = mayAskQuorum ? sub64((await describeQuorum(client)).highWatermark, 1) : -1;
   let applied = await appliedOffsets(client, brokers);

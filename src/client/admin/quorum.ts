@@ -45,7 +45,7 @@ export async function describeQuorum(client: ClusterClient): Promise<QuorumState
 
 type NewVoter = Pick<AddRaftVoterRequest, 'voterId' | 'voterDirectoryId' | 'listeners'>;
 
-/** Makes a running controller a voter of a quorum whose voters are in its log (KIP-853). */
+/** Adds a running controller as a voter to a dynamic quorum (KIP-853). */
 export async function addVoter(client: ClusterClient, voter: NewVoter): Promise<void> {
   await client.ask(
     `add voter ${voter.voterId} to the metadata quorum`,
@@ -55,7 +55,7 @@ export async function addVoter(client: ClusterClient, voter: NewVoter): Promise<
   );
 }
 
-/** Takes a voter out of such a quorum. `clusterId` is checked if it is given. */
+/** Removes a voter from a dynamic quorum (KIP-853). The controller checks `clusterId` if it is given. */
 export async function removeVoter(
   client: ClusterClient,
   id: number,

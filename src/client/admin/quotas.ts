@@ -8,7 +8,7 @@ import {
 } from '../../protocol/messages/49-alter-client-quotas.ts';
 import { type ClusterClient, failOn, topLevel } from '../cluster/cluster-client.ts';
 
-/** Names by type: `user`, `client-id` or `ip`. `null` is the default of a type. */
+/** Entity names by entity type: `user`, `client-id` or `ip`. `null` names the default entity of a type. */
 export type QuotaEntity = ReadonlyMap<string, string | null>;
 
 export interface EntityQuotas {
@@ -16,10 +16,10 @@ export interface EntityQuotas {
   readonly values: ReadonlyMap<string, number>;
 }
 
-/** A type of entity that quotas must be of. */
+/** One component of a filter for quota entities. */
 export interface QuotaMatch {
   readonly type: string;
-  /** `null` for the default, `undefined` for whatever it is. */
+  /** `null` matches the default entity, `undefined` matches any name. */
   readonly name: string | null | undefined;
 }
 
@@ -27,7 +27,10 @@ const EXACT = 0;
 const DEFAULT = 1;
 const SPECIFIED = 2;
 
-/** Quotas whose entities have all of the types in `matches`; and no others, if there are any and `onlyThese` is set. */
+/**
+ * The quotas of the entities that match all of `matches`. `onlyThese` leaves out entities that have further types,
+ * unless `matches` is empty.
+ */
 export async function describeQuotas(
   client: ClusterClient,
   matches: readonly QuotaMatch[],
@@ -52,7 +55,7 @@ export async function describeQuotas(
   }));
 }
 
-/** Sets quotas of one entity; `null` removes one. */
+/** Sets the quotas of one entity. `null` removes a quota. */
 export async function alterQuotas(
   client: ClusterClient,
   entity: QuotaEntity,

@@ -11,7 +11,7 @@ import { type ClusterClient, RefusedError, REQUEST_TIMEOUT_MS, topLevel } from '
 import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 
 export interface Reassignment extends TopicPartition {
-  /** All replicas while it lasts: the ones that stay, that come and that go. */
+  /** All replicas during the reassignment, including `adding` and `removing`. */
   readonly replicas: readonly number[];
   readonly adding: readonly number[];
   readonly removing: readonly number[];
@@ -36,14 +36,13 @@ export async function listReassignments(client: ClusterClient): Promise<Reassign
   );
 }
 
-/** The replicas that a partition is to have; `null` ends its reassignment. */
+/** The target replicas of a partition. `null` cancels its reassignment. */
 export interface ReplicaTarget extends TopicPartition {
   readonly replicas: readonly number[] | null;
 }
 
 /**
- * Gives partitions new lists of replicas, which are copied after this has resolved. Gives the refusals by
- * {@link partitionKey}.
+ * Starts or cancels reassignments, and does not wait for the copying. Resolves to the errors, by {@link partitionKey}.
  */
 export async function alterReassignments(
   client: ClusterClient,

@@ -10,18 +10,18 @@ const DIRECTORY_RATE = 'replica.alter.log.dirs.io.max.bytes.per.second';
 export const LEADER_REPLICAS = 'leader.replication.throttled.replicas';
 export const FOLLOWER_REPLICAS = 'follower.replication.throttled.replicas';
 
-/** A move of a partition: from the brokers that have it to those that get it. */
+/** The brokers that a partition is copied from and to. */
 export interface PartitionMove extends TopicPartition {
   readonly sources: readonly number[];
   readonly destinations: readonly number[];
 }
 
-/** What a reassignment that goes on already moves. */
+/** The sources and destinations of a reassignment in progress. */
 export function moveOf({ topic, partition, replicas, adding }: Reassignment): PartitionMove {
   return { topic, partition, sources: replicas.filter(id => !adding.includes(id)), destinations: adding };
 }
 
-/** Limits what moves use of the network: `rate` bytes a second for each broker, in each direction. */
+/** Throttles moves between brokers to `rate` bytes a second, for each broker and direction. */
 export async function throttleMoves(
   client: ClusterClient,
   moves: readonly PartitionMove[],
@@ -45,7 +45,7 @@ export async function throttleMoves(
   await alterBrokers(client, brokers, rates);
 }
 
-/** Limits what moves between directories of brokers use of their disks, in bytes a second. */
+/** Throttles moves between the directories of a broker to `rate` bytes a second. */
 export async function throttleDirectories(
   client: ClusterClient,
   brokers: Iterable<number>,
@@ -71,7 +71,7 @@ async function alterBrokers(
 ): Promise<void> {
   const { brokers } = await describeCluster(client, { withFenced: false });
   for (const id of ids) {
-    // Apache Kafka's brokers take changes of their own configuration only. One that is down is changed through another.
+    // Apache Kafka expects a broker's configuration change at that broker. If the broker is down, any other is asked.
     const own = brokers.find(each => each.id === id);
     await alterConfigs(client, ConfigType.broker, String(id), changes, own);
   }

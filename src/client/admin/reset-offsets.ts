@@ -5,20 +5,20 @@ import { EARLIEST, LATEST, listOffsets, type Position, positionsAt } from '../cl
 import { partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 import { ToolError } from '../../base/tool-error.ts';
 
-/** Where the offsets of a group go. */
+/** The target of an offset reset. */
 export type ResetTarget =
-  /** A time in ms, or one of Kafka's numbers for the beginning and the end. */
+  /** A time in ms, or {@link EARLIEST} or {@link LATEST}. */
   | { readonly kind: 'time'; readonly timestamp: number }
   | { readonly kind: 'offset'; readonly offset: number }
-  /** So many records on from what is committed, or back. */
+  /** The committed offset plus `by`, which may be negative. */
   | { readonly kind: 'shift'; readonly by: number }
-  /** What is committed; the end, where nothing is. */
+  /** The committed offset, or the end of the log if there is none. */
   | { readonly kind: 'current' };
 
-/** The present offsets of a group, by `partitionKey`. */
+/** Reads the current offsets of a group, by {@link partitionKey}. */
 export type PresentOffsets = () => Promise<ReadonlyMap<string, { readonly offset: Offset }>>;
 
-/** The offsets that partitions would get, none of them outside of the log. */
+/** Computes the offsets that a reset would commit. It changes nothing. */
 export async function planReset(
   client: ClusterClient,
   presentOffsets: PresentOffsets,
@@ -61,7 +61,7 @@ export async function planReset(
   }
 }
 
-/** Offsets that lie before or after a log become its first or its next one. */
+/** Clamps each offset to the range from its log's start offset to its end offset. */
 export async function withinLogs(client: ClusterClient, positions: readonly Position[]): Promise<Position[]> {
   const limit = async (timestamp: number): Promise<(position: Position) => Offset> => {
     const found = await listOffsets(

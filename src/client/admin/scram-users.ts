@@ -14,7 +14,7 @@ export interface ScramUserDescription {
   readonly credentials: readonly { readonly mechanism: number; readonly iterations: number }[];
 }
 
-/** The SCRAM credentials of users, of all of them without `names`. Users without any are left out. */
+/** The SCRAM credentials of the named users, or of all users. Users without credentials are left out. */
 export async function describeScramUsers(
   client: ClusterClient,
   names?: readonly string[],
@@ -32,7 +32,7 @@ export async function describeScramUsers(
   });
 }
 
-/** Makes users of SCRAM, gives them new passwords, or takes credentials from them. */
+/** Creates, replaces or deletes SCRAM credentials. */
 export async function alterScramCredentials(
   client: ClusterClient,
   upsertions: AlterUserScramCredentialsRequest['upsertions'],

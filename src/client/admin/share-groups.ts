@@ -38,16 +38,16 @@ export interface DescribedShareGroup {
   readonly members: readonly DescribedShareMember[];
 }
 
-/** The place of a share group in a partition. */
+/** A share group's progress in one partition. */
 export interface ShareOffset extends TopicPartition {
-  /** The first record that the group has not finished; `undefined` if it has not begun. */
+  /** The offset of the first unfinished record; `undefined` if the group has not started on the partition. */
   readonly offset: Offset | undefined;
   readonly leaderEpoch: number;
   /** The number of records that the group has not finished; `undefined` if the broker does not know it. */
   readonly lag: Int64 | undefined;
 }
 
-/** Errors of brokers that have no share group with an id, or none at all. */
+/** The errors for an id that is not a share group, and of a broker that does not support share groups. */
 const NO_SHARE_GROUP: ReadonlySet<number> = new Set([Errors.GROUP_ID_NOT_FOUND, Errors.UNSUPPORTED_VERSION]);
 
 export function isShareGroup({ type }: ListedGroup): boolean {
@@ -82,7 +82,7 @@ export async function describeShareGroup(client: ClusterClient, id: string): Pro
   };
 }
 
-/** The place of a share group in every partition that it has begun with, by topic and number. */
+/** A share group's progress in each partition that it has started on, sorted by topic and number. */
 export async function shareOffsets(client: ClusterClient, id: string): Promise<ShareOffset[]> {
   const what = `read the offsets of group ${id}`;
   const { groups } = await askCoordinator(
@@ -121,7 +121,7 @@ export async function findShareGroup(
   }
 }
 
-/** The place of a share group in partitions, as of other groups. A member is named where a partition has only one. */
+/** Like `groupPositions`, for a share group. `member` is set only if a single member reads the partition. */
 export async function sharePositions(
   client: ClusterClient,
   { id, members }: DescribedShareGroup,
@@ -142,7 +142,7 @@ export async function sharePositions(
   });
 }
 
-/** Sets where a share group without members begins. */
+/** Sets the start offsets of a share group. The group must be empty. */
 export async function setShareOffsets(
   client: ClusterClient,
   id: string,
@@ -170,7 +170,7 @@ export async function setShareOffsets(
   );
 }
 
-/** A share group without members forgets its place in topics. Resolves to the error of each topic. */
+/** Deletes the offsets of an empty share group in some topics. Resolves to the error of each topic. */
 export async function deleteShareOffsets(
   client: ClusterClient,
   id: string,

@@ -19,7 +19,7 @@ export interface StreamsGroupMember {
   readonly memberEpoch: number;
   readonly assignment: StreamsTasks;
   readonly targetAssignment: StreamsTasks;
-  /** What its active tasks read. */
+  /** The partitions that the member's active tasks read. */
   readonly partitions: readonly TopicPartition[];
 }
 
@@ -32,9 +32,9 @@ export interface StreamsGroup {
   readonly assignmentEpoch: number;
   readonly topologyEpoch: number;
   readonly members: readonly StreamsGroupMember[];
-  /** Topics that the application reads and does not make itself. */
+  /** The source topics, without the application's internal topics. */
   readonly inputTopics: ReadonlySet<string>;
-  /** Topics by which it passes records on to itself. */
+  /** The internal topics that carry records between subtopologies. */
   readonly repartitionTopics: ReadonlySet<string>;
   readonly changelogTopics: ReadonlySet<string>;
   /** `undefined` if it was not asked for, or the cluster has none. */

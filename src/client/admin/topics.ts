@@ -16,14 +16,14 @@ import { type ClusterClient, failOn, REQUEST_TIMEOUT_MS, topLevel } from '../clu
 import type { TopicPartition } from '../cluster/topic-partition.ts';
 import type { HostAndPort } from '../connection/network-client.ts';
 
-/** Lists hold broker ids. */
+/** One partition of a {@link TopicState}. The leader and the lists are broker ids. */
 export interface TopicPartitionState {
   readonly partition: number;
   /** -1 if there is none. */
   readonly leader: number;
   readonly replicas: readonly number[];
   readonly isr: readonly number[];
-  /** Eligible leader replicas (KIP-966): out of the ISR, but complete. `undefined` if the broker does not tell. */
+  /** Eligible leader replicas (KIP-966): outside the ISR, but complete. `undefined` if not reported. */
   readonly elr: readonly number[] | undefined;
   /** The ELR before an unclean shutdown took replicas out of it. */
   readonly lastKnownElr: readonly number[] | undefined;
@@ -41,21 +41,21 @@ export interface TopicState {
   readonly name: string;
   readonly id: Uuid;
   readonly isInternal: boolean;
-  /** By number. */
+  /** Sorted by number. */
   readonly partitions: readonly TopicPartitionState[];
 }
 
-/** A topic to be created. What is left out is the cluster's default. */
+/** A topic to create. Missing settings take the cluster's defaults. */
 export interface NewTopic {
   readonly name: string;
   readonly partitions?: number | undefined;
   readonly replicationFactor?: number | undefined;
-  /** The replicas of each partition, in place of the two numbers. */
+  /** The replicas of each partition. It replaces `partitions` and `replicationFactor`. */
   readonly assignment?: readonly (readonly number[])[] | undefined;
   readonly configs?: ReadonlyMap<string, string>;
 }
 
-/** Partitions in one answer of DescribeTopicPartitions. */
+/** The most partitions in one response of DescribeTopicPartitions. */
 const PAGE = 2000;
 const DEFAULT = -1;
 
@@ -87,7 +87,7 @@ export async function listPartitions(
   );
 }
 
-/** Topics with all that is known of their partitions. Rejects if one of them does not exist. */
+/** Describes topics, with the ELR if the broker reports it. Rejects if one of the topics does not exist. */
 export async function describeTopics(
   client: ClusterClient,
   names: readonly string[],
@@ -161,7 +161,7 @@ function topicOfMetadata(topic: Infer<typeof MetadataResponse>['topics'][number]
   };
 }
 
-/** Creates topics; `validateOnly` only checks whether they could be. Gives what each one got. */
+/** Creates topics. `validateOnly` only checks the request. Rejects with the first error. */
 export async function createTopics(
   client: ClusterClient,
   topics: readonly NewTopic[],
@@ -191,7 +191,7 @@ export async function createTopics(
   }
 }
 
-/** Gives topics more partitions: `count` in all. `assignment` has the replicas of the new ones. */
+/** Adds partitions until each topic has `count`. `assignment` lists the replicas of the new partitions. */
 export async function createPartitions(
   client: ClusterClient,
   topics: readonly {

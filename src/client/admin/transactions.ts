@@ -36,19 +36,19 @@ export interface ListedTransaction {
   readonly transactionalId: string;
   readonly producerId: number | bigint;
   readonly state: string;
-  /** The broker that coordinates it. */
+  /** The id of the coordinating broker. */
   readonly coordinator: number;
 }
 
 export interface TransactionFilter {
-  /** Only transactions that have been open for so long; negative for all. */
+  /** Selects transactions that have been open for longer than this. A negative value selects all. */
   readonly olderThanMs?: number | undefined;
   /** A regular expression of RE2 for transactional ids. */
   readonly pattern?: string | undefined;
   readonly producerIds?: readonly (number | bigint)[];
 }
 
-/** The transactional ids that the cluster knows, by coordinator and id. */
+/** Lists the transactional ids, sorted by coordinator and id. */
 export async function listTransactions(
   client: ClusterClient,
   { olderThanMs, pattern, producerIds = [] }: TransactionFilter = {},
@@ -87,7 +87,7 @@ export interface DescribedTransaction extends TransactionState {
   readonly partitions: readonly TopicPartition[];
 }
 
-/** Rejects with TRANSACTIONAL_ID_NOT_FOUND if nobody has used the id. */
+/** Rejects with TRANSACTIONAL_ID_NOT_FOUND if the id is unknown. */
 export async function describeTransaction(client: ClusterClient, id: string): Promise<DescribedTransaction> {
   const { transactionStates } = await askCoordinator(
     client,
@@ -107,7 +107,7 @@ export async function describeTransaction(client: ClusterClient, id: string): Pr
   return { ...state, coordinator, partitions };
 }
 
-/** The producers that a broker remembers for each partition, by {@link partitionKey}: the leader, or the one named. */
+/** The active producers of each partition, by {@link partitionKey}. Asks the leaders, or the broker `brokerId`. */
 export async function describeProducers(
   client: ClusterClient,
   partitions: readonly TopicPartition[],
@@ -151,7 +151,7 @@ async function running(client: ClusterClient, id: number) {
   return address;
 }
 
-/** Ends what a producer has open in one partition, as if its coordinator had said so. */
+/** Aborts a producer's open transaction in one partition by writing the marker, without the coordinator. */
 export async function abortInPartition(
   client: ClusterClient,
   { topic, partition }: TopicPartition,
@@ -181,19 +181,19 @@ export async function abortInPartition(
   }
 }
 
-/** Aborts the open transaction of an id, and shuts its producer out. */
+/** Aborts the open transaction of a transactional id, and fences its producer. */
 export async function terminateTransaction(client: ClusterClient, id: string): Promise<void> {
   await takeTransactionalId(client, id, `end the transaction of ${id}`, REQUEST_TIMEOUT_MS);
 }
 
-/** A transaction that nobody will end, and that readers of committed records wait for. */
+/** An open transaction that no coordinator will end. It blocks `read_committed` consumers. */
 export interface HangingTransaction extends TopicPartition {
   readonly producer: ProducerState;
 }
 
 const BATCH = 500;
 
-/** Looks for transactions that are older than `timeoutMs`, and that their coordinator knows nothing of. */
+/** Finds open transactions that have been idle for more than `timeoutMs` and are unknown to their coordinator. */
 export async function findHanging(
   client: ClusterClient,
   partitions: readonly TopicPartition[],
@@ -220,7 +220,7 @@ export async function findHanging(
   for (const id of new Set(ids.values())) written.set(id, await partitionsBeingWritten(client, id));
   return old.filter(({ topic, partition, producer }) => {
     const id = ids.get(String(producer.producerId));
-    // What the coordinator still writes to, or has to write a marker to, will end by itself.
+    // If the coordinator lists the partition in the transaction, it will write the marker itself.
     return id === undefined || !written.get(id)!.has(partitionKey(topic, partition));
   });
 }

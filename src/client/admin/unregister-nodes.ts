@@ -8,7 +8,7 @@ import {
 } from '../../protocol/messages/94-unregister-controller.ts';
 import { type ClusterClient, topLevel } from '../cluster/cluster-client.ts';
 
-/** Makes the cluster forget a broker that is stopped for good. */
+/** Removes the registration of a broker that is permanently stopped. */
 export async function unregisterBroker(client: ClusterClient, id: number): Promise<void> {
   await client.ask(
     `unregister broker ${id}`,
@@ -18,7 +18,7 @@ export async function unregisterBroker(client: ClusterClient, id: number): Promi
   );
 }
 
-/** The same for a controller. */
+/** Removes the registration of a controller that is permanently stopped. */
 export async function unregisterController(client: ClusterClient, id: number): Promise<void> {
   await client.ask(
     `unregister controller ${id}`,

@@ -14,15 +14,15 @@ import { MetadataRequest, MetadataResponse } from '../../protocol/messages/03-me
 import type { Infer, Input, Message } from '../../protocol/schema.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 
-/** Where an answer holds an error: at its top, or in one of its entries. */
+/** The error fields of a response, or of one of its entries. */
 export interface Failure {
   readonly errorCode?: number;
   readonly errorMessage?: string | null;
 }
 
-/** A refusal by a broker. */
+/** An error code that a broker has returned. */
 export class RefusedError extends KafkaError {
-  /** What the broker says; `undefined` if it only gives the code. */
+  /** The broker's error message; `undefined` if it sent only the code. */
   readonly reason: string | undefined;
 
   constructor(code: number, what: string, reason: string | undefined) {
@@ -33,15 +33,15 @@ export class RefusedError extends KafkaError {
 
 export const CLIENT_ID = 'odradek-admin';
 export const REQUEST_TIMEOUT_MS = 15_000;
-/** How long an answer is sought from one broker after the other: they may be electing a controller. */
+/** How long a request is retried across the brokers. The cluster may be electing a controller. */
 const RETRY_TIMEOUT_MS = 45_000;
-/** The same as long as none has answered at all, which is rather an address that is wrong. */
+/** The shorter limit while no broker has ever answered, which usually means a wrong address. */
 const FIRST_ANSWER_TIMEOUT_MS = 3_000;
 const RETRY_MS = 250;
 const CONNECT_TIMEOUT_MS = 5_000;
 const MAX_FRAME_BYTES = 100 * 1024 * 1024;
 
-/** Failures that another broker, or the same one a little later, may not have. */
+/** Errors after which the request is retried at the next broker. */
 const RETRIABLE: ReadonlySet<number> = new Set([
   Errors.NETWORK_EXCEPTION,
   Errors.REQUEST_TIMED_OUT,
@@ -72,17 +72,19 @@ const CHANGING_METADATA: ReadonlySet<number | undefined> = new Set([
 ]);
 
 /**
- * Asks the brokers of a cluster; every tool does so through this class. Rejects with `KafkaError`, whose message says
- * what was asked for.
+ * The connections to one cluster. All other functions of the client send their requests through it.
+ *
+ * Methods reject with `KafkaError`. Their parameter `what` names the operation and completes the error message "cannot
+ * ...". Their parameter `failure` picks the error fields from a response.
  */
 export class ClusterClient {
   readonly runtime: Runtime;
-  /** The addresses are those of controllers, which answer fewer requests than brokers. */
+  /** The addresses belong to controllers, which serve fewer APIs than brokers. */
   readonly asksControllers: boolean;
-  /** A request that writes to the metadata log has been answered, and nobody has waited for the brokers since. */
+  /** True from the response to a metadata change until `awaitPropagation` is called. */
   hasChangedMetadata = false;
   private readonly client: NetworkClient;
-  /** The one that answered last comes first. */
+  /** The known addresses. The address that answered last comes first. */
   private addresses: HostAndPort[];
   private hasAnswered = false;
   private closed = false;
@@ -112,8 +114,8 @@ export class ClusterClient {
   }
 
   /**
-   * Asks one broker after the other until one answers without an error that may pass. The request may arrive more than
-   * once. `what` completes the sentence "cannot ...".
+   * Sends a request to any broker, and tries the next broker after a retriable error. The request may therefore arrive
+   * more than once.
    */
   async ask<Req extends Message, Res extends Message>(
     what: string,
@@ -138,7 +140,7 @@ export class ClusterClient {
     }
   }
 
-  /** Asks the broker at `from`, once; or, where that is undefined, any of them. */
+  /** Sends a request once to the broker at `from`. Without `from` it is the same as {@link ask}. */
   async askAt<Req extends Message, Res extends Message>(
     from: HostAndPort | undefined,
     what: string,
@@ -152,7 +154,7 @@ export class ClusterClient {
     return answer;
   }
 
-  /** Asks one broker, once. Errors within the answer are the caller's. */
+  /** Sends a request once to one broker. The caller checks the error codes in the response. */
   async send<Req extends Message, Res extends Message>(
     what: string,
     address: HostAndPort,
@@ -177,7 +179,7 @@ export class ClusterClient {
     }
   }
 
-  /** The brokers that run, by id. */
+  /** The addresses of the running brokers, by id. */
   async brokers(): Promise<Map<number, HostAndPort>> {
     const answer = await this.ask(
       'list the brokers',
@@ -188,12 +190,11 @@ export class ClusterClient {
     return new Map(answer.brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]));
   }
 
-  /** Waits before the next attempt at something. */
   async pause(ms: number): Promise<void> {
     await new Promise<void>(resolve => this.runtime.timers.after(ms, resolve));
   }
 
-  /** Another broker that requests may go to. */
+  /** Adds an address that {@link ask} may use. */
   remember(address: HostAndPort): void {
     const known = this.addresses.some(({ host, port }) => host === address.host && port === address.port);
     if (!known) this.addresses.push(address);
@@ -204,7 +205,7 @@ export class ClusterClient {
   }
 }
 
-/** The error of answers that have one for the whole request. */
+/** The `failure` function for responses with a top-level error code. */
 export function topLevel(response: Failure): Failure {
   return response;
 }

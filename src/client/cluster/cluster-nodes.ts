@@ -10,23 +10,23 @@ export interface BrokerDescription {
   readonly host: string;
   readonly port: number;
   readonly rack: string | null;
-  /** It is not running, or has not been let in: it leads nothing. */
+  /** The broker is down or not yet admitted, and leads no partition. */
   readonly fenced: boolean;
 }
 
 export interface ClusterDescription {
   readonly clusterId: string;
-  /** By id. */
+  /** Sorted by id. */
   readonly brokers: readonly BrokerDescription[];
 }
 
-/** Kafka's numbers for the nodes that an answer lists. */
+/** The endpoint types of DescribeCluster. */
 const BROKERS = 1;
 const CONTROLLERS = 2;
 
 /**
- * The nodes of the kind that the client asks: brokers, with those that are fenced unless `withFenced` is false, or
- * controllers. Those that run may be asked from then on.
+ * Lists the brokers, or the controllers if the client asks controllers. Fenced brokers are included unless
+ * `withFenced` is false. The client remembers the running nodes for later requests.
  */
 export async function describeCluster(
   client: ClusterClient,
@@ -52,7 +52,7 @@ export async function describeCluster(
   return { clusterId: answer.clusterId, brokers: brokers.sort((a, b) => a.id - b.id) };
 }
 
-/** The address of one node. `undefined` if it is not known to run. */
+/** The address of a node; `undefined` if the node is unknown or fenced. */
 export async function nodeAddress(client: ClusterClient, id: number): Promise<HostAndPort | undefined> {
   const { brokers } = await describeCluster(client, { withFenced: false });
   return brokers.find(each => each.id === id);

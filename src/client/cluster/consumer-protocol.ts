@@ -32,7 +32,7 @@ export function assignedPartitions(assignment: Buffer): TopicPartition[] {
   );
 }
 
-/** `version int16`, then the message in that version: 0, which all clients read. */
+/** Writes the version as an int16, then the message. All clients can read version 0. */
 function encode<M extends Message>(message: M, value: Input<M>): Buffer {
   const writer = new ByteWriter();
   writer.int16(0);

@@ -12,12 +12,12 @@ import type { Infer, Input, Message } from '../../protocol/schema.ts';
 import { type ClusterClient, failOn, type Failure, hasCode, topLevel } from './cluster-client.ts';
 import { RetryTimer } from './retry-timer.ts';
 
-/** Kafka's numbers for what a coordinator is of. */
+/** The key types of FindCoordinator. */
 export const CoordinatorKind = { GROUP: 0, TRANSACTION: 1 } as const;
 export type CoordinatorKind = (typeof CoordinatorKind)[keyof typeof CoordinatorKind];
 const RETRY_TIMEOUT_MS = 30_000;
 
-/** The coordinator has moved, is loading, is ending a transaction or cannot be reached: it is asked again. */
+/** Errors of a coordinator that has moved, is loading, is ending a transaction or cannot be reached. */
 const RETRIABLE: ReadonlySet<number> = new Set([
   Errors.COORDINATOR_LOAD_IN_PROGRESS,
   Errors.COORDINATOR_NOT_AVAILABLE,
@@ -27,7 +27,7 @@ const RETRIABLE: ReadonlySet<number> = new Set([
   Errors.REQUEST_TIMED_OUT,
 ]);
 
-/** The broker that coordinates a group, or the transactions of a transactional id. */
+/** Finds the broker that coordinates a group or a transactional id. */
 export async function findCoordinator(
   client: ClusterClient,
   key: string,
@@ -43,7 +43,10 @@ export async function findCoordinator(
   return { id: nodeId, host, port };
 }
 
-/** Asks the coordinator of a group, or of another `kind`, wherever it is. `failure` finds the error in an answer. */
+/**
+ * Sends a request to the coordinator of `key`, which is a group id unless `kind` says otherwise. After a retriable
+ * error it looks the coordinator up again. The other parameters are those of {@link ClusterClient.ask}.
+ */
 export async function askCoordinator<Req extends Message, Res extends Message>(
   client: ClusterClient,
   key: string,
@@ -66,7 +69,7 @@ export async function askCoordinator<Req extends Message, Res extends Message>(
   }
 }
 
-/** Becomes the producer of a transactional id, in place of any earlier one. `what` completes "cannot ...". */
+/** Gets a producer id and epoch for a transactional id. This fences the id's earlier producer. */
 export function takeTransactionalId(
   client: ClusterClient,
   id: string,

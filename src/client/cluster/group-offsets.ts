@@ -10,20 +10,20 @@ import { askCoordinator } from './coordinator.ts';
 export interface CommittedOffset extends TopicPartition {
   readonly offset: Offset;
   readonly metadata?: string | null;
-  /** Of the record before it; -1 if the client has not told it. Not committed by the tools. */
+  /** The leader epoch of the record before the offset; -1 if unknown. {@link commitOffsets} does not send it. */
   readonly leaderEpoch?: number;
 }
 
-/** A member that commits; tools that change the offsets of a group from outside have none. */
+/** Identifies the group member that commits offsets. */
 export interface MemberIdentity {
   readonly memberId: string;
   readonly generation: number;
 }
 
-/** With topic ids from 10 on. */
+/** Version 10 identifies topics by id. */
 const LAST_VERSION_WITH_NAMES = 9;
 
-/** What a group has committed, by {@link partitionKey}. */
+/** The committed offsets of a group, by {@link partitionKey}. */
 export async function committedOffsets(
   client: ClusterClient,
   group: string,
@@ -58,7 +58,7 @@ export async function committedOffsets(
   return offsets;
 }
 
-/** Commits offsets: as a member, or, for a group without members, from outside. */
+/** Commits offsets. Without `member`, the commit succeeds only if the group is empty. */
 export async function commitOffsets(
   client: ClusterClient,
   group: string,

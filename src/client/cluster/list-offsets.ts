@@ -7,17 +7,17 @@ import { byTopic, partitionKey, type TopicPartition } from './topic-partition.ts
 import { RetryTimer } from './retry-timer.ts';
 import type { HostAndPort } from '../connection/network-client.ts';
 
-/** Kafka's numbers in the place of a timestamp. */
+/** The special timestamps of ListOffsets for the end and the start of a log. */
 export const LATEST = -1;
 export const EARLIEST = -2;
 
-/** Where a partition is read from next. */
+/** The next offset to read in a partition. */
 export interface Position extends TopicPartition {
   readonly offset: Offset;
 }
 
 export interface OffsetQuery extends TopicPartition {
-  /** The first record with this time or a later one, ms; or {@link LATEST}, {@link EARLIEST}, or another of Kafka's. */
+  /** Finds the first record at or after this time, in ms. A negative value is special, such as {@link LATEST}. */
   readonly timestamp: Timestamp;
 }
 
@@ -33,8 +33,8 @@ const READ_UNCOMMITTED = 0;
 const READ_COMMITTED = 1;
 
 /**
- * Asks the leaders of partitions for offsets. What cannot be answered is a `KafkaError` in the place of an offset, under
- * {@link partitionKey}. Leaders that are being elected are waited for.
+ * Looks up offsets at the partitions' leaders, and waits for leader elections. The result has an offset or a
+ * `KafkaError` for each query, by {@link partitionKey}.
  */
 export async function listOffsets(
   client: ClusterClient,
@@ -101,7 +101,7 @@ async function offsetsAt(
   );
 }
 
-/** Older versions take the numbers of newer places for times. */
+/** The first version that knows the queries' special timestamps. Older versions would read them as real times. */
 function versionFor(queries: readonly OffsetQuery[]): number {
   const lowest = Number(
     queries.reduce((least, { timestamp }) => (timestamp < least ? timestamp : least), 0 as Timestamp),
@@ -110,8 +110,8 @@ function versionFor(queries: readonly OffsetQuery[]): number {
 }
 
 /**
- * The positions of partitions at a time: of the first record from then on, or the end if there is none. `timestamp` may
- * be {@link EARLIEST} or {@link LATEST}.
+ * For each partition, the position of the first record at or after `timestamp`, or the end if there is no such record.
+ * `timestamp` may be {@link EARLIEST} or {@link LATEST}.
  */
 export async function positionsAt(
   client: ClusterClient,

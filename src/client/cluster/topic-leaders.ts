@@ -5,16 +5,16 @@ import { type ClusterClient, failOn, RefusedError, topLevel } from './cluster-cl
 import { comparePartitions, partitionKey, type TopicPartition } from './topic-partition.ts';
 import { RetryTimer } from './retry-timer.ts';
 
-/** How long a topic that is being created, or a partition without a leader, is waited for. */
+/** How long to wait for a topic that is being created. */
 const RETRY_TIMEOUT_MS = 30_000;
 
-/** Errors of a topic that pass: it has just been created, or its leaders are being elected. */
+/** The errors of a topic that has just been created and has no leaders yet. */
 const BEING_CREATED: ReadonlySet<number> = new Set([
   Errors.LEADER_NOT_AVAILABLE,
   Errors.UNKNOWN_TOPIC_OR_PARTITION,
 ]);
 
-/** Where the leaders of topics are. */
+/** Caches the addresses of the partition leaders of some topics. */
 export class TopicLeaders {
   private readonly client: ClusterClient;
   private readonly topics: readonly string[];
@@ -22,14 +22,14 @@ export class TopicLeaders {
   private leaders = new Map<string, HostAndPort | undefined>();
   private known: TopicPartition[] = [];
 
-  /** `mayCreate`: a topic that does not exist is created if the brokers do so on demand. */
+  /** With `mayCreate`, the brokers create a missing topic if `auto.create.topics.enable` is set. */
   constructor(client: ClusterClient, topics: readonly string[], { mayCreate = false } = {}) {
     this.client = client;
     this.topics = topics;
     this.mayCreate = mayCreate;
   }
 
-  /** All partitions, by topic and number. */
+  /** All partitions of the topics, sorted by topic and number. */
   get partitions(): readonly TopicPartition[] {
     return this.known;
   }
@@ -39,7 +39,7 @@ export class TopicLeaders {
     return this.leaders.get(partitionKey(topic, partition));
   }
 
-  /** Why a partition has no leader to ask. */
+  /** The error for a partition for which {@link leaderOf} returns `undefined`. */
   noLeaderError({ topic, partition }: TopicPartition): KafkaError {
     const exists = this.leaders.has(partitionKey(topic, partition));
     const code = exists ? Errors.LEADER_NOT_AVAILABLE : Errors.UNKNOWN_TOPIC_OR_PARTITION;
@@ -84,7 +84,7 @@ export class TopicLeaders {
     this.known = found.map(({ topic, partition }) => ({ topic, partition }));
   }
 
-  /** Groups things of partitions by leader. Those without a leader come back as `leaderless`. */
+  /** Groups items by the leader of their partition. Items without a leader are returned as `leaderless`. */
   group<T extends TopicPartition>(
     items: readonly T[],
   ): { readonly groups: { readonly leader: HostAndPort; readonly items: T[] }[]; readonly leaderless: T[] } {

@@ -15,7 +15,7 @@ import { isConnectionRefused } from '../../runtime/connection-refused.ts';
 import type { Runtime, Socket, Timer, TlsSettings } from '../../runtime/runtime.ts';
 import type { AskOnConnection, SaslLogin } from './sasl-login.ts';
 
-/** NETWORK_EXCEPTION: the host of the peer says that nobody listens there. */
+/** NETWORK_EXCEPTION: the peer's host has refused the connection, so nothing listens on the port. */
 export class ConnectionRefusedError extends KafkaError {
   constructor(message: string) {
     super(Errors.NETWORK_EXCEPTION, message);
@@ -24,13 +24,13 @@ export class ConnectionRefusedError extends KafkaError {
 
 export interface ClientConnectionOptions {
   readonly clientId: string;
-  /** For the connection and the exchange of versions together. */
+  /** The longest time to connect, exchange versions and log in. */
   readonly connectTimeoutMs: number;
-  /** The largest answer. */
+  /** The size limit of a response. */
   readonly maxFrameBytes: number;
   /** Returns the TLS settings for a new connection. Left out if the peer has no TLS. */
   readonly tls?: (() => TlsSettings) | undefined;
-  /** Left out where the other side asks for no login. */
+  /** Left out if the peer requires no login. */
   readonly sasl?: SaslLogin | undefined;
   /** Where the connection counts what it sends and receives. */
   readonly traffic?: ClientTraffic | undefined;
@@ -44,14 +44,14 @@ export class ClientTraffic {
   bytesIn = 0;
 }
 
-/** A request on its way. The body is made when the version is known. */
+/** A request that has no response yet. Its body is built once the version is known. */
 export interface PendingRequest {
   readonly request: Message;
   readonly response: Message;
   readonly minVersion: number;
   readonly maxVersion: number;
   body(version: number): unknown;
-  /** Monotonic, ms. */
+  /** On the monotonic clock. */
   readonly deadlineMs: number;
   /** See `SendOptions.onFrame`. */
   readonly onFrame?: ((frame: MemoryReference) => void) | undefined;
@@ -59,7 +59,7 @@ export interface PendingRequest {
   reject(error: unknown): void;
 }
 
-/** One that was written. */
+/** A request that has been written to the socket. */
 interface InFlight {
   readonly correlationId: number;
   readonly version: number;
@@ -82,7 +82,7 @@ export const SOFTWARE = {
 /** The answer to ApiVersions begins with correlation id and error code, in every version. */
 const API_VERSIONS_ERROR_AT = 4;
 const NO_TAGGED_FIELDS = 0;
-/** The share of a login's lifetime after which the next one is due. */
+/** The connection logs in again after this fraction of the session's lifetime. */
 const RENEWAL_SHARE = 0.85;
 
 /**
@@ -91,7 +91,7 @@ const RENEWAL_SHARE = 0.85;
  * ```text
  *  connecting ──► exchanging versions, logging in ──► ready ◄──► logging in again
  *      │                  │                 │ closed by the peer, junk, or an answer that does not come in time
- *      └──────────────────┴────────►  closed: all that wait are rejected
+ *      └──────────────────┴────────►  closed: all pending requests are rejected
  * ```
  *
  * Requests leave in the order in which they were given and their answers must come in the same order. An answer that
@@ -113,10 +113,10 @@ export class ClientConnection {
   private versions: ReadonlyMap<number, VersionRange> = new Map();
   private versionsAsked = ApiVersionsRequest.maxVersion;
   private nextCorrelationId = 0;
-  /** Those given before the connection was ready. */
+  /** Requests queued until the connection is ready. */
   private waiting: PendingRequest[] = [];
   private inFlight: InFlight[] = [];
-  /** Index of the oldest one that is not answered. */
+  /** The index in `inFlight` of the oldest unanswered request. */
   private head = 0;
   private timer: Timer | undefined;
   private timerAtMs = Number.POSITIVE_INFINITY;
@@ -153,7 +153,7 @@ export class ClientConnection {
     );
   }
 
-  /** What the peer serves, by API key; `undefined` while it has not said so. */
+  /** The versions that the peer serves, by API key; `undefined` until the connection is ready. */
   get peerVersions(): ReadonlyMap<number, VersionRange> | undefined {
     return this.state === 'ready' || this.state === 'renewing' ? this.versions : undefined;
   }
@@ -238,7 +238,7 @@ export class ClientConnection {
     for (const { apiKey, minVersion, maxVersion } of apiKeys) ranges.set(apiKey, { minVersion, maxVersion });
     if (errorCode === Errors.UNSUPPORTED_VERSION && this.versionsAsked > 0) {
       const highest = ranges.get(ApiKeys.API_VERSIONS)?.maxVersion ?? 0;
-      // A peer that names a version which it has just refused would be asked for ever.
+      // Always step down: a peer that names the version it has just refused would cause an endless loop.
       this.versionsAsked = highest < this.versionsAsked ? Math.max(0, highest) : 0;
       this.askVersions();
       return;
@@ -395,7 +395,7 @@ export class ClientConnection {
     pending.resolve(answer);
   }
 
-  // Deadlines: one timer for all, which is not touched when an answer comes in time.
+  // One timer serves all deadlines. A response that arrives in time does not touch it.
 
   private armTimer(atMs: number): void {
     if (atMs >= this.timerAtMs) return;
@@ -419,7 +419,7 @@ export class ClientConnection {
       }
       nextMs = Math.min(nextMs, deadlineMs);
     }
-    // Those that have not left hold up nobody.
+    // A queued request that expires fails alone. The connection stays open.
     const late = this.waiting.filter(({ deadlineMs }) => deadlineMs <= now);
     this.waiting = this.waiting.filter(({ deadlineMs }) => deadlineMs > now);
     for (const { deadlineMs } of this.waiting) nextMs = Math.min(nextMs, deadlineMs);
@@ -436,7 +436,7 @@ export class ClientConnection {
   }
 }
 
-/** The header of a response holds nothing that this client knows beside the correlation id. */
+/** This client uses no tagged field of a response header. */
 function skipTaggedFields(reader: ByteReader): void {
   for (let count = reader.uvarint(); count > NO_TAGGED_FIELDS; count--) {
     reader.uvarint();

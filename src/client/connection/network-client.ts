@@ -9,18 +9,18 @@ import { ClientConnection, type ClientConnectionOptions, type VersionRange } fro
 export type { HostAndPort } from '../../config/listeners.ts';
 export { ConnectionRefusedError, type VersionRange } from './client-connection.ts';
 
-/** An API as a client uses it: the two halves of `src/protocol/messages/`. */
+/** The request and the response of one API, from `src/protocol/messages/`. */
 export interface Api<Req extends Message, Res extends Message> {
   readonly request: Req;
   readonly response: Res;
 }
 
 export interface SendOptions {
-  /** From the call to the answer, connecting counted. */
+  /** The longest time from the call to the response, including the time to connect. */
   readonly timeoutMs: number;
-  /** Where an earlier version cannot say it. The first one if left out. */
+  /** The lowest version that can express the request. Default: the API's first version. */
   readonly minVersion?: number;
-  /** Where a later version means something that the caller does not do. The last stable one if left out. */
+  /** The highest version that the caller supports. Default: the last stable version. */
   readonly maxVersion?: number;
   /** Gets the frame of the answer before the answer resolves. The caller releases it when it has read the answer. */
   readonly onFrame?: (frame: MemoryReference) => void;
@@ -29,11 +29,11 @@ export interface SendOptions {
 export type NetworkClientOptions = ClientConnectionOptions;
 
 /**
- * Requests to other nodes. There is one connection to each address, opened on first use; which versions the peer
- * speaks is asked once a connection. Requests are pipelined: any number may be in flight, and they are answered in
- * order, so a long poll holds up what is sent after it. Who sends both has a client for each.
+ * Sends requests to nodes. It opens one connection to each address on first use, and asks for the peer's API versions
+ * once per connection. Requests are pipelined and answered in order, so a long poll delays the requests behind it: use
+ * a separate client for long polls.
  *
- * Nothing is repeated and nothing waits before the next attempt: that is the caller's, who knows what may be repeated.
+ * This class never retries. Only the caller knows whether a request is safe to repeat.
  */
 export class NetworkClient {
   private readonly runtime: Runtime;
@@ -53,9 +53,9 @@ export class NetworkClient {
    * rejects the promise. Rejects with `KafkaError`:
    *
    * - NETWORK_EXCEPTION: no connection, or it closed before the answer, which may or may not have taken effect.
-   *   {@link ConnectionRefusedError} if the peer's host says that nobody listens there.
-   * - REQUEST_TIMED_OUT: no answer in time. The connection is closed, and with it what was sent after this request.
-   * - UNSUPPORTED_VERSION: the peer does not serve the API in a version of ours. Nothing was sent.
+   *   {@link ConnectionRefusedError} if the peer's host refuses the connection.
+   * - REQUEST_TIMED_OUT: no answer in time. The connection is closed, so later requests on it fail too.
+   * - UNSUPPORTED_VERSION: the peer does not serve the API in any version that we support. Nothing was sent.
    *
    * Bytes and records of the answer are views of its own frame, which they keep alive.
    */
@@ -86,7 +86,7 @@ export class NetworkClient {
     });
   }
 
-  /** What the node at an address serves, by API key; `undefined` without a connection to it on which it has said so. */
+  /** The versions that a node serves, by API key; `undefined` until a connection to the node is ready. */
   versionsOf(to: HostAndPort): ReadonlyMap<number, VersionRange> | undefined {
     return this.connections.get(addressKey(to))?.peerVersions;
   }

@@ -23,22 +23,22 @@ import {
   scramText,
 } from '../../security/sasl/scram-credential.ts';
 
-/** Sends a request on the connection that logs in, and gives its answer. */
+/** Sends a request on the connection that is logging in, and resolves to the response. */
 export type AskOnConnection = <Req extends Message, Res extends Message>(
   request: Req,
   response: Res,
   body: Input<Req>,
 ) => Promise<Infer<Res>>;
 
-/** One failed login at each address is logged in this time. */
+/** At most one failed login per address is logged in this period. */
 const LOG_PERIOD_MS = 10_000;
 
-/** Logs this node in at listeners of other nodes by SASL. */
+/** The client side of a SASL login, for nodes and for other clients. */
 export class SaslLogin {
   private readonly runtime: Runtime;
   private readonly logger: LimitedLogger;
   private readonly credentials: SaslCredentials;
-  /** Undefined for other mechanisms. */
+  /** `undefined` unless the mechanism is SCRAM. */
   private readonly scram:
     | { readonly mechanism: ScramMechanism; readonly password: ScramPassword }
     | undefined;
@@ -55,7 +55,7 @@ export class SaslLogin {
     this.scram = mechanism && { mechanism, password: new ScramPassword(mechanism, credentials.password) };
   }
 
-  /** The login for a listener of other nodes; `undefined` if it needs none. */
+  /** This node's login at the given listener of other nodes; `undefined` if the listener does not use SASL. */
   static at(
     runtime: Runtime,
     logger: Logger,
@@ -67,15 +67,15 @@ export class SaslLogin {
   }
 
   /**
-   * Logs in on a connection. Gives the time until the next login is due, ms; 0 for never. Rejects with
-   * SASL_AUTHENTICATION_FAILED, UNSUPPORTED_SASL_MECHANISM, or what `ask` rejects with.
+   * Logs in on a connection. Resolves to the lifetime of the session in ms; 0 if it has no limit. Rejects with
+   * SASL_AUTHENTICATION_FAILED, UNSUPPORTED_SASL_MECHANISM, or the error of `ask`.
    */
   async logIn(to: HostAndPort, ask: AskOnConnection): Promise<number> {
     try {
       return await this.exchange(ask);
     } catch (error) {
       if (!(error instanceof KafkaError || error instanceof SaslError)) throw error;
-      // A connection that breaks off is no refusal.
+      // A lost connection is not a failed login, so it is not logged as one.
       if (error instanceof KafkaError && error.code === Errors.NETWORK_EXCEPTION) throw error;
       const { mechanism, user } = this.credentials;
       const address = `${to.host}:${to.port}`;

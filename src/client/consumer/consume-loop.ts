@@ -10,35 +10,36 @@ import { type ReaderOptions, RecordReader } from './record-reader.ts';
 import { partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 import { commitOffsets, committedOffsets } from '../cluster/group-offsets.ts';
 
-/** How records are taken from a cluster until somebody has enough. */
+/** The callbacks and options of a loop that consumes records. */
 export interface ConsumeOptions extends ReaderOptions {
   /**
-   * Called with the records of one answer, in order. Resolves to how many were taken; fewer than all end it. If it
-   * rejects, nothing more is committed: a pipe whose reader has gone may have dropped earlier records too.
+   * Called with the records of one poll, in order. Resolves to the number of records that it has processed; fewer than
+   * all ends the loop. If it rejects, no more offsets are committed, because earlier records may be lost too, as in a
+   * pipe without a reader.
    */
   readonly take: (records: readonly ReadRecord[]) => Promise<number>;
-  /** Called before each look for records: whether to end now. */
+  /** Called before each poll. True ends the loop. */
   readonly isOver: () => boolean;
-  /** Given: partitions that it finds later are read too. It must have had its first look. */
+  /** If set, partitions that are created later are read too. The caller must have called its `look` once. */
   readonly watch?: PartitionWatch | undefined;
 }
 
-/** The same as a member of a group. */
+/** The options for consuming as a member of a group. */
 export interface GroupConsumeOptions extends ConsumeOptions, MemberOptions {
-  /** What was taken is committed; default true. */
+  /** Whether the offsets of processed records are committed. Default: true. */
   readonly commits?: boolean;
   readonly commitPeriodMs?: number;
-  /** Called when the group has given partitions to this member, and when it takes them back. */
+  /** Called when partitions are assigned to this member; `onRevoked` when they are revoked. */
   readonly onAssigned?: (partitions: readonly TopicPartition[]) => void;
   readonly onRevoked?: (partitions: readonly TopicPartition[]) => void;
   readonly onCommitted?: (positions: readonly Position[]) => void;
 }
 
-/** A wait for records may be as long as it takes to notice that it is over. */
+/** The longest poll. It limits how late the loop notices `isOver`. */
 const WAIT_MS = 250;
 const COMMIT_MS = 5_000;
 
-/** Reads partitions from positions on. */
+/** Consumes partitions from the given positions, without a group. */
 export async function consumePartitions(
   client: ClusterClient,
   positions: readonly Position[],
@@ -49,7 +50,7 @@ export async function consumePartitions(
   while (!options.isOver()) {
     const added = (await options.watch?.lookIfDue()) ?? [];
     if (added.length > 0) {
-      // All records of a new partition are newer than the start of the reader. If the first of them are gone, `reset` counts.
+      // Read a new partition from offset 0: all its records are new. If the first are deleted, `reset` applies.
       const starts = added.map(({ topic, partition }) => ({ topic, partition, offset: 0 }));
       reader = new RecordReader(client, [...reader.next, ...starts], options);
     }
@@ -60,8 +61,8 @@ export async function consumePartitions(
 }
 
 /**
- * Reads topics as a member of a group: from where the group has got to, or from `options.reset` on where it has not
- * begun. What was taken is committed every few seconds and at the end, unless `commits` is false.
+ * Consumes topics as a member of a group. It starts at the committed offsets, or at `options.reset` if there are none.
+ * It commits every few seconds and at the end, unless `commits` is false.
  */
 export async function consumeInGroup(
   client: ClusterClient,
@@ -81,14 +82,14 @@ export async function consumeInGroup(
       options.onRevoked?.(partitions);
     }
   } catch (error) {
-    // The tool has failed, not the cluster: the group need not wait for the end of this member's session.
+    // The caller has failed, not the cluster. Leave, so that the group need not wait for the session timeout.
     if (!(error instanceof KafkaError)) await member.leave().catch(ignoreRefusal);
     throw error;
   }
   await member.leave();
 }
 
-/** Reads until the group changes, or all that was wanted is there: then it resolves to true. */
+/** Consumes during one generation. Resolves to false when a rebalance is needed, and to true when the loop ends. */
 async function consumeGeneration(
   client: ClusterClient,
   group: string,
@@ -139,7 +140,7 @@ async function consumeGeneration(
     return true;
   } catch (error) {
     if (!isRebalance(error)) throw error;
-    // The group still takes the offsets of the generation that ends; after that, another member reads again from there.
+    // The commit succeeds until the next generation starts. If it fails, the next owner reads these records again.
     await commit().catch(ignoreRefusal);
     return false;
   }
@@ -149,7 +150,7 @@ function ignoreRefusal(error: unknown): void {
   if (!(error instanceof KafkaError)) throw error;
 }
 
-/** Where partitions go on after the last of `records`. */
+/** The position after the last of `records` in each partition. */
 function afterRecords(records: readonly ReadRecord[]): Position[] {
   const positions = new Map<string, Position>();
   for (const { topic, partition, offset } of records) {

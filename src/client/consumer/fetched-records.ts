@@ -5,25 +5,25 @@ import type { KafkaRecord, TimestampType } from '../../record/record.ts';
 import { MAGIC_POSITION, MAGIC_V2, HEADER_SIZE_UP_TO_MAGIC, RecordBatch } from '../../record/record-batch.ts';
 import type { TopicPartition } from '../cluster/topic-partition.ts';
 
-/** A record as a reader gets it. */
+/** A consumed record. */
 export interface ReadRecord extends KafkaRecord, TopicPartition {
   readonly timestampType: TimestampType | undefined;
-  /** How often a share group has got the record; `undefined` for other readers. */
+  /** How often the record has been delivered to a share group; `undefined` for other consumers. */
   readonly deliveryCount?: number;
 }
 
 /** The answer to a fetch of one partition. */
 export interface FetchedPartition extends TopicPartition {
   readonly bytes: Buffer;
-  /** Of transactions that are aborted; `null` if uncommitted records are wanted too. */
+  /** The aborted transactions in `bytes`; `null` when reading uncommitted. */
   readonly abortedTransactions:
     | readonly { readonly producerId: number | bigint; readonly firstOffset: Offset }[]
     | null;
 }
 
 /**
- * The records from `from` on, in order, without markers of transactions and, where it is known, without those of aborted
- * transactions. `nextOffset` is where the next fetch begins.
+ * Decodes the records at or after the offset `from`, in order. It skips transaction markers and the records of
+ * `abortedTransactions`. `nextOffset` is the offset for the next fetch.
  */
 export function readFetched(
   { topic, partition, bytes, abortedTransactions }: FetchedPartition,

@@ -19,10 +19,10 @@ import {
 const SESSION_MS = 30_000;
 const REBALANCE_MS = 30_000;
 const HEARTBEAT_MS = 3_000;
-/** Others in the group may have a longer time to come back: JoinGroup is answered when all have. */
+/** The timeout of JoinGroup. The response waits for all members, and others may have a long rebalance timeout. */
 const JOIN_MS = 6 * 60_000;
 const PROTOCOL_TYPE = 'consumer';
-/** Every consumer of Kafka knows it, so that the tool can share a group with them. */
+/** Every Kafka consumer supports this assignor, so this member can share a group with them. */
 const ASSIGNOR = 'range';
 
 /** Errors after which a member joins again, with its id or as a new one. */
@@ -33,14 +33,14 @@ const REJOIN: ReadonlySet<number> = new Set([
   Errors.MEMBER_ID_REQUIRED,
 ]);
 
-/** Whether the error says that the group has gone on without this member, or is changing. */
+/** Whether the error means that the member must join the group again. */
 export function isRebalance(error: unknown): boolean {
   return hasCode(error, REJOIN);
 }
 
 export interface MemberOptions {
   readonly sessionTimeoutMs?: number | undefined;
-  /** Makes it a static member (KIP-345), which keeps its place when it ends. */
+  /** Makes this a static member (KIP-345), which does not leave the group when it stops. */
   readonly instanceId?: string | undefined;
 }
 
@@ -67,7 +67,7 @@ export class GroupMember {
     this.groupInstanceId = instanceId ?? null;
   }
 
-  /** For commits. */
+  /** The member id and generation to commit offsets with. */
   get identity(): MemberIdentity {
     return this.member;
   }
@@ -105,7 +105,7 @@ export class GroupMember {
         protocols: [{ name: ASSIGNOR, metadata }],
       },
       response => {
-        // The first answer only gives the id to join with.
+        // The first response is MEMBER_ID_REQUIRED, and carries the id for the next attempt.
         if (response.memberId !== '') this.member = { memberId: response.memberId, generation: -1 };
         return response;
       },
@@ -149,7 +149,7 @@ export class GroupMember {
     }));
   }
 
-  /** Tells the group that this member is there, when it is time to. Rejects as {@link isRebalance} if it must join. */
+  /** Sends a heartbeat if one is due. If the member must join again, {@link isRebalance} is true of the error. */
   async heartbeat(): Promise<void> {
     const nowMs = this.client.runtime.clock.monotonicMs();
     if (nowMs < this.nextHeartbeatMs) return;
@@ -180,7 +180,7 @@ export class GroupMember {
   }
 }
 
-/** Gives each member, in the order of their ids, a range of the partitions of each topic that it wants. */
+/** The range assignor: for each topic, gives consecutive partitions to its subscribers in the order of their ids. */
 export function rangeAssignment(
   subscriptions: ReadonlyMap<string, readonly string[]>,
   partitions: readonly TopicPartition[],

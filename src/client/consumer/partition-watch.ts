@@ -3,10 +3,10 @@ import type { ClusterClient } from '../cluster/cluster-client.ts';
 import { TopicLeaders } from '../cluster/topic-leaders.ts';
 import { partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 
-/** How often a reader looks for new partitions, unless it is told otherwise. */
+/** The default period between looks for new partitions. */
 const PERIOD_MS = 5_000;
 
-/** Notices the topics and partitions that are created while a tool reads. */
+/** Detects the topics and partitions that are created while a consumer runs. */
 export class PartitionWatch {
   /** The topics as of the last look. */
   topics: readonly string[] = [];
@@ -16,7 +16,7 @@ export class PartitionWatch {
   private readonly known = new Set<string>();
   private lookedMs = 0;
 
-  /** `findTopics` gives the topics that are to be read now. */
+  /** `findTopics` resolves to the topics that should be read now. */
   constructor(client: ClusterClient, findTopics: () => Promise<readonly string[]>, periodMs = PERIOD_MS) {
     this.client = client;
     this.findTopics = findTopics;
@@ -37,7 +37,7 @@ export class PartitionWatch {
     return added;
   }
 
-  /** As {@link look} when the period is over; finds nothing before, or if the cluster cannot tell now. */
+  /** Calls {@link look} if the period has passed. Returns no partitions before that, or if the request fails. */
   async lookIfDue(): Promise<TopicPartition[]> {
     if (this.client.runtime.clock.monotonicMs() - this.lookedMs < this.periodMs) return [];
     try {

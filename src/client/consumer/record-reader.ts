@@ -10,7 +10,7 @@ import { byTopic, partitionKey } from '../cluster/topic-partition.ts';
 export interface ReaderOptions {
   /** Leave out records of transactions that are open or aborted. */
   readonly onlyCommitted?: boolean;
-  /** Where to go on if the records at a position are gone. Default: {@link EARLIEST}. */
+  /** Where to continue if a position is out of range. Default: {@link EARLIEST}. */
   readonly reset?: typeof EARLIEST | typeof LATEST;
 }
 
@@ -18,7 +18,7 @@ const PARTITION_BYTES = 1024 * 1024;
 const ANSWER_BYTES = 8 * 1024 * 1024;
 const LAST_VERSION_WITH_NAMES = 12;
 
-/** Reads partitions from positions on. */
+/** Fetches records from the leaders of partitions, and tracks the position in each partition. */
 export class RecordReader {
   private readonly client: ClusterClient;
   private readonly options: ReaderOptions;
@@ -33,12 +33,12 @@ export class RecordReader {
     this.leaders = new TopicLeaders(client, [...new Set(positions.map(({ topic }) => topic))]);
   }
 
-  /** Where each partition is read from next, after what {@link poll} has returned. */
+  /** The positions after the records that {@link poll} has returned. */
   get next(): readonly Position[] {
     return [...this.positions.values()];
   }
 
-  /** The next records, by partition in order; none if none come in `waitMs`. Rejects with `KafkaError`. */
+  /** Fetches the next records, in order within each partition. Waits up to `waitMs`. Rejects with `KafkaError`. */
   async poll(waitMs: number): Promise<ReadRecord[]> {
     if (this.isStale) await this.leaders.refresh();
     this.isStale = false;

@@ -18,14 +18,14 @@ import { type ReadRecord, readFetched } from './fetched-records.ts';
 import { TopicLeaders } from '../cluster/topic-leaders.ts';
 import { partitionKey } from '../cluster/topic-partition.ts';
 
-/** The result of processing a record, as ShareAcknowledge has it. */
+/** The acknowledge types of ShareAcknowledge. */
 export const AcknowledgeType = { ACCEPT: 1, RELEASE: 2, REJECT: 3 } as const;
 export type AcknowledgeType = (typeof AcknowledgeType)[keyof typeof AcknowledgeType];
 
 /** A record that this consumer has to acknowledge, with its delivery count. */
 export type SharedRecord = ReadRecord;
 
-/** The share session with a broker: the partitions that it knows, and the number of the next request. */
+/** The share session with one broker: its partitions, and the epoch of the next request. */
 interface Session {
   readonly leader: HostAndPort;
   readonly partitions: Set<number>;
@@ -36,7 +36,7 @@ const LEAVE = -1;
 const CLOSE = -1;
 const ANSWER_BYTES = 8 * 1024 * 1024;
 const BATCH_RECORDS = 500;
-/** The first version without a size for each partition, and with a number of records. */
+/** Version 1 has `maxRecords`, and no byte limit for each partition. */
 const MIN_VERSION = 1;
 
 /** Errors after which a member joins again as a new one. */
@@ -69,7 +69,7 @@ export class ShareConsumer {
     this.leaders = new TopicLeaders(client, [topic], { mayCreate: true });
   }
 
-  /** The next records; none if none come in `waitMs`. All that were returned before must be acknowledged. */
+  /** Fetches the next records, and waits up to `waitMs`. Acknowledge the records of the previous poll first. */
   async poll(waitMs: number): Promise<SharedRecord[]> {
     await this.heartbeat();
     const byLeader = this.leaders.group(
@@ -92,7 +92,7 @@ export class ShareConsumer {
     return answers.flat();
   }
 
-  /** Tells the brokers what has become of records of the last {@link poll}. */
+  /** Acknowledges records of the last {@link poll}. */
   async acknowledge(records: readonly SharedRecord[], type: AcknowledgeType): Promise<void> {
     const { groups } = this.leaders.group(records);
     for (const { leader, items } of groups) {
@@ -101,7 +101,7 @@ export class ShareConsumer {
     }
   }
 
-  /** Ends the sessions, by which records that have not been acknowledged are released, and leaves the group. */
+  /** Closes the share sessions, which releases unacknowledged records, and leaves the group. */
   async close(): Promise<void> {
     for (const session of this.sessions.values()) {
       session.epoch = CLOSE;
@@ -136,7 +136,7 @@ export class ShareConsumer {
       this.topicId = own?.topicId ?? this.topicId;
       this.assigned = new Set(own?.partitions);
     }
-    // A new group gets its partitions as soon as they have been initialized.
+    // Poll quickly while nothing is assigned: a new group gets partitions as soon as they are initialized.
     const pauseMs = this.assigned.size === 0 ? 100 : heartbeatIntervalMs;
     this.nextHeartbeatMs = clock.monotonicMs() + pauseMs;
   }
@@ -220,7 +220,7 @@ export class ShareConsumer {
     if (bytes === null || first === undefined) return { records: [], hasMoved: false };
     const fetched = { topic: this.topic, partition, bytes, abortedTransactions: null };
     const { records } = readFetched(fetched, first.firstOffset);
-    // The batches have records, too, that other members have, or have acknowledged.
+    // The batches may also contain records that this member has not acquired.
     const acquired = records.flatMap((record): SharedRecord[] => {
       const range = acquiredRecords.find(
         ({ firstOffset, lastOffset }) => firstOffset <= record.offset && record.offset <= lastOffset,

@@ -5,23 +5,23 @@ import type { ReaderOptions } from '../consumer/record-reader.ts';
 export interface ConsumerLoad extends Required<Pick<ReaderOptions, 'reset'>> {
   readonly topics: readonly string[];
   readonly group: string;
-  /** How many records are read. */
+  /** The number of records to read. */
   readonly count: number;
-  /** Reading ends when nothing has come for so long. */
+  /** Reading ends if no record arrives for this long. */
   readonly timeoutMs: number;
-  /** Called with what has just been read. */
+  /** Called after each poll. */
   onRead(records: number, bytes: number): void;
   isOver(): boolean;
 }
 
 export interface ReadLoad {
-  /** Keys and values. */
+  /** The total size of keys and values. */
   readonly bytes: number;
   readonly records: number;
-  /** From the beginning until the group had given partitions to its member. */
+  /** The time until the first assignment. */
   readonly joinMs: number;
   readonly totalMs: number;
-  /** It ended because nothing came any more. */
+  /** Reading ended because of `timeoutMs`. */
   readonly timedOut: boolean;
 }
 
@@ -55,7 +55,7 @@ export async function consumeLoad(client: ClusterClient, load: ConsumerLoad): Pr
       return wanted.length;
     },
   });
-  // The last record is the end: the timeout after it belongs to no reading.
+  // Do not count the idle time after the last record.
   const endMs = timedOut ? lastMs : clock.monotonicMs();
   const joinMs = (joinedMs ?? endMs) - startMs;
   return { bytes, records, joinMs, totalMs: Math.max(joinMs, endMs - startMs), timedOut };

@@ -1,4 +1,4 @@
-/** How fast records went, and how long each took. Latencies are in ms. */
+/** The throughput and latency of a load test. */
 export interface LoadSummary {
   readonly records: number;
   readonly recordsPerSecond: number;
@@ -38,18 +38,18 @@ class Counts {
   }
 }
 
-/** Longer ones count as this. */
+/** The histogram caps latencies at this value. */
 const LATENCY_MAX_MS = 600_000;
 
-/** Counts what a load test does: as a whole, and since the last report. */
+/** Collects the statistics of a load test, in total and since the last report. */
 export class LoadStats {
   private readonly now: () => number;
   private readonly all: Counts;
   private window: Counts;
-  /** How many records took so many whole ms. */
+  /** The number of records for each latency in whole ms. */
   private readonly histogram = new Map<number, number>();
 
-  /** `now` gives ms that only go up. */
+  /** `now` is a monotonic clock in ms. */
   constructor(now: () => number) {
     this.now = now;
     this.all = new Counts(now());
@@ -60,7 +60,7 @@ export class LoadStats {
     return this.all.records;
   }
 
-  /** `records` that took the same time. */
+  /** Adds records that all have the same latency. */
   add(latencyMs: number, records: number, bytes: number): void {
     this.all.add(latencyMs, records, bytes);
     this.window.add(latencyMs, records, bytes);
@@ -72,7 +72,7 @@ export class LoadStats {
     return this.all.summary(this.now());
   }
 
-  /** What has come since the last call, if that is `periodMs` ago. */
+  /** The summary since the last report; `undefined` if `periodMs` has not passed or there are no new records. */
   report(periodMs: number): LoadSummary | undefined {
     const now = this.now();
     if (now - this.window.startMs < periodMs || this.window.records === 0) return undefined;
@@ -81,7 +81,7 @@ export class LoadStats {
     return summary;
   }
 
-  /** The whole ms that this part of the records took no longer than: 0.99 for the 99th percentile. */
+  /** A percentile of the latency in whole ms. `part` is 0.99 for the 99th percentile. */
   percentile(part: number): number {
     let left = Math.floor(part * this.all.records);
     const latencies = [...this.histogram].sort(([a], [b]) => a - b);

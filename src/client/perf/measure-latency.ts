@@ -17,8 +17,8 @@ export interface LatencyTest {
 const PATIENCE_MS = 60_000;
 
 /**
- * Writes one record after the other, each when the one before has been read. Gives how long each took, ms. Nobody else
- * may write to the topic meanwhile.
+ * Measures end-to-end latency: writes a record, reads it back, and repeats. Resolves to the latencies in ms. No other
+ * producer may write to the topic meanwhile.
  */
 export async function measureLatency(
   client: ClusterClient,

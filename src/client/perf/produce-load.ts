@@ -4,23 +4,23 @@ import { type ProducerOptions, RecordProducer } from '../producer/record-produce
 
 export interface ProducerLoad {
   readonly topic: string;
-  /** How many records are written. */
+  /** The number of records to write. */
   readonly count: number;
-  /** Records a second; infinite for as many as the cluster takes. */
+  /** Records a second; `Infinity` for no limit. */
   readonly rate: number;
-  /** How much one request has for a partition, about. */
+  /** The approximate size of one batch. */
   readonly batchBytes: number;
   readonly producer: ProducerOptions;
   /** With `producer.transaction`: a transaction is committed when it has been open for this long, and at the end. */
   readonly transactionMs?: number | undefined;
   /** Makes the record with this number. */
   record(index: number, nowMs: number): RecordInput;
-  /** Called when records are written, with how long that took. */
+  /** Called after each successful write. */
   onWritten(latencyMs: number, records: number, bytes: number): void;
   isOver(): boolean;
 }
 
-/** Requests at a time. Each belongs to a producer of its own, so that none waits for another. */
+/** The number of concurrent requests. Each has its own producer, so that they do not wait for each other. */
 const LANES = 8;
 
 /** Writes records at a steady rate. Rejects with `KafkaError` if the cluster refuses some. */
@@ -56,7 +56,7 @@ export async function produceLoad(client: ClusterClient, load: ProducerLoad): Pr
       }
     }
   };
-  // A transactional id has one producer.
+  // A transactional id allows only one producer.
   await Promise.all(Array.from({ length: transaction === undefined ? LANES : 1 }, run));
   await transaction?.commit();
 }
@@ -64,9 +64,9 @@ export async function produceLoad(client: ClusterClient, load: ProducerLoad): Pr
 const LETTERS = 26;
 const POOL_BYTES = 64 * 1024;
 
-/** Makes values of random capital letters, as parts of one text: so it costs nothing beside the writing. */
+/** Makes values of random capital letters. They are slices of one buffer, so making them costs almost nothing. */
 export function randomValues(randomBytes: (size: number) => Buffer, size: number): (index: number) => Buffer {
   const pool = randomBytes(POOL_BYTES + size).map(byte => 65 + (byte % LETTERS));
-  // A prime: neighbours begin at places far from each other.
+  // The prime stride makes consecutive values start far apart.
   return index => pool.subarray((index * 7919) % POOL_BYTES, ((index * 7919) % POOL_BYTES) + size) as Buffer;
 }

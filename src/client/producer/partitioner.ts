@@ -20,7 +20,7 @@ export function murmur2(key: Buffer): number {
   return hash ^ (hash >>> 15);
 }
 
-/** The partition of a key, the same that Kafka's own producers choose. */
+/** The partition for a key. Kafka's Java producer chooses the same one. */
 export function partitionForKey(key: Buffer, partitions: number): number {
   return (murmur2(key) & 0x7fff_ffff) % partitions;
 }

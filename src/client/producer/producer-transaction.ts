@@ -15,7 +15,7 @@ export interface ProducerIdentity {
 
 /** The default of `transaction.timeout.ms`. */
 const TIMEOUT_MS = 60_000;
-/** Later versions are those of brokers (AddPartitionsToTxn), or change the epoch with each transaction (EndTxn). */
+/** Later versions of AddPartitionsToTxn are for brokers. Later versions of EndTxn bump the epoch each time. */
 const ADD_PARTITIONS_MAX_VERSION = 3;
 const END_TXN_MAX_VERSION = 4;
 const kind = CoordinatorKind.TRANSACTION;
@@ -40,7 +40,7 @@ export class ProducerTransaction {
     this.timeoutMs = timeoutMs;
   }
 
-  /** Shuts out earlier producers with this transactional id, and aborts what they have left open. */
+  /** Fences earlier producers with this transactional id, and aborts their open transaction. */
   async start(): Promise<ProducerIdentity> {
     const { client, transactionalId, timeoutMs } = this;
     const what = `get the producer id of ${transactionalId}`;

@@ -22,26 +22,26 @@ import { partitionKey, type TopicPartition } from '../cluster/topic-partition.ts
 import { RetryTimer } from '../cluster/retry-timer.ts';
 
 export interface ProducerOptions {
-  /** -1, the default: all replicas in sync have the records before they count as written. 1: the leader has. */
+  /** -1 (default): a write succeeds when all in-sync replicas have it. 1: when the leader has it. */
   readonly acks?: -1 | 1;
   readonly compression?: CompressionType;
-  /** How long one call of `send` tries, ms. */
+  /** How long a batch is retried. */
   readonly timeoutMs?: number;
-  /** Given: records are written in its transactions, which the caller commits. */
+  /** If set, records are written in its transactions. The caller commits them. */
   readonly transaction?: ProducerTransaction | undefined;
-  /** Given: called for each record that is refused for its size or content. The others are still written. */
+  /** If set, it is called for each record that is refused for its size or content. The other records are written. */
   readonly onRefused?: ((record: RecordInput, error: KafkaError) => void) | undefined;
 }
 
-/** Where a record goes: to a partition of the caller's, or to that of its key. */
+/** A record with an optional partition. Without one, the key decides. */
 export interface RoutedRecord extends RecordInput {
   readonly partition?: number | undefined;
 }
 
-/** Records that are written one after the other. */
+/** Records that have been written at consecutive offsets. */
 export interface WrittenBatch extends TopicPartition {
   readonly records: readonly RecordInput[];
-  /** Of the first one; -1 if the broker has not told it. */
+  /** The offset of the first record; -1 if the broker did not report it. */
   readonly firstOffset: Offset;
 }
 
@@ -49,10 +49,10 @@ interface Batch extends TopicPartition {
   readonly records: readonly RecordInput[];
 }
 
-/** Uncompressed. Less than any sensible `max.message.bytes`; a smaller one is met by halves. */
+/** The uncompressed size of a batch. A batch that exceeds `max.message.bytes` is split in half and sent again. */
 const BATCH_BYTES = 128 * 1024;
 const RETRY_TIMEOUT_MS = 30_000;
-/** With topic ids from 13 on. */
+/** Version 13 identifies topics by id. */
 const LAST_VERSION_WITH_NAMES = 12;
 /** From 12 on the broker adds partitions to a transaction, and expects a new epoch for each (KIP-890). */
 const LAST_VERSION_OF_ADDED = 11;
@@ -60,16 +60,14 @@ const LAST_VERSION_OF_ADDED = 11;
 const REQUEST_MAX_BYTES = 100 * 1024 * 1024 - 1024;
 
 const TOO_LARGE: ReadonlySet<number> = new Set([Errors.MESSAGE_TOO_LARGE, Errors.RECORD_LIST_TOO_LARGE]);
-/** Errors for which one record of a batch can be the cause. */
+/** Errors that a single record of a batch can cause. */
 const OF_ONE_RECORD: ReadonlySet<number> = new Set([
   ...TOO_LARGE,
   Errors.INVALID_RECORD,
   Errors.INVALID_TIMESTAMP,
 ]);
 
-/**
- * Writes records to one topic, in their order, and each once: the producer is idempotent where the cluster lets it be.
- */
+/** Writes records to one topic, in order. It is idempotent if `acks` is -1 and the cluster grants a producer id. */
 export class RecordProducer {
   private readonly client: ClusterClient;
   private readonly topic: string;
@@ -78,7 +76,7 @@ export class RecordProducer {
   private identity: ProducerIdentity | undefined;
   /** The next sequence by partition. */
   private readonly sequences = new Map<number, number>();
-  /** Of records without a key: they go round, one partition for each call of {@link send}. */
+  /** Chooses the partition for records without a key. It advances with each call of {@link send}. */
   private turn: number;
 
   constructor(client: ClusterClient, topic: string, options: ProducerOptions = {}) {
@@ -95,7 +93,7 @@ export class RecordProducer {
     return this.leaders.partitions.length;
   }
 
-  /** Resolves when all records are written, to where they are. Rejects with `KafkaError`; some may be written then. */
+  /** Writes records and resolves to their offsets. Rejects with `KafkaError`; some records may be written then. */
   async send(records: readonly RoutedRecord[]): Promise<WrittenBatch[]> {
     if (this.identity === undefined) await this.start();
     const partitions = new Map<number, RecordInput[]>();
@@ -129,7 +127,7 @@ export class RecordProducer {
       );
       this.identity = { id: producerId, epoch: producerEpoch };
     } catch (error) {
-      // Who may not have an id can write without one.
+      // A user who may not get a producer id can still write without idempotence.
       const isRefused = error instanceof KafkaError && !isRetriable(error.code);
       if (!isRefused) throw error;
     }
@@ -181,7 +179,7 @@ export class RecordProducer {
     }
   }
 
-  /** The batch as it is sent, the same bytes each time: a broker knows by their sequence that it has them already. */
+  /** Encodes a batch once for all attempts, so that the broker can detect a duplicate by its sequence. */
   private encode({ records, partition }: Batch): Buffer {
     const { id, epoch } = this.identity!;
     const isIdempotent = id !== NO_PRODUCER_ID;
@@ -196,7 +194,7 @@ export class RecordProducer {
     return builder.build();
   }
 
-  /** Gives the offset of the first record, or what went wrong. */
+  /** Sends a batch once. Resolves to the offset of the first record, or to the error. */
   private async attempt(batch: Batch, bytes: Buffer): Promise<KafkaError | Offset> {
     const leader = this.leaders.leaderOf(batch);
     if (leader === undefined) return this.leaders.noLeaderError(batch);

@@ -4,11 +4,11 @@ import type { TopicPartition } from '../cluster/topic-partition.ts';
 export interface PlannedBroker {
   readonly id: number;
   readonly rack: string | null;
-  /** What it advertises; `undefined` if that is not known. */
+  /** The advertised host; `undefined` if unknown. */
   readonly host?: string;
 }
 
-/** A partition as it is. The first replica is preferred as leader. */
+/** A partition before the plan. The first replica is the preferred leader. */
 export interface PlannedPartition extends TopicPartition {
   /** Broker ids. */
   readonly replicas: readonly number[];
@@ -19,10 +19,11 @@ export interface PlannedPartition extends TopicPartition {
 const NONE = -1;
 
 /**
- * Which broker holds which replicas, while a plan is made. Brokers, partitions and topics are indexes here.
+ * The assignment of replicas to brokers while a plan is being made. Brokers, partitions and topics are array indexes
+ * here, not ids.
  *
- * The rule of racks: a partition has replicas on as many racks as it can, and on none more than it must. Where a broker
- * has no rack, brokers of one host count as a rack, since they fail together.
+ * The rack rule: a partition's replicas are on as many racks as possible, and spread evenly over them. If any broker
+ * has no rack, each host counts as a rack, because its brokers fail together.
  */
 export class Placement {
   readonly brokers: readonly PlannedBroker[];
@@ -31,7 +32,7 @@ export class Placement {
   readonly replicas: number[][];
   /** By broker: how many replicas it holds. */
   readonly counts: number[];
-  /** By broker: of how many partitions it is the preferred leader. */
+  /** By broker: the number of partitions that prefer it as leader. */
   readonly leaders: number[];
   /** By broker: bytes of the replicas that it holds. */
   readonly bytes: number[];
@@ -78,7 +79,7 @@ export class Placement {
     });
   }
 
-  /** Partitions with a replica on `broker`, in an order that is the same for the same plan. */
+  /** The partitions with a replica on `broker`, in a deterministic order. */
   heldBy(broker: number): Iterable<number> {
     return this.held[broker]!;
   }
@@ -87,7 +88,7 @@ export class Placement {
     return this.held[broker]!.has(partition);
   }
 
-  /** Puts the replica of `partition` that is on `from` on `to`, in the same place of the list. */
+  /** Moves a replica from one broker to another. It keeps its position in the replica list. */
   move(partition: number, from: number, to: number): void {
     const replicas = this.replicas[partition]!;
     const at = replicas.indexOf(from);
@@ -117,8 +118,8 @@ export class Placement {
   }
 
   /**
-   * Whether the rule of racks holds for `partition`, or is not further from it, when its replica on `from` is on `to`,
-   * which holds none of it.
+   * Whether moving a replica from `from` to `to` keeps the rack rule, or at least does not break it further. `to` must
+   * not hold a replica of `partition`.
    */
   mayMove(partition: number, from: number, to: number): boolean {
     const fromRack = this.rackOf[from]!;
@@ -126,12 +127,12 @@ export class Placement {
     if (fromRack === toRack) return true;
     const onFrom = this.onRack(partition, fromRack);
     const onTo = this.onRack(partition, toRack);
-    // Fewer racks than before.
+    // The partition would be on fewer racks than before.
     if (onFrom === 1 && onTo > 0) return false;
     return onTo + 1 <= this.rackCap(this.replicas[partition]!.length) || onTo + 1 < onFrom;
   }
 
-  /** The replica that has to move for the rule of racks and the racks that may take it; `undefined` if it holds. */
+  /** The replica that breaks the rack rule, and the brokers that may take it; `undefined` if no move helps. */
   rackViolation(
     partition: number,
   ): { readonly from: number; readonly targets: readonly number[] } | undefined {
@@ -149,7 +150,7 @@ export class Placement {
       return fits && !this.holds(broker, partition) ? [broker] : [];
     });
     if (targets.length === 0) return undefined;
-    // The preferred leader stays if another one can go.
+    // Move a follower rather than the preferred leader.
     const onCrowded = replicas.filter(broker => this.rackOf[broker] === crowded);
     const followers = onCrowded.filter(broker => broker !== replicas[0]);
     return { from: this.fullest(followers.length > 0 ? followers : onCrowded), targets };
@@ -177,7 +178,7 @@ export class Placement {
     return count;
   }
 
-  /** How many replicas of a partition a rack holds at most when they are spread as evenly as the racks allow. */
+  /** The most replicas of one partition on a rack, if they are spread as evenly as the racks allow. */
   private rackCap(replicationFactor: number): number {
     for (let cap = 1; cap < replicationFactor; cap++) {
       let room = 0;

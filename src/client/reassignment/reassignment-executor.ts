@@ -33,10 +33,10 @@ export interface MoveLimits {
 }
 
 export interface Progress {
-  /** Partitions. */
+  /** The number of partitions that have finished moving. */
   readonly done: number;
   readonly total: number;
-  /** Of the replicas that are new. */
+  /** The bytes that the new replicas have so far. */
   readonly copiedBytes: number;
   readonly totalBytes: number;
 }
@@ -52,16 +52,15 @@ export interface TakeOverOptions extends ExecutionOptions {
 }
 
 const POLL_MS = 500;
-/** Without any progress for so long it is said what stands in the way, and waiting ends if something does. */
+/** After this long without progress, the executor looks for the cause, and gives up if it finds one. */
 const STALLED_MS = 30_000;
 const SETTLE_MS = 15_000;
 const RATES = [LEADER_RATE, FOLLOWER_RATE];
 const REPLICAS = [LEADER_REPLICAS, FOLLOWER_REPLICAS];
 
 /**
- * Carries out plans: some partitions at a time, throttled, to the end. The cluster itself does the moving: what was
- * started goes on if this process ends, throttled, and a new one waits for it with {@link finishOngoing}, plans the
- * rest and removes the throttles.
+ * Runs a plan: reassigns a few partitions at a time, throttled, and waits for them. The cluster does the moving, so
+ * started moves go on, throttled, if this process ends. A later executor resumes with {@link takeOver}.
  */
 export class ReassignmentExecutor {
   private readonly client: ClusterClient;
@@ -76,11 +75,11 @@ export class ReassignmentExecutor {
   }
 
   /**
-   * Resolves when all partitions are where the plan has them, and the leaders are those that it prefers. Throttles are
-   * removed then; if it rejects they stay with what still moves.
+   * Moves the partitions, removes the throttles and elects the preferred leaders. If it rejects, the throttles stay in
+   * place for the moves in progress.
    */
   async execute(plan: readonly PlannedChange[]): Promise<void> {
-    // The others only need an election.
+    // A change that keeps the replica list needs only an election.
     const waiting = plan.filter(({ from, to }) => from.join() !== to.join());
     const moving = new Map<string, PlannedChange>();
     await this.throttle(plan);
@@ -112,7 +111,7 @@ export class ReassignmentExecutor {
     await this.finishOngoing();
   }
 
-  /** Waits for reassignments that somebody has started before, throttled as new ones. */
+  /** Throttles the reassignments in progress, and waits for them. */
   async finishOngoing(): Promise<void> {
     const plan = (await listReassignments(this.client)).map(
       ({ topic, partition, replicas, adding, removing }) => ({
@@ -138,13 +137,13 @@ export class ReassignmentExecutor {
     await this.settle(plan);
   }
 
-  /** Removes every throttle of replication that is set, whoever has left it. */
+  /** Removes all replication throttles, including throttles that other clients have set. */
   private async removeThrottles(): Promise<void> {
     const topics = [...new Set((await listPartitions(this.client)).map(({ topic }) => topic))];
     const named = topics.map((name): ConfigResource => ({ type: ConfigType.topic, name }));
     const found = named.length === 0 ? [] : await ownSettings(this.client, named, REPLICAS);
     for (const broker of this.brokers) found.push(...(await this.ratesOf(broker)));
-    // A broker may not have heard yet of what was set a moment ago.
+    // Include this executor's own throttles: a broker may not report a very recent change yet.
     const set = new Map(this.throttles);
     for (const change of found) set.set(settingOf(change), change);
     const there = Array.from(set.values(), each => ({ ...each, value: null })).filter(
@@ -154,7 +153,7 @@ export class ReassignmentExecutor {
     this.throttles.clear();
   }
 
-  /** The rates that are set for a broker. One that does not answer may have both. */
+  /** The throttle rates that are set on a broker. If the broker does not answer, both are assumed to be set. */
   private async ratesOf(broker: BrokerDescription): Promise<ConfigSetting[]> {
     const own: ConfigResource = { type: ConfigType.broker, name: String(broker.id) };
     try {
@@ -165,7 +164,7 @@ export class ReassignmentExecutor {
     return RATES.map(key => ({ ...own, key, value: null }));
   }
 
-  /** Throws if something has to happen before `moving` can go on. */
+  /** Throws {@link PlanError} if a move lacks a leader, or waits for a broker that is down. */
   private async refuseToWait(moving: ReadonlyMap<string, PlannedChange>): Promise<void> {
     const { brokers } = await describeCluster(this.client);
     const running = new Set(brokers.filter(({ fenced }) => !fenced).map(({ id }) => id));
@@ -184,8 +183,8 @@ export class ReassignmentExecutor {
   }
 
   /**
-   * Has the preferred leaders elected, and waits until brokers know of it all. A replica that is not in sync cannot be
-   * elected: its partition is left with the leader that it has.
+   * Elects the preferred leaders, and waits until the metadata shows the whole plan. If a preferred replica does not
+   * get in sync in time, its partition keeps its current leader.
    */
   private async settle(plan: readonly PlannedChange[]): Promise<void> {
     const retry = new RetryTimer(this.client.runtime, SETTLE_MS, POLL_MS);
@@ -219,7 +218,7 @@ export class ReassignmentExecutor {
     return copiedBytes;
   }
 
-  /** How much of the new replicas of `moving` is there. */
+  /** The bytes that the new replicas of `moving` have so far. */
   private async copiedOf(moving: ReadonlyMap<string, PlannedChange>): Promise<number> {
     let copied = 0;
     const added = (id: number): PlannedChange[] =>
@@ -234,7 +233,7 @@ export class ReassignmentExecutor {
     return copied;
   }
 
-  /** Progress is told as well as it can be: a broker that does not answer is no reason to stop. */
+  /** Sizes serve only to report progress, so a broker that does not answer is ignored. */
   private async sizesOf(broker: BrokerDescription): Promise<ReadonlyMap<string, number>> {
     try {
       return await replicaSizes(this.client, broker);
@@ -244,7 +243,7 @@ export class ReassignmentExecutor {
     }
   }
 
-  /** As Kafka's own tool does it: a rate for each broker, and for each topic which replicas it is for. */
+  /** Sets throttles as Apache Kafka does: a rate on each broker, and a list of throttled replicas on each topic. */
   private async throttle(plan: readonly PlannedChange[]): Promise<void> {
     const { throttle } = this.options;
     const copying = plan.filter(({ from, to }) => to.some(id => !from.includes(id)));
@@ -268,7 +267,7 @@ export class ReassignmentExecutor {
   }
 }
 
-/** Tells when nothing has changed for long. */
+/** Detects that the moves have made no progress for {@link STALLED_MS}. */
 class ProgressWatch {
   private readonly runtime: Runtime;
   private seen = '';

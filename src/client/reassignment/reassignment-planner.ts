@@ -2,24 +2,21 @@ import { Placement, type PlannedBroker, type PlannedPartition } from './placemen
 import { PlanError } from './plan-error.ts';
 import { partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 
-/*
- * Plans of where replicas go. They are computed from what is known of the cluster and nothing else: who carries them
- * out comes after.
- */
+/* Pure functions that plan where replicas go. `ReassignmentExecutor` runs the plans. */
 
-/** A partition whose replicas change, or their order. */
+/** A change to a partition's replicas, or to their order. */
 export interface PlannedChange extends TopicPartition {
   /** Broker ids; the first is preferred as leader. */
   readonly from: readonly number[];
   readonly to: readonly number[];
-  /** What is copied: the size of a replica for each broker that is new in `to`. */
+  /** The bytes to copy: the size of one replica for each broker that is new in `to`. */
   readonly bytes: number;
 }
 
 /**
- * Evens out a cluster with as few replicas moved as that takes.
+ * Evens out a cluster, and moves as few replicas as possible.
  *
- * 1. A partition that could be on more racks than it is gets there.
+ * 1. Each partition is spread over as many racks as possible.
  * 2. Brokers hold equal numbers of replicas, give or take one, as far as racks allow. A replica moves along the
  *    shortest chain of brokers from one that holds too many to one that holds too few.
  * 3. Brokers are the preferred leader of equal numbers of partitions, give or take one, by the order of replicas alone:
@@ -50,10 +47,10 @@ export function planRebalance(
 }
 
 /**
- * Empties a broker: each of its replicas goes to the broker that holds the fewest among those that the rule of racks
- * allows; nothing else moves. Throws {@link PlanError} if a partition has no place left for a replica.
+ * Plans to empty a broker. Each of its replicas goes to the least loaded broker that the rack rule allows; nothing
+ * else moves. Throws {@link PlanError} if a partition has more replicas than there are other brokers.
  *
- * `brokers` are those that may take replicas; the one to empty is not among them.
+ * `brokers` are the brokers that may take replicas, without `leaving`.
  */
 export function planDecommission(
   leaving: PlannedBroker,
@@ -71,7 +68,7 @@ export function planDecommission(
         'factor cannot be kept',
     );
   }
-  // Replicas may be on brokers that are down: they stay where they are, and count.
+  // Replicas on brokers that are down stay there, and count for the rack rule.
   const all = new Map([leaving, ...brokers].map(broker => [broker.id, broker]));
   for (const { replicas } of partitions) {
     for (const id of replicas) if (!all.has(id)) all.set(id, { id, rack: leaving.rack === null ? null : '' });
@@ -85,7 +82,7 @@ export function planDecommission(
   return changes(placement, partitions);
 }
 
-/** The broker that should take a replica of `partition` from `from`: there are more of them than replicas that stay. */
+/** The best broker to take the replica of `partition` from `from`. At least one eligible broker must be free. */
 function bestTarget(
   placement: Placement,
   partition: number,
@@ -116,18 +113,18 @@ function spreadOverRacks(placement: Placement): void {
   }
 }
 
-/** How one unit of load gets from one broker to another. */
+/** Moves one unit of load, a replica or a leadership, from one broker to another. */
 interface Edge {
-  /** Whether some unit can. */
+  /** Whether any unit can move from `from` to `to`. */
   exists(from: number, to: number): boolean;
-  /** Moves the best unit. False if there is none (any more). */
+  /** Moves the best unit. Returns false if no unit can move. */
   shift(from: number, to: number): boolean;
 }
 
 /**
- * Takes units of load along shortest chains of brokers from the ones with the most to ones with at least two less,
- * until there is no such chain. A whole chain lowers the sum of squares; one that breaks may not, so passes are counted
- * too.
+ * Levels the load. Each pass moves one unit along a shortest chain of brokers, from a loaded broker to one that has at
+ * least two units less. A complete chain lowers the sum of squares, so the loop ends. A chain that breaks may not
+ * lower it, so the number of passes is limited too.
  */
 function level(placement: Placement, load: readonly number[], edge: Edge): void {
   const brokers = placement.brokers.map((_, broker) => broker);
@@ -140,7 +137,7 @@ function level(placement: Placement, load: readonly number[], edge: Edge): void 
   }
 }
 
-/** One unit from `from` to the nearest broker with at least two less, the emptiest of those that are as near. */
+/** Moves one unit from `from` to the nearest broker with at least two units less. Ties go to the least loaded. */
 function shiftFrom(from: number, brokers: readonly number[], load: readonly number[], edge: Edge): boolean {
   const cameFrom = new Map<number, number>([[from, from]]);
   let ring = [from];
@@ -154,7 +151,7 @@ function shiftFrom(from: number, brokers: readonly number[], load: readonly numb
       if (via === undefined) continue;
       cameFrom.set(to, via);
       next.push(to);
-      // Brokers are looked at from the emptiest: the first that is reached is the best of its ring.
+      // `unseen` is sorted by load, so the first broker that is reached is the best at this distance.
       if (load[from]! - load[to]! >= 2) return shiftAlong(to, cameFrom, edge);
     }
     ring = next;
@@ -162,7 +159,7 @@ function shiftFrom(from: number, brokers: readonly number[], load: readonly numb
   return false;
 }
 
-/** Shifts one unit along the chain that ends in `end`, last link first. A link that is gone ends it there. */
+/** Moves one unit along the chain that ends in `end`, last link first. Stops at a link that no longer exists. */
 function shiftAlong(end: number, cameFrom: ReadonlyMap<number, number>, edge: Edge): boolean {
   let moved = false;
   for (let to = end; cameFrom.get(to) !== to; to = cameFrom.get(to)!) {
@@ -184,7 +181,7 @@ function replicaEdge(placement: Placement): Edge {
       let best: number | undefined;
       let bestGain = Number.NEGATIVE_INFINITY;
       for (const partition of placement.heldBy(from)) {
-        // A topic that `from` holds more of than `to` is spread better afterwards.
+        // Prefer a topic that has more replicas on `from` than on `to`: the move evens out that topic too.
         const gain = placement.topicCount(partition, from) - placement.topicCount(partition, to);
         const better =
           best === undefined ||
@@ -228,7 +225,10 @@ function changes(placement: Placement, partitions: readonly PlannedPartition[]):
   });
 }
 
-/** Takes replicas on `leaving` brokers from the partitions that have more than `factorMax`; the preferred one last. */
+/**
+ * Drops replicas on `leaving` brokers until no partition has more than `factorMax`. The preferred leader is dropped
+ * last.
+ */
 export function planFewerReplicas(
   leaving: readonly number[],
   factorMax: number,

@@ -54,7 +54,7 @@ async function makePlan(client: ClusterClient): Promise<RebalancePlan> {
   return { view, changes: [...moves, ...elections(view, moves)] };
 }
 
-/** Partitions that stay where they are, but are not led by their first replica although that is in sync. */
+/** Elections for the partitions that do not move, and whose preferred leader is in sync but does not lead. */
 function elections({ partitions }: ClusterView, moves: readonly PlannedChange[]): PlannedChange[] {
   const moved = new Set(moves.map(({ topic, partition }) => partitionKey(topic, partition)));
   return partitions

@@ -41,14 +41,14 @@ async function brokerThatDiffers(
     try {
       if (replicasOf(await listPartitions(client, { host, port })) !== expected) return id;
     } catch (error) {
-      // Who does not answer has told nothing wrong.
+      // A broker that does not answer is skipped.
       if (!(error instanceof KafkaError)) throw error;
     }
   }
   return undefined;
 }
 
-/** Brokers that may take replicas: the ones that run. */
+/** The running brokers. Only they may take replicas. */
 export function runningBrokers({ brokers }: ClusterView): PlannedBroker[] {
   return brokers.filter(({ fenced }) => !fenced).map(({ id, rack, host }) => ({ id, rack, host }));
 }
