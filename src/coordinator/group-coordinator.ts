@@ -18,11 +18,7 @@ import type { Input } from '../protocol/schema.ts';
 import { transactionOperationOf } from '../protocol/transaction-operation.ts';
 import type { TransactionMarker } from '../record/transaction-marker.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import type {
-  GroupRequestContext,
-  HeartbeatAnswer,
-  LeaveGroupAnswer,
-} from './group/classic/classic-group-manager.ts';
+import type { HeartbeatAnswer, LeaveGroupAnswer } from './group/classic/classic-group-manager.ts';
 import type { JoinGroupAnswer, SyncGroupAnswer } from './group/classic/classic-group-member.ts';
 import type { ConsumerGroupConfig } from './group/consumer/consumer-group-config.ts';
 import type {
@@ -32,12 +28,13 @@ import type {
 import type { DescribedConsumerGroup } from './group/consumer/describe-consumer-group.ts';
 import { validateHeartbeat } from './group/consumer/consumer-heartbeat-validation.ts';
 import type { GroupCoordinatorConfig } from './group/common/group-coordinator-config.ts';
+import type { GroupRequestContext } from './group/common/group-request-context.ts';
 import {
   type DeletedGroupResult,
   GroupCoordinatorShard,
   type GroupOffsets,
 } from './group/group-coordinator-shard.ts';
-import type { DescribedGroup, ListedGroup } from './group/group-manager.ts';
+import type { DescribedGroup, ListedGroup } from './group/registry/group-manager.ts';
 import { type GroupRecord, groupRecordSerde } from './group/records/group-records.ts';
 import type {
   DeletedTopic,

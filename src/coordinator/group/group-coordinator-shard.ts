@@ -1,4 +1,5 @@
 import type { Offset, ProducerId } from '../../base/int64.ts';
+import { errorCodeOf, Errors } from '../../protocol/errors.ts';
 import type { OffsetCommitRequest } from '../../protocol/messages/08-offset-commit.ts';
 import type { JoinGroupRequest } from '../../protocol/messages/11-join-group.ts';
 import type { HeartbeatRequest } from '../../protocol/messages/12-heartbeat.ts';
@@ -9,7 +10,6 @@ import type { OffsetDeleteRequest } from '../../protocol/messages/47-offset-dele
 import type { ConsumerGroupHeartbeatRequest } from '../../protocol/messages/68-consumer-group-heartbeat.ts';
 import type { StreamsGroupHeartbeatRequest } from '../../protocol/messages/88-streams-group-heartbeat.ts';
 import type { StreamsGroupTopologyDescriptionUpdateRequest } from '../../protocol/messages/93-streams-group-topology-description-update.ts';
-import { errorCodeOf, Errors } from '../../protocol/errors.ts';
 import type {
   CoordinatorResult,
   CoordinatorShard,
@@ -19,23 +19,22 @@ import type {
 } from '../runtime/coordinator-shard.ts';
 import {
   ClassicGroupManager,
-  type GroupRequestContext,
   type HeartbeatAnswer,
   type LeaveGroupAnswer,
 } from './classic/classic-group-manager.ts';
 import type { JoinGroupAnswer, Respond, SyncGroupAnswer } from './classic/classic-group-member.ts';
+import type { PartitionCounts } from './classic/topic-arrivals.ts';
+import type { GroupCoordinatorConfig } from './common/group-coordinator-config.ts';
+import type { GroupRequestContext } from './common/group-request-context.ts';
 import { ClassicMembers } from './consumer/classic-members.ts';
 import type { ConsumerGroup } from './consumer/consumer-group.ts';
 import {
-  ConsumerGroupManager,
   type ConsumerGroupHeartbeatAnswer,
+  ConsumerGroupManager,
   type ConsumerGroupSurroundings,
   type ConsumerRequestContext,
 } from './consumer/consumer-group-manager.ts';
-import { type DescribedConsumerGroup, describeConsumerGroup } from './consumer/describe-consumer-group.ts';
-import type { GroupCoordinatorConfig } from './common/group-coordinator-config.ts';
-import { type DescribedGroup, GroupManager, type ListedGroup } from './group-manager.ts';
-import type { GroupRecord } from './records/group-records.ts';
+import { describeConsumerGroup, type DescribedConsumerGroup } from './consumer/describe-consumer-group.ts';
 import {
   type CommittedOffset,
   type DeletedTopic,
@@ -46,6 +45,8 @@ import {
   OffsetManager,
   type TxnOffsetCommitAnswer,
 } from './offsets/offset-manager.ts';
+import type { GroupRecord } from './records/group-records.ts';
+import { type DescribedGroup, GroupManager, type ListedGroup } from './registry/group-manager.ts';
 import { type DescribedShareGroup, describeShareGroup } from './share/describe-share-group.ts';
 import type { ShareGroup } from './share/share-group.ts';
 import { ShareGroupManager, type ShareGroupSurroundings } from './share/share-group-manager.ts';
@@ -57,7 +58,6 @@ import {
   type StreamsGroupSurroundings,
   type StreamsHeartbeatResult,
 } from './streams/streams-group-manager.ts';
-import type { PartitionCounts } from './classic/topic-arrivals.ts';
 
 type Result<T = void> = CoordinatorResult<T, GroupRecord>;
 type Outcome<T = void> = OperationOutcome<T, GroupRecord>;
@@ -103,13 +103,13 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, Sha
     this.config = config;
     this.surroundings = surroundings;
     this.groups = new GroupManager(context);
-    this.classic = new ClassicGroupManager(context, config, this.groups);
+    this.classic = new ClassicGroupManager(context, config, this.groups.classic);
     this.consumer = new ConsumerGroupManager(context, this.groups, surroundings, this.classic);
     this.classicMembers = new ClassicMembers(context, this.consumer, surroundings);
-    this.streams = new StreamsGroupManager(context, this.groups, surroundings);
+    this.streams = new StreamsGroupManager(context, this.groups.streams, surroundings);
     this.offsets = new OffsetManager(context, config, this.groups, this.classic, surroundings);
-    this.shareGroups = new ShareGroupManager(context, this.groups, surroundings);
-    this.shareOffsets = new ShareOffsetsManager(this.groups, this.shareGroups, surroundings);
+    this.shareGroups = new ShareGroupManager(context, this.groups.share, surroundings);
+    this.shareOffsets = new ShareOffsetsManager(this.groups.share, surroundings);
   }
 
   // Members
@@ -142,8 +142,8 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, Sha
 
   /** The group, if it has members and is not a classic one. */
   private consumerGroup(groupId: string): ConsumerGroup | undefined {
-    const group = this.groups.find(groupId);
-    return group?.type === 'consumer' && !group.isEmpty ? group : undefined;
+    const group = this.groups.consumer.find(groupId);
+    return group?.isEmpty === false ? group : undefined;
   }
 
   consumerHeartbeat(
@@ -180,19 +180,18 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, Sha
   describeConsumerGroup(groupId: string, committedOffset: Offset): DescribedConsumerGroup {
     const { assignors } = this.surroundings.config();
     const { topics } = this.surroundings.metadata();
-    return describeConsumerGroup(this.groups.find(groupId, committedOffset), groupId, assignors[0]!, topics);
+    return describeConsumerGroup(this.groups.consumer.get(groupId, committedOffset), assignors[0]!, topics);
   }
 
   /** The share group as of `committedOffset`; `undefined` for a group of another type, too. */
   shareGroup(groupId: string, committedOffset: Offset): ShareGroup | undefined {
-    const group = this.groups.find(groupId, committedOffset);
-    return group?.type === 'share' ? group : undefined;
+    return this.groups.share.find(groupId, committedOffset);
   }
 
   /** Throws `GROUP_ID_NOT_FOUND`. */
   describeShareGroup(groupId: string, committedOffset: Offset): DescribedShareGroup {
     const { topics } = this.surroundings.metadata();
-    return describeShareGroup(this.groups.find(groupId, committedOffset), groupId, topics);
+    return describeShareGroup(this.groups.share.get(groupId, committedOffset), topics);
   }
 
   describeGroup(groupId: string, apiVersion: number, committedOffset: Offset): DescribedGroup {

@@ -1,4 +1,5 @@
 import type { LogFields } from '../../../base/logger.ts';
+import { randomUuidString } from '../../../base/uuid.ts';
 import { errorCodeOf, Errors, KafkaError } from '../../../protocol/errors.ts';
 import type { JoinGroupRequest } from '../../../protocol/messages/11-join-group.ts';
 import type { HeartbeatRequest, HeartbeatResponse } from '../../../protocol/messages/12-heartbeat.ts';
@@ -10,6 +11,10 @@ import {
   type CoordinatorShardContext,
   emptyResult,
 } from '../../runtime/coordinator-shard.ts';
+import { logGroupCause, memberFields } from '../common/group-causes.ts';
+import type { GroupCoordinatorConfig } from '../common/group-coordinator-config.ts';
+import type { GroupRequestContext } from '../common/group-request-context.ts';
+import type { GroupRecord } from '../records/group-records.ts';
 import type { ClassicGroup } from './classic-group.ts';
 import {
   ClassicGroupMember,
@@ -18,26 +23,14 @@ import {
   type Respond,
   type SyncGroupAnswer,
 } from './classic-group-member.ts';
+import type { ClassicGroups } from './classic-groups.ts';
 import { ClassicRebalancer, generationAnswer } from './classic-rebalancer.ts';
-import { logGroupCause, memberFields } from '../common/group-causes.ts';
-import type { GroupCoordinatorConfig } from '../common/group-coordinator-config.ts';
-import type { GroupManager } from '../group-manager.ts';
-import type { GroupRecord } from '../records/group-records.ts';
-import { randomUuidString } from '../../../base/uuid.ts';
 import type { PartitionCounts } from './topic-arrivals.ts';
 import { TopicRebalancer } from './topic-rebalancer.ts';
 
 type Result<T = void> = CoordinatorResult<T, GroupRecord>;
 export type LeaveGroupAnswer = Input<typeof LeaveGroupResponse>;
 export type HeartbeatAnswer = Input<typeof HeartbeatResponse>;
-
-/** What the coordinator knows of who sent a request. */
-export interface GroupRequestContext {
-  readonly apiVersion: number;
-  readonly clientId: string;
-  /** As Kafka writes it into group records: `/` and the IP address. */
-  readonly clientHost: string;
-}
 
 /** Since JoinGroup v4 a new dynamic member first gets its id, and joins with it in a second request. */
 const KNOWN_MEMBER_ID_MIN_VERSION = 4;
@@ -52,14 +45,14 @@ const SKIP_ASSIGNMENT_MIN_VERSION = 9;
 export class ClassicGroupManager {
   private readonly context: CoordinatorShardContext<GroupRecord>;
   private readonly config: GroupCoordinatorConfig;
-  private readonly groups: GroupManager;
+  private readonly groups: ClassicGroups;
   private readonly rebalancer: ClassicRebalancer;
   private readonly topics: TopicRebalancer;
 
   constructor(
     context: CoordinatorShardContext<GroupRecord>,
     config: GroupCoordinatorConfig,
-    groups: GroupManager,
+    groups: ClassicGroups,
   ) {
     this.context = context;
     this.config = config;
@@ -70,7 +63,7 @@ export class ClassicGroupManager {
 
   /** The members of all groups get a full session timeout: the former coordinator's timers are lost. */
   onLoaded(): void {
-    for (const group of this.groups.allClassic()) {
+    for (const group of this.groups.all()) {
       for (const member of group.members) this.rebalancer.rescheduleHeartbeat(group, member);
       if (group.size > this.config.groupMaxSize) this.rebalancer.prepareRebalance(group);
     }
@@ -83,7 +76,7 @@ export class ClassicGroupManager {
 
   /** A consumer group has become a classic one, which has its members. */
   takeOver(groupId: string, rebalances: boolean): Result {
-    const group = this.groups.findClassic(groupId);
+    const group = this.groups.find(groupId);
     if (group?.isInState('Stable') !== true) return emptyResult();
     for (const member of group.members) this.rebalancer.rescheduleHeartbeat(group, member);
     return rebalances ? this.rebalancer.prepareRebalance(group) : emptyResult();
@@ -107,18 +100,14 @@ export class ClassicGroupManager {
 
   join(context: GroupRequestContext, request: JoinGroupRequest, respond: Respond<JoinGroupAnswer>): Result {
     const isUnknownMember = request.memberId === '';
-    const present = this.groups.find(request.groupId);
-    if (present?.type === 'share') {
+    const existing = this.groups.find(request.groupId);
+    const other = existing === undefined ? this.groups.findAny(request.groupId) : undefined;
+    if (other !== undefined && (other.type === 'share' || !other.isEmpty)) {
       respond({ memberId: '', errorCode: Errors.INCONSISTENT_GROUP_PROTOCOL });
       return emptyResult();
     }
-    const existing = present?.type === 'classic' ? present : undefined;
-    if (present !== undefined && present.type !== 'classic' && !present.isEmpty) {
-      respond({ memberId: '', errorCode: Errors.INCONSISTENT_GROUP_PROTOCOL });
-      return emptyResult();
-    }
-    // An empty group of another type makes room.
-    const replaced = present === undefined || present.type === 'classic' ? [] : present.tombstones();
+    // The new group replaces an empty consumer or streams group.
+    const replaced = other?.tombstones() ?? [];
     if (existing === undefined && !isUnknownMember) {
       respond({ memberId: request.memberId, errorCode: Errors.UNKNOWN_MEMBER_ID });
       return emptyResult();
@@ -318,7 +307,7 @@ export class ClassicGroupManager {
       respond({ errorCode });
       return emptyResult();
     };
-    const group = this.groups.findClassic(request.groupId);
+    const group = this.groups.find(request.groupId);
     if (group === undefined) return refuse(Errors.UNKNOWN_MEMBER_ID);
     try {
       validateSync(group, request);
@@ -383,7 +372,7 @@ export class ClassicGroupManager {
 
   /** Throws `KafkaError` for what the member must do. */
   heartbeat(request: HeartbeatRequest): Result<HeartbeatAnswer> {
-    const group = this.groups.findClassic(request.groupId);
+    const group = this.groups.find(request.groupId);
     if (group === undefined) throw new KafkaError(Errors.UNKNOWN_MEMBER_ID);
     if (group.isInState('Dead')) throw new KafkaError(Errors.COORDINATOR_NOT_AVAILABLE);
     group.validateMember(request.memberId, request.groupInstanceId);
@@ -397,7 +386,7 @@ export class ClassicGroupManager {
 
   /** Throws `UNKNOWN_MEMBER_ID` if there is no such group. */
   leave(request: LeaveGroupRequest): Result<LeaveGroupAnswer> {
-    const group = this.groups.findClassic(request.groupId);
+    const group = this.groups.find(request.groupId);
     if (group === undefined) throw new KafkaError(Errors.UNKNOWN_MEMBER_ID);
     if (group.isInState('Dead'))
       return { records: [], response: { errorCode: Errors.COORDINATOR_NOT_AVAILABLE } };

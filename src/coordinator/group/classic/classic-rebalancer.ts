@@ -4,12 +4,12 @@ import {
   type CoordinatorShardContext,
   emptyResult,
 } from '../../runtime/coordinator-shard.ts';
-import type { ClassicGroup } from './classic-group.ts';
-import { type ClassicGroupMember, EMPTY_BYTES, type JoinGroupAnswer } from './classic-group-member.ts';
 import { logGroupCause, memberFields } from '../common/group-causes.ts';
 import type { GroupCoordinatorConfig } from '../common/group-coordinator-config.ts';
-import type { GroupManager } from '../group-manager.ts';
 import type { GroupRecord } from '../records/group-records.ts';
+import type { ClassicGroup } from './classic-group.ts';
+import { type ClassicGroupMember, EMPTY_BYTES, type JoinGroupAnswer } from './classic-group-member.ts';
+import type { ClassicGroups } from './classic-groups.ts';
 
 type Result = CoordinatorResult<void, GroupRecord>;
 
@@ -26,12 +26,12 @@ type Result = CoordinatorResult<void, GroupRecord>;
 export class ClassicRebalancer {
   private readonly context: CoordinatorShardContext<GroupRecord>;
   private readonly config: GroupCoordinatorConfig;
-  private readonly groups: GroupManager;
+  private readonly groups: ClassicGroups;
 
   constructor(
     context: CoordinatorShardContext<GroupRecord>,
     config: GroupCoordinatorConfig,
-    groups: GroupManager,
+    groups: ClassicGroups,
   ) {
     this.context = context;
     this.config = config;
@@ -60,7 +60,7 @@ export class ClassicRebalancer {
   }
 
   private expireMember(groupId: string, memberId: string): Result {
-    const group = this.groups.findClassic(groupId);
+    const group = this.groups.find(groupId);
     if (group === undefined || group.isInState('Dead')) return emptyResult();
     if (group.isPendingMember(memberId)) {
       group.remove(memberId);
@@ -112,7 +112,7 @@ export class ClassicRebalancer {
   }
 
   private endInitialDelay(groupId: string, delayMs: number, remainingMs: number): Result {
-    const group = this.groups.findClassic(groupId);
+    const group = this.groups.find(groupId);
     if (group === undefined || !group.isInState('PreparingRebalance')) return emptyResult();
     if (!group.newMemberAdded || remainingMs === 0) return this.completeJoin(group);
     group.newMemberAdded = false;
@@ -130,7 +130,7 @@ export class ClassicRebalancer {
   private scheduleJoinTimeout(group: ClassicGroup): void {
     const { groupId } = group;
     this.context.timer.schedule(joinKey(groupId), group.rebalanceTimeoutMs, () => {
-      const late = this.groups.findClassic(groupId);
+      const late = this.groups.find(groupId);
       return late?.isInState('PreparingRebalance') === true ? this.completeJoin(late) : emptyResult();
     });
   }
@@ -194,7 +194,7 @@ export class ClassicRebalancer {
   }
 
   private expireSync(groupId: string, generationId: number): Result {
-    const group = this.groups.findClassic(groupId);
+    const group = this.groups.find(groupId);
     if (group === undefined || group.generationId !== generationId) return emptyResult();
     if (!group.isInState('CompletingRebalance', 'Stable') || group.hasReceivedSyncFromAllMembers)
       return emptyResult();

@@ -1,10 +1,10 @@
 import type { CoordinatorShardContext } from '../../runtime/coordinator-shard.ts';
+import { logGroupCause } from '../common/group-causes.ts';
+import type { GroupRecord } from '../records/group-records.ts';
 import type { ClassicGroup } from './classic-group.ts';
+import type { ClassicGroups } from './classic-groups.ts';
 import type { ClassicRebalancer } from './classic-rebalancer.ts';
 import { assignedPartitionsOf } from './consumer-protocol.ts';
-import { logGroupCause } from '../common/group-causes.ts';
-import type { GroupManager } from '../group-manager.ts';
-import type { GroupRecord } from '../records/group-records.ts';
 import type { PartitionCounts } from './topic-arrivals.ts';
 
 /** Between two rebalances of a group that the coordinator starts because of topics, ms; doubled each time. */
@@ -33,13 +33,13 @@ interface Pacing {
  */
 export class TopicRebalancer {
   private readonly context: CoordinatorShardContext<GroupRecord>;
-  private readonly groups: GroupManager;
+  private readonly groups: ClassicGroups;
   private readonly rebalancer: ClassicRebalancer;
   private readonly pacings = new Map<string, Pacing>();
 
   constructor(
     context: CoordinatorShardContext<GroupRecord>,
-    groups: GroupManager,
+    groups: ClassicGroups,
     rebalancer: ClassicRebalancer,
   ) {
     this.context = context;
@@ -50,7 +50,7 @@ export class TopicRebalancer {
   /** Looks at all groups: clients have had the time to find `topics` by themselves. */
   onTopicsDue(topics: PartitionCounts): void {
     this.forgetQuietGroups();
-    for (const group of this.groups.allClassic()) {
+    for (const group of this.groups.all()) {
       const missed = missedTopics(group, topics);
       if (missed.length > 0) this.rebalance(group, missed);
     }
@@ -83,7 +83,7 @@ export class TopicRebalancer {
   private scheduleWaiting(pacing: Pacing, delayMs: number): void {
     const { group, waiting } = pacing;
     this.context.timer.schedule(`topics-${group.groupId}`, delayMs, () => {
-      if (this.groups.findClassic(group.groupId) === group) {
+      if (this.groups.find(group.groupId) === group) {
         const missed = missedTopics(group, waiting);
         waiting.clear();
         if (missed.length > 0) this.rebalance(group, missed);
@@ -97,7 +97,7 @@ export class TopicRebalancer {
     const now = this.context.runtime.clock.monotonicMs();
     for (const [groupId, { group, allowedAtMs, waiting }] of this.pacings) {
       const isQuiet = waiting.size === 0 && now > allowedAtMs + PAUSE_MAX_MS;
-      if (isQuiet || this.groups.findClassic(groupId) !== group) this.pacings.delete(groupId);
+      if (isQuiet || this.groups.find(groupId) !== group) this.pacings.delete(groupId);
     }
   }
 }

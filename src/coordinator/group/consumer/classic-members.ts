@@ -1,4 +1,5 @@
-import { Errors, errorCodeOf, KafkaError } from '../../../protocol/errors.ts';
+import { randomUuidString } from '../../../base/uuid.ts';
+import { errorCodeOf, Errors, KafkaError } from '../../../protocol/errors.ts';
 import type { JoinGroupRequest } from '../../../protocol/messages/11-join-group.ts';
 import type { HeartbeatRequest } from '../../../protocol/messages/12-heartbeat.ts';
 import type { LeaveGroupRequest } from '../../../protocol/messages/13-leave-group.ts';
@@ -9,22 +10,20 @@ import {
   emptyResult,
   type Steps,
 } from '../../runtime/coordinator-shard.ts';
-import type {
-  GroupRequestContext,
-  HeartbeatAnswer,
-  LeaveGroupAnswer,
-} from '../classic/classic-group-manager.ts';
+import { partitionsOf, topicPartitionsOf } from '../assignor/assignment.ts';
+import type { HeartbeatAnswer, LeaveGroupAnswer } from '../classic/classic-group-manager.ts';
 import type { JoinGroupAnswer, Respond, SyncGroupAnswer } from '../classic/classic-group-member.ts';
 import { decodeSubscription } from '../classic/consumer-protocol.ts';
+import type { GroupRequestContext } from '../common/group-request-context.ts';
+import { GroupEdit } from '../modern/group-edit.ts';
+import { knownMember, knownStaticMember, namedMember } from '../modern/member-identity.ts';
+import { MemberState } from '../modern/modern-member.ts';
 import type { GroupRecord } from '../records/group-records.ts';
-import { randomUuidString } from '../../../base/uuid.ts';
-import { partitionsOf, topicPartitionsOf } from '../assignor/assignment.ts';
 import type { ConsumerGroup } from './consumer-group.ts';
 import type { ConsumerGroupManager, ConsumerGroupSurroundings } from './consumer-group-manager.ts';
-import { type ConsumerMember, MemberState, newMember } from './consumer-member.ts';
-import { GroupEdit } from '../modern/group-edit.ts';
+import { type ConsumerMember, newMember } from './consumer-member.ts';
+import { replaceMember } from './consumer-member-identity.ts';
 import { assignmentByIds, classicAssignment } from './group-migration.ts';
-import { knownMember, knownStaticMember, replaceMember } from './consumer-member-identity.ts';
 
 type Result<T = void> = CoordinatorResult<T, GroupRecord>;
 
@@ -72,7 +71,7 @@ export class ClassicMembers {
     const memberId = isUnknown
       ? randomUuidString(size => this.context.runtime.random.bytes(size))
       : request.memberId;
-    this.manager.refuseIfFull(group, memberId, groupInstanceId);
+    this.manager.membership.refuseIfFull(group, memberId, groupInstanceId);
     if (!supportsProtocols(group, request)) throw new KafkaError(Errors.INCONSISTENT_GROUP_PROTOCOL);
     if (isUnknown && groupInstanceId === null && context.apiVersion >= KNOWN_MEMBER_ID_MIN_VERSION) {
       respond({ memberId, errorCode: Errors.MEMBER_ID_REQUIRED });
@@ -115,7 +114,7 @@ export class ClassicMembers {
         if (code !== undefined) return;
         this.context.timer.cancel(joinKey(groupId, memberId));
         if (downgrade === undefined) {
-          this.manager.scheduleSession(groupId, next);
+          this.manager.membership.scheduleSession(groupId, next);
           this.expireLater(syncKey(groupId, memberId), groupId, next, 'it has not synced in time');
         }
         respond({
@@ -152,7 +151,7 @@ export class ClassicMembers {
       onCompleted: code => {
         if (code !== undefined) return;
         this.context.timer.cancel(syncKey(groupId, member.memberId));
-        this.manager.scheduleSession(groupId, member);
+        this.manager.membership.scheduleSession(groupId, member);
         respond({ errorCode: Errors.NONE, protocolType, protocolName, assignment });
       },
     };
@@ -167,7 +166,7 @@ export class ClassicMembers {
     const edit = new GroupEdit(before);
     yield* this.manager.updateTarget(edit, false);
     const { group, records } = edit;
-    this.manager.scheduleSession(group.groupId, member);
+    this.manager.membership.scheduleSession(group.groupId, member);
     const hasNextStep =
       member.memberEpoch < group.assignmentEpoch ||
       member.state === MemberState.UNREVOKED ||
@@ -213,13 +212,13 @@ export class ClassicMembers {
 
   private expireLater(key: string, groupId: string, member: ConsumerMember, reason: string): void {
     this.context.timer.schedule(key, member.rebalanceTimeoutMs, () =>
-      this.manager.expire(groupId, member.memberId, reason),
+      this.manager.membership.expire(groupId, member.memberId, reason),
     );
   }
 }
 
 function memberThatJoins(
-  edit: GroupEdit,
+  edit: GroupEdit<ConsumerGroup>,
   memberId: string,
   instanceId: string | null,
   isUnknown: boolean,
@@ -240,10 +239,7 @@ function classicMember(
     generationId,
   }: { readonly memberId: string; readonly groupInstanceId: string | null; readonly generationId: number },
 ): ConsumerMember {
-  const member =
-    groupInstanceId === null
-      ? knownMember(group, memberId)
-      : knownStaticMember(group, memberId, groupInstanceId);
+  const member = namedMember(group, memberId, groupInstanceId);
   if (member.classic === null) throw new KafkaError(Errors.UNKNOWN_MEMBER_ID);
   if (member.memberEpoch !== generationId) throw new KafkaError(Errors.ILLEGAL_GENERATION);
   return member;

@@ -1,27 +1,21 @@
-import type { ConfigValues } from '../common/group-coordinator-config.ts';
+import {
+  type ConfigReader,
+  DEFAULT_GROUP_TIMINGS,
+  type ModernGroupConfig,
+  perConfiguration,
+  readTiming,
+} from '../modern/modern-group-config.ts';
 import { CONSUMER_ASSIGNORS } from './consumer-target-assignment.ts';
 
 /** `group.consumer.migration.policy`: which groups may change their protocol while they have members. */
 export type MigrationPolicy = 'disabled' | 'downgrade' | 'upgrade' | 'bidirectional';
 
-/** A timing of groups in ms, with the bounds of what a group may set for itself. */
-export interface GroupTiming {
-  readonly value: number;
-  readonly min: number;
-  readonly max: number;
-}
-
 /** What groups of the consumer protocol take from the broker's configuration: the keys `group.consumer.*`. */
-export interface ConsumerGroupConfig {
+export interface ConsumerGroupConfig extends ModernGroupConfig {
   /** Names of assignors, the default first. */
   readonly assignors: readonly string[];
   readonly migrationPolicy: MigrationPolicy;
-  /** Members. */
-  readonly maxSize: number;
-  readonly sessionTimeoutMs: GroupTiming;
-  readonly heartbeatIntervalMs: GroupTiming;
-  /** The least time between two target assignments. */
-  readonly assignmentIntervalMs: GroupTiming;
+
   /** How long the topics that a pattern matched count as known. */
   readonly patternRefreshIntervalMs: number;
 }
@@ -31,36 +25,13 @@ export const DEFAULT_CONSUMER_GROUP_CONFIG: ConsumerGroupConfig = {
   assignors: ['uniform', 'range'],
   migrationPolicy: 'bidirectional',
   maxSize: 0x7fff_ffff,
-  sessionTimeoutMs: { value: 45_000, min: 45_000, max: 60_000 },
-  heartbeatIntervalMs: { value: 5_000, min: 5_000, max: 15_000 },
-  assignmentIntervalMs: { value: 1_000, min: 0, max: 15_000 },
+  ...DEFAULT_GROUP_TIMINGS,
   patternRefreshIntervalMs: 600_000,
 };
-
-export interface ConfigReader extends ConfigValues {
-  string(key: string): string;
-  optionalString(key: string): string | null;
-  list(key: string): readonly string[];
-}
 
 /** The keys as they are in `current`, which changes while the broker runs. They are read once for each value of it. */
 export function currentConsumerGroupConfig(current: () => ConfigReader): () => ConsumerGroupConfig {
   return perConfiguration(current, consumerGroupConfigOf);
-}
-
-/** Reads a timing from the three keys that make it up. */
-export function readTiming(config: ConfigReader, value: string, min: string, max: string): GroupTiming {
-  return { value: config.int(value), min: config.int(min), max: config.int(max) };
-}
-
-/** What `read` makes of the current configuration, made once for each value of it. */
-export function perConfiguration<T>(current: () => ConfigReader, read: (config: ConfigReader) => T): () => T {
-  let last: { readonly config: ConfigReader; readonly result: T } | undefined;
-  return () => {
-    const config = current();
-    if (last?.config !== config) last = { config, result: read(config) };
-    return last.result;
-  };
 }
 
 function consumerGroupConfigOf(config: ConfigReader): ConsumerGroupConfig {
@@ -90,9 +61,4 @@ function consumerGroupConfigOf(config: ConfigReader): ConsumerGroupConfig {
     ),
     patternRefreshIntervalMs: config.int('group.consumer.regex.refresh.interval.ms'),
   };
-}
-
-/** The timing of a group that has set `own` for itself, as text; outside of the bounds the nearest bound counts. */
-export function timingOf({ value, min, max }: GroupTiming, own: string | undefined): number {
-  return own === undefined ? value : Math.min(Math.max(Number(own), min), max);
 }

@@ -1,7 +1,7 @@
 import type { Offset } from '../../../base/int64.ts';
+import { randomUuidString } from '../../../base/uuid.ts';
 import type { MetadataImage } from '../../../metadata/metadata-image.ts';
-import { ConfigResourceType } from '../../../metadata/config-resource.ts';
-import { Errors, KafkaError } from '../../../protocol/errors.ts';
+import { Errors } from '../../../protocol/errors.ts';
 import type {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
@@ -13,54 +13,43 @@ import {
   emptyResult,
   type Steps,
 } from '../../runtime/coordinator-shard.ts';
-import type { ClassicGroup } from '../classic/classic-group.ts';
-import type { GroupRequestContext } from '../classic/classic-group-manager.ts';
-import { elapsedMs } from '../modern/elapsed-time.ts';
-import { logGroupCause, memberFields } from '../common/group-causes.ts';
-import type { GroupManager } from '../group-manager.ts';
-import type { GroupRecord } from '../records/group-records.ts';
-import { groupNotFound, groupOfOtherType } from '../common/group-type.ts';
-import { randomUuidString } from '../../../base/uuid.ts';
 import {
   NO_ASSIGNMENT,
   partitionsOf,
   sameWithEpochs,
   type TopicPartitions,
   topicPartitionsOf,
+  withoutEpochs,
 } from '../assignor/assignment.ts';
-import {
-  assignmentTombstone,
-  ConsumerGroup,
-  memberTombstone,
-  patternTombstone,
-  type ResolvedPattern,
-  targetTombstone,
-} from './consumer-group.ts';
-import { type ConsumerGroupConfig, type GroupTiming, timingOf } from './consumer-group-config.ts';
+import type { ClassicGroup } from '../classic/classic-group.ts';
+import type { ClassicGroups } from '../classic/classic-groups.ts';
+import { logGroupCause, memberFields } from '../common/group-causes.ts';
+import type { GroupRequestContext } from '../common/group-request-context.ts';
+import type { GroupsOfType } from '../common/groups-of-type.ts';
+import { elapsedMs } from '../modern/elapsed-time.ts';
+import { GroupEdit } from '../modern/group-edit.ts';
+import { GroupEpochs } from '../modern/group-epochs.ts';
+import { namedMember } from '../modern/member-identity.ts';
+import { Membership } from '../modern/membership.ts';
+import { LEFT, LEFT_FOR_A_WHILE, MemberState } from '../modern/modern-member.ts';
+import { memberTombstones, targetRecord } from '../modern/modern-records.ts';
+import { sameStrings } from '../modern/subscriptions.ts';
+import { topicIdsOf } from '../modern/target-assignment.ts';
+import type { GroupRecord } from '../records/group-records.ts';
+import { ConsumerGroup, patternTombstone, type ResolvedPattern } from './consumer-group.ts';
+import type { ConsumerGroupConfig } from './consumer-group-config.ts';
 import {
   type ConsumerMember,
-  LEFT,
-  LEFT_FOR_A_WHILE,
   memberRecord,
-  MemberState,
   progressRecord,
   sameMetadata,
   sameProgress,
-  sameStrings,
 } from './consumer-member.ts';
-import { GroupEdit } from '../modern/group-edit.ts';
+import { dynamicMember, staticMember } from './consumer-member-identity.ts';
+import { CONSUMER_ASSIGNORS, memberTargetRecords, preferredAssignor } from './consumer-target-assignment.ts';
 import { downgradeRecords, isDowngradeDue, upgradedGroup } from './group-migration.ts';
-import { dynamicMember, knownMember, knownStaticMember, staticMember } from './consumer-member-identity.ts';
 import { reconcile } from './member-reconciler.ts';
-import {
-  CONSUMER_ASSIGNORS,
-  memberTargetRecords,
-  preferredAssignor,
-  targetRecord,
-  topicIdsOf,
-} from './consumer-target-assignment.ts';
 import { resolvePatterns, topicPattern } from './topic-patterns.ts';
-import { TopicsHash } from '../modern/topics-hash.ts';
 
 type Result<T = void> = CoordinatorResult<T, GroupRecord>;
 export type ConsumerGroupHeartbeatAnswer = Input<typeof ConsumerGroupHeartbeatResponse>;
@@ -100,47 +89,49 @@ interface Subscriber {
 }
 
 /**
- * The consumer group protocol (KIP-848): the heartbeats of members, and all that time does to them.
+ * The consumer group protocol (KIP-848). Each heartbeat goes through the same steps:
  *
- * Each heartbeat goes through the same steps: the member is found or made; a changed subscription, or changed topics,
- * raise the group epoch; a target assignment is computed for it, at most once in the assignment interval; the member
- * takes its next step towards the target. The timers of a member:
- *
- * | timer     | runs                                                      | then it is removed        |
- * |-----------|-----------------------------------------------------------|---------------------------|
- * | session   | the session timeout of the group, from its last heartbeat | always                    |
- * | rebalance | its rebalance timeout, while it has partitions to give up | if it is in the same epoch|
+ * 1. Find or create the member.
+ * 2. Raise the group epoch if a subscription or a subscribed topic has changed.
+ * 3. Compute a target assignment for that epoch, at most once per assignment interval.
+ * 4. Move the member one step towards the target.
  */
 export class ConsumerGroupManager {
+  readonly membership: Membership<ConsumerGroup, ConsumerMember>;
   private readonly context: CoordinatorShardContext<GroupRecord>;
-  private readonly groups: GroupManager;
+  private readonly groups: GroupsOfType<ConsumerGroup>;
+  private readonly classicGroups: ClassicGroups;
   private readonly surroundings: ConsumerGroupSurroundings;
   private readonly successor: ClassicSuccessor;
-  private readonly hash = new TopicsHash();
-  /** The topics that the hash of a group was last compared with. A changed group is another object. */
-  private readonly checked = new WeakMap<ConsumerGroup, MetadataImage['topics']>();
+  private readonly epochs = new GroupEpochs();
   /** Groups whose patterns are being looked up. */
   private readonly resolving = new Set<string>();
   private isActive = true;
 
   constructor(
     context: CoordinatorShardContext<GroupRecord>,
-    groups: GroupManager,
+    groups: { readonly consumer: GroupsOfType<ConsumerGroup>; readonly classic: ClassicGroups },
     surroundings: ConsumerGroupSurroundings,
     successor: ClassicSuccessor,
   ) {
     this.context = context;
-    this.groups = groups;
+    this.groups = groups.consumer;
+    this.classicGroups = groups.classic;
     this.surroundings = surroundings;
     this.successor = successor;
+    this.membership = new Membership(context, groups.consumer, {
+      metadata: () => surroundings.metadata(),
+      config: () => surroundings.config(),
+      remove: (group, member) => this.remove(group, [member]),
+      ownSessionTimeoutMs: ({ classic }) => classic?.sessionTimeoutMs,
+    });
   }
 
   /** The members of all groups get a full session timeout: the former coordinator's timers are lost. */
   onLoaded(): void {
     for (const group of this.groups.all()) {
-      if (group.type !== 'consumer') continue;
       for (const member of group.members) {
-        this.scheduleSession(group.groupId, member);
+        this.membership.scheduleSession(group.groupId, member);
         this.watchRevocation(group.groupId, member);
       }
     }
@@ -162,13 +153,13 @@ export class ConsumerGroupManager {
   ): Steps<Result<ConsumerGroupHeartbeatAnswer>> {
     const { groupId, memberEpoch, instanceId, topicPartitions: owned } = request;
     if (memberEpoch === LEFT || memberEpoch === LEFT_FOR_A_WHILE) return yield* this.leave(request);
-    const upgraded = this.groups.findClassic(groupId);
+    const upgraded = this.classicGroups.find(groupId);
     const edit = this.open(groupId, memberEpoch === 0);
     const memberId =
       request.memberId === ''
         ? randomUuidString(size => this.context.runtime.random.bytes(size))
         : request.memberId;
-    this.refuseIfFull(edit.group, memberId, instanceId);
+    this.membership.refuseIfFull(edit.group, memberId, instanceId);
     const former =
       instanceId === null
         ? dynamicMember(edit.group, memberId, memberEpoch, owned)
@@ -188,7 +179,7 @@ export class ConsumerGroupManager {
       classic: null,
     };
     const next = yield* this.update(edit, context, { former, member, owned });
-    this.scheduleSession(groupId, next);
+    this.membership.scheduleSession(groupId, next);
     const isFullRequest =
       request.rebalanceTimeoutMs !== -1 &&
       (topics !== null || request.subscribedTopicRegex !== null) &&
@@ -205,7 +196,7 @@ export class ConsumerGroupManager {
       response: {
         memberId,
         memberEpoch: next.memberEpoch,
-        heartbeatIntervalMs: this.timing(groupId, 'heartbeatIntervalMs', 'consumer.heartbeat.interval.ms'),
+        heartbeatIntervalMs: this.membership.timing(groupId, 'heartbeatIntervalMs'),
         assignment: tellsAssignment
           ? { topicPartitions: topicPartitionsOf(partitionsOf(next.assigned)) }
           : null,
@@ -218,9 +209,9 @@ export class ConsumerGroupManager {
     classic.completeAllJoins(Errors.REBALANCE_IN_PROGRESS);
     classic.completeAllSyncs(Errors.REBALANCE_IN_PROGRESS);
     const group = this.groups.find(classic.groupId);
-    if (group?.type !== 'consumer') return;
+    if (group === undefined) return;
     for (const member of group.members)
-      if (member.classic !== null) this.scheduleSession(group.groupId, member);
+      if (member.classic !== null) this.membership.scheduleSession(group.groupId, member);
   }
 
   /**
@@ -239,35 +230,22 @@ export class ConsumerGroupManager {
     return downgradeRecords(group, leaving, metadata().topics, () => this.context.runtime.clock.wallMs());
   }
 
-  /** The group that a request is for. One that joins makes it if it is not there. */
-  private open(groupId: string, isJoining: boolean): GroupEdit {
-    const group = this.groups.find(groupId);
-    if (group?.type === 'consumer') return new GroupEdit(group);
-    if (!isJoining) {
-      throw group === undefined ? groupNotFound(groupId) : groupOfOtherType(group, 'consumer');
-    }
-    // A share group has no committed offsets that consumers could go on from.
-    if (group?.type === 'share') throw groupOfOtherType(group, 'consumer');
-    if (group === undefined) return new GroupEdit(ConsumerGroup.create(groupId));
-    if (group.type !== 'classic') throw groupOfOtherType(group, 'consumer');
-    if (group.isEmpty) return new GroupEdit(ConsumerGroup.create(groupId), group.tombstones());
-    return upgradedGroup(group, this.surroundings.config(), this.surroundings.metadata().topics);
-  }
-
-  /** Throws `GROUP_MAX_SIZE_REACHED`. */
-  refuseIfFull(group: ConsumerGroup, memberId: string, instanceId: string | null): void {
-    const { maxSize } = this.surroundings.config();
-    if (group.size < maxSize || group.member(memberId) !== undefined) return;
-    // It takes the place of its former self.
-    if (instanceId !== null && group.staticMember(instanceId) !== undefined) return;
-    throw new KafkaError(
-      Errors.GROUP_MAX_SIZE_REACHED,
-      `The consumer group has reached its maximum capacity of ${maxSize} members.`,
-    );
+  /** Starts an edit of the group. A joining member creates the group, or converts a classic group with that id. */
+  private open(groupId: string, isJoining: boolean): GroupEdit<ConsumerGroup> {
+    if (!isJoining) return new GroupEdit(this.groups.get(groupId));
+    const classic = this.classicGroups.find(groupId);
+    if (classic === undefined)
+      return new GroupEdit(this.groups.getUnlessFree(groupId) ?? ConsumerGroup.create(groupId));
+    if (classic.isEmpty) return new GroupEdit(ConsumerGroup.create(groupId), classic.tombstones());
+    return upgradedGroup(classic, this.surroundings.config(), this.surroundings.metadata().topics);
   }
 
   /** Takes all steps of a heartbeat but those that are particular to its protocol. Returns the member after them. */
-  *update(edit: GroupEdit, context: ConsumerRequestContext, subscriber: Subscriber): Steps<ConsumerMember> {
+  *update(
+    edit: GroupEdit<ConsumerGroup>,
+    context: ConsumerRequestContext,
+    subscriber: Subscriber,
+  ): Steps<ConsumerMember> {
     const { former, member, owned } = subscriber;
     const { groupId, before } = edit;
     const { assignors } = this.surroundings.config();
@@ -298,35 +276,24 @@ export class ConsumerGroupManager {
   }
 
   /** Brings the group epoch and the target assignment up to date. `isChanged`: the members want something else. */
-  *updateTarget(edit: GroupEdit, isChanged: boolean): Steps<void> {
+  *updateTarget(edit: GroupEdit<ConsumerGroup>, isChanged: boolean): Steps<void> {
     yield* this.raiseEpoch(edit, isChanged);
     yield* this.assign(edit);
   }
 
-  /** Begins a new epoch of the group if its members want something else, or the topics that they want have changed. */
-  private *raiseEpoch(edit: GroupEdit, isChanged: boolean): Steps<void> {
-    const { group, groupId } = edit;
-    const image = this.surroundings.metadata();
-    if (!isChanged && this.checked.get(group) === image.topics) return;
-    const metadataHash = yield* this.hash.ofList(group.subscriptions.topicsIn(image.topics), image.cluster);
-    if (isChanged || metadataHash !== group.metadataHash) {
-      edit.write({
-        type: 'consumer-group',
-        key: { groupId },
-        value: { epoch: group.epoch + 1, metadataHash },
-      });
-    }
-    if (group.hasPartitionMetadata)
-      edit.write({ type: 'consumer-partitions', key: { groupId }, value: null });
-    if (edit.records.length === 0) this.checked.set(group, image.topics);
+  /** Raises the group epoch if `isChanged`, or if the subscribed topics have changed. */
+  private *raiseEpoch(edit: GroupEdit<ConsumerGroup>, isChanged: boolean): Steps<void> {
+    yield* this.epochs.raise(edit, this.surroundings.metadata(), isChanged);
+    if (edit.group.hasPartitionMetadata)
+      edit.write({ type: 'consumer-partitions', key: { groupId: edit.groupId }, value: null });
   }
 
   /** Computes a target assignment for the epoch of the group, if there is none and the last one is old enough. */
-  private *assign(edit: GroupEdit): Steps<void> {
+  private *assign(edit: GroupEdit<ConsumerGroup>): Steps<void> {
     const { group, groupId } = edit;
     if (group.assignmentEpoch >= group.epoch) return;
     const { clock } = this.context.runtime;
-    const intervalMs = this.timing(groupId, 'assignmentIntervalMs', 'consumer.assignment.interval.ms');
+    const intervalMs = this.membership.timing(groupId, 'assignmentIntervalMs');
     const { topics } = this.surroundings.metadata();
     if (
       elapsedMs(group.assignmentTimestampMs, clock.wallMs()) <
@@ -339,7 +306,7 @@ export class ConsumerGroupManager {
     const records = yield* memberTargetRecords(group, assignor, this.surroundings.metadata());
     yield* edit.writeInSteps(records);
     // The interval counts from the end, so that a long assignment is not followed by the next one at once.
-    edit.write(targetRecord(groupId, group.epoch, clock.wallMs()));
+    edit.write(targetRecord('consumer', groupId, group.epoch, clock.wallMs()));
     logGroupCause(this.context.logger, groupId, 'a group has a new assignment', {
       epoch: group.epoch,
       assignor: name,
@@ -349,7 +316,7 @@ export class ConsumerGroupManager {
   }
 
   private reconcile(
-    edit: GroupEdit,
+    edit: GroupEdit<ConsumerGroup>,
     member: ConsumerMember,
     hasSubscriptionChanged: boolean,
     owned: TopicPartitions | null,
@@ -398,7 +365,7 @@ export class ConsumerGroupManager {
 
   private *storePatterns(groupId: string, resolved: ReadonlyMap<string, ResolvedPattern>): Steps<Result> {
     const group = this.groups.find(groupId);
-    if (group?.type !== 'consumer') return emptyResult();
+    if (group === undefined) return emptyResult();
     const edit = new GroupEdit(group);
     let isChanged = false;
     for (const [regularExpression, { topics, version, timestampMs }] of resolved) {
@@ -419,13 +386,17 @@ export class ConsumerGroupManager {
   private *leave(request: ConsumerGroupHeartbeatRequest): Steps<Result<ConsumerGroupHeartbeatAnswer>> {
     const { groupId, memberId, memberEpoch, instanceId } = request;
     const { group } = this.open(groupId, false);
-    const member =
-      instanceId === null ? knownMember(group, memberId) : knownStaticMember(group, memberId, instanceId);
+    const member = namedMember(group, memberId, instanceId);
     const response = { memberId, memberEpoch };
     if (instanceId !== null && memberEpoch === LEFT_FOR_A_WHILE) {
       // It keeps its partitions until it is back, or its session ends.
       this.logLeaving(groupId, member, 'it may come back and keeps its partitions until its session ends');
-      const away = { ...member, memberEpoch, pendingRevocation: new Map(), assigned: withoutEpochs(member) };
+      const away = {
+        ...member,
+        memberEpoch,
+        pendingRevocation: new Map(),
+        assigned: withoutEpochs(member.assigned),
+      };
       return { records: [progressRecord(groupId, away)], response };
     }
     this.logLeaving(groupId, member);
@@ -441,75 +412,24 @@ export class ConsumerGroupManager {
   *remove(group: ConsumerGroup, members: readonly ConsumerMember[]): Steps<Result> {
     const { groupId } = group;
     const edit = new GroupEdit(group);
-    for (const { memberId } of members) {
-      // The session timer stays: if the removal cannot be written, it removes the member later.
-      this.context.timer.cancel(rebalanceKey(groupId, memberId));
-    }
+    for (const { memberId } of members) this.membership.cancelRevocation(groupId, memberId);
     const downgrade = this.downgrade(group, new Set(members.map(({ memberId }) => memberId)));
     if (downgrade !== undefined) return { records: downgrade, response: undefined };
-    for (const { memberId } of members) {
-      yield* edit.writeInSteps([
-        assignmentTombstone(groupId, memberId),
-        targetTombstone(groupId, memberId),
-        memberTombstone(groupId, memberId),
-      ]);
-    }
+    for (const { memberId } of members)
+      yield* edit.writeInSteps(memberTombstones('consumer', groupId, memberId));
     removeUnusedPatterns(
       edit,
       members.map(({ subscribedPattern }) => subscribedPattern),
     );
     yield* this.raiseEpoch(edit, true);
-    if (edit.group.isEmpty) edit.write(targetRecord(groupId, edit.group.epoch, 0));
+    if (edit.group.isEmpty) edit.write(targetRecord('consumer', groupId, edit.group.epoch, 0));
     return { records: edit.records, response: undefined };
   }
 
-  // Time
-
-  scheduleSession(groupId: string, { memberId, classic }: ConsumerMember): void {
-    const timeoutMs =
-      classic?.sessionTimeoutMs ?? this.timing(groupId, 'sessionTimeoutMs', 'consumer.session.timeout.ms');
-    this.context.timer.schedule(sessionKey(groupId, memberId), timeoutMs, () =>
-      this.expire(groupId, memberId, 'its session has expired'),
-    );
-  }
-
-  /** A member that has been told to give partitions up must do so in its rebalance timeout. */
   private watchRevocation(groupId: string, member: ConsumerMember): void {
-    const { memberId, memberEpoch, rebalanceTimeoutMs } = member;
-    const key = rebalanceKey(groupId, memberId);
-    // One of the classic protocol has until it joins again.
-    if (member.state !== MemberState.UNREVOKED || member.classic !== null) {
-      this.context.timer.cancel(key);
-      return;
-    }
-    this.context.timer.schedule(key, Math.max(0, rebalanceTimeoutMs), () => {
-      const group = this.groups.find(groupId);
-      const present = group?.type === 'consumer' ? group.member(memberId) : undefined;
-      if (present?.memberEpoch !== memberEpoch) return emptyResult();
-      return this.expire(groupId, memberId, 'it has not given up its partitions in time');
-    });
-  }
-
-  *expire(groupId: string, memberId: string, reason: string): Steps<Result> {
-    const group = this.groups.find(groupId);
-    const member = group?.type === 'consumer' ? group.member(memberId) : undefined;
-    if (group?.type !== 'consumer' || member === undefined) return emptyResult();
-    logGroupCause(this.context.logger, groupId, 'a member is removed from its consumer group', {
-      ...memberFields(member),
-      reason,
-      sessionTimeoutMs: this.timing(groupId, 'sessionTimeoutMs', 'consumer.session.timeout.ms'),
-    });
-    return yield* this.remove(group, [member]);
-  }
-
-  private timing(
-    groupId: string,
-    name: 'sessionTimeoutMs' | 'heartbeatIntervalMs' | 'assignmentIntervalMs',
-    groupKey: string,
-  ): number {
-    const timing: GroupTiming = this.surroundings.config()[name];
-    const own = this.surroundings.metadata().configs.values(ConfigResourceType.GROUP, groupId).get(groupKey);
-    return timingOf(timing, own);
+    // A member of the classic protocol has a join timer instead.
+    if (member.classic === null) this.membership.watchRevocation(groupId, member);
+    else this.membership.cancelRevocation(groupId, member.memberId);
   }
 }
 
@@ -524,23 +444,9 @@ function leastIntervalMs({ size, subscriptions }: ConsumerGroup, topics: Metadat
 }
 
 /** Removes those of `patterns` that no member subscribes to any more. */
-function removeUnusedPatterns(edit: GroupEdit, patterns: readonly string[]): void {
+function removeUnusedPatterns(edit: GroupEdit<ConsumerGroup>, patterns: readonly string[]): void {
   for (const pattern of new Set(patterns)) {
     if (pattern !== '' && !edit.group.subscriptions.patterns.has(pattern))
       edit.write(patternTombstone(edit.groupId, pattern));
   }
 }
-
-/** The partitions of a member that is away, whose epochs are over. */
-function withoutEpochs({ assigned }: ConsumerMember): ConsumerMember['assigned'] {
-  return new Map(
-    Array.from(assigned, ([topicId, partitions]) => [
-      topicId,
-      new Map(Array.from(partitions.keys(), partition => [partition, 0])),
-    ]),
-  );
-}
-
-const sessionKey = (groupId: string, memberId: string): string => `consumer-session\0${groupId}\0${memberId}`;
-const rebalanceKey = (groupId: string, memberId: string): string =>
-  `consumer-rebalance\0${groupId}\0${memberId}`;

@@ -1,6 +1,7 @@
 import { Errors, KafkaError } from '../../../protocol/errors.ts';
 import type { ConsumerGroupHeartbeatRequest } from '../../../protocol/messages/68-consumer-group-heartbeat.ts';
-import { LEFT, LEFT_FOR_A_WHILE } from './consumer-member.ts';
+import { invalidRequest, refuseEmpty } from '../modern/heartbeat-validation.ts';
+import { LEFT, LEFT_FOR_A_WHILE } from '../modern/modern-member.ts';
 
 /** Since ConsumerGroupHeartbeat v1 a member makes its id itself. */
 const OWN_MEMBER_ID_MIN_VERSION = 1;
@@ -38,13 +39,4 @@ export function validateHeartbeat(
       `ServerAssignor ${serverAssignor} is not supported. Supported assignors: ${assignors.join(', ')}.`,
     );
   }
-}
-
-/** Throws `INVALID_REQUEST` for an empty text; null is none. */
-export function refuseEmpty(value: string | null, name: string): void {
-  if (value?.trim() === '') throw invalidRequest(`${name} can't be empty.`);
-}
-
-export function invalidRequest(message: string): KafkaError {
-  return new KafkaError(Errors.INVALID_REQUEST, message);
 }

@@ -2,21 +2,10 @@ import type {
   ConsumerGroupCurrentMemberAssignmentValue,
   ConsumerGroupMemberMetadataValue,
 } from '../../../protocol/records/group-records.ts';
-import type { ConsumerGroupRecord } from '../records/group-records.ts';
 import { type AssignmentWithEpochs, NO_PARTITIONS, sameWithEpochs } from '../assignor/assignment.ts';
-
-/**
- * How far a member has followed the target assignment.
- *
- * | state      | the member                                             | leaves it when                          |
- * |------------|--------------------------------------------------------|-----------------------------------------|
- * | STABLE     | has what the target of its epoch gives it              | there is a later target                 |
- * | UNREVOKED  | has been told to give partitions up; its epoch stays   | it no longer reports them, or is fenced |
- * | UNRELEASED | is in the target's epoch, waits for partitions         | they are free, or there is a new target |
- * | UNKNOWN    | has been written by a later version of Kafka           | it rejoins without partitions           |
- */
-export const MemberState = { STABLE: 0, UNREVOKED: 1, UNRELEASED: 2, UNKNOWN: 127 } as const;
-export type MemberState = (typeof MemberState)[keyof typeof MemberState];
+import { MemberState, memberStateOf } from '../modern/modern-member.ts';
+import { sameStrings } from '../modern/subscriptions.ts';
+import type { ConsumerGroupRecord } from '../records/group-records.ts';
 
 /** What a member of the classic protocol in a consumer group has beside the others. */
 export type ClassicMemberMetadata = NonNullable<ConsumerGroupMemberMetadataValue['classicMemberMetadata']>;
@@ -48,11 +37,6 @@ export interface ConsumerMember {
   readonly pendingRevocation: AssignmentWithEpochs;
 }
 
-/** The member epoch of a request that leaves the group, and of a member that is being removed. */
-export const LEFT = -1;
-/** The member epoch of a static member that leaves and will be back within its session timeout. */
-export const LEFT_FOR_A_WHILE = -2;
-
 export function newMember(memberId: string): ConsumerMember {
   return {
     memberId,
@@ -71,10 +55,6 @@ export function newMember(memberId: string): ConsumerMember {
     assigned: NO_PARTITIONS,
     pendingRevocation: NO_PARTITIONS,
   };
-}
-
-export function sameStrings(a: readonly string[], b: readonly string[]): boolean {
-  return a === b || (a.length === b.length && a.every((text, i) => text === b[i]));
 }
 
 /** Whether the records of both would say the same about who the member is and what it wants. */
@@ -179,7 +159,7 @@ export function withProgress(
     ...member,
     memberEpoch,
     previousMemberEpoch,
-    state: state >= 0 && state <= 2 ? (state as MemberState) : MemberState.UNKNOWN,
+    state: memberStateOf(state),
     assigned: withEpochsFromRecord(value.assignedPartitions, memberEpoch),
     pendingRevocation: withEpochsFromRecord(value.partitionsPendingRevocation, memberEpoch),
   };

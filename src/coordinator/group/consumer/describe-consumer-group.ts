@@ -1,37 +1,27 @@
 import type { TopicsImage } from '../../../metadata/topics-image.ts';
 import type { ConsumerGroupDescribeResponse } from '../../../protocol/messages/69-consumer-group-describe.ts';
 import type { Input } from '../../../protocol/schema.ts';
-import type { Group } from '../group-manager.ts';
-import { groupNotFound, groupOfOtherType } from '../common/group-type.ts';
 import { type Assignment, NO_ASSIGNMENT, partitionsOf } from '../assignor/assignment.ts';
+import { describedEpochs } from '../modern/modern-group.ts';
+import { describedAssignment } from '../modern/target-assignment.ts';
+import type { ConsumerGroup } from './consumer-group.ts';
 import { preferredAssignor } from './consumer-target-assignment.ts';
 
 export type DescribedConsumerGroup = NonNullable<
   Input<typeof ConsumerGroupDescribeResponse>['groups']
 >[number];
-type DescribedMember = NonNullable<DescribedConsumerGroup['members']>[number];
-type DescribedAssignment = NonNullable<DescribedMember['assignment']>;
 
 /** The `memberType` of a member. */
 const MemberType = { CLASSIC: 0, CONSUMER: 1 } as const;
 
-/**
- * A consumer group and its members, for ConsumerGroupDescribe. `defaultAssignor`: the one in use where no member asks
- * for another. Throws `GROUP_ID_NOT_FOUND`, also for a group of another type.
- */
+/** The answer of ConsumerGroupDescribe for one group. `defaultAssignor` is in use if no member asks for another. */
 export function describeConsumerGroup(
-  group: Group | undefined,
-  groupId: string,
+  group: ConsumerGroup,
   defaultAssignor: string,
   topics: TopicsImage,
 ): DescribedConsumerGroup {
-  if (group === undefined) throw groupNotFound(groupId);
-  if (group.type !== 'consumer') throw groupOfOtherType(group, 'consumer');
   return {
-    groupId,
-    groupState: group.state,
-    groupEpoch: group.epoch,
-    assignmentEpoch: group.assignmentEpoch,
+    ...describedEpochs(group),
     assignorName: preferredAssignor(group, defaultAssignor),
     members: Array.from(group.members, member => ({
       memberId: member.memberId,
@@ -40,7 +30,7 @@ export function describeConsumerGroup(
       memberEpoch: member.memberEpoch,
       clientId: member.clientId,
       clientHost: member.clientHost,
-      subscribedTopicNames: [...member.subscribedTopics],
+      subscribedTopicNames: member.subscribedTopics as string[],
       subscribedTopicRegex: member.subscribedPattern,
       assignment: describedAssignment(
         joined(partitionsOf(member.assigned), partitionsOf(member.pendingRevocation)),
@@ -58,14 +48,4 @@ function joined(a: Assignment, b: Assignment): Assignment {
   const all = new Map(a);
   for (const [topicId, partitions] of b) all.set(topicId, [...(all.get(topicId) ?? []), ...partitions]);
   return all;
-}
-
-/** An assignment with the names of topics, without topics that are gone. */
-export function describedAssignment(assignment: Assignment, topics: TopicsImage): DescribedAssignment {
-  return {
-    topicPartitions: Array.from(assignment).flatMap(([topicId, partitions]) => {
-      const topic = topics.topicById(topicId);
-      return topic === undefined ? [] : [{ topicId, topicName: topic.name, partitions: [...partitions] }];
-    }),
-  };
 }

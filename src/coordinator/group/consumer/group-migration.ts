@@ -1,17 +1,17 @@
-import type { Uuid } from '../../../base/uuid.ts';
 import { MalformedError } from '../../../base/byte-reader.ts';
+import type { Uuid } from '../../../base/uuid.ts';
 import type { TopicsImage } from '../../../metadata/topics-image.ts';
 import { Errors, KafkaError } from '../../../protocol/errors.ts';
+import { type Assignment, NO_ASSIGNMENT, withEpoch } from '../assignor/assignment.ts';
 import { ClassicGroup } from '../classic/classic-group.ts';
 import { ClassicGroupMember } from '../classic/classic-group-member.ts';
 import { decodeAssignment, decodeSubscription, encodeAssignment } from '../classic/consumer-protocol.ts';
+import { GroupEdit } from '../modern/group-edit.ts';
+import { memberTargetRecord, targetRecord } from '../modern/modern-records.ts';
 import type { GroupRecord } from '../records/group-records.ts';
-import { type Assignment, NO_ASSIGNMENT, topicPartitionsOf, withEpoch } from '../assignor/assignment.ts';
 import { ConsumerGroup } from './consumer-group.ts';
 import type { ConsumerGroupConfig } from './consumer-group-config.ts';
 import { type ConsumerMember, memberRecord, newMember, progressRecord } from './consumer-member.ts';
-import { GroupEdit } from '../modern/group-edit.ts';
-import { targetRecord } from './consumer-target-assignment.ts';
 
 /** Partitions by the names of their topics, as consumers of the classic protocol have them. */
 type NamedPartitions = readonly { readonly topic: string; readonly partitions: readonly number[] }[];
@@ -47,7 +47,7 @@ export function upgradedGroup(
   group: ClassicGroup,
   { migrationPolicy, maxSize }: ConsumerGroupConfig,
   topics: TopicsImage,
-): GroupEdit {
+): GroupEdit<ConsumerGroup> {
   const { groupId, generationId } = group;
   const refuse = (why: string): KafkaError =>
     new KafkaError(
@@ -62,7 +62,7 @@ export function upgradedGroup(
   const epoch = Math.max(generationId, edit.group.epoch);
   edit.write(
     { type: 'consumer-group', key: { groupId }, value: { epoch, metadataHash: 0 } },
-    targetRecord(groupId, epoch, 0),
+    targetRecord('consumer', groupId, epoch, 0),
   );
   for (const classic of group.members) {
     let assigned: Assignment;
@@ -83,11 +83,7 @@ export function upgradedGroup(
     const { memberId } = member;
     edit.write(
       memberRecord(groupId, member),
-      {
-        type: 'consumer-member-target',
-        key: { groupId, memberId },
-        value: { topicPartitions: topicPartitionsOf(assigned) },
-      },
+      memberTargetRecord('consumer', groupId, memberId, assigned),
       progressRecord(groupId, {
         ...member,
         memberEpoch: epoch,

@@ -6,8 +6,9 @@ import {
   NO_PARTITIONS,
   type TopicPartitions,
 } from '../assignor/assignment.ts';
+import { MemberState } from '../modern/modern-member.ts';
 import type { ConsumerGroup } from './consumer-group.ts';
-import { type ConsumerMember, MemberState } from './consumer-member.ts';
+import type { ConsumerMember } from './consumer-member.ts';
 
 /** What a heartbeat brings along for the next step of a member. */
 export interface ReconcileInput {

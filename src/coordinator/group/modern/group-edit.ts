@@ -1,6 +1,5 @@
 import type { Steps } from '../../runtime/coordinator-shard.ts';
 import type { GroupRecord } from '../records/group-records.ts';
-import type { ConsumerGroup } from '../consumer/consumer-group.ts';
 
 /** A group that is a value: it changes by records of its type only. */
 interface ValueGroup {
@@ -11,7 +10,7 @@ interface ValueGroup {
 type RecordOf<G extends ValueGroup> = Parameters<G['with']>[0];
 
 /** The records of one operation on a group, and the group as it will be when they are written. */
-export class GroupEdit<G extends ValueGroup = ConsumerGroup> {
+export class GroupEdit<G extends ValueGroup> {
   readonly groupId: string;
   readonly before: G;
   readonly records: GroupRecord[];

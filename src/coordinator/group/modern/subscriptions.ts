@@ -1,9 +1,12 @@
 import { type MapDraft, PersistentMap } from '../../../base/persistent-map.ts';
 import type { TopicImage, TopicsImage } from '../../../metadata/topics-image.ts';
 import { javaHashCode } from '../../runtime/coordinator-partition.ts';
-import { type ConsumerMember, sameStrings } from '../consumer/consumer-member.ts';
 
-type Subscriber = Pick<ConsumerMember, 'subscribedTopics' | 'subscribedPattern'>;
+interface Subscriber {
+  readonly subscribedTopics: readonly string[];
+  /** Empty or absent if the member has no pattern. */
+  readonly subscribedPattern?: string;
+}
 
 /** A list of topic names, and the number of members that subscribe to exactly that list. */
 interface TopicList {
@@ -31,8 +34,8 @@ function hashOf(topics: readonly string[]): number {
 }
 
 /**
- * The topics and patterns that the members of a consumer group subscribe to: a value. A change costs as much as the
- * subscription of one member, whatever the size of the group.
+ * The topics and patterns that the members of a consumer or share group subscribe to. Immutable. A change costs as much
+ * as the subscription of one member, whatever the size of the group.
  */
 export class Subscriptions {
   private readonly fields: Fields;
@@ -92,8 +95,25 @@ export class Subscriptions {
     );
   }
 
+  /** Returns `member` with the shared array for its topics. */
+  withSharedTopics<Member extends Subscriber>(member: Member): Member {
+    const subscribedTopics = this.shared(member.subscribedTopics);
+    return subscribedTopics === member.subscribedTopics ? member : { ...member, subscribedTopics };
+  }
+
+  /** The subscriptions after a member has changed from `old` to `member`. `undefined`: it joins or leaves. */
+  after(old: Subscriber | undefined, member: Subscriber | undefined): Subscriptions {
+    if (
+      old?.subscribedTopics === member?.subscribedTopics &&
+      old?.subscribedPattern === member?.subscribedPattern
+    )
+      return this;
+    const added = member === undefined ? this : this.withMember(member, 1);
+    return old === undefined ? added : added.withMember(old, -1);
+  }
+
   /** Adds (1) or removes (-1) the subscription of a member. */
-  withMember({ subscribedTopics, subscribedPattern }: Subscriber, change: 1 | -1): Subscriptions {
+  withMember({ subscribedTopics, subscribedPattern = '' }: Subscriber, change: 1 | -1): Subscriptions {
     const { lists, patterns } = this.fields;
     const hash = hashOf(subscribedTopics);
     const former = lists.get(hash) ?? [];
@@ -127,4 +147,8 @@ function count(counts: MapDraft<string, number>, key: string, change: 1 | -1): v
   const next = (counts.get(key) ?? 0) + change;
   if (next === 0) counts.delete(key);
   else counts.set(key, next);
+}
+
+export function sameStrings(a: readonly string[], b: readonly string[]): boolean {
+  return a === b || (a.length === b.length && a.every((text, i) => text === b[i]));
 }

@@ -1,8 +1,8 @@
 import type { Uuid } from '../../../base/uuid.ts';
 import { Errors, KafkaError } from '../../../protocol/errors.ts';
-import type { StreamsGroup } from '../streams/streams-group.ts';
 import type { ConsumerGroup } from '../consumer/consumer-group.ts';
-import { knownMember } from '../consumer/consumer-member-identity.ts';
+import { knownMember } from '../modern/member-identity.ts';
+import type { StreamsGroup } from '../streams/streams-group.ts';
 
 /** Since OffsetCommit v9 a client knows that its member epoch may be stale. */
 const MEMBER_EPOCH_MIN_VERSION = 9;

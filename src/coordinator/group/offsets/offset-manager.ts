@@ -1,5 +1,13 @@
-import type { Int64, Offset, ProducerId, Timestamp } from '../../../base/int64.ts';
-import { add64, diff64, INT64_MAX, sub64 } from '../../../base/int64.ts';
+import {
+  add64,
+  diff64,
+  type Int64,
+  INT64_MAX,
+  type Offset,
+  type ProducerId,
+  sub64,
+  type Timestamp,
+} from '../../../base/int64.ts';
 import { type Uuid, ZERO_UUID } from '../../../base/uuid.ts';
 import type { TopicPartition } from '../../../log/topic-partition.ts';
 import { errorCodeOf, Errors, KafkaError } from '../../../protocol/errors.ts';
@@ -24,23 +32,23 @@ import type {
 } from '../../runtime/coordinator-shard.ts';
 import type { ClassicGroup } from '../classic/classic-group.ts';
 import type { ClassicGroupManager } from '../classic/classic-group-manager.ts';
+import type { GroupCoordinatorConfig } from '../common/group-coordinator-config.ts';
+import { groupOfOtherType } from '../common/group-type.ts';
 import type { ConsumerGroup } from '../consumer/consumer-group.ts';
 import type { ConsumerGroupSurroundings } from '../consumer/consumer-group-manager.ts';
-import { type CommittedPartition, validateCommit, validateFetch } from './offset-access.ts';
-import type { GroupCoordinatorConfig } from '../common/group-coordinator-config.ts';
-import type { Group, GroupManager } from '../group-manager.ts';
 import type { GroupRecord, OffsetCommitRecord } from '../records/group-records.ts';
-import { groupOfOtherType } from '../common/group-type.ts';
+import type { AnyGroup, GroupManager } from '../registry/group-manager.ts';
+import type { ShareGroup } from '../share/share-group.ts';
+import type { StreamsGroup } from '../streams/streams-group.ts';
+import { type CommittedPartition, validateCommit, validateFetch } from './offset-access.ts';
 import {
+  type OffsetAndMetadata,
   offsetCommitRecord,
   offsetCommitTombstone,
-  type OffsetAndMetadata,
   offsetOfRecord,
 } from './offset-and-metadata.ts';
 import { Offsets } from './offsets.ts';
 import { PendingTransactions } from './pending-transactions.ts';
-import type { ShareGroup } from '../share/share-group.ts';
-import type { StreamsGroup } from '../streams/streams-group.ts';
 
 export type OffsetCommitAnswer = Input<typeof OffsetCommitResponse>;
 export type TxnOffsetCommitAnswer = Input<typeof TxnOffsetCommitResponse>;
@@ -153,12 +161,12 @@ export class OffsetManager {
    * The group that offsets are committed for. A client that commits without a generation has no group before its first
    * offset. Throws `ILLEGAL_GENERATION`, and `GROUP_ID_NOT_FOUND` for a share group.
    */
-  private groupOfCommit(groupId: string, generationId: number): Exclude<Group, ShareGroup> {
+  private groupOfCommit(groupId: string, generationId: number): Exclude<AnyGroup, ShareGroup> {
     const group = this.groups.find(groupId);
     if (group?.type === 'share') throw groupOfOtherType(group, 'consumer');
     if (group !== undefined) return group;
     if (generationId >= 0) throw new KafkaError(Errors.ILLEGAL_GENERATION);
-    return this.groups.create(groupId);
+    return this.groups.classic.create(groupId);
   }
 
   // TxnOffsetCommit

@@ -1,26 +1,17 @@
 import type { TopicsImage } from '../../../metadata/topics-image.ts';
 import type { ShareGroupDescribeResponse } from '../../../protocol/messages/77-share-group-describe.ts';
 import type { Input } from '../../../protocol/schema.ts';
-import { describedAssignment } from '../consumer/describe-consumer-group.ts';
-import type { Group } from '../group-manager.ts';
-import { groupNotFound, groupOfOtherType } from '../common/group-type.ts';
+import { describedEpochs } from '../modern/modern-group.ts';
+import { describedAssignment } from '../modern/target-assignment.ts';
+import type { ShareGroup } from './share-group.ts';
 import { SHARE_ASSIGNOR } from './share-target-assignment.ts';
 
 export type DescribedShareGroup = NonNullable<Input<typeof ShareGroupDescribeResponse>['groups']>[number];
 
-/** A share group and its members, for ShareGroupDescribe. Throws `GROUP_ID_NOT_FOUND`, also for another type. */
-export function describeShareGroup(
-  group: Group | undefined,
-  groupId: string,
-  topics: TopicsImage,
-): DescribedShareGroup {
-  if (group === undefined) throw groupNotFound(groupId);
-  if (group.type !== 'share') throw groupOfOtherType(group, 'share');
+/** The answer of ShareGroupDescribe for one group. */
+export function describeShareGroup(group: ShareGroup, topics: TopicsImage): DescribedShareGroup {
   return {
-    groupId,
-    groupState: group.state,
-    groupEpoch: group.epoch,
-    assignmentEpoch: group.assignmentEpoch,
+    ...describedEpochs(group),
     assignorName: SHARE_ASSIGNOR,
     members: Array.from(group.members, member => ({
       memberId: member.memberId,
@@ -28,7 +19,7 @@ export function describeShareGroup(
       memberEpoch: member.memberEpoch,
       clientId: member.clientId,
       clientHost: member.clientHost,
-      subscribedTopicNames: [...member.subscribedTopics],
+      subscribedTopicNames: member.subscribedTopics as string[],
       assignment: describedAssignment(member.assigned, topics),
     })),
   };

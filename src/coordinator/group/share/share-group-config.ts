@@ -1,19 +1,13 @@
 import {
   type ConfigReader,
-  type GroupTiming,
+  DEFAULT_GROUP_TIMINGS,
+  type ModernGroupConfig,
   perConfiguration,
   readTiming,
-  timingOf,
-} from '../consumer/consumer-group-config.ts';
+} from '../modern/modern-group-config.ts';
 
 /** The configuration of share groups that comes from the broker: the keys `group.share.*` about members. */
-export interface ShareGroupConfig {
-  /** Members. */
-  readonly maxSize: number;
-  readonly sessionTimeoutMs: GroupTiming;
-  readonly heartbeatIntervalMs: GroupTiming;
-  /** The least time between two target assignments. */
-  readonly assignmentIntervalMs: GroupTiming;
+export interface ShareGroupConfig extends ModernGroupConfig {
   /** How long the initialization of partitions may take before it is begun again. */
   readonly initializeRetryIntervalMs: number;
 }
@@ -21,9 +15,7 @@ export interface ShareGroupConfig {
 /** Kafka's defaults. */
 export const DEFAULT_SHARE_GROUP_CONFIG: ShareGroupConfig = {
   maxSize: 200,
-  sessionTimeoutMs: { value: 45_000, min: 45_000, max: 60_000 },
-  heartbeatIntervalMs: { value: 5_000, min: 5_000, max: 15_000 },
-  assignmentIntervalMs: { value: 1_000, min: 0, max: 15_000 },
+  ...DEFAULT_GROUP_TIMINGS,
   initializeRetryIntervalMs: 30_000,
 };
 
@@ -53,20 +45,4 @@ export function currentShareGroupConfig(current: () => ConfigReader): () => Shar
       initializeRetryIntervalMs: config.int('group.share.initialize.retry.interval.ms'),
     };
   });
-}
-
-/** The keys by which a group sets these values for itself. */
-const GROUP_KEYS = {
-  sessionTimeoutMs: 'share.session.timeout.ms',
-  heartbeatIntervalMs: 'share.heartbeat.interval.ms',
-  assignmentIntervalMs: 'share.assignment.interval.ms',
-} as const;
-
-/** One of the timings, in ms, for a group whose own configuration is `own`. */
-export function shareGroupTiming(
-  config: ShareGroupConfig,
-  name: keyof typeof GROUP_KEYS,
-  own: ReadonlyMap<string, string>,
-): number {
-  return timingOf(config[name], own.get(GROUP_KEYS[name]));
 }

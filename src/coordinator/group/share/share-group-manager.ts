@@ -1,7 +1,6 @@
 import type { Uuid } from '../../../base/uuid.ts';
-import { ConfigResourceType } from '../../../metadata/config-resource.ts';
 import type { MetadataImage } from '../../../metadata/metadata-image.ts';
-import { Errors, KafkaError } from '../../../protocol/errors.ts';
+import { Errors } from '../../../protocol/errors.ts';
 import type {
   ShareGroupHeartbeatRequest,
   ShareGroupHeartbeatResponse,
@@ -17,18 +16,21 @@ import {
   emptyResult,
   type Steps,
 } from '../../runtime/coordinator-shard.ts';
-import type { GroupRequestContext } from '../classic/classic-group-manager.ts';
 import { type Assignment, sameAssignment, topicPartitionsOf } from '../assignor/assignment.ts';
-import { LEFT, sameStrings } from '../consumer/consumer-member.ts';
-import { GroupEdit } from '../modern/group-edit.ts';
-import { topicIdsOf } from '../consumer/consumer-target-assignment.ts';
-import { TopicsHash } from '../modern/topics-hash.ts';
+import type { GroupRequestContext } from '../common/group-request-context.ts';
+import type { GroupsOfType } from '../common/groups-of-type.ts';
 import { elapsedMs } from '../modern/elapsed-time.ts';
-import type { GroupManager } from '../group-manager.ts';
+import { GroupEdit } from '../modern/group-edit.ts';
+import { GroupEpochs } from '../modern/group-epochs.ts';
+import { fenceMember, knownMember } from '../modern/member-identity.ts';
+import { Membership } from '../modern/membership.ts';
+import { LEFT } from '../modern/modern-member.ts';
+import { memberTombstones, targetRecord } from '../modern/modern-records.ts';
+import { sameStrings } from '../modern/subscriptions.ts';
+import { topicIdsOf } from '../modern/target-assignment.ts';
 import type { GroupRecord } from '../records/group-records.ts';
-import { groupNotFound, groupOfOtherType } from '../common/group-type.ts';
-import { memberTombstones, ShareGroup } from './share-group.ts';
-import { type ShareGroupConfig, shareGroupTiming } from './share-group-config.ts';
+import { ShareGroup } from './share-group.ts';
+import type { ShareGroupConfig } from './share-group-config.ts';
 import {
   newShareMember,
   sameShareMetadata,
@@ -38,7 +40,7 @@ import {
   shareProgressRecord,
 } from './share-member.ts';
 import type { ShareStateTopics, StateTopic } from './share-state-topics.ts';
-import { isAssignmentPending, shareTargetRecord, shareTargetRecords } from './share-target-assignment.ts';
+import { isAssignmentPending, shareTargetRecords } from './share-target-assignment.ts';
 
 type Result<T = void> = CoordinatorResult<T, GroupRecord>;
 type ShareGroupEdit = GroupEdit<ShareGroup>;
@@ -60,19 +62,21 @@ export interface ShareGroupSurroundings {
 const BY_CONFIGURATION = -1;
 
 /**
- * The membership of share groups (KIP-932): the heartbeats of members, and the end of their sessions.
+ * The membership of share groups (KIP-932). Each heartbeat goes through the same steps:
  *
- * A heartbeat finds or makes the member; a changed subscription, changed topics and newly initialized partitions raise
- * the group epoch; a target assignment is computed for it, at most once in the assignment interval; the member takes
- * over its part of it at once. Partitions are assigned only when the share coordinator has a state of them.
+ * 1. Find or create the member.
+ * 2. Raise the group epoch if a subscription or a subscribed topic has changed, or partitions were initialized.
+ * 3. Compute a target assignment for that epoch, at most once per assignment interval.
+ * 4. Give the member its part of the target at once.
+ *
+ * A partition is assigned only after the share coordinator has initialized its state.
  */
 export class ShareGroupManager {
   private readonly context: CoordinatorShardContext<GroupRecord>;
-  private readonly groups: GroupManager;
+  private readonly groups: GroupsOfType<ShareGroup>;
   private readonly surroundings: ShareGroupSurroundings;
-  private readonly hash = new TopicsHash();
-  /** The topics that the hash of a group was last compared with. A changed group is another object. */
-  private readonly checked = new WeakMap<ShareGroup, MetadataImage['topics']>();
+  private readonly membership: Membership<ShareGroup, ShareMember>;
+  private readonly epochs = new GroupEpochs();
   /** For the partitions of a group: the epoch of a target assignment that is known to have all initialized ones. */
   private readonly settled = new WeakMap<ShareStateTopics, number>();
   /** Groups whose partitions are being initialized, with the time when that began: monotonic, ms. */
@@ -80,33 +84,24 @@ export class ShareGroupManager {
 
   constructor(
     context: CoordinatorShardContext<GroupRecord>,
-    groups: GroupManager,
+    groups: GroupsOfType<ShareGroup>,
     surroundings: ShareGroupSurroundings,
   ) {
     this.context = context;
     this.groups = groups;
     this.surroundings = surroundings;
+    this.membership = new Membership(context, groups, {
+      metadata: () => surroundings.metadata(),
+      config: () => surroundings.shareConfig(),
+      remove: (group, { memberId }) => this.remove(group, memberId),
+    });
   }
 
   /** The members of all groups get a full session timeout: the former coordinator's timers are lost. */
   onLoaded(): void {
     for (const group of this.groups.all()) {
-      if (group.type !== 'share') continue;
-      for (const { memberId } of group.members) this.scheduleSession(group.groupId, memberId);
+      for (const member of group.members) this.membership.scheduleSession(group.groupId, member);
     }
-  }
-
-  /** Throws `GROUP_ID_NOT_FOUND`, for a group of another type too. */
-  group(groupId: string): ShareGroup {
-    const group = this.groups.find(groupId);
-    if (group === undefined) throw groupNotFound(groupId);
-    if (group.type !== 'share') throw groupOfOtherType(group, 'share');
-    return group;
-  }
-
-  /** The group, or a new one if no group has the id. Throws `GROUP_ID_NOT_FOUND` for a group of another type. */
-  groupOrNew(groupId: string): ShareGroup {
-    return this.groups.find(groupId) === undefined ? ShareGroup.create(groupId) : this.group(groupId);
   }
 
   // ShareGroupHeartbeat
@@ -117,11 +112,13 @@ export class ShareGroupManager {
     request: ShareGroupHeartbeatRequest,
   ): Steps<Result<ShareHeartbeatResult>> {
     const { groupId, memberId, memberEpoch, subscribedTopicNames: topics } = request;
-    if (memberEpoch === LEFT) return this.leave(groupId, memberId);
+    if (memberEpoch === LEFT) return yield* this.leave(groupId, memberId);
     const edit: ShareGroupEdit = new GroupEdit(
-      memberEpoch === 0 ? this.groupOrNew(groupId) : this.group(groupId),
+      memberEpoch === 0
+        ? (this.groups.getUnlessFree(groupId) ?? ShareGroup.create(groupId))
+        : this.groups.get(groupId),
     );
-    this.refuseIfFull(edit.group, memberId);
+    this.membership.refuseIfFull(edit.group, memberId, null);
     const former = memberOf(edit.group, memberId, memberEpoch);
     const member: ShareMember = {
       ...former,
@@ -133,14 +130,15 @@ export class ShareGroupManager {
     if (edit.group.member(memberId) === undefined || !sameShareMetadata(former, member))
       edit.write(shareMemberRecord(groupId, member));
     const { before } = edit;
-    this.raiseEpoch(
+    yield* this.epochs.raise(
       edit,
+      this.surroundings.metadata(),
       !sameStrings(former.subscribedTopics, member.subscribedTopics) || this.hasNewPartitions(before),
     );
     yield* this.assign(edit);
     const next = this.reconcile(edit, memberId);
     const initialization = this.initialization(edit);
-    this.scheduleSession(groupId, memberId);
+    this.membership.scheduleSession(groupId, next);
     const tellsAssignment =
       memberEpoch === 0 || topics !== null || !sameAssignment(former.assigned, next.assigned);
     return {
@@ -151,23 +149,13 @@ export class ShareGroupManager {
         answer: {
           memberId,
           memberEpoch: next.memberEpoch,
-          heartbeatIntervalMs: this.timing(groupId, 'heartbeatIntervalMs'),
+          heartbeatIntervalMs: this.membership.timing(groupId, 'heartbeatIntervalMs'),
           assignment: tellsAssignment ? { topicPartitions: topicPartitionsOf(next.assigned) } : null,
         },
         initialization,
       },
       ...(initialization !== undefined && { onCompleted: code => this.onInitializingWritten(groupId, code) }),
     };
-  }
-
-  /** Throws `GROUP_MAX_SIZE_REACHED`. */
-  private refuseIfFull(group: ShareGroup, memberId: string): void {
-    const { maxSize } = this.surroundings.shareConfig();
-    if (group.size < maxSize || group.member(memberId) !== undefined) return;
-    throw new KafkaError(
-      Errors.GROUP_MAX_SIZE_REACHED,
-      `The share group has reached its maximum capacity of ${maxSize} members.`,
-    );
   }
 
   /** Whether partitions have been initialized since the target assignment was computed. */
@@ -179,23 +167,12 @@ export class ShareGroupManager {
     return false;
   }
 
-  /** Begins a new epoch of the group if `isChanged`, or if the topics that members subscribe to have changed. */
-  private raiseEpoch(edit: ShareGroupEdit, isChanged: boolean): void {
-    const { group, groupId } = edit;
-    const image = this.surroundings.metadata();
-    if (!isChanged && this.checked.get(group) === image.topics) return;
-    const metadataHash = this.hash.of(group.subscriptions.topics, image);
-    if (isChanged || metadataHash !== group.metadataHash)
-      edit.write({ type: 'share-group', key: { groupId }, value: { epoch: group.epoch + 1, metadataHash } });
-    else if (edit.records.length === 0) this.checked.set(group, image.topics);
-  }
-
   /** Computes a target assignment for the epoch of the group, if there is none and the last one is old enough. */
   private *assign(edit: ShareGroupEdit): Steps<void> {
     const { group, groupId } = edit;
     if (group.assignmentEpoch >= group.epoch) return;
     const { clock } = this.context.runtime;
-    const intervalMs = this.timing(groupId, 'assignmentIntervalMs');
+    const intervalMs = this.membership.timing(groupId, 'assignmentIntervalMs');
     if (elapsedMs(group.assignmentTimestampMs, clock.wallMs()) < intervalMs) return;
     yield* edit.writeInSteps(yield* shareTargetRecords(group, this.surroundings.metadata().topics, clock));
   }
@@ -208,7 +185,9 @@ export class ShareGroupManager {
     const isReconciled = member.memberEpoch === assignmentEpoch;
     if (isReconciled && group.epoch === before.epoch) return member;
     const subscribed = topicIdsOf(member.subscribedTopics, this.surroundings.metadata().topics);
-    const assigned: Assignment = new Map([...group.target(memberId)].filter(([id]) => subscribed.has(id)));
+    const assigned: Assignment = new Map(
+      [...(group.target(memberId) ?? [])].filter(([id]) => subscribed.has(id)),
+    );
     const next: ShareMember = isReconciled
       ? { ...member, assigned }
       : { ...member, assigned, memberEpoch: assignmentEpoch, previousMemberEpoch: member.memberEpoch };
@@ -229,14 +208,13 @@ export class ShareGroupManager {
     const { topics } = this.surroundings.metadata();
     const { stateTopics } = group;
     const missing = new Map<Uuid, StateTopic>();
-    for (const name of group.subscriptions.topics) {
-      const topic = topics.topic(name);
-      const known = topic && stateTopics.initialized.get(topic.id)?.partitions;
-      if (topic === undefined || known?.length === topic.partitions.length) continue;
+    for (const topic of group.subscriptions.topicsIn(topics)) {
+      const known = stateTopics.initialized.get(topic.id)?.partitions;
+      if (known?.length === topic.partitions.length) continue;
       const partitions = [...topic.partitions.keys()].filter(
         partition => known?.includes(partition) !== true,
       );
-      if (partitions.length > 0) missing.set(topic.id, { name, partitions });
+      if (partitions.length > 0) missing.set(topic.id, { name: topic.name, partitions });
     }
     if (missing.size === 0) return undefined;
     const isNew = Array.from(missing).some(([topicId, { partitions }]) => {
@@ -272,7 +250,7 @@ export class ShareGroupManager {
   /** Partitions have a state now, or could not get one: those are tried again with the next heartbeat. */
   initialized(groupId: string, { results }: InitializeShareGroupStateResponse): Result {
     const group = this.groups.find(groupId);
-    if (group?.type !== 'share') return emptyResult();
+    if (group === undefined) return emptyResult();
     const { stateTopics } = group;
     const done = new Map<Uuid, StateTopic>();
     const failed = new Map<Uuid, readonly number[]>();
@@ -297,36 +275,22 @@ export class ShareGroupManager {
 
   // Leaving
 
-  private leave(groupId: string, memberId: string): Result<ShareHeartbeatResult> {
-    const group = this.group(groupId);
-    if (group.member(memberId) === undefined) throw unknownMember(groupId, memberId);
-    return { ...this.remove(group, memberId), response: { answer: { memberId, memberEpoch: LEFT } } };
+  private *leave(groupId: string, memberId: string): Steps<Result<ShareHeartbeatResult>> {
+    const group = this.groups.get(groupId);
+    knownMember(group, memberId);
+    return {
+      ...(yield* this.remove(group, memberId)),
+      response: { answer: { memberId, memberEpoch: LEFT } },
+    };
   }
 
-  private remove(group: ShareGroup, memberId: string): Result {
+  private *remove(group: ShareGroup, memberId: string): Steps<Result> {
     const { groupId } = group;
-    // The session timer stays: if the removal cannot be written, it removes the member later.
-    const edit: ShareGroupEdit = new GroupEdit(group);
-    edit.write(...memberTombstones(groupId, memberId));
-    this.raiseEpoch(edit, true);
-    if (edit.group.isEmpty) edit.write(shareTargetRecord(groupId, edit.group.epoch, 0));
+    const edit = new GroupEdit(group);
+    edit.write(...memberTombstones('share', groupId, memberId));
+    yield* this.epochs.raise(edit, this.surroundings.metadata(), true);
+    if (edit.group.isEmpty) edit.write(targetRecord('share', groupId, edit.group.epoch, 0));
     return { records: edit.records, response: undefined };
-  }
-
-  private scheduleSession(groupId: string, memberId: string): void {
-    const timeoutMs = this.timing(groupId, 'sessionTimeoutMs');
-    this.context.timer.schedule(sessionKey(groupId, memberId), timeoutMs, () => {
-      const group = this.groups.find(groupId);
-      if (group?.type !== 'share' || group.member(memberId) === undefined) return emptyResult();
-      const reason = 'its session has expired';
-      this.context.logger.info('a member is removed from its share group', { groupId, memberId, reason });
-      return this.remove(group, memberId);
-    });
-  }
-
-  private timing(groupId: string, name: Parameters<typeof shareGroupTiming>[1]): number {
-    const own = this.surroundings.metadata().configs.values(ConfigResourceType.GROUP, groupId);
-    return shareGroupTiming(this.surroundings.shareConfig(), name, own);
   }
 }
 
@@ -335,20 +299,9 @@ export class ShareGroupManager {
  * epoch. Throws `UNKNOWN_MEMBER_ID`, `FENCED_MEMBER_EPOCH`.
  */
 function memberOf(group: ShareGroup, memberId: string, memberEpoch: number): ShareMember {
-  const member = group.member(memberId);
-  if (memberEpoch === 0) return member ?? newShareMember(memberId);
-  if (member === undefined) throw unknownMember(group.groupId, memberId);
-  if (memberEpoch === member.memberEpoch || memberEpoch === member.previousMemberEpoch) return member;
-  const relation = memberEpoch > member.memberEpoch ? 'greater' : 'smaller';
-  throw new KafkaError(
-    Errors.FENCED_MEMBER_EPOCH,
-    `The share group member has a ${relation} member epoch (${memberEpoch}) than the one known by the group ` +
-      `coordinator (${member.memberEpoch}). The member must abandon all its partitions and rejoin.`,
-  );
+  if (memberEpoch === 0) return group.member(memberId) ?? newShareMember(memberId);
+  const member = knownMember(group, memberId);
+  // Share members own no partition exclusively, so the previous epoch is always safe.
+  if (memberEpoch !== member.previousMemberEpoch) fenceMember('share', member, memberEpoch, () => false);
+  return member;
 }
-
-function unknownMember(groupId: string, memberId: string): KafkaError {
-  return new KafkaError(Errors.UNKNOWN_MEMBER_ID, `Member ${memberId} is not a member of group ${groupId}.`);
-}
-
-const sessionKey = (groupId: string, memberId: string): string => `share-session\0${groupId}\0${memberId}`;

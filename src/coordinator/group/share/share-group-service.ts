@@ -15,9 +15,9 @@ import type { DeleteShareGroupOffsetsRequest } from '../../../protocol/messages/
 import type { Input } from '../../../protocol/schema.ts';
 import type { OperationOutcome } from '../../runtime/coordinator-shard.ts';
 import type { ShareStatePersister } from '../../share-state/share-state-persister.ts';
-import type { GroupRequestContext } from '../classic/classic-group-manager.ts';
-import { LEFT } from '../consumer/consumer-member.ts';
-import { refuseEmpty } from '../consumer/consumer-heartbeat-validation.ts';
+import type { GroupRequestContext } from '../common/group-request-context.ts';
+import { invalidRequest, refuseEmpty } from '../modern/heartbeat-validation.ts';
+import { LEFT } from '../modern/modern-member.ts';
 import type { GroupRecord } from '../records/group-records.ts';
 import type { ShareGroup } from './share-group.ts';
 import type { ShareGroupHeartbeatAnswer, ShareGroupManager } from './share-group-manager.ts';
@@ -310,6 +310,6 @@ function validateHeartbeat(request: ShareGroupHeartbeatRequest): void {
   refuseEmpty(request.groupId, 'GroupId');
   refuseEmpty(request.rackId, 'RackId');
   if (memberEpoch === 0 && (subscribedTopicNames === null || subscribedTopicNames.length === 0))
-    throw new KafkaError(Errors.INVALID_REQUEST, 'SubscribedTopicNames must be set in first request.');
-  if (memberEpoch < LEFT) throw new KafkaError(Errors.INVALID_REQUEST, 'MemberEpoch is invalid.');
+    throw invalidRequest('SubscribedTopicNames must be set in first request.');
+  if (memberEpoch < LEFT) throw invalidRequest('MemberEpoch is invalid.');
 }

@@ -9,7 +9,8 @@ import {
   sameAssignment,
   topicPartitionsOf,
 } from '../assignor/assignment.ts';
-import { MemberState, sameStrings } from '../consumer/consumer-member.ts';
+import { MemberState } from '../modern/modern-member.ts';
+import { sameStrings } from '../modern/subscriptions.ts';
 import type { ShareGroupRecord } from '../records/share-group-records.ts';
 
 /** A member of a `ShareGroup`: a value that is replaced, never changed. */

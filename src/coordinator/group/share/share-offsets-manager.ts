@@ -18,11 +18,11 @@ import type {
 import type { Input } from '../../../protocol/schema.ts';
 import type { CoordinatorResult } from '../../runtime/coordinator-shard.ts';
 import type { Assignment } from '../assignor/assignment.ts';
+import type { GroupsOfType } from '../common/groups-of-type.ts';
 import { GroupEdit } from '../modern/group-edit.ts';
-import type { GroupManager } from '../group-manager.ts';
 import type { GroupRecord } from '../records/group-records.ts';
-import type { ShareGroup } from './share-group.ts';
-import type { ShareGroupManager, ShareGroupSurroundings } from './share-group-manager.ts';
+import { ShareGroup } from './share-group.ts';
+import type { ShareGroupSurroundings } from './share-group-manager.ts';
 import type { StateTopic } from './share-state-topics.ts';
 
 type Result<T = void> = CoordinatorResult<T, GroupRecord>;
@@ -49,17 +49,16 @@ export interface OffsetsDeletion {
  * empty. Every change has two halves here, and the persister is called between them.
  */
 export class ShareOffsetsManager {
-  private readonly groups: GroupManager;
-  private readonly shareGroups: ShareGroupManager;
+  private readonly groups: GroupsOfType<ShareGroup>;
   private readonly surroundings: Pick<ShareGroupSurroundings, 'metadata'>;
 
   constructor(
-    groups: GroupManager,
-    shareGroups: ShareGroupManager,
+    groups: GroupsOfType<ShareGroup>,
+
     surroundings: Pick<ShareGroupSurroundings, 'metadata'>,
   ) {
     this.groups = groups;
-    this.shareGroups = shareGroups;
+
     this.surroundings = surroundings;
   }
 
@@ -72,7 +71,9 @@ export class ShareOffsetsManager {
    * `NON_EMPTY_GROUP`.
    */
   alter({ groupId, topics }: AlterShareGroupOffsetsRequest): Result<OffsetsAlteration> {
-    const edit: GroupEdit<ShareGroup> = new GroupEdit(this.shareGroups.groupOrNew(groupId));
+    const edit: GroupEdit<ShareGroup> = new GroupEdit(
+      this.groups.getUnlessFree(groupId) ?? ShareGroup.create(groupId),
+    );
     edit.group.validateDeleteGroup();
     // The last member that left has raised the epoch: leaders that still keep a state of its time cannot store it.
     const stateEpoch = edit.group.epoch;
@@ -106,7 +107,7 @@ export class ShareOffsetsManager {
 
   /** Throws `GROUP_ID_NOT_FOUND`, `NON_EMPTY_GROUP`. */
   delete({ groupId, topics }: DeleteShareGroupOffsetsRequest): Result<OffsetsDeletion> {
-    const group = this.shareGroups.group(groupId);
+    const group = this.groups.get(groupId);
     group.validateDeleteGroup();
     const { stateTopics } = group;
     const deleted = new Map<Uuid, readonly number[]>();
@@ -139,7 +140,7 @@ export class ShareOffsetsManager {
     const done = results.filter(({ partitions }) =>
       partitions.every(({ errorCode }) => errorCode === Errors.NONE),
     );
-    if (group?.type !== 'share' || done.length === 0) return { records: [], response: undefined };
+    if (group === undefined || done.length === 0) return { records: [], response: undefined };
     const left = group.stateTopics.forgetDeleted(new Set(done.map(({ topicId }) => topicId)));
     return { records: [left.record(groupId)], response: undefined };
   }
@@ -155,7 +156,7 @@ export class ShareOffsetsManager {
     const response = new Map<string, DeleteShareGroupStateRequest | number>();
     for (const groupId of groupIds) {
       const group = this.groups.find(groupId);
-      if (group?.type !== 'share' || group.stateTopics.isEmpty) continue;
+      if (group === undefined || group.stateTopics.isEmpty) continue;
       try {
         group.validateDeleteGroup();
       } catch (error) {
@@ -179,7 +180,6 @@ export class ShareOffsetsManager {
   onTopicsDeleted(topicIds: ReadonlySet<Uuid>): GroupRecord[] {
     const records: GroupRecord[] = [];
     for (const group of this.groups.all()) {
-      if (group.type !== 'share') continue;
       const left = group.stateTopics.forget(topicIds);
       if (left !== group.stateTopics) records.push(left.record(group.groupId));
     }

@@ -1,13 +1,12 @@
 import type { TopicsImage } from '../../../metadata/topics-image.ts';
-import { Errors, KafkaError } from '../../../protocol/errors.ts';
 import type { StreamsGroupDescribeResponse } from '../../../protocol/messages/89-streams-group-describe.ts';
 import type { StreamsGroupTopologyValue } from '../../../protocol/records/group-records.ts';
 import type { Input } from '../../../protocol/schema.ts';
-import type { Group } from '../group-manager.ts';
-import { groupOfOtherType } from '../common/group-type.ts';
+import { describedEpochs } from '../modern/modern-group.ts';
 import { configureTopology, type InternalTopic, type InternalTopicInfo } from './configured-topology.ts';
-import type { GroupNotes } from './streams-notes.ts';
+import type { StreamsGroup } from './streams-group.ts';
 import type { StreamsMember } from './streams-member.ts';
+import type { GroupNotes } from './streams-notes.ts';
 import { type MemberTasks, NO_TASKS, taskIdsOf, type Tasks } from './tasks.ts';
 
 export type DescribedStreamsGroup = NonNullable<Input<typeof StreamsGroupDescribeResponse>['groups']>[number];
@@ -17,23 +16,14 @@ type DescribedMember = NonNullable<DescribedStreamsGroup['members']>[number];
 /** The only assignor of tasks. */
 const ASSIGNOR = 'sticky';
 
-/**
- * A streams group and its members, for StreamsGroupDescribe. `notes`: what members have reported, if anything. Throws
- * `GROUP_ID_NOT_FOUND`, also for a group of another type.
- */
+/** The answer of StreamsGroupDescribe for one group. `notes` has the task offsets that its members have reported. */
 export function describeStreamsGroup(
-  group: Group | undefined,
-  groupId: string,
+  group: StreamsGroup,
   notes: GroupNotes | undefined,
   topics: TopicsImage,
 ): DescribedStreamsGroup {
-  if (group === undefined) throw new KafkaError(Errors.GROUP_ID_NOT_FOUND, `Group ${groupId} not found.`);
-  if (group.type !== 'streams') throw groupOfOtherType(group, 'streams');
   return {
-    groupId,
-    groupState: group.state,
-    groupEpoch: group.epoch,
-    assignmentEpoch: group.assignmentEpoch,
+    ...describedEpochs(group),
     assignorName: ASSIGNOR,
     topology: group.topology === undefined ? null : describeTopology(group.topology, topics),
     members: Array.from(group.members, member =>

@@ -1,19 +1,15 @@
 import {
   type ConfigReader,
+  DEFAULT_GROUP_TIMINGS,
   type GroupTiming,
+  type ModernGroupConfig,
   perConfiguration,
   readTiming,
   timingOf,
-} from '../consumer/consumer-group-config.ts';
+} from '../modern/modern-group-config.ts';
 
 /** What groups of the streams protocol take from the broker's configuration: the keys `group.streams.*`. */
-export interface StreamsGroupConfig {
-  /** Members. */
-  readonly maxSize: number;
-  readonly sessionTimeoutMs: GroupTiming;
-  readonly heartbeatIntervalMs: GroupTiming;
-  /** The least time between two target assignments. */
-  readonly assignmentIntervalMs: GroupTiming;
+export interface StreamsGroupConfig extends ModernGroupConfig {
   /** How long a new group waits for more members before it gives tasks out. */
   readonly initialRebalanceDelayMs: GroupTiming;
   /** Standby tasks for each active task that has state. */
@@ -33,9 +29,7 @@ const INT_MAX = 0x7fff_ffff;
 /** Kafka's defaults. */
 export const DEFAULT_STREAMS_GROUP_CONFIG: StreamsGroupConfig = {
   maxSize: INT_MAX,
-  sessionTimeoutMs: { value: 45_000, min: 45_000, max: 60_000 },
-  heartbeatIntervalMs: { value: 5_000, min: 5_000, max: 15_000 },
-  assignmentIntervalMs: { value: 1_000, min: 0, max: 15_000 },
+  ...DEFAULT_GROUP_TIMINGS,
   initialRebalanceDelayMs: { value: 3_000, min: 0, max: INT_MAX },
   standbyReplicas: { value: 0, min: 0, max: 2 },
   warmupReplicas: { value: 0, min: 0, max: 20 },
@@ -95,9 +89,6 @@ export function currentStreamsGroupConfig(current: () => ConfigReader): () => St
 
 /** The keys by which a group sets these values for itself. */
 const GROUP_KEYS = {
-  sessionTimeoutMs: 'streams.session.timeout.ms',
-  heartbeatIntervalMs: 'streams.heartbeat.interval.ms',
-  assignmentIntervalMs: 'streams.assignment.interval.ms',
   initialRebalanceDelayMs: 'streams.initial.rebalance.delay.ms',
   standbyReplicas: 'streams.num.standby.replicas',
   warmupReplicas: 'streams.num.warmup.replicas',

@@ -1,6 +1,6 @@
 import type { Offset } from '../../../base/int64.ts';
-import type { MetadataImage } from '../../../metadata/metadata-image.ts';
 import { ConfigResourceType } from '../../../metadata/config-resource.ts';
+import type { MetadataImage } from '../../../metadata/metadata-image.ts';
 import { Errors, KafkaError } from '../../../protocol/errors.ts';
 import type {
   StreamsGroupHeartbeatRequest,
@@ -14,14 +14,15 @@ import {
   emptyResult,
   type Steps,
 } from '../../runtime/coordinator-shard.ts';
-import type { GroupRequestContext } from '../classic/classic-group-manager.ts';
 import { sameWithEpochs } from '../assignor/assignment.ts';
-import { LEFT, LEFT_FOR_A_WHILE, MemberState } from '../consumer/consumer-member.ts';
-import { GroupEdit } from '../modern/group-edit.ts';
-import { knownMember, knownStaticMember } from '../consumer/consumer-member-identity.ts';
+import type { GroupRequestContext } from '../common/group-request-context.ts';
+import type { GroupsOfType } from '../common/groups-of-type.ts';
 import { elapsedMs } from '../modern/elapsed-time.ts';
-import type { GroupManager } from '../group-manager.ts';
-import { groupOfOtherType } from '../common/group-type.ts';
+import { GroupEdit } from '../modern/group-edit.ts';
+import { knownMember, namedMember } from '../modern/member-identity.ts';
+import { Membership } from '../modern/membership.ts';
+import { LEFT, LEFT_FOR_A_WHILE } from '../modern/modern-member.ts';
+import { memberTombstones, targetRecord } from '../modern/modern-records.ts';
 import type { GroupRecord } from '../records/group-records.ts';
 import {
   type ConfiguredTopology,
@@ -31,14 +32,13 @@ import {
 } from './configured-topology.ts';
 import { type DescribedStreamsGroup, describeStreamsGroup } from './describe-streams-group.ts';
 import { EndpointLists } from './endpoint-partitions.ts';
+import { StreamsGroup } from './streams-group.ts';
 import {
   type AssignmentConfigs,
   assignmentConfigsOf,
   type StreamsGroupConfig,
   streamsGroupValue,
 } from './streams-group-config.ts';
-import { StreamsGroup } from './streams-group.ts';
-import { awayMember, removalOf, streamsMemberOf } from './streams-member-identity.ts';
 import {
   sameStreamsMetadata,
   sameStreamsProgress,
@@ -46,12 +46,13 @@ import {
   streamsMemberRecord,
   streamsProgressRecord,
 } from './streams-member.ts';
-import { streamsTargetRecord, streamsTargetRecords } from './streams-target-assignment.ts';
+import { awayMember, streamsMemberOf } from './streams-member-identity.ts';
 import { GroupNotes, StreamsNotes } from './streams-notes.ts';
+import { streamsTargetRecords } from './streams-target-assignment.ts';
 import { reconcileTasks } from './task-reconciler.ts';
 import { type MemberTasks, NO_TASKS, sameTasks, taskIdsOf, taskKeysOf, tasksOf } from './tasks.ts';
-import { DescriptionStatus } from './topology-description.ts';
 import { TopologyChecker } from './topology-checker.ts';
+import { DescriptionStatus } from './topology-description.ts';
 import { sameTopology, topologyOf } from './topology-record.ts';
 
 type Result<T = void> = CoordinatorResult<T, GroupRecord>;
@@ -92,42 +93,45 @@ interface Beat {
 }
 
 /**
- * The streams group protocol (KIP-1071): the heartbeats of members, and all that time does to them. Each heartbeat goes
- * through the same steps: the member is found or made; the topology is checked against the topics; if one of these, or
- * the configuration, has changed, the group epoch rises; a target assignment is computed for it, at most once in the
- * assignment interval; the member takes its next step towards the target. The timers:
+ * The streams group protocol (KIP-1071). Each heartbeat goes through the same steps:
  *
- * | timer     | runs                                                       | then                                   |
- * |-----------|------------------------------------------------------------|----------------------------------------|
- * | first     | the initial rebalance delay, from the first member on      | the first target assignment is computed|
- * | session   | the session timeout of the group, from the last heartbeat  | the member is removed                  |
- * | rebalance | its rebalance timeout, while a member has tasks to give up | it is removed if in the same epoch     |
+ * 1. Find or create the member.
+ * 2. Check the topology against the topics of the cluster.
+ * 3. Raise the group epoch if the member, the topics or the configuration have changed.
+ * 4. Compute a target assignment for that epoch, at most once per assignment interval. When the first member joins, a
+ *    timer postpones this by the initial rebalance delay.
+ * 5. Move the member one step towards the target.
  */
 export class StreamsGroupManager {
   private readonly context: CoordinatorShardContext<GroupRecord>;
-  private readonly groups: GroupManager;
+  private readonly groups: GroupsOfType<StreamsGroup>;
   private readonly surroundings: StreamsGroupSurroundings;
+  private readonly membership: Membership<StreamsGroup, StreamsMember>;
   private readonly topologies = new TopologyChecker();
   private readonly notes = new StreamsNotes();
   private readonly endpoints = new EndpointLists();
 
   constructor(
     context: CoordinatorShardContext<GroupRecord>,
-    groups: GroupManager,
+    groups: GroupsOfType<StreamsGroup>,
     surroundings: StreamsGroupSurroundings,
   ) {
     this.context = context;
     this.groups = groups;
     this.surroundings = surroundings;
+    this.membership = new Membership(context, groups, {
+      metadata: () => surroundings.metadata(),
+      config: () => surroundings.streamsConfig(),
+      remove: (group, member) => this.remove(group, member),
+    });
   }
 
   /** The members of all groups get a full session timeout: the former coordinator's timers are lost. */
   onLoaded(): void {
     for (const group of this.groups.all()) {
-      if (group.type !== 'streams') continue;
       for (const member of group.members) {
-        this.scheduleSession(group.groupId, member.memberId);
-        this.watchRevocation(group.groupId, member);
+        this.membership.scheduleSession(group.groupId, member);
+        this.membership.watchRevocation(group.groupId, member);
       }
     }
   }
@@ -146,10 +150,10 @@ export class StreamsGroupManager {
     if (memberEpoch === LEFT || memberEpoch === LEFT_FOR_A_WHILE) return this.leave(request);
     const isJoining = memberEpoch === 0;
     const edit = this.open(groupId, isJoining);
-    if (isJoining) this.refuseIfFull(edit.group, memberId, instanceId);
+    if (isJoining) this.membership.refuseIfFull(edit.group, memberId, instanceId);
     const owned = ownedTasksOf(request);
     // What a member says before the group is written is not kept, so that only groups that exist have notes.
-    const notes = this.groups.find(groupId)?.type === 'streams' ? this.notes.of(groupId) : new GroupNotes();
+    const notes = this.groups.find(groupId) !== undefined ? this.notes.of(groupId) : new GroupNotes();
     const beat = { context, request, edit, owned, notes, statuses: [] };
     const formerId = instanceId === null ? undefined : edit.group.staticMember(instanceId)?.memberId;
     const former = streamsMemberOf(edit, memberId, instanceId, memberEpoch, owned);
@@ -162,7 +166,7 @@ export class StreamsGroupManager {
     const next = this.reconcile(beat, edit.group.member(memberId)!);
     // The first member of a group gets all its tasks, which is a long step.
     yield;
-    this.scheduleSession(groupId, memberId);
+    this.membership.scheduleSession(groupId, next);
     if (request.shutdownApplication) beat.notes.shutdownRequestedBy ??= memberId;
     const answer = this.answer(beat, former, next, configured, configs);
     const response = { answer, topicsToCreate: configured.topicsToCreate };
@@ -170,26 +174,14 @@ export class StreamsGroupManager {
     return { records: edit.records, atomic: false, response };
   }
 
-  /** The group that a request is for. A member that joins makes it if it is not there. */
+  /** Starts an edit of the group. A joining member creates the group, or replaces an empty classic group. */
   private open(groupId: string, isJoining: boolean): GroupEdit<StreamsGroup> {
-    const group = this.groups.find(groupId);
-    if (group?.type === 'streams') return new GroupEdit(group);
-    if (isJoining && group === undefined) return new GroupEdit(StreamsGroup.create(groupId));
-    if (isJoining && group?.type === 'classic' && group.isEmpty)
-      return new GroupEdit(StreamsGroup.create(groupId), group.tombstones());
-    if (group !== undefined) throw groupOfOtherType(group, 'streams');
-    throw new KafkaError(Errors.GROUP_ID_NOT_FOUND, `Streams group ${groupId} not found.`);
-  }
-
-  private refuseIfFull(group: StreamsGroup, memberId: string, instanceId: string | null): void {
-    const { maxSize } = this.surroundings.streamsConfig();
-    if (group.size < maxSize || group.member(memberId) !== undefined) return;
-    // It takes the place of its former self.
-    if (instanceId !== null && group.staticMember(instanceId) !== undefined) return;
-    throw new KafkaError(
-      Errors.GROUP_MAX_SIZE_REACHED,
-      `The streams group has reached its maximum capacity of ${maxSize} members.`,
-    );
+    const present = this.groups.findAny(groupId);
+    if (isJoining && (present === undefined || (present.type === 'classic' && present.isEmpty)))
+      return new GroupEdit(StreamsGroup.create(groupId), present?.tombstones());
+    if (present === undefined)
+      throw new KafkaError(Errors.GROUP_ID_NOT_FOUND, `Streams group ${groupId} not found.`);
+    return new GroupEdit(this.groups.get(groupId));
   }
 
   /** Writes what the member says of itself. Returns whether that calls for another assignment. */
@@ -290,7 +282,7 @@ export class StreamsGroupManager {
     }
     if (group.assignmentEpoch >= group.epoch) return;
     const nowMs = () => runtime.clock.wallMs();
-    const intervalMs = this.valueOf(groupId, 'assignmentIntervalMs');
+    const intervalMs = this.membership.timing(groupId, 'assignmentIntervalMs');
     if (elapsedMs(group.assignmentTimestampMs, nowMs()) < intervalMs) {
       statuses.push(delayed('assignment interval'));
       return;
@@ -301,8 +293,7 @@ export class StreamsGroupManager {
   /** The initial rebalance delay is over. */
   private *assignFirst(groupId: string): Steps<Result> {
     const group = this.groups.find(groupId);
-    if (group?.type !== 'streams' || group.isEmpty || group.epoch <= group.assignmentEpoch)
-      return emptyResult();
+    if (group === undefined || group.isEmpty || group.epoch <= group.assignmentEpoch) return emptyResult();
     if (group.topology === undefined) return emptyResult();
     const records = yield* streamsTargetRecords(
       group,
@@ -323,7 +314,7 @@ export class StreamsGroupManager {
     const next = reconcileTasks(group, member, { targetEpoch: group.assignmentEpoch, target, owned });
     if (sameStreamsProgress(member, next)) return member;
     edit.write(streamsProgressRecord(groupId, next));
-    this.watchRevocation(groupId, next);
+    this.membership.watchRevocation(groupId, next);
     return next;
   }
 
@@ -362,13 +353,13 @@ export class StreamsGroupManager {
       ...(this.wantsDescription(beat) ? { topologyDescriptionRequired: true } : {}),
       memberId: next.memberId,
       memberEpoch: next.memberEpoch,
-      heartbeatIntervalMs: this.valueOf(groupId, 'heartbeatIntervalMs'),
+      heartbeatIntervalMs: this.membership.timing(groupId, 'heartbeatIntervalMs'),
       taskOffsetIntervalMs: TASK_OFFSET_INTERVAL_MS,
       acceptableRecoveryLag,
       activeTasks: tellsTasks ? taskIdsOf(next.assigned.active) : null,
       standbyTasks: tellsTasks ? taskIdsOf(next.assigned.standby) : null,
       warmupTasks: tellsTasks ? taskIdsOf(next.assigned.warmup) : null,
-      endpointInformationEpoch: this.groups.find(groupId)?.type === 'streams' ? notes.endpointEpoch : 0,
+      endpointInformationEpoch: this.groups.find(groupId) !== undefined ? notes.endpointEpoch : 0,
       partitionsByUserEndpoint: knowsEndpoints
         ? null
         : this.endpoints.of(group.members, configured, this.surroundings.metadata().topics),
@@ -380,9 +371,9 @@ export class StreamsGroupManager {
 
   /** A group and its members. Throws `GROUP_ID_NOT_FOUND`. */
   describe(groupId: string, withDescription: boolean, committedOffset: Offset): DescribedStreamsGroup {
-    const group = this.groups.find(groupId, committedOffset);
+    const group = this.groups.get(groupId, committedOffset);
     const notes = this.notes.find(groupId);
-    const described = describeStreamsGroup(group, groupId, notes, this.surroundings.metadata().topics);
+    const described = describeStreamsGroup(group, notes, this.surroundings.metadata().topics);
     if (!withDescription) return described;
     const { description } = notes ?? {};
     return description === undefined || description.epoch !== described.topology?.epoch
@@ -423,7 +414,7 @@ export class StreamsGroupManager {
 
   /** Forgets what was noted of groups that are gone. */
   cleanup(): void {
-    this.notes.prune(groupId => this.groups.find(groupId)?.type === 'streams');
+    this.notes.prune(groupId => this.groups.find(groupId) !== undefined);
   }
 
   // Leaving
@@ -431,8 +422,7 @@ export class StreamsGroupManager {
   private leave(request: StreamsGroupHeartbeatRequest): Result<StreamsHeartbeatResult> {
     const { groupId, memberId, memberEpoch, instanceId } = request;
     const { group } = this.open(groupId, false);
-    const member =
-      instanceId === null ? knownMember(group, memberId) : knownStaticMember(group, memberId, instanceId);
+    const member = namedMember(group, memberId, instanceId);
     if (request.shutdownApplication) this.notes.of(groupId).shutdownRequestedBy ??= memberId;
     const response = { answer: { memberId, memberEpoch, status: [] }, topicsToCreate: [] };
     if (instanceId !== null && memberEpoch === LEFT_FOR_A_WHILE) {
@@ -444,52 +434,18 @@ export class StreamsGroupManager {
   private remove(group: StreamsGroup, { memberId }: StreamsMember): Result {
     const { groupId, metadata } = group;
     const epoch = group.epoch + 1;
-    // The session timer stays: if the removal cannot be written, it removes the member later.
-    this.context.timer.cancel(rebalanceKey(groupId, memberId));
+    this.membership.cancelRevocation(groupId, memberId);
     const records: GroupRecord[] = [
-      ...removalOf(groupId, memberId),
+      ...memberTombstones('streams', groupId, memberId),
       { type: 'streams-group', key: { groupId }, value: { ...metadata, epoch } },
     ];
     if (group.size === 1) {
-      records.push(streamsTargetRecord(groupId, epoch, 0));
+      records.push(targetRecord('streams', groupId, epoch, 0));
       this.notes.onEmpty(groupId);
     } else {
       this.notes.of(groupId).forgetMember(memberId);
     }
     return { records, response: undefined };
-  }
-
-  // Time
-
-  private scheduleSession(groupId: string, memberId: string): void {
-    const timeoutMs = this.valueOf(groupId, 'sessionTimeoutMs');
-    this.context.timer.schedule(sessionKey(groupId, memberId), timeoutMs, () =>
-      this.expire(groupId, memberId, 'its session has expired'),
-    );
-  }
-
-  /** A member that has been told to give tasks up must do so in its rebalance timeout. */
-  private watchRevocation(groupId: string, member: StreamsMember): void {
-    const { memberId, memberEpoch, rebalanceTimeoutMs } = member;
-    const key = rebalanceKey(groupId, memberId);
-    if (member.state !== MemberState.UNREVOKED) {
-      this.context.timer.cancel(key);
-      return;
-    }
-    this.context.timer.schedule(key, Math.max(0, rebalanceTimeoutMs), () => {
-      const group = this.groups.find(groupId);
-      const present = group?.type === 'streams' ? group.member(memberId) : undefined;
-      if (present?.memberEpoch !== memberEpoch) return emptyResult();
-      return this.expire(groupId, memberId, 'it has not given up its tasks in time');
-    });
-  }
-
-  private expire(groupId: string, memberId: string, reason: string): Result {
-    const group = this.groups.find(groupId);
-    const member = group?.type === 'streams' ? group.member(memberId) : undefined;
-    if (group?.type !== 'streams' || member === undefined) return emptyResult();
-    this.context.logger.info('a member is removed from its streams group', { groupId, memberId, reason });
-    return this.remove(group, member);
   }
 
   // Configuration
@@ -556,6 +512,3 @@ function refuseUnknownTasks(owned: MemberTasks, { subtopologies }: ConfiguredTop
 }
 
 const firstKey = (groupId: string): string => `streams-first\0${groupId}`;
-const sessionKey = (groupId: string, memberId: string): string => `streams-session\0${groupId}\0${memberId}`;
-const rebalanceKey = (groupId: string, memberId: string): string =>
-  `streams-rebalance\0${groupId}\0${memberId}`;

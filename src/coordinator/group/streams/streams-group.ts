@@ -1,12 +1,16 @@
-import type { Int64 } from '../../../base/int64.ts';
 import { PersistentMap } from '../../../base/persistent-map.ts';
-import { Errors, KafkaError } from '../../../protocol/errors.ts';
 import type {
   StreamsGroupMetadataValue,
   StreamsGroupTopologyValue,
 } from '../../../protocol/records/group-records.ts';
 import { NO_PARTITIONS } from '../assignor/assignment.ts';
-import { LEFT, MemberState } from '../consumer/consumer-member.ts';
+import {
+  ModernGroup,
+  type ModernGroupFields,
+  newGroupFields,
+  reconciliationState,
+} from '../modern/modern-group.ts';
+import { LEFT } from '../modern/modern-member.ts';
 import type { StreamsGroupRecord } from '../records/streams-group-records.ts';
 import {
   newStreamsMember,
@@ -32,16 +36,9 @@ export type StreamsGroupState = 'Empty' | 'NotReady' | 'Assigning' | 'Reconcilin
 /** What the record of a group says besides its epoch. */
 export type StreamsGroupMetadata = Omit<StreamsGroupMetadataValue, 'epoch'>;
 
-interface Fields {
-  readonly epoch: number;
+interface Fields extends ModernGroupFields<StreamsMember, MemberTasks> {
   readonly metadata: StreamsGroupMetadata;
   readonly topology: StreamsGroupTopologyValue | undefined;
-  readonly assignmentEpoch: number;
-  readonly assignmentTimestampMs: Int64;
-  readonly members: PersistentMap<string, StreamsMember>;
-  readonly targets: PersistentMap<string, MemberTasks>;
-  /** Group instance id -> member id. */
-  readonly staticMembers: PersistentMap<string, string>;
   /** Key of a task -> the member that processes it, or has not yet given it up. */
   readonly owners: PersistentMap<string, string>;
   /** Role, process and key of a task -> how many members of the process have it in this role. */
@@ -49,7 +46,7 @@ interface Fields {
 }
 
 const NEW_GROUP: Fields = {
-  epoch: 1,
+  ...newGroupFields(),
   metadata: {
     metadataHash: 0,
     validatedTopologyEpoch: -1,
@@ -58,38 +55,22 @@ const NEW_GROUP: Fields = {
     failedDescriptionTopologyEpoch: -1,
   },
   topology: undefined,
-  assignmentEpoch: 1,
-  assignmentTimestampMs: 0,
-  members: PersistentMap.empty(),
-  targets: PersistentMap.empty(),
-  staticMembers: PersistentMap.empty(),
+
   owners: PersistentMap.empty(),
   processes: PersistentMap.empty(),
 };
 
 /**
- * A group of the streams protocol (KIP-1071): a value that changes by records only, like a `ConsumerGroup`. Its members
- * are the threads of a Kafka Streams application. They send the topology of the application; the coordinator divides it
- * into tasks and assigns those.
+ * A group of the streams protocol (KIP-1071). Its members are the threads of a Kafka Streams application. They send the
+ * application's topology, which the coordinator divides into tasks.
  */
-export class StreamsGroup {
+export class StreamsGroup extends ModernGroup<StreamsMember, MemberTasks, Fields> {
   readonly type = 'streams';
   readonly protocolType = 'streams';
-  readonly groupId: string;
-  private readonly fields: Fields;
   private knownState: StreamsGroupState | undefined;
-
-  private constructor(groupId: string, fields: Fields) {
-    this.groupId = groupId;
-    this.fields = fields;
-  }
 
   static create(groupId: string): StreamsGroup {
     return new StreamsGroup(groupId, NEW_GROUP);
-  }
-
-  get epoch(): number {
-    return this.fields.epoch;
   }
 
   get metadata(): StreamsGroupMetadata {
@@ -99,42 +80,6 @@ export class StreamsGroup {
   /** `undefined` until the first member has sent it. */
   get topology(): StreamsGroupTopologyValue | undefined {
     return this.fields.topology;
-  }
-
-  /** The group epoch that the target assignment is for. */
-  get assignmentEpoch(): number {
-    return this.fields.assignmentEpoch;
-  }
-
-  /** When the target assignment was computed, wall clock, ms; 0 if the next one need not wait. */
-  get assignmentTimestampMs(): Int64 {
-    return this.fields.assignmentTimestampMs;
-  }
-
-  get size(): number {
-    return this.fields.members.size;
-  }
-
-  get isEmpty(): boolean {
-    return this.fields.members.size === 0;
-  }
-
-  get members(): IterableIterator<StreamsMember> {
-    return this.fields.members.values();
-  }
-
-  member(memberId: string): StreamsMember | undefined {
-    return this.fields.members.get(memberId);
-  }
-
-  staticMember(instanceId: string): StreamsMember | undefined {
-    const memberId = this.fields.staticMembers.get(instanceId);
-    return memberId === undefined ? undefined : this.fields.members.get(memberId);
-  }
-
-  /** The tasks of a member in the target assignment; `undefined` for one that came after it was computed. */
-  target(memberId: string): MemberTasks | undefined {
-    return this.fields.targets.get(memberId);
   }
 
   /** The member that processes the task, or has not yet given it up. `task`: as of `taskKey`. */
@@ -155,18 +100,7 @@ export class StreamsGroup {
     if (this.isEmpty) return 'Empty';
     if (this.topology === undefined || this.topology.epoch !== this.metadata.validatedTopologyEpoch)
       return 'NotReady';
-    if (this.epoch > this.assignmentEpoch) return 'Assigning';
-    for (const { state, memberEpoch } of this.members) {
-      if (state !== MemberState.STABLE || memberEpoch !== this.assignmentEpoch) return 'Reconciling';
-    }
-    return 'Stable';
-  }
-
-  // What others may do
-
-  /** Throws `NON_EMPTY_GROUP`. */
-  validateDeleteGroup(): void {
-    if (!this.isEmpty) throw new KafkaError(Errors.NON_EMPTY_GROUP);
+    return reconciliationState(this);
   }
 
   /** Which offsets may be deleted is decided for each topic. */
@@ -198,20 +132,16 @@ export class StreamsGroup {
       case 'streams-topology':
         return this.change({ topology: record.value ?? undefined });
       case 'streams-target':
-        return this.change({
-          assignmentEpoch: record.value?.assignmentEpoch ?? -1,
-          assignmentTimestampMs: record.value?.assignmentTimestamp ?? 0,
-        });
+        return this.withTargetEpoch(record.value);
       case 'streams-member-target': {
-        const { targets } = this.fields;
         const { key, value } = record;
-        if (value === null) return this.change({ targets: targets.delete(key.memberId) });
+        if (value === null) return this.withTarget(key.memberId, null);
         const tasks = {
           active: tasksOf(value.activeTasks),
           standby: tasksOf(value.standbyTasks),
           warmup: tasksOf(value.warmupTasks),
         };
-        return this.change({ targets: targets.set(key.memberId, tasks) });
+        return this.withTarget(key.memberId, tasks);
       }
       case 'streams-member': {
         const old = this.member(record.key.memberId);
@@ -232,16 +162,9 @@ export class StreamsGroup {
     }
   }
 
-  private change(fields: Partial<Fields>): StreamsGroup {
-    return new StreamsGroup(this.groupId, { ...this.fields, ...fields });
-  }
-
   private replaceMember(old: StreamsMember | undefined, member: StreamsMember | undefined): StreamsGroup {
     const { owners, processes } = this.fields;
-    const changed = {
-      members: this.changedMembers(old, member),
-      staticMembers: this.changedStatic(old, member),
-    };
+    const changed = this.membersAfter(old, member);
     const keepsTasks =
       old?.assigned === member?.assigned &&
       old?.pendingRevocation === member?.pendingRevocation &&
@@ -268,41 +191,8 @@ export class StreamsGroup {
     });
   }
 
-  private changedMembers(
-    old: StreamsMember | undefined,
-    member: StreamsMember | undefined,
-  ): Fields['members'] {
-    const { members } = this.fields;
-    return member === undefined ? members.delete(old!.memberId) : members.set(member.memberId, member);
-  }
-
-  private changedStatic(
-    old: StreamsMember | undefined,
-    member: StreamsMember | undefined,
-  ): Fields['staticMembers'] {
-    const { staticMembers } = this.fields;
-    if (member !== undefined)
-      return member.instanceId === null
-        ? staticMembers
-        : staticMembers.set(member.instanceId, member.memberId);
-    const instanceId = old?.instanceId ?? null;
-    const isReplaced = instanceId === null || staticMembers.get(instanceId) !== old?.memberId;
-    return isReplaced ? staticMembers : staticMembers.delete(instanceId);
-  }
-
-  /** What removes the group, in the order in which Kafka expects it. */
-  tombstones(): StreamsGroupRecord[] {
-    const { groupId } = this;
-    const memberIds = [...this.fields.members.keys()];
-    const targetIds = new Set([...memberIds, ...this.fields.targets.keys()]);
-    return [
-      ...memberIds.map(memberId => streamsTombstone('streams-member-assignment', groupId, memberId)),
-      ...Array.from(targetIds, memberId => streamsTombstone('streams-member-target', groupId, memberId)),
-      { type: 'streams-target', key: { groupId }, value: null },
-      ...memberIds.map(memberId => streamsTombstone('streams-member', groupId, memberId)),
-      { type: 'streams-topology', key: { groupId }, value: null },
-      { type: 'streams-group', key: { groupId }, value: null },
-    ];
+  protected ownTombstones(): StreamsGroupRecord[] {
+    return [{ type: 'streams-topology', key: { groupId: this.groupId }, value: null }];
   }
 }
 
@@ -329,13 +219,4 @@ function* heldKeys({ assigned, pendingRevocation, processId }: StreamsMember): I
     for (const role of TASK_ROLES)
       for (const task of taskKeysOf(tasks[role])) yield processKey(role, task, processId);
   }
-}
-
-/** What removes one of the records that a group has for each member. */
-export function streamsTombstone(
-  type: 'streams-member' | 'streams-member-target' | 'streams-member-assignment',
-  groupId: string,
-  memberId: string,
-): StreamsGroupRecord {
-  return { type, key: { groupId, memberId }, value: null };
 }

@@ -1,6 +1,6 @@
 import type { StreamsGroupHeartbeatRequest } from '../../../protocol/messages/88-streams-group-heartbeat.ts';
-import { LEFT_FOR_A_WHILE } from '../consumer/consumer-member.ts';
-import { invalidRequest, refuseEmpty } from '../consumer/consumer-heartbeat-validation.ts';
+import { invalidRequest, refuseEmpty } from '../modern/heartbeat-validation.ts';
+import { LEFT_FOR_A_WHILE } from '../modern/modern-member.ts';
 import { invalidTopology } from './topology-record.ts';
 
 /** Throws `INVALID_REQUEST` or `STREAMS_INVALID_TOPOLOGY` for a heartbeat that no member may send. */

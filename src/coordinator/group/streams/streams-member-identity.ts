@@ -1,13 +1,9 @@
-import { NO_PARTITIONS } from '../assignor/assignment.ts';
-import { LEFT_FOR_A_WHILE } from '../consumer/consumer-member.ts';
+import { NO_PARTITIONS, withoutEpochs } from '../assignor/assignment.ts';
 import type { GroupEdit } from '../modern/group-edit.ts';
-import {
-  fenceMember,
-  knownMember,
-  knownStaticMember,
-  unreleasedInstanceId,
-} from '../consumer/consumer-member-identity.ts';
-import { type StreamsGroup, streamsTombstone } from './streams-group.ts';
+import { fenceMember, namedMember, unreleasedInstanceId } from '../modern/member-identity.ts';
+import { LEFT_FOR_A_WHILE } from '../modern/modern-member.ts';
+import { memberTombstones } from '../modern/modern-records.ts';
+import type { StreamsGroup } from './streams-group.ts';
 import {
   newStreamsMember,
   type StreamsMember,
@@ -36,8 +32,7 @@ export function streamsMemberOf(
       throw unreleasedInstanceId(memberId, instanceId!, former.memberId);
     return replaceStreamsMember(edit, former, memberId);
   }
-  const member =
-    instanceId === null ? knownMember(group, memberId) : knownStaticMember(group, memberId, instanceId);
+  const member = namedMember(group, memberId, instanceId);
   fenceMember('streams', member, memberEpoch, () => owned !== null && hasAll(member.assigned, owned));
   return member;
 }
@@ -59,7 +54,7 @@ function replaceStreamsMember(
   const member = { ...former, memberId, memberEpoch: 0, previousMemberEpoch: 0 };
   const target = edit.group.target(former.memberId) ?? NO_TASKS;
   edit.write(
-    ...removalOf(groupId, former.memberId),
+    ...memberTombstones('streams', groupId, former.memberId),
     streamsMemberRecord(groupId, member),
     streamsMemberTargetRecord(groupId, memberId, target),
     streamsProgressRecord(groupId, member),
@@ -67,26 +62,12 @@ function replaceStreamsMember(
   return member;
 }
 
-/** What removes a member from its group, in the order in which Kafka expects it. */
-export function removalOf(groupId: string, memberId: string) {
-  return [
-    streamsTombstone('streams-member-assignment', groupId, memberId),
-    streamsTombstone('streams-member-target', groupId, memberId),
-    streamsTombstone('streams-member', groupId, memberId),
-  ];
-}
-
 /** A static member that leaves and will be back within its session timeout: it keeps its tasks, not their epochs. */
 export function awayMember(member: StreamsMember): StreamsMember {
   return {
     ...member,
     memberEpoch: LEFT_FOR_A_WHILE,
-    activeEpochs: new Map(
-      Array.from(member.activeEpochs, ([subtopologyId, partitions]) => [
-        subtopologyId,
-        new Map(Array.from(partitions.keys(), partition => [partition, 0])),
-      ]),
-    ),
+    activeEpochs: withoutEpochs(member.activeEpochs),
     pendingRevocation: NO_TASKS,
     revokedEpochs: NO_PARTITIONS,
   };

@@ -3,7 +3,7 @@ import type {
   StreamsGroupMemberMetadataValue,
 } from '../../../protocol/records/group-records.ts';
 import { NO_PARTITIONS, partitionsOf, sameWithEpochs } from '../assignor/assignment.ts';
-import { MemberState } from '../consumer/consumer-member.ts';
+import { MemberState, memberStateOf } from '../modern/modern-member.ts';
 import type { StreamsGroupRecord } from '../records/streams-group-records.ts';
 import {
   type MemberTasks,
@@ -161,7 +161,7 @@ export function withStreamsProgress(
     ...member,
     memberEpoch,
     previousMemberEpoch,
-    state: state >= 0 && state <= 2 ? (state as MemberState) : MemberState.UNKNOWN,
+    state: memberStateOf(state),
     assigned: {
       active: partitionsOf(activeEpochs),
       standby: tasksOf(value.standbyTasks),

@@ -1,4 +1,4 @@
-import { INT64_MAX, type Int64 } from '../../../base/int64.ts';
+import { type Int64, INT64_MAX } from '../../../base/int64.ts';
 import { Errors, KafkaError } from '../../../protocol/errors.ts';
 import type { StreamsGroupHeartbeatRequest } from '../../../protocol/messages/88-streams-group-heartbeat.ts';
 import type { ConfiguredTopology } from './configured-topology.ts';

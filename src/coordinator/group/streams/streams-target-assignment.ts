@@ -1,8 +1,9 @@
 import type { Int64 } from '../../../base/int64.ts';
 import type { Steps } from '../../runtime/coordinator-shard.ts';
+import { targetRecord } from '../modern/modern-records.ts';
+import type { StreamsGroupRecord } from '../records/streams-group-records.ts';
 import type { ConfiguredTopology } from './configured-topology.ts';
 import type { StreamsGroup } from './streams-group.ts';
-import type { StreamsGroupRecord } from '../records/streams-group-records.ts';
 import type { AssignmentConfigs } from './streams-group-config.ts';
 import type { GroupNotes } from './streams-notes.ts';
 import { type MemberTasks, NO_TASKS, sameTasks, taskIdsOf } from './tasks.ts';
@@ -47,7 +48,7 @@ export function* streamsTargetRecords(
       records.push(streamsMemberTargetRecord(groupId, memberId, tasks));
     yield;
   }
-  records.push(streamsTargetRecord(groupId, epoch, nowMs()));
+  records.push(targetRecord('streams', groupId, epoch, nowMs()));
   return records;
 }
 
@@ -64,18 +65,5 @@ export function streamsMemberTargetRecord(
       standbyTasks: taskIdsOf(standby),
       warmupTasks: taskIdsOf(warmup),
     },
-  };
-}
-
-/** `timestampMs`: 0 if the next assignment need not wait for the interval between two. */
-export function streamsTargetRecord(
-  groupId: string,
-  assignmentEpoch: number,
-  timestampMs: number,
-): StreamsGroupRecord {
-  return {
-    type: 'streams-target',
-    key: { groupId },
-    value: { assignmentEpoch, assignmentTimestamp: timestampMs },
   };
 }

@@ -1,6 +1,6 @@
 import { Errors, KafkaError } from '../../../protocol/errors.ts';
 import { NO_PARTITIONS } from '../assignor/assignment.ts';
-import { MemberState } from '../consumer/consumer-member.ts';
+import { MemberState } from '../modern/modern-member.ts';
 import type { StreamsGroup } from './streams-group.ts';
 import type { StreamsMember } from './streams-member.ts';
 import {

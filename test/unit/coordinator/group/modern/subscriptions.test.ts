@@ -1,10 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import {
-  ConsumerGroup,
-  memberTombstone,
-} from '../../../../../src/coordinator/group/consumer/consumer-group.ts';
+import { ConsumerGroup } from '../../../../../src/coordinator/group/consumer/consumer-group.ts';
 import { memberRecord, newMember } from '../../../../../src/coordinator/group/consumer/consumer-member.ts';
+import { memberTombstones } from '../../../../../src/coordinator/group/modern/modern-records.ts';
 import { ConsumerMembers } from '../consumer/consumer-members.ts';
 
 /** `Aa` and `BB` have the same hash. */
@@ -16,7 +14,7 @@ const record = fc.oneof(
   fc
     .record({ memberId, subscribedTopics: topics, subscribedPattern: fc.constantFrom('', '', 'p', 'q') })
     .map(fields => memberRecord('g', { ...newMember(''), ...fields })),
-  memberId.map(id => memberTombstone('g', id)),
+  memberId.map(id => memberTombstones('consumer', 'g', id).at(-1)!),
   fc.tuple(fc.constantFrom('p', 'q'), fc.option(topics, { freq: 2 })).map(([regularExpression, matched]) => ({
     type: 'consumer-pattern' as const,
     key: { groupId: 'g', regularExpression },

@@ -1,63 +1,61 @@
-import { invariant } from '../../base/assert.ts';
-import type { Offset } from '../../base/int64.ts';
-import { TimelineMap } from '../../base/timeline-map.ts';
-import type { DescribeGroupsResponse } from '../../protocol/messages/15-describe-groups.ts';
-import type { ListGroupsResponse } from '../../protocol/messages/16-list-groups.ts';
-import { Errors } from '../../protocol/errors.ts';
-import type { Input } from '../../protocol/schema.ts';
-import type { CoordinatorShardContext } from '../runtime/coordinator-shard.ts';
-import { ClassicGroup } from './classic/classic-group.ts';
-import { type ClassicGroupMember, EMPTY_BYTES } from './classic/classic-group-member.ts';
-import { ConsumerGroup } from './consumer/consumer-group.ts';
-import type { GroupMetadataRecord, GroupRecord, ValueGroupRecord } from './records/group-records.ts';
-import { groupNotFound, groupOfOtherType } from './common/group-type.ts';
-import { ShareGroup } from './share/share-group.ts';
-import type { ShareGroupRecord } from './records/share-group-records.ts';
-import { StreamsGroup } from './streams/streams-group.ts';
-import type { StreamsGroupRecord } from './records/streams-group-records.ts';
+import type { Offset } from '../../../base/int64.ts';
+import { TimelineMap } from '../../../base/timeline-map.ts';
+import { Errors } from '../../../protocol/errors.ts';
+import type { DescribeGroupsResponse } from '../../../protocol/messages/15-describe-groups.ts';
+import type { ListGroupsResponse } from '../../../protocol/messages/16-list-groups.ts';
+import type { Input } from '../../../protocol/schema.ts';
+import type { CoordinatorShardContext } from '../../runtime/coordinator-shard.ts';
+import type { ClassicGroup } from '../classic/classic-group.ts';
+import { type ClassicGroupMember, EMPTY_BYTES } from '../classic/classic-group-member.ts';
+import { ClassicGroups } from '../classic/classic-groups.ts';
+import { groupNotFound, groupOfOtherType } from '../common/group-type.ts';
+import { GroupsOfType } from '../common/groups-of-type.ts';
+import { ConsumerGroup } from '../consumer/consumer-group.ts';
+import type { GroupMetadataRecord, GroupRecord, ValueGroupRecord } from '../records/group-records.ts';
+import type { ShareGroupRecord } from '../records/share-group-records.ts';
+import type { StreamsGroupRecord } from '../records/streams-group-records.ts';
+import { ShareGroup } from '../share/share-group.ts';
+import { StreamsGroup } from '../streams/streams-group.ts';
 
 export type DescribedGroup = NonNullable<Input<typeof DescribeGroupsResponse>['groups']>[number];
 export type ListedGroup = NonNullable<Input<typeof ListGroupsResponse>['groups']>[number];
 
 /** A group of any type. */
-export type Group = ClassicGroup | ConsumerGroup | ShareGroup | StreamsGroup;
+export type AnyGroup = ClassicGroup | ConsumerGroup | ShareGroup | StreamsGroup;
 
 /**
- * The groups of a shard by id: finding, creating, describing, listing and deleting them, whatever their kind. What
- * happens inside a group is the matter of its kind's manager.
- *
- * A classic group changes in place: only its being there belongs to the timeline. The other groups are values, which
- * belong there as a whole.
+ * All groups of a shard: finds, describes, lists and deletes them, and replays their records. The manager of each group
+ * type handles the requests of members.
  */
 export class GroupManager {
+  readonly classic: ClassicGroups;
+  readonly consumer: GroupsOfType<ConsumerGroup>;
+  readonly share: GroupsOfType<ShareGroup>;
+  readonly streams: GroupsOfType<StreamsGroup>;
   private readonly context: CoordinatorShardContext<GroupRecord>;
-  private readonly groups: TimelineMap<string, Group>;
-  private readonly nowMs: () => number;
+  private readonly groups: TimelineMap<string, AnyGroup>;
 
   constructor(context: CoordinatorShardContext<GroupRecord>) {
     this.context = context;
     this.groups = new TimelineMap(context.registry);
-    this.nowMs = () => context.runtime.clock.wallMs();
+    this.classic = new ClassicGroups(this.groups, () => context.runtime.clock.wallMs());
+    this.consumer = new GroupsOfType('consumer', this.groups);
+    this.share = new GroupsOfType('share', this.groups);
+    this.streams = new GroupsOfType('streams', this.groups);
   }
 
-  find(groupId: string, epoch?: Offset): Group | undefined {
+  find(groupId: string, epoch?: Offset): AnyGroup | undefined {
     return this.groups.get(groupId, epoch);
   }
 
-  /** `undefined` for a group of another type, too. */
-  findClassic(groupId: string, epoch?: Offset): ClassicGroup | undefined {
-    const group = this.groups.get(groupId, epoch);
-    return group?.type === 'classic' ? group : undefined;
-  }
-
   /** Throws `GROUP_ID_NOT_FOUND`. */
-  group(groupId: string, epoch?: Offset): Group {
+  group(groupId: string, epoch?: Offset): AnyGroup {
     const group = this.groups.get(groupId, epoch);
     if (group === undefined) throw groupNotFound(groupId);
     return group;
   }
 
-  all(): IterableIterator<Group> {
+  all(): IterableIterator<AnyGroup> {
     return this.groups.values();
   }
 
@@ -65,35 +63,13 @@ export class GroupManager {
     return this.groups.keys();
   }
 
-  *allClassic(): IterableIterator<ClassicGroup> {
-    for (const group of this.groups.values()) if (group.type === 'classic') yield group;
-  }
-
-  /** Makes a classic group, in the place of an empty group of another type if there is one. */
-  create(groupId: string): ClassicGroup {
-    const former = this.groups.get(groupId);
-    invariant(
-      former === undefined || (former.type !== 'classic' && former.isEmpty),
-      'group-new',
-      'a group is created twice',
-    );
-    const group = new ClassicGroup(groupId, this.nowMs);
-    this.groups.set(groupId, group);
-    return group;
-  }
-
-  getOrCreate(groupId: string): Group {
-    return this.groups.get(groupId) ?? this.create(groupId);
+  getOrCreate(groupId: string): AnyGroup {
+    return this.groups.get(groupId) ?? this.classic.create(groupId);
   }
 
   replay(record: GroupMetadataRecord | ValueGroupRecord): void {
-    if (record.type !== 'group-metadata') {
-      this.replayValue(record);
-      return;
-    }
-    const { key, value } = record;
-    if (value !== null) this.groups.set(key.group, ClassicGroup.fromRecord(key.group, value, this.nowMs));
-    else if (this.findClassic(key.group) !== undefined) this.groups.delete(key.group);
+    if (record.type === 'group-metadata') this.classic.replay(record);
+    else this.replayValue(record);
   }
 
   private replayValue(record: ValueGroupRecord): void {
@@ -168,7 +144,7 @@ export class GroupManager {
 
   /** The groups go with their coordinator: those who wait in them are sent to look for the next one. */
   onUnloaded(): void {
-    for (const group of this.allClassic()) {
+    for (const group of this.classic.all()) {
       group.transitionTo('Dead');
       group.completeAllJoins(Errors.NOT_COORDINATOR);
       group.completeAllSyncs(Errors.NOT_COORDINATOR);
@@ -186,7 +162,7 @@ function isOfStreams(record: ValueGroupRecord): record is StreamsGroupRecord {
 }
 
 /** The state of a group as a filter of ListGroups names it, in lower case. */
-function filterNameOf(state: Group['state']): string {
+function filterNameOf(state: AnyGroup['state']): string {
   return state === 'NotReady' ? 'not_ready' : state.toLowerCase();
 }
 

@@ -1,0 +1,7 @@
+/** What the coordinator knows of who sent a request. */
+export interface GroupRequestContext {
+  readonly apiVersion: number;
+  readonly clientId: string;
+  /** As Kafka writes it into group records: `/` and the IP address. */
+  readonly clientHost: string;
+}

@@ -1,0 +1,10 @@
+import { Errors, KafkaError } from '../../../protocol/errors.ts';
+
+/** Throws `INVALID_REQUEST` for an empty text; null is none. */
+export function refuseEmpty(value: string | null, name: string): void {
+  if (value?.trim() === '') throw invalidRequest(`${name} can't be empty.`);
+}
+
+export function invalidRequest(message: string): KafkaError {
+  return new KafkaError(Errors.INVALID_REQUEST, message);
+}

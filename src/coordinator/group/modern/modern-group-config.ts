@@ -1,0 +1,58 @@
+import type { ConfigValues } from '../common/group-coordinator-config.ts';
+
+/** A timing of groups in ms, with the bounds of what a group may set for itself. */
+export interface GroupTiming {
+  readonly value: number;
+  readonly min: number;
+  readonly max: number;
+}
+
+/** The broker keys that consumer, share and streams groups each have under their own prefix, `group.<type>.`. */
+export interface ModernGroupConfig {
+  /** The maximum number of members. */
+  readonly maxSize: number;
+  readonly sessionTimeoutMs: GroupTiming;
+  readonly heartbeatIntervalMs: GroupTiming;
+  /** The minimum time between two target assignments. */
+  readonly assignmentIntervalMs: GroupTiming;
+}
+
+/** Kafka's defaults, which are the same for all three types. */
+export const DEFAULT_GROUP_TIMINGS: Omit<ModernGroupConfig, 'maxSize'> = {
+  sessionTimeoutMs: { value: 45_000, min: 45_000, max: 60_000 },
+  heartbeatIntervalMs: { value: 5_000, min: 5_000, max: 15_000 },
+  assignmentIntervalMs: { value: 1_000, min: 0, max: 15_000 },
+};
+
+/** The group keys that override the broker's timings, without their prefix `<type>.`. */
+export const GROUP_TIMING_KEYS = {
+  sessionTimeoutMs: 'session.timeout.ms',
+  heartbeatIntervalMs: 'heartbeat.interval.ms',
+  assignmentIntervalMs: 'assignment.interval.ms',
+} as const;
+
+export interface ConfigReader extends ConfigValues {
+  string(key: string): string;
+  optionalString(key: string): string | null;
+  list(key: string): readonly string[];
+}
+
+/** Reads a timing from the three keys that make it up. */
+export function readTiming(config: ConfigReader, value: string, min: string, max: string): GroupTiming {
+  return { value: config.int(value), min: config.int(min), max: config.int(max) };
+}
+
+/** What `read` makes of the current configuration, made once for each value of it. */
+export function perConfiguration<T>(current: () => ConfigReader, read: (config: ConfigReader) => T): () => T {
+  let last: { readonly config: ConfigReader; readonly result: T } | undefined;
+  return () => {
+    const config = current();
+    if (last?.config !== config) last = { config, result: read(config) };
+    return last.result;
+  };
+}
+
+/** The timing of a group that has set `own` for itself, as text; outside of the bounds the nearest bound counts. */
+export function timingOf({ value, min, max }: GroupTiming, own: string | undefined): number {
+  return own === undefined ? value : Math.min(Math.max(Number(own), min), max);
+}
