@@ -18,6 +18,9 @@ import { listGroups } from '../../../../src/server/handlers/16-list-groups.ts';
 import { txnOffsetCommit } from '../../../../src/server/handlers/28-txn-offset-commit.ts';
 import { deleteGroups } from '../../../../src/server/handlers/42-delete-groups.ts';
 import { offsetDelete } from '../../../../src/server/handlers/47-offset-delete.ts';
+import { metadataRecord } from '../../../../src/metadata/metadata-record.ts';
+import { METADATA_VERSION_LATEST } from '../../../../src/metadata/metadata-version.ts';
+import { imageOf } from './handler-harness.ts';
 import { GroupHarness } from '../../coordinator/group/group-harness.ts';
 
 const T = 'AQIDBAUGBwgJCgsMDQ4PEA';
@@ -49,7 +52,11 @@ class Server {
   }
 
   static async start(): Promise<Server> {
-    return new Server(await GroupHarness.started({ initialRebalanceDelayMs: 10 }));
+    const harness = await GroupHarness.started({ initialRebalanceDelayMs: 10 });
+    // At an old metadata version, offsets are stored without their topic id.
+    const feature = { name: 'metadata.version', featureLevel: METADATA_VERSION_LATEST };
+    harness.metadata = imageOf(metadataRecord('FeatureLevelRecord', feature));
+    return new Server(harness);
   }
 
   private get broker(): BrokerServices {
