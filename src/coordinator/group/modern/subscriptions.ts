@@ -34,8 +34,8 @@ function hashOf(topics: readonly string[]): number {
 }
 
 /**
- * The topics and patterns that the members of a consumer or share group subscribe to. Immutable. A change costs as much
- * as the subscription of one member, whatever the size of the group.
+ * The topics and patterns that the members of a consumer or share group subscribe to. Immutable. The cost of a change
+ * depends on the subscription of one member, not on the size of the group.
  */
 export class Subscriptions {
   private readonly fields: Fields;
