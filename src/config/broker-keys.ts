@@ -1,5 +1,5 @@
 import { nearest } from './edit-distance.ts';
-import { type KeyDefinition, type KeyStatus, refused } from './key-definition.ts';
+import { type KeyDefinition, type KeyStatus, noEffect } from './key-definition.ts';
 import { GROUP_KEYS } from './keys/group-keys.ts';
 import { LISTENER_KEYS } from './keys/listener-keys.ts';
 import { LOG_KEYS } from './keys/log-keys.ts';
@@ -119,7 +119,7 @@ function recognizeListenerKey(rest: string, name: string): RecognizedKey {
       : KEYS_OF_MECHANISMS.has(ofMechanism);
   if (isRead) return { kind: 'listener', definition: plain };
   if (plain.status.kind !== 'supported') return { kind: 'other', status: plain.status, definition: plain };
-  return { kind: 'other', status: refused('this version has no values for a single listener') };
+  return { kind: 'other', status: noEffect(`${plain.name} is read only without the name of a listener`) };
 }
 
 /** Where the value of a key comes from when it has none of its own, with the factor between the units. */

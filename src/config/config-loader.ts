@@ -10,9 +10,12 @@ import {
   isAdvertisedAuto,
   KafkaConfig,
 } from './kafka-config.ts';
+import { isKeyWithoutEffect } from './dynamic-broker-keys.ts';
+import { readJaasFile } from './jaas-file.ts';
 import type { KeyDefinition } from './key-definition.ts';
 import { parseEndPoint, parseHostAndPort, parseProtocolMap, parseQuorumVoter } from './listeners.ts';
 import { useMisreadDirectories } from './misread-directories.ts';
+import { misspeltKeyOf } from './misspelt-key.ts';
 import type { PropertiesFile, PropertyEntry } from './properties-file.ts';
 import { withoutSecrets } from './secret-text.ts';
 import { unreadListenerKeys } from './unread-listener-keys.ts';
@@ -94,8 +97,9 @@ export function inspectKafkaConfig(input: ConfigInput): ConfigReport {
     warnings.push(...useMisreadDirectories(entries, input.workingDirectory, input.machine));
   }
   checkForms(entries, problems);
+  const jaasFile = input.machine && readJaasFile(input.machine, input.workingDirectory);
   // Relations between keys are only worth looking at when each of them is right.
-  const config = problems.length === 0 ? new KafkaConfig(entries, input) : undefined;
+  const config = problems.length === 0 ? new KafkaConfig(entries, { ...input, jaasFile }) : undefined;
   if (config !== undefined) {
     problems.push(...checkKafkaConfig(config));
     for (const { key, reason } of unreadListenerKeys(config)) {
@@ -122,8 +126,8 @@ interface Given {
 }
 
 const STRAY_TEXT =
-  'this line is not key=value with a known key. It is not shown, because it may be part of a secret. If it continues ' +
-  'the line before, end that line with a backslash';
+  'this line is not key=value with a known key, and is ignored. It is not shown, because it may be part of a secret. ' +
+  'If it continues the line before, end that line with a backslash';
 /* Warnings about secret values, which quote no part of them. */
 const LOST_BACKSLASH = 'a backslash in the value is dropped: write \\\\ to keep it';
 const UNKNOWN_REFERENCE =
@@ -132,10 +136,10 @@ const UNKNOWN_REFERENCE =
 /** Whether a line is no setting, such as a password or base64 on a line of its own. Its key must not be shown. */
 function isStrayText({ key, value, lacksEqualsSign }: PropertyEntry): boolean {
   const isName = /^([\w-]{1,32}|[\w-]+(\.[\w-]+)+)$/.test(key);
-  // Base64 ends with up to two equals signs.
-  if (isName && !lacksEqualsSign && /^[^=]/.test(value)) return false;
+  // Base64 has no dots, and ends with up to two equals signs.
+  if (isName && !lacksEqualsSign && (key.includes('.') || /^[^=]/.test(value))) return false;
   const recognized = recognizeBrokerKey(key);
-  return recognized.kind === 'unknown' && recognized.nearest === undefined;
+  return recognized.kind === 'unknown' && misspeltKeyOf(key) === undefined;
 }
 
 /** The strongest value given for each key. */
@@ -159,7 +163,7 @@ function gather(
     for (const { key, value, line } of file.entries) {
       const source: ConfigSource = { kind: 'file', file: file.name, line };
       if (strays.has(line)) {
-        if (!strays.has(line - 1)) problems.push({ key: '', source, message: STRAY_TEXT });
+        if (!strays.has(line - 1)) warnings.push({ key: '', source, message: STRAY_TEXT });
         continue;
       }
       const before = given.get(key);
@@ -187,6 +191,7 @@ function followReferences(
   for (const [key, { text, source }] of given) {
     const resolved = references.resolve(text);
     if (!resolved.ok) {
+      if (recognizeBrokerKey(key).kind === 'unknown' || isKeyWithoutEffect(key)) continue;
       problems.push({ key, source, message: resolved.problem });
       // One problem is enough: the reference itself is no value to judge.
       given.delete(key);
@@ -267,8 +272,12 @@ function judgeOther(
     const habit = valueHabit(definition, text);
     if (habit !== undefined) warnings.push({ key: name, source, message: habit });
   } else if (recognized.kind === 'unknown') {
-    const hint = recognized.nearest === undefined ? '' : `; the nearest known one is ${recognized.nearest}`;
-    problems.push({ key: name, source, message: `is not a known key${hint}` });
+    const meant = misspeltKeyOf(name);
+    const nearest = meant ?? recognized.nearest;
+    const hint = nearest === undefined ? '' : `; the nearest known one is ${nearest}`;
+    if (meant === undefined)
+      warnings.push({ key: name, source, message: `has no effect: it is not a known key${hint}` });
+    else problems.push({ key: name, source, message: `is not a known key${hint}` });
   } else if (recognized.kind === 'other') {
     const { status, definition } = recognized;
     if (status.kind === 'refused' && definition === undefined) {

@@ -7,78 +7,152 @@ export interface JaasEntry {
   readonly options: ReadonlyMap<string, string>;
 }
 
+/** The login modules of each section of a JAAS file, by the name of the section. */
+export type JaasSections = ReadonlyMap<string, readonly JaasEntry[]>;
+
 type Token =
   | { readonly kind: 'text'; readonly text: string; readonly at: number }
-  | { readonly kind: '=' | ';' | 'end'; readonly at: number };
+  | { readonly kind: '=' | ';' | '{' | '}' | 'end'; readonly at: number };
 
 const CONTROL_FLAGS: ReadonlySet<string> = new Set(['required', 'requisite', 'sufficient', 'optional']);
 
+/** A mistake in the text. It is told by its position only: any piece of the text may be a password. */
+class JaasSyntaxError extends Error {
+  /** The index of the character; `undefined` for the end of the text. */
+  readonly at: number | undefined;
+
+  constructor(token: Pick<Token, 'kind' | 'at'>, expected: string) {
+    super(expected);
+    this.at = token.kind === 'end' ? undefined : token.at;
+  }
+}
+
 /**
  * Parses the value of `sasl.jaas.config` by the rules of Kafka's parser: quotes may be double or single, a backslash in
- * quotes escapes, comments begin with a slash, and the entry ends with a semicolon. A mistake is told by its position
- * only: any piece of the text may be a password.
+ * quotes escapes, comments begin with a slash, and the entry ends with a semicolon.
  */
 export function parseJaasEntry(text: string): Parsed<JaasEntry> {
-  const tokens = tokensOf(text);
-  if (!tokens.ok) return tokens;
-  let index = 0;
-  const next = (): Token => tokens.value[Math.min(index++, tokens.value.length - 1)]!;
-  const problem = (token: Token, expected: string): Parsed<JaasEntry> => {
-    const place = token.kind === 'end' ? 'at its end' : `at character ${token.at + 1}`;
-    return { ok: false, problem: `${place}: ${expected}` };
-  };
+  return parsed(
+    at => `at character ${at + 1}`,
+    () => {
+      const next = tokenReader(text, '=;');
+      const entry = readEntry(next(), next, value => value);
+      expect(next(), 'end', 'nothing may follow the semicolon: there is one login module');
+      return entry;
+    },
+  );
+}
 
-  const module = next();
+/**
+ * Parses a JAAS file by the rules of the Java virtual machine: sections `Name { entry; entry; };`, with the quotes and
+ * comments of {@link parseJaasEntry}. `${name}` in a value stands for one of the system `properties`.
+ */
+export function parseJaasSections(
+  text: string,
+  properties: ReadonlyMap<string, string>,
+): Parsed<JaasSections> {
+  const expand = (value: string, token: Token): string =>
+    value.replace(/\$\{\{.*?\}\}|\$\{([^{}]*)\}/g, (whole, name: string | undefined) => {
+      const property = name === undefined ? whole : properties.get(name);
+      if (property !== undefined) return property;
+      throw new JaasSyntaxError(token, 'the value refers to a system property that no -D in KAFKA_OPTS sets');
+    });
+  return parsed(
+    at => `in line ${text.slice(0, at).split(/\r\n?|\n/).length}`,
+    () => {
+      const next = tokenReader(text, '=;{}');
+      const sections = new Map<string, JaasEntry[]>();
+      for (let name = next(); name.kind !== 'end'; name = next()) {
+        if (name.kind !== 'text') throw new JaasSyntaxError(name, 'the name of a section is expected');
+        if (sections.has(name.text)) throw new JaasSyntaxError(name, 'an earlier section has the same name');
+        expect(next(), '{', 'an opening brace is expected after the name of a section');
+        const entries: JaasEntry[] = [];
+        for (let module = next(); module.kind !== '}'; module = next()) {
+          entries.push(readEntry(module, next, expand));
+        }
+        expect(next(), ';', 'a semicolon is expected after the closing brace');
+        sections.set(name.text, entries);
+      }
+      return sections;
+    },
+  );
+}
+
+function parsed<T>(placeOf: (at: number) => string, parse: () => T): Parsed<T> {
+  try {
+    return { ok: true, value: parse() };
+  } catch (error) {
+    if (!(error instanceof JaasSyntaxError)) throw error;
+    return {
+      ok: false,
+      problem: `${error.at === undefined ? 'at its end' : placeOf(error.at)}: ${error.message}`,
+    };
+  }
+}
+
+function expect(token: Token, kind: Token['kind'], expected: string): void {
+  if (token.kind !== kind) throw new JaasSyntaxError(token, expected);
+}
+
+/** Reads one entry up to its semicolon. `module` is its first token. */
+function readEntry(
+  module: Token,
+  next: () => Token,
+  expand: (value: string, token: Token) => string,
+): JaasEntry {
   if (module.kind !== 'text') {
-    return problem(module, 'the class of a login module is expected, then required, then its options');
+    throw new JaasSyntaxError(
+      module,
+      'the class of a login module is expected, then required, then its options',
+    );
   }
   const flag = next();
   if (flag.kind !== 'text' || !CONTROL_FLAGS.has(flag.text.toLowerCase())) {
-    return problem(flag, "the word 'required' is expected after the class of the login module");
+    throw new JaasSyntaxError(flag, "the word 'required' is expected after the class of the login module");
   }
   const options = new Map<string, string>();
-  for (;;) {
-    const name = next();
-    if (name.kind === ';') break;
-    if (name.kind === 'end') return problem(name, 'a semicolon is missing');
+  for (let name = next(); name.kind !== ';'; name = next()) {
+    if (name.kind === 'end' || name.kind === '}') throw new JaasSyntaxError(name, 'a semicolon is missing');
     const equals = next();
     if (name.kind !== 'text' || equals.kind !== '=') {
       const hint = 'a value with blanks, slashes or other signs needs double quotes around it';
-      return problem(name, `an option of the form name="value" or a semicolon is expected; ${hint}`);
+      throw new JaasSyntaxError(
+        name,
+        `an option of the form name="value" or a semicolon is expected; ${hint}`,
+      );
     }
     const value = next();
-    if (value.kind !== 'text') return problem(value, 'the value of an option is expected, in double quotes');
-    options.set(name.text, value.text);
+    if (value.kind !== 'text')
+      throw new JaasSyntaxError(value, 'the value of an option is expected, in double quotes');
+    options.set(name.text, expand(value.text, value));
   }
-  const rest = next();
-  if (rest.kind !== 'end')
-    return problem(rest, 'nothing may follow the semicolon: there is one login module');
-  return { ok: true, value: { loginModule: module.text.slice(module.text.lastIndexOf('.') + 1), options } };
+  return { loginModule: module.text.slice(module.text.lastIndexOf('.') + 1), options };
 }
 
-function tokensOf(text: string): Parsed<Token[]> {
+/** Returns a function that gives the next token. Each of the characters of `signs` is a token by itself. */
+function tokenReader(text: string, signs: string): () => Token {
   const tokens: Token[] = [];
   let at = 0;
   while (at < text.length) {
     const sign = text[at]!;
     if (sign <= ' ') at++;
     else if (sign === '/') at = endOfComment(text, at);
-    else if (sign === '=' || sign === ';') tokens.push({ kind: sign, at: at++ });
+    else if (signs.includes(sign)) tokens.push({ kind: sign as '=' | ';' | '{' | '}', at: at++ });
     else if (sign === '"' || sign === "'") {
       const quoted = readQuoted(text, at);
       if (quoted === undefined) {
-        return { ok: false, problem: `at character ${at + 1}: the quote that opens here is not closed` };
+        throw new JaasSyntaxError({ kind: 'text', at }, 'the quote that opens here is not closed');
       }
       tokens.push({ kind: 'text', text: quoted.text, at });
       at = quoted.end;
     } else {
       const begin = at;
-      while (at < text.length && text[at]! > ' ' && !'/=;"\''.includes(text[at]!)) at++;
+      while (at < text.length && text[at]! > ' ' && !`/"'${signs}`.includes(text[at]!)) at++;
       tokens.push({ kind: 'text', text: text.slice(begin, at), at: begin });
     }
   }
-  tokens.push({ kind: 'end', at });
-  return { ok: true, value: tokens };
+  let index = 0;
+  return () => tokens[index++] ?? { kind: 'end', at };
 }
 
 /** One slash is enough for a comment that ends with its line. */

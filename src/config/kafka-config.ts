@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 import { BROKER_KEYS, brokerKeyFallbacks } from './broker-keys.ts';
 import { type ConfigMachine, ConfigReferences, type Resolved } from './config-references.ts';
 import { type DynamicValue, readDynamicValues } from './dynamic-values.ts';
+import type { JaasFile } from './jaas-file.ts';
 import type { KeyDefinition } from './key-definition.ts';
 import type { ConfigValue } from './validators.ts';
 import {
@@ -47,6 +48,7 @@ export interface ConfigSurroundings {
   readonly hostName: string;
   /** The files and variables that references in values lead to. Without it they are not followed. */
   readonly machine?: ConfigMachine;
+  readonly jaasFile?: JaasFile | undefined;
 }
 
 /**
@@ -152,6 +154,11 @@ export class KafkaConfig {
         Number(count),
       ]),
     );
+  }
+
+  /** The JAAS file that `KAFKA_OPTS` names, as it was at the start. */
+  get jaasFile(): JaasFile | undefined {
+    return this.surroundings.jaasFile;
   }
 
   /** Of a listener that this node need not have itself; `undefined` if none is given for the name. */

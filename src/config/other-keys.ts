@@ -13,6 +13,7 @@ const OBSOLETE_KEYS: ReadonlyMap<string, string> = new Map([
   ['eligible.leader.replicas.enable', 'it is a feature level of the cluster'],
   ['group.coordinator.new.enable', 'there is only one group coordinator'],
   ['group.share.enable', 'it is a feature level of the cluster'],
+  ['group.share.max.groups', 'the number of share groups has no limit'],
   ['inter.broker.protocol.version', 'it is the feature level metadata.version of the cluster'],
   ['leader.imbalance.per.broker.percentage', 'the controller balances partition by partition'],
   ['log.message.downconversion.enable', 'records are converted for old clients without it'],
@@ -22,6 +23,7 @@ const OBSOLETE_KEYS: ReadonlyMap<string, string> = new Map([
     'it became log.message.timestamp.before.max.ms and .after.max.ms',
   ],
   ['message.downconversion.enable', 'records are converted for old clients without it'],
+  ['metadata.log.segment.min.bytes', 'it was for tests'],
   ['offsets.commit.required.acks', 'commits wait for all in-sync replicas'],
   ['password.encoder.cipher.algorithm', 'it was for ZooKeeper'],
   ['password.encoder.iterations', 'it was for ZooKeeper'],
@@ -56,8 +58,8 @@ const CLIENT_KEYS: ReadonlySet<string> = new Set(
   metadata.max.age.ms metadata.max.idle.ms metadata.recovery.strategy partition.assignment.strategy
   partitioner.adaptive.partitioning.enable partitioner.availability.timeout.ms partitioner.class
   partitioner.ignore.keys rebalance.timeout.ms receive.buffer.bytes reconnect.backoff.max.ms
-  reconnect.backoff.ms retries retry.backoff.max.ms retry.backoff.ms security.protocol send.buffer.bytes
-  session.timeout.ms transaction.timeout.ms transactional.id value.deserializer value.serializer
+  reconnect.backoff.ms retries retry.backoff.max.ms retry.backoff.ms sasl.mechanism security.protocol
+  send.buffer.bytes session.timeout.ms transaction.timeout.ms transactional.id value.deserializer value.serializer
   `
     .trim()
     .split(/\s+/),
@@ -77,6 +79,7 @@ const PREFIXES: readonly { readonly prefix: string; readonly status: KeyStatus }
   { prefix: 'kafkastore.', status: noEffect('it belongs to Schema Registry') },
   { prefix: 'ksql.', status: noEffect('it belongs to ksqlDB') },
   { prefix: 'cruise.control.', status: noEffect('it belongs to Cruise Control') },
+  { prefix: 'opa.', status: noEffect('it belongs to the authorizer for Open Policy Agent') },
   { prefix: 'strimzi.', status: noEffect('it belongs to Strimzi') },
 ];
 

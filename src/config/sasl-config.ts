@@ -1,6 +1,7 @@
 import type { KafkaConfig } from './kafka-config.ts';
 import type { Parsed } from './listeners.ts';
 import { type JaasEntry, parseJaasEntry } from './jaas-config.ts';
+import { type JaasFile, loginOfSections } from './jaas-file.ts';
 import { BROKER_KEYS } from './broker-keys.ts';
 import {
   isTokenValidator,
@@ -47,6 +48,7 @@ export interface SaslCredentials {
 type Report = (key: string, message: string) => void;
 
 const USER_PREFIX = 'user_';
+const CLIENT_SECTION = 'KafkaClient';
 
 /** The SASL configuration of a listener, whose values have been checked ({@link checkSaslListener}). */
 export function saslListenerConfigOf(config: KafkaConfig, listenerName: string): SaslListenerConfig {
@@ -93,13 +95,16 @@ export function checkSaslListener(config: KafkaConfig, listenerName: string, rep
       continue;
     }
     const isPlain = mechanism === 'PLAIN';
-    const entry = checkJaasEntry(config, listenerName, mechanism, isPlain, report);
+    // One section of a JAAS file serves all mechanisms of a listener, and need not have users for each.
+    const isRequired = isPlain && !hasServerSection(config, listenerName);
+    const entry = checkJaasEntry(config, listenerName, mechanism, isRequired, report);
+    const jaasKey = mechanismKey(listenerName, mechanism, 'sasl.jaas.config');
     if (
       isPlain &&
       entry !== undefined &&
+      config.isSet(jaasKey) &&
       ![...entry.options.keys()].some(name => name.startsWith(USER_PREFIX))
     ) {
-      const jaasKey = mechanismKey(listenerName, mechanism, 'sasl.jaas.config');
       report(jaasKey, 'names no user: each one is an option user_<name>="<password>"');
     }
     if (mechanism === 'OAUTHBEARER') checkTokens(config, listenerName, report);
@@ -146,21 +151,21 @@ function tokenCredentials(tokenLogin: TokenLogin): SaslCredentials {
 
 /**
  * The credentials in a properties file of Kafka's clients. `jaasText` is the value of `sasl.jaas.config`; `values` are
- * all of the file, and `absolutePath` resolves the paths in them.
+ * all of the file, and `absolutePath` resolves the paths in them. Without `jaasText`, the section `KafkaClient` of
+ * `jaasFile` counts.
  */
 export function parseSaslCredentials(
   mechanism: string,
   jaasText: string | undefined,
   values: ReadonlyMap<string, string> = new Map(),
   absolutePath: (path: string) => string = path => path,
+  jaasFile?: JaasFile,
 ): Parsed<SaslCredentials> {
   const problem = mechanismProblem(mechanism);
   if (problem !== undefined)
     return { ok: false, problem: `sasl.mechanism=${mechanism} is refused: ${problem}` };
-  if (jaasText === undefined)
-    return { ok: false, problem: 'sasl.jaas.config is missing: it holds user and password' };
-  const parsed = parseJaasEntry(jaasText);
-  if (!parsed.ok) return { ok: false, problem: `sasl.jaas.config is not a login: ${parsed.problem}` };
+  const parsed = clientLogin(mechanism, jaasText, jaasFile);
+  if (!parsed.ok) return parsed;
   if (mechanism === 'OAUTHBEARER') {
     const login = tokenLoginOf({
       options: parsed.value.options,
@@ -172,9 +177,54 @@ export function parseSaslCredentials(
   }
   const credentials = passwordCredentials(mechanism, parsed.value.options);
   if (credentials.user === '' || credentials.password === '') {
-    return { ok: false, problem: 'sasl.jaas.config needs a username and a password' };
+    const place =
+      jaasText === undefined ? `the section ${CLIENT_SECTION} of ${jaasFile?.path}` : 'sasl.jaas.config';
+    return { ok: false, problem: `${place} needs a username and a password` };
   }
   return { ok: true, value: credentials };
+}
+
+function clientLogin(
+  mechanism: string,
+  jaasText: string | undefined,
+  jaasFile: JaasFile | undefined,
+): Parsed<JaasEntry> {
+  if (jaasText !== undefined) {
+    const parsed = parseJaasEntry(jaasText);
+    return parsed.ok ? parsed : { ok: false, problem: `sasl.jaas.config is not a login: ${parsed.problem}` };
+  }
+  if (jaasFile === undefined)
+    return { ok: false, problem: 'sasl.jaas.config is missing: it holds user and password' };
+  const value = loginOfFile(jaasFile, [CLIENT_SECTION], mechanism);
+  if (value !== undefined) return { ok: true, value };
+  return { ok: false, problem: `sasl.jaas.config ${lackOfFile(jaasFile, [CLIENT_SECTION], mechanism)}` };
+}
+
+function loginOfFile(
+  { sections }: JaasFile,
+  names: readonly string[],
+  mechanism: string,
+): JaasEntry | undefined {
+  return sections.ok ? loginOfSections(sections.value, names, SASL_LOGIN_MODULES.get(mechanism)!) : undefined;
+}
+
+/** Why the file has no login for a mechanism, as the rest of a sentence about `sasl.jaas.config`. */
+function lackOfFile({ path, sections }: JaasFile, names: readonly string[], mechanism: string): string {
+  const start = `is not set, and the JAAS file ${path} from KAFKA_OPTS`;
+  if (!sections.ok) return `${start} is unusable: ${sections.problem}`;
+  const section = names.find(name => sections.value.get(name)?.length);
+  if (section === undefined) return `${start} has no section ${names.join(' or ')}`;
+  return `${start} has no ${moduleClass(SASL_LOGIN_MODULES.get(mechanism)!)} in its section ${section}`;
+}
+
+/** The sections of a JAAS file for a listener, the strongest first. */
+function serverSections(listenerName: string): string[] {
+  return [`${listenerName.toLowerCase()}.KafkaServer`, 'KafkaServer'];
+}
+
+function hasServerSection({ jaasFile }: KafkaConfig, listenerName: string): boolean {
+  const sections = jaasFile?.sections;
+  return sections?.ok === true && serverSections(listenerName).some(name => sections.value.get(name)?.length);
 }
 
 /** Reports what keeps this node from logging in at a listener of other nodes. */
@@ -207,7 +257,11 @@ export function checkSaslLogin(config: KafkaConfig, listenerName: string, report
   }
   const jaasKey = mechanismKey(listenerName, mechanism, 'sasl.jaas.config');
   // What is wrong with the entry of an own listener has been reported with that.
-  const isReported = isOwn && (mechanism === 'PLAIN' || config.text(jaasKey) !== null);
+  const isReported =
+    isOwn &&
+    (config.isSet(jaasKey) ||
+      (mechanism === 'PLAIN' && !hasServerSection(config, listenerName)) ||
+      config.jaasFile?.sections.ok === false);
   const isToken = mechanism === 'OAUTHBEARER';
   const entry = checkJaasEntry(config, listenerName, mechanism, !isToken, isReported ? () => {} : report);
   if (isToken) {
@@ -217,7 +271,8 @@ export function checkSaslLogin(config: KafkaConfig, listenerName: string, report
   }
   const missing = ['username', 'password'].filter(name => !entry?.options.get(name));
   if (entry !== undefined && missing.length > 0) {
-    report(jaasKey, `has no ${missing.join(' and no ')}: this node logs in with them at other nodes`);
+    const place = config.isSet(jaasKey) ? '' : `is not set, and the login in ${config.jaasFile?.path} `;
+    report(jaasKey, `${place}has no ${missing.join(' and no ')}: this node logs in with them at other nodes`);
   }
 }
 
@@ -259,6 +314,14 @@ function checkJaasEntry(
 ): JaasEntry | undefined {
   const key = mechanismKey(listenerName, mechanism, 'sasl.jaas.config');
   const text = config.text(key);
+  const { jaasFile } = config;
+  if (text === null && jaasFile !== undefined) {
+    const entry = jaasEntryOf(config, listenerName, mechanism);
+    if (entry === undefined && (isRequired || !jaasFile.sections.ok)) {
+      report(key, lackOfFile(jaasFile, serverSections(listenerName), mechanism));
+    }
+    return entry;
+  }
   if (text === null) {
     if (!isRequired) return undefined;
     const hint = config.isSet('sasl.jaas.config')
@@ -287,8 +350,11 @@ function moduleClass(loginModule: string): string {
 
 function jaasEntryOf(config: KafkaConfig, listenerName: string, mechanism: string): JaasEntry | undefined {
   const text = config.text(mechanismKey(listenerName, mechanism, 'sasl.jaas.config'));
-  const parsed = text === null ? undefined : parseJaasEntry(text);
-  return parsed?.ok === true ? parsed.value : undefined;
+  if (text === null) {
+    return config.jaasFile && loginOfFile(config.jaasFile, serverSections(listenerName), mechanism);
+  }
+  const parsed = parseJaasEntry(text);
+  return parsed.ok ? parsed.value : undefined;
 }
 
 /** Reports what is wrong with the checks of tokens at a listener. */

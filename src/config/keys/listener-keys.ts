@@ -1,14 +1,5 @@
 import { atLeast, distinct, oneOf } from '../validators.ts';
-import {
-  INT_MAX,
-  int,
-  type KeyDefinition,
-  list,
-  long,
-  noEffect,
-  refused,
-  string,
-} from '../key-definition.ts';
+import { INT_MAX, int, type KeyDefinition, list, long, noEffect, string } from '../key-definition.ts';
 import { NO_GROWTH, THREADS } from './statuses.ts';
 
 const OWN_BUFFERS = { status: noEffect('the operating system sizes the buffers of sockets; Node cannot') };
@@ -156,7 +147,7 @@ export const LISTENER_KEYS: readonly KeyDefinition[] = [
     -1,
     'MEDIUM',
     'Bytes of requests in memory beyond which none is read. -1: no limit.',
-    { status: refused('this version limits the requests of each connection, not of all together') },
+    { status: noEffect('this version limits the requests of each connection, not of all together') },
   ),
   int(
     'request.timeout.ms',

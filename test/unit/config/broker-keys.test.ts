@@ -97,7 +97,7 @@ describe('the keys of the broker', () => {
       status: { kind: 'no-effect' },
     });
     expect(recognizeBrokerKey('listener.name.external.connections.max.idle.ms')).toMatchObject({
-      status: { kind: 'refused' },
+      status: { kind: 'no-effect' },
     });
     expect(recognizeBrokerKey('listener.name.external.max.connections')).toMatchObject({ kind: 'listener' });
     for (const name of ['zookeeper.connect', 'broker.id.generation.enable', 'log.message.format.version']) {

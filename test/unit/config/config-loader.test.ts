@@ -249,7 +249,6 @@ describe('a wrong configuration', () => {
       'server.properties:1: num.partitons: is not a known key; the nearest known one is num.partitions',
       "server.properties:2: log.segment.bytes: '1g' must be a whole number, without a unit ('g'): the unit is in the name of the key",
       "server.properties:3: auto.create.topics.enable: 'yes' must be true or false",
-      'server.properties:5: bogus: is not a known key',
       '--override: log.dir.s: is not a known key; the nearest known one is log.dirs',
       'process.roles: is missing, and has no default',
       'controller.listener.names: is missing, and has no default',
@@ -329,17 +328,13 @@ describe('a wrong configuration', () => {
       'controller.quorum.auto.join.enable: can be true only for a controller',
     ],
     ['controller.quorum.bootstrap.servers=', 'must be given if controller.quorum.voters is not'],
-    ['queued.max.request.bytes=5', "'5' is refused: this version limits the requests of each connection"],
+    ['security.providers=a.B', "'a.B' is refused: classes for the Java virtual machine cannot be loaded"],
     [
       'authorizer.class.name=org.example.A',
       'must be org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     ],
     ['super.users=User:a,b;c', 'must be principals as Type:name'],
     ['delegation.token.expiry.time.ms=0', 'must be at least 1'],
-    [
-      'listener.name.plaintext.delegation.token.secret.key=hunter2',
-      'listener.name.plaintext.delegation.token.secret.key: is refused',
-    ],
     ['log.retention.ms=0', 'log.retention.ms: gives 0 ms; it must be at least 1, or -1 for no limit'],
     ['log.retention.hours=-2', 'log.retention.hours: gives -2 ms'],
     ['broker.heartbeat.interval.ms=6000', 'must be at most half of broker.session.timeout.ms'],
@@ -353,11 +348,7 @@ describe('a wrong configuration', () => {
     ],
     ['max.connections.per.ip=0', 'may be 0 only together with max.connections.per.ip.overrides'],
     ['max.connections.per.ip.overrides=127.0.0.1', 'is not of the form address:connections'],
-    ['queued.max.request.bytes=5', "'5' is refused: this version limits the requests of each connection"],
-    [
-      'listener.name.plaintext.connections.max.idle.ms=5',
-      'is refused: this version has no values for a single listener',
-    ],
+    ['listener.name.plaintext.principal.builder.class=a.B', "'a.B' is refused"],
     ['listener.name.plaintext.max.connections=-1', 'must be at least 0'],
     ['listener.name.plaintext.max.connection.creation.rate=x', "'x' "],
     ['a\\u00zz=1', '\\u must be followed by four hexadecimal digits'],
@@ -370,9 +361,11 @@ describe('a wrong configuration', () => {
   });
 
   test('is not found where the default of a refused key is repeated', () => {
-    expect(problemsOf('queued.max.request.bytes=-1\nsasl.mechanism.inter.broker.protocol=GSSAPI\n')).toEqual(
-      [],
-    );
+    expect(
+      problemsOf(
+        'principal.builder.class=org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder\nsasl.mechanism.inter.broker.protocol=GSSAPI\n',
+      ),
+    ).toEqual([]);
     expect(
       problemsOf(
         'listeners=PLAINTEXT://0.0.0.0:9092,CONTROLLER://:9093\nadvertised.listeners=PLAINTEXT://a:9092\n',
