@@ -5,22 +5,7 @@ import { errorName } from '../../protocol/errors.ts';
 import { MESSAGES } from '../../protocol/messages/index.ts';
 import type { Clock } from '../../runtime/runtime.ts';
 import { writeQuantiles } from './quantiles.ts';
-
-/** The moments in the life of a request. All are in ms, on the monotonic clock; 0 if they were not taken. */
-export interface RequestTimes {
-  readonly apiKey: number;
-  readonly apiVersion: number;
-  /** The last bytes of the request were received. */
-  readonly arrivedMs: number;
-  readonly startedMs: number;
-  /** The synchronous half of the handler had run, and what it appended was written. */
-  readonly handledMs: number;
-  readonly answeredMs: number;
-  readonly throttleMs: number;
-  readonly clientId: string | null;
-  /** The first error in the answer, 0 if there is none. It is looked for only if requests are traced. */
-  readonly errorCode: number;
-}
+import type { RequestRecorder, RequestTimes } from '../network/request-recorder.ts';
 
 /** Gets each request when it has ended. `api` is its name. */
 export interface RequestSpans {
@@ -71,7 +56,7 @@ class ApiMetrics {
  * Counts the requests of a node by API, and where their time goes. Fetch is counted as a whole, and for consumers and
  * followers apart, as in Apache Kafka.
  */
-export class RequestMetrics {
+export class RequestMetrics implements RequestRecorder {
   private readonly clock: Clock;
   /** Undefined if requests are not traced. */
   readonly spans: RequestSpans | undefined;

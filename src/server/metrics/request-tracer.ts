@@ -9,7 +9,8 @@ import {
 import { LimitedLogger, type Logger } from '../../base/logger.ts';
 import { Errors, errorName } from '../../protocol/errors.ts';
 import type { Clock } from '../../runtime/runtime.ts';
-import type { RequestSpans, RequestTimes } from './request-metrics.ts';
+import type { RequestSpans } from './request-metrics.ts';
+import type { RequestTimes } from '../network/request-recorder.ts';
 
 const FAILURE_LOG_PERIOD_MS = 60_000;
 

@@ -7,7 +7,7 @@ import type { Timers } from '../../runtime/runtime.ts';
 import type { AuthorizingNode, Handler } from './served-api.ts';
 import type { ClientSoftware, ListenerKind, RequestContext } from './request-context.ts';
 import type { HandlerTable } from './handler-table.ts';
-import type { RequestMetrics, RequestTimes } from '../metrics/request-metrics.ts';
+import type { RequestRecorder, RequestTimes } from './request-recorder.ts';
 import type { RequestTimeQuota } from '../quotas/request-time-quota.ts';
 import {
   apiKeyOf,
@@ -65,7 +65,7 @@ export interface RouterOptions {
   /** Undefined if no quota counts the time of requests. */
   readonly requestQuota?: RequestTimeQuota;
   /** Undefined if nobody measures requests. */
-  readonly metrics?: RequestMetrics | undefined;
+  readonly metrics?: RequestRecorder | undefined;
 }
 
 /**
@@ -83,7 +83,7 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
   /** By connection id: resolves when the request that is being served in parts is answered. */
   private readonly inParts = new Map<string, Promise<unknown>>();
   /** Undefined if nobody measures requests. */
-  readonly metrics: RequestMetrics | undefined;
+  readonly metrics: RequestRecorder | undefined;
 
   constructor(
     handlers: HandlerTable<Services>,
@@ -381,7 +381,7 @@ export class RoutedContext implements RequestContext, RequestTimes {
   /** That time so far, ms. */
   busyMs = 0;
   /** Undefined if nobody measures the request. */
-  metrics: RequestMetrics | undefined;
+  metrics: RequestRecorder | undefined;
   arrivedMs = 0;
   startedMs = 0;
   handledMs = 0;
