@@ -2,6 +2,8 @@ import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { ClusterClient } from '../client/cluster/cluster-client.ts';
 import { describeTopics } from '../client/admin/topics.ts';
 import { ToolError } from '../base/tool-error.ts';
+import { TopicLeaders } from '../client/cluster/topic-leaders.ts';
+import type { TopicPartition } from '../client/cluster/topic-partition.ts';
 
 /** A topic, or one of its partitions. */
 export interface NamedPartition {
@@ -30,4 +32,29 @@ async function exists(client: ClusterClient, topic: string): Promise<boolean> {
     if (error instanceof KafkaError && error.code === Errors.UNKNOWN_TOPIC_OR_PARTITION) return false;
     throw error;
   }
+}
+
+/** Reads `--topic` words: `topic` stands for all partitions of the topic, and `topic:0,1` for some. */
+export async function partitionsNamed(
+  client: ClusterClient,
+  words: readonly string[],
+): Promise<TopicPartition[]> {
+  const wanted = words.map(word => {
+    const [topic, numbers, more] = word.split(':');
+    if (
+      more !== undefined ||
+      topic === '' ||
+      (numbers !== undefined && !/^\d{1,9}(,\d{1,9})*$/.test(numbers))
+    ) {
+      throw new ToolError(`--topic ${word}: it must be a topic, or topic:0,1 for some of its partitions`);
+    }
+    return { topic: topic!, partitions: numbers?.split(',').map(Number) };
+  });
+  const whole = wanted.filter(({ partitions }) => partitions === undefined).map(({ topic }) => topic);
+  const leaders = new TopicLeaders(client, whole);
+  await leaders.refresh();
+  const some = wanted.flatMap(({ topic, partitions = [] }) =>
+    partitions.map(partition => ({ topic, partition })),
+  );
+  return [...some, ...leaders.partitions];
 }

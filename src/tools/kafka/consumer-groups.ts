@@ -1,7 +1,7 @@
 import { Errors, errorName, KafkaError } from '../../protocol/errors.ts';
 import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
 import { withClient } from '../frame/with-cluster.ts';
-import { partitionsNamed } from '../odradek/group/group-commands.ts';
+import { partitionsNamed } from '../../findings/partition-name.ts';
 import {
   deleteGroup,
   deleteOffsets,

@@ -2,7 +2,7 @@ import { Errors, KafkaError } from '../../protocol/errors.ts';
 import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
 import { withClient } from '../frame/with-cluster.ts';
 import { findCoordinator } from '../../client/cluster/coordinator.ts';
-import { partitionsNamed } from '../odradek/group/group-commands.ts';
+import { partitionsNamed } from '../../findings/partition-name.ts';
 import { deleteGroup, listGroups } from '../../client/admin/groups.ts';
 import { planReset, type ResetTarget, withinLogs } from '../../client/admin/reset-offsets.ts';
 import {

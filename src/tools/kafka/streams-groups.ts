@@ -4,7 +4,7 @@ import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
 import { deleteTopics } from '../../client/admin/topics.ts';
 import { withClient } from '../frame/with-cluster.ts';
 import { findCoordinator } from '../../client/cluster/coordinator.ts';
-import { partitionsNamed } from '../odradek/group/group-commands.ts';
+import { partitionsNamed } from '../../findings/partition-name.ts';
 import { deleteGroup, deleteOffsets, type ListedGroup, listGroups } from '../../client/admin/groups.ts';
 import { planReset, withinLogs } from '../../client/admin/reset-offsets.ts';
 import {

@@ -4,11 +4,10 @@ import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-clust
 import { type Command, command } from '../../frame/command.ts';
 import { heading, printJson, printTable } from '../../frame/output.ts';
 import { EARLIEST, LATEST } from '../../../client/cluster/list-offsets.ts';
-import { partitionNamed } from '../../../findings/partition-name.ts';
-import { TopicLeaders } from '../../../client/cluster/topic-leaders.ts';
+import { partitionNamed, partitionsNamed } from '../../../findings/partition-name.ts';
 import { parseTime } from '../../../base/time-text.ts';
 import { ToolError } from '../../frame/tool-context.ts';
-import { partitionKey, type TopicPartition } from '../../../client/cluster/topic-partition.ts';
+import { partitionKey } from '../../../client/cluster/topic-partition.ts';
 import { commitOffsets, committedOffsets } from '../../../client/cluster/group-offsets.ts';
 import { deleteGroup, describeGroup, groupPositions, listGroups } from '../../../client/admin/groups.ts';
 import { planReset, type ResetTarget } from '../../../client/admin/reset-offsets.ts';
@@ -190,31 +189,6 @@ function withColons(client: ClusterClient, words: readonly string[]): Promise<st
       return partition === undefined ? topic : `${topic}:${partition}`;
     }),
   );
-}
-
-/** `topic` for all of its partitions, `topic:0,1` for some. */
-export async function partitionsNamed(
-  client: ClusterClient,
-  words: readonly string[],
-): Promise<TopicPartition[]> {
-  const wanted = words.map(word => {
-    const [topic, numbers, more] = word.split(':');
-    if (
-      more !== undefined ||
-      topic === '' ||
-      (numbers !== undefined && !/^\d{1,9}(,\d{1,9})*$/.test(numbers))
-    ) {
-      throw new ToolError(`--topic ${word}: it must be a topic, or topic:0,1 for some of its partitions`);
-    }
-    return { topic: topic!, partitions: numbers?.split(',').map(Number) };
-  });
-  const whole = wanted.filter(({ partitions }) => partitions === undefined).map(({ topic }) => topic);
-  const leaders = new TopicLeaders(client, whole);
-  await leaders.refresh();
-  const some = wanted.flatMap(({ topic, partitions = [] }) =>
-    partitions.map(partition => ({ topic, partition })),
-  );
-  return [...some, ...leaders.partitions];
 }
 
 const remove = command({
