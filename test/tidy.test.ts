@@ -22,6 +22,21 @@ const RANKS: readonly (readonly string[])[] = [
   ['cluster'],
 ];
 
+/** Stands for the files that lie directly in a folder. */
+const OWN_FILES = '.';
+
+/**
+ * The layers inside a folder: a part imports only from parts of lower rank. In folders that are not listed, the subfolders
+ * may import each other in any direction that forms no cycle.
+ */
+const INNER_RANKS: Readonly<Record<string, readonly (readonly string[])[]>> = {
+  'src/client': [['connection'], ['cluster'], ['admin', 'producer', 'consumer'], ['reassignment', 'perf']],
+  'src/findings': [[OWN_FILES], ['doctor', 'why']],
+  'src/nodes': [[OWN_FILES], ['host'], ['format'], ['security']],
+  'src/tools': [['frame'], ['odradek', 'kafka', 'docs'], [OWN_FILES]],
+  'src/tools/kafka': [['common'], ['dump'], ['metadata-shell'], [OWN_FILES]],
+};
+
 /** What may stand at the top, besides names that begin with a dot. Git ignores the last four. */
 const TOP_LEVEL = [
   ...['LICENSE', 'README.md', 'bin', 'config', 'docs', 'package-lock.json', 'package.json', 'src', 'test'],
@@ -106,6 +121,42 @@ function rankOf(path: string): number {
   return RANKS.findIndex(folders => folders.includes(folder));
 }
 
+/** The subfolder of `folder` that holds a file, or {@link OWN_FILES}; `undefined` for a file outside of `folder`. */
+function partOf(folder: string, path: string): string | undefined {
+  if (!path.startsWith(`${folder}/`)) return undefined;
+  const [first, ...rest] = path.slice(folder.length + 1).split('/');
+  return rest.length === 0 ? OWN_FILES : first;
+}
+
+const imports = new Map(sources.map(file => [file.path, importsOf(file)]));
+
+/** The imports that lead from one part of `folder` to another. */
+function importsBetweenParts(folder: string): { from: string; to: string; text: string }[] {
+  return [...imports].flatMap(([path, targets]) => {
+    const from = partOf(folder, path);
+    if (from === undefined) return [];
+    return targets.flatMap(target => {
+      const to = partOf(folder, target);
+      return to === undefined || to === from ? [] : [{ from, to, text: `${path} imports ${target}` }];
+    });
+  });
+}
+
+/** The cycles of a directed graph, each as the path from a node back to that node. */
+function cyclesIn(nodes: Iterable<string>, successorsOf: (node: string) => Iterable<string>): string[][] {
+  const finished = new Set<string>();
+  const cycles: string[][] = [];
+  const follow = (node: string, way: readonly string[]): void => {
+    const at = way.indexOf(node);
+    if (at >= 0) cycles.push([...way.slice(at), node]);
+    if (at >= 0 || finished.has(node)) return;
+    for (const next of successorsOf(node)) follow(next, [...way, node]);
+    finished.add(node);
+  };
+  for (const node of nodes) follow(node, []);
+  return cycles;
+}
+
 describe('the layers', () => {
   test('hold all sources', () => {
     const strays = sources.filter(file => rankOf(file.path) < 0 || file.path.split('/').length < 3);
@@ -132,20 +183,41 @@ describe('the layers', () => {
   });
 });
 
+describe('the parts of a folder', () => {
+  test.each(Object.entries(INNER_RANKS))(
+    '%s: have ranks, and import only from lower ones',
+    (folder, ranks) => {
+      const rank = (part: string): number => ranks.findIndex(parts => parts.includes(part));
+      const parts = new Set(sources.flatMap(({ path }) => partOf(folder, path) ?? []));
+      expect([...parts].sort()).toEqual(ranks.flat().sort());
+      const wrong = importsBetweenParts(folder).filter(({ from, to }) => rank(to) >= rank(from));
+      expect(wrong.map(({ text }) => text)).toEqual([]);
+    },
+  );
+
+  // A folder's own files are left out: they hold both the types that its subfolders share and the class that joins them.
+  test('are subfolders that import each other without a cycle', () => {
+    const folders = new Set(sources.flatMap(({ path }) => [dirname(path), dirname(dirname(path))]));
+    const cycles = [...folders].flatMap(folder => {
+      const edges = importsBetweenParts(folder).filter(
+        ({ from, to }) => from !== OWN_FILES && to !== OWN_FILES,
+      );
+      const successorsOf = (part: string): Set<string> =>
+        new Set(edges.filter(({ from }) => from === part).map(({ to }) => to));
+      return cyclesIn(new Set(edges.map(({ from }) => from)), successorsOf).map(cycle =>
+        cycle
+          .slice(1)
+          .map((part, index) => edges.find(({ from, to }) => from === cycle[index] && to === part)!.text),
+      );
+    });
+    expect(cycles).toEqual([]);
+  });
+});
+
 describe('imports', () => {
   test('never lead back to where they began', () => {
-    const imports = new Map(sources.map(file => [file.path, importsOf(file)]));
-    const finished = new Set<string>();
-    const circles: string[] = [];
-    const follow = (path: string, way: readonly string[]): void => {
-      const at = way.indexOf(path);
-      if (at >= 0) circles.push([...way.slice(at), path].join(' -> '));
-      if (at >= 0 || finished.has(path)) return;
-      for (const next of imports.get(path) ?? []) follow(next, [...way, path]);
-      finished.add(path);
-    };
-    for (const path of imports.keys()) follow(path, []);
-    expect(circles).toEqual([]);
+    const cycles = cyclesIn(imports.keys(), path => imports.get(path) ?? []);
+    expect(cycles.map(cycle => cycle.join(' -> '))).toEqual([]);
   });
 });
 
