@@ -6,7 +6,7 @@ import type { Explanation } from './explanation.ts';
 
 const HELD_BACK = /held back/;
 
-/** Which clients are throttled, and by which quota. `name`: a user or client id; left out for all. */
+/** Explains which quotas throttle which clients. `name` is a user or a client id; without it, all are covered. */
 export async function whyThrottled(
   client: ClusterClient,
   name: string | undefined,

@@ -7,7 +7,7 @@ import { timeText } from '../../base/time-text.ts';
 import { historyOf, type ToldCause } from './causes.ts';
 import { distinct, type Explanation } from './explanation.ts';
 
-/** Who has created a topic, when and by which request. */
+/** Explains who has created, changed or deleted a topic, when, and by which request. */
 export async function whyTopic(client: ClusterClient, name: string): Promise<Explanation> {
   const { causes, journals } = await historyOf(client, 'topic', name);
   const exists = await describeTopics(client, [name]).then(

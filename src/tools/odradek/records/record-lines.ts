@@ -80,7 +80,7 @@ export function recordOfJson(line: Buffer | string, lineNumber: number, nowMs: n
   };
 }
 
-/** What each `%` token of a format stands for. */
+/** The formatter of each `%` token. */
 const TOKENS: Readonly<Record<string, (record: ReadRecord) => string | Buffer>> = {
   t: ({ topic }) => topic,
   p: ({ partition }) => String(partition),

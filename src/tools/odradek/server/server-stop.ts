@@ -7,7 +7,7 @@ import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { holders } from '../../../nodes/lock-holders.ts';
 
-/** Which nodes to stop, and how. */
+/** The options of `odradek server stop`. */
 export interface StopOptions {
   /** A configuration file or a data directory. */
   readonly node: string | undefined;
