@@ -4,8 +4,11 @@ import { MalformedError } from '../base/byte-reader.ts';
 export interface CodecImplementation {
   /** `level` as the codec counts it; its own default if absent. */
   compress(input: Buffer, level?: number): Buffer;
-  /** Throws `MalformedError` if `input` is corrupt or would take more than `maxOutputBytes`. */
-  decompress(input: Buffer, maxOutputBytes: number): Buffer;
+  /**
+   * Throws `MalformedError` if `input` is corrupt or would take more than `maxOutputBytes`. The codec may write into
+   * `scratch` and return a view of it. The earlier content of `scratch` never affects the result.
+   */
+  decompress(input: Buffer, maxOutputBytes: number, scratch?: Buffer): Buffer;
 }
 
 export function tooLarge(codec: string, maxOutputBytes: number): MalformedError {
@@ -14,6 +17,12 @@ export function tooLarge(codec: string, maxOutputBytes: number): MalformedError 
 
 export function corrupt(codec: string, what: unknown): MalformedError {
   return new MalformedError(`${codec}: ${what instanceof Error ? what.message : String(what)}`);
+}
+
+/** Returns a function that calls `load` once, at its first call, and then returns the same value. */
+export function lazy<T>(load: () => T): () => T {
+  let loaded: { readonly value: T } | undefined;
+  return () => (loaded ??= { value: load() }).value;
 }
 
 /**
@@ -26,7 +35,7 @@ export function zlibLimit(maxOutputBytes: number): number {
 
 /**
  * Collects output of unknown size. The buffer grows by doubling up to `maxBytes`, so that what is allocated follows
- * what was decompressed, not what the input declares.
+ * what was decompressed, not what the input declares. The output starts in `scratch` if the expected size fits there.
  */
 export class OutputBuffer {
   buffer: Buffer;
@@ -34,10 +43,12 @@ export class OutputBuffer {
   private readonly codec: string;
   private readonly maxBytes: number;
 
-  constructor(codec: string, sizeHint: number, maxBytes: number) {
+  constructor(codec: string, sizeHint: number, maxBytes: number, scratch?: Buffer) {
     this.codec = codec;
     this.maxBytes = maxBytes;
-    this.buffer = Buffer.allocUnsafeSlow(Math.min(sizeHint, maxBytes));
+    const bytes = Math.min(sizeHint, maxBytes);
+    if (scratch === undefined || bytes > scratch.length) this.buffer = Buffer.allocUnsafeSlow(bytes);
+    else this.buffer = scratch.length > maxBytes ? scratch.subarray(0, maxBytes) : scratch;
   }
 
   /** Makes room for `bytes` more, or for as many as the limit leaves where `upTo` is set. */

@@ -1,10 +1,11 @@
 import { MalformedError } from '../base/byte-reader.ts';
-import type { CodecImplementation } from './codec.ts';
+import { type CodecImplementation, lazy } from './codec.ts';
 import { CompressionType } from './compression-type.ts';
 import { nativeGzip } from './gzip.ts';
 import { loadNativeLz4, portableLz4 } from './lz4-frame.ts';
+import { withScratch } from './scratch.ts';
 import { loadNativeSnappy, portableSnappy } from './snappy.ts';
-import { loadPortableZstd, nativeZstd } from './zstd.ts';
+import { loadCompiledZstd, loadPortableZstd, nativeZstd } from './zstd.ts';
 
 /** The levels that a codec knows, as Kafka's `compression.<codec>.level` counts them. */
 export interface CompressionLevels {
@@ -27,25 +28,21 @@ const NO_COMPRESSION: CodecImplementation = {
   decompress: input => input,
 };
 
-function lazy<T>(load: () => T): () => T {
-  let loaded: T | undefined;
-  return () => (loaded ??= load());
-}
-
 // Binaries are loaded with the first batch that needs them: most brokers meet one codec or none, and the binaries of
 // all are 7 MB of memory and a twentieth of the time of a start.
 const snappy = lazy(() => loadNativeSnappy() ?? portableSnappy);
 const lz4 = lazy(() => loadNativeLz4() ?? portableLz4);
+const zstd = lazy(() => loadCompiledZstd() ?? nativeZstd);
 
-/** Where the Node has no zstd, {@link prepareCodecs} fills its place: WebAssembly does not load synchronously. */
-const zstd: { codec: CodecImplementation | undefined } = { codec: nativeZstd };
+/** Set by {@link prepareCodecs} if there is no native zstd: WebAssembly does not load synchronously. */
+const portableZstd: { codec?: CodecImplementation } = {};
 
 /**
- * Loads what cannot be loaded synchronously (zstd before Node 22.15). To be awaited once at start-up: until then zstd
- * fails in such a Node.
+ * Loads what cannot be loaded synchronously (zstd before Node 22.15, without `zstd-napi`). Await it once at start-up:
+ * until then zstd fails in such a Node.
  */
 export async function prepareCodecs(): Promise<void> {
-  zstd.codec ??= await loadPortableZstd();
+  if (nativeZstd === undefined && zstd() === undefined) portableZstd.codec ??= await loadPortableZstd();
 }
 
 function codec(type: CompressionType): CodecImplementation {
@@ -58,9 +55,11 @@ function codec(type: CompressionType): CodecImplementation {
       return snappy();
     case CompressionType.LZ4:
       return lz4();
-    case CompressionType.ZSTD:
-      if (zstd.codec === undefined) throw new Error('zstd is not loaded: prepareCodecs() was not awaited');
-      return zstd.codec;
+    case CompressionType.ZSTD: {
+      const loaded = zstd() ?? portableZstd.codec;
+      if (loaded === undefined) throw new Error('zstd is not loaded: prepareCodecs() was not awaited');
+      return loaded;
+    }
     default:
       // The three bits of a batch's attributes have values without a codec.
       throw new MalformedError(`there is no codec with id ${String(type satisfies never)}`);
@@ -83,6 +82,20 @@ export function compress(type: CompressionType, input: Buffer, level?: number, m
  */
 export function decompress(type: CompressionType, input: Buffer, maxOutputBytes: number, magic = 2): Buffer {
   if (type === CompressionType.LZ4 && magic === MAGIC_V0)
-    return lz4().decompress(input, maxOutputBytes, 'with-magic');
+    return lz4().decompress(input, maxOutputBytes, undefined, 'with-magic');
   return codec(type).decompress(input, maxOutputBytes);
+}
+
+/**
+ * Like {@link decompress} for the message format v2, but into memory that the next call reuses. The bytes are valid
+ * only until `use` returns: `use` must copy what it keeps, and must not call this function again.
+ */
+export function withDecompressed<T>(
+  type: CompressionType,
+  input: Buffer,
+  maxOutputBytes: number,
+  use: (output: Buffer) => T,
+): T {
+  if (type === CompressionType.NONE) return use(input);
+  return withScratch(scratch => codec(type).decompress(input, maxOutputBytes, scratch), use);
 }

@@ -1,7 +1,8 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { crc32 } from '../base/crc32c.ts';
 import { requiredModule } from '../base/optional-module.ts';
-import { type CodecImplementation, corrupt, OutputBuffer, tooLarge, zlibLimit } from './codec.ts';
+import { type CodecImplementation, corrupt, lazy, OutputBuffer, tooLarge, zlibLimit } from './codec.ts';
+import { ReusedInflater } from './reused-inflater.ts';
 
 /** Deflate makes at most 1,032 bytes of one: a slice of this size is inflated into 258 KiB at most. */
 const PORTABLE_SLICE_BYTES = 256;
@@ -13,17 +14,22 @@ function outputChunkBytes(input: Buffer, maxOutputBytes: number): number {
   return Math.max(64, Math.min(input.length * 4, maxOutputBytes, 1 << 18));
 }
 
+const inflater = lazy(() => ReusedInflater.create());
+
 /** RFC 1952, through zlib. Several members one after the other count as one input, as the Java client reads them. */
 export const nativeGzip: CodecImplementation = {
   compress(input, level) {
     return gzipSync(input, { level: level ?? -1 });
   },
 
-  decompress(input, maxOutputBytes) {
+  decompress(input, maxOutputBytes, scratch) {
     // The last four bytes are the size of the last member. A lie is found by zlib's own limit.
-    const isDeclared = input.length >= SMALLEST_GZIP_BYTES;
-    if (isDeclared && input.readUInt32LE(input.length - 4) > maxOutputBytes)
-      throw tooLarge('gzip', maxOutputBytes);
+    const declared = input.length >= SMALLEST_GZIP_BYTES ? input.readUInt32LE(input.length - 4) : 0;
+    if (declared > maxOutputBytes) throw tooLarge('gzip', maxOutputBytes);
+    if (scratch !== undefined && declared > 0 && declared < scratch.length) {
+      const output = inflater()?.inflate(input, scratch, Math.min(scratch.length, maxOutputBytes + 1));
+      if (output !== undefined) return output;
+    }
     const chunkSize = outputChunkBytes(input, maxOutputBytes);
     try {
       const output = gunzipSync(input, { maxOutputLength: zlibLimit(maxOutputBytes), chunkSize });

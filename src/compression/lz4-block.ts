@@ -1,5 +1,6 @@
 import { optionalModule } from '../base/optional-module.ts';
 import { corrupt } from './codec.ts';
+import { xxhash32 } from './xxhash32.ts';
 
 /** LZ4 blocks: the format without frame, size or checksum. */
 export interface Lz4BlockCodec {
@@ -10,6 +11,8 @@ export interface Lz4BlockCodec {
    * `MalformedError` if the block is corrupt or holds more. `output` may be written up to `end` in any case.
    */
   decompress(block: Buffer, output: Buffer, at: number, end: number): number;
+  /** XXH32 of `bytes`, unsigned: the checksum that a frame uses for blocks and for its content. */
+  checksum(bytes: Buffer): number;
 }
 
 /** Kafka's `compression.lz4.level` that stands for the fast compressor; other levels ask for the thorough one. */
@@ -138,12 +141,14 @@ function decompressPortable(block: Buffer, output: Buffer, at: number, end: numb
 export const portableLz4Blocks: Lz4BlockCodec = {
   compress: compressPortable,
   decompress: decompressPortable,
+  checksum: xxhash32,
 };
 
 interface Lz4Bindings {
   encodeBlock(input: Buffer, output: Buffer): number;
   encodeBlockHC(input: Buffer, output: Buffer): number;
   decodeBlock(input: Buffer, output: Buffer): number;
+  readonly utils: { blockChecksum(bytes: Buffer): number };
 }
 
 interface Lz4Napi {
@@ -164,6 +169,7 @@ function fromBindings(bindings: Lz4Bindings): Lz4BlockCodec {
       if (size < 0) throw corrupt('lz4', 'a block is corrupt or holds more than its frame allows');
       return size;
     },
+    checksum: bytes => bindings.utils.blockChecksum(bytes) >>> 0,
   };
 }
 
@@ -191,6 +197,7 @@ function fromNapi(napi: Lz4Napi): Lz4BlockCodec {
       plain.copy(output, at);
       return plain.length;
     },
+    checksum: xxhash32,
   };
 }
 

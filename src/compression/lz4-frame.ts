@@ -30,7 +30,7 @@ export type HeaderChecksum = 'standard' | 'with-magic';
 
 export interface Lz4Codec {
   compress(input: Buffer, level?: number, checksum?: HeaderChecksum): Buffer;
-  decompress(input: Buffer, maxOutputBytes: number, checksum?: HeaderChecksum): Buffer;
+  decompress(input: Buffer, maxOutputBytes: number, scratch?: Buffer, checksum?: HeaderChecksum): Buffer;
 }
 
 /**
@@ -123,10 +123,16 @@ function decompressFrame(
   blocks: Lz4BlockCodec,
   input: Buffer,
   maxOutputBytes: number,
+  scratch?: Buffer,
   checksum?: HeaderChecksum,
 ): Buffer {
   const { flags, blockBytesMax, end } = readHeader(input, checksum);
-  const output = new OutputBuffer('lz4', outputBound(input, end, flags, blockBytesMax), maxOutputBytes);
+  const output = new OutputBuffer(
+    'lz4',
+    outputBound(input, end, flags, blockBytesMax),
+    maxOutputBytes,
+    scratch,
+  );
   let position = end;
   for (;;) {
     if (position + 4 > input.length) throw corrupt('lz4', 'the frame has no end mark');
@@ -140,24 +146,25 @@ function decompressFrame(
     const blockEnd = position + size;
     const nextBlock = (flags & BLOCK_CHECKSUM) === 0 ? blockEnd : blockEnd + 4;
     if (nextBlock > input.length) throw corrupt('lz4', 'a block is cut off');
-    if (nextBlock !== blockEnd && input.readUInt32LE(blockEnd) !== xxhash32(input, position, blockEnd)) {
+    const block = input.subarray(position, blockEnd);
+    if (nextBlock !== blockEnd && input.readUInt32LE(blockEnd) !== blocks.checksum(block)) {
       throw corrupt('lz4', 'a block has a wrong checksum');
     }
-    const block = input.subarray(position, blockEnd);
     if (stored) output.append(block);
     else decompressBlock(blocks, block, output, blockBytesMax, maxOutputBytes);
     position = nextBlock;
   }
+  const content = output.result();
   if ((flags & CONTENT_CHECKSUM) !== 0) {
     if (position + 4 > input.length) throw corrupt('lz4', 'the content checksum is cut off');
-    if (input.readUInt32LE(position) !== xxhash32(output.buffer, 0, output.size)) {
+    if (input.readUInt32LE(position) !== blocks.checksum(content)) {
       throw corrupt('lz4', 'the content has a wrong checksum');
     }
   }
   const declared = (flags & CONTENT_SIZE) === 0 ? output.size : Number(input.readBigUInt64LE(6));
   if (declared !== output.size)
     throw corrupt('lz4', `the frame declares ${declared} bytes and holds ${output.size}`);
-  return output.result();
+  return content;
 }
 
 function decompressBlock(
@@ -181,7 +188,8 @@ function decompressBlock(
 export function lz4With(blocks: Lz4BlockCodec): Lz4Codec {
   return {
     compress: (input, level, checksum) => compressFrame(blocks, input, level, checksum),
-    decompress: (input, maxOutputBytes, checksum) => decompressFrame(blocks, input, maxOutputBytes, checksum),
+    decompress: (input, maxOutputBytes, scratch, checksum) =>
+      decompressFrame(blocks, input, maxOutputBytes, scratch, checksum),
   };
 }
 

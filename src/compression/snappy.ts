@@ -137,9 +137,14 @@ function compressXerial(codec: BlockCodec, input: Buffer): Buffer {
  *
  * Streams that were joined repeat the header between blocks.
  */
-function uncompressXerial(codec: BlockCodec, input: Buffer, maxOutputBytes: number): Buffer {
+function uncompressXerial(
+  codec: BlockCodec,
+  input: Buffer,
+  maxOutputBytes: number,
+  scratch?: Buffer,
+): Buffer {
   if (input.length < XERIAL_HEADER.length) throw corrupt('snappy', 'the stream header is cut off');
-  const output = new OutputBuffer('snappy', input.length * 2, maxOutputBytes);
+  const output = new OutputBuffer('snappy', input.length * 2, maxOutputBytes, scratch);
   let position = XERIAL_HEADER.length;
   while (position < input.length) {
     if (position + 4 > input.length) throw corrupt('snappy', 'the length of a block is cut off');
@@ -162,9 +167,9 @@ function uncompressXerial(codec: BlockCodec, input: Buffer, maxOutputBytes: numb
 function snappyWith(codec: BlockCodec): CodecImplementation {
   return {
     compress: input => compressXerial(codec, input),
-    decompress: (input, maxOutputBytes) =>
+    decompress: (input, maxOutputBytes, scratch) =>
       input.length >= XERIAL_MAGIC.length && XERIAL_MAGIC.compare(input, 0, XERIAL_MAGIC.length) === 0
-        ? uncompressXerial(codec, input, maxOutputBytes)
+        ? uncompressXerial(codec, input, maxOutputBytes, scratch)
         : uncompressBlock(codec, input, new OutputBuffer('snappy', 0, maxOutputBytes)),
   };
 }

@@ -1,6 +1,6 @@
 import * as zlib from 'node:zlib';
-import { requiredModule } from '../base/optional-module.ts';
-import { type CodecImplementation, corrupt, tooLarge, zlibLimit } from './codec.ts';
+import { optionalModule, requiredModule } from '../base/optional-module.ts';
+import { type CodecImplementation, corrupt, lazy, OutputBuffer, tooLarge, zlibLimit } from './codec.ts';
 import { zstdFrames } from './zstd-frames.ts';
 
 /** The level of the Java client and of the library. */
@@ -17,6 +17,14 @@ interface ZlibWithZstd {
   zstdCompressSync(input: Buffer, options: ZstdOptions): Buffer;
   zstdDecompressSync(input: Buffer, options: ZstdOptions): Buffer;
   readonly constants: { readonly ZSTD_c_compressionLevel: number; readonly ZSTD_d_windowLogMax: number };
+}
+
+/** The low-level functions of `zstd-napi`. They return the size of the output, and throw if it does not fit. */
+interface ZstdBinding {
+  readonly CCtx: new () => Pick<ZstdBinding, 'compress'>;
+  readonly DCtx: new () => { decompress(output: Buffer, input: Buffer): number };
+  compress(output: Buffer, input: Buffer, level: number): number;
+  compressBound(inputBytes: number): number;
 }
 
 interface ZstdWasm {
@@ -63,6 +71,49 @@ function zlibZstd(zstd: ZlibWithZstd): CodecImplementation {
       return output;
     },
   };
+}
+
+/** Higher levels get a new context for each call: their tables take tens to hundreds of megabytes. */
+const REUSED_CONTEXT_LEVEL_MAX = 6;
+const REUSED_OUTPUT_BYTES = 2 * 1024 * 1024;
+
+function compiledZstd(binding: ZstdBinding): CodecImplementation {
+  const compressor = lazy(() => new binding.CCtx());
+  const decompressor = lazy(() => new binding.DCtx());
+  const reusedOutput = lazy(() => Buffer.allocUnsafeSlow(REUSED_OUTPUT_BYTES));
+  return {
+    compress(input, level = DEFAULT_LEVEL) {
+      const bound = binding.compressBound(input.length);
+      const output = bound <= REUSED_OUTPUT_BYTES ? reusedOutput() : Buffer.allocUnsafeSlow(bound);
+      const context = level <= REUSED_CONTEXT_LEVEL_MAX ? compressor() : binding;
+      return Buffer.from(output.subarray(0, context.compress(output, input, level)));
+    },
+
+    decompress(input, maxOutputBytes, scratch) {
+      const output = new OutputBuffer('zstd', 0, maxOutputBytes, scratch);
+      for (const { start, end, contentSize, outputBytesMax } of zstdFrames(input)) {
+        output.check(contentSize ?? 0);
+        const bound = contentSize ?? outputBytesMax;
+        output.reserve(bound, true);
+        const room = output.buffer.subarray(output.size, output.size + bound);
+        try {
+          output.size += decompressor().decompress(room, input.subarray(start, end));
+        } catch (error) {
+          throw room.length < bound ? tooLarge('zstd', maxOutputBytes) : corrupt('zstd', error);
+        }
+      }
+      return output.result();
+    },
+  };
+}
+
+/**
+ * Through `zstd-napi`, which downloads or compiles its binary when it is installed; `undefined` if it could do neither.
+ * It is twice as fast as WebAssembly, and unlike node:zlib it reuses its contexts and the caller's memory.
+ */
+export function loadCompiledZstd(): CodecImplementation | undefined {
+  const binding = optionalModule<ZstdBinding>('zstd-napi/binding');
+  return binding === undefined ? undefined : compiledZstd(binding);
 }
 
 function viewOf(bytes: Uint8Array): Buffer {

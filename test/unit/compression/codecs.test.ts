@@ -13,7 +13,7 @@ import {
 } from '../../../src/compression/lz4-block.ts';
 import { lz4With } from '../../../src/compression/lz4-frame.ts';
 import { loadNativeSnappy, portableSnappy } from '../../../src/compression/snappy.ts';
-import { loadPortableZstd, nativeZstd } from '../../../src/compression/zstd.ts';
+import { loadCompiledZstd, loadPortableZstd, nativeZstd } from '../../../src/compression/zstd.ts';
 
 const LIMIT = 4 * 1024 * 1024;
 
@@ -36,6 +36,7 @@ const compiledLz4 = loadCompiledLz4Blocks();
 add('lz4', 'compiled', compiledLz4 && lz4With(compiledLz4));
 add('zstd', 'portable', await loadPortableZstd());
 add('zstd', 'native', nativeZstd);
+add('zstd', 'compiled', loadCompiledZstd());
 
 beforeAll(prepareCodecs);
 
