@@ -260,17 +260,19 @@ export class RecordBatch {
     this.buffer.writeUInt32BE(this.computeCrc(), this.position + CRC_POSITION);
   }
 
+  /** The bytes behind the header, compressed if the batch is; a view. */
+  get payload(): Buffer {
+    return this.buffer.subarray(this.position + RECORD_BATCH_OVERHEAD, this.end);
+  }
+
   /**
    * A cursor over the records, decompressed where they are compressed. Throws `MalformedError` for compressed bytes
    * that are not what the codec writes, or that hold more than `maxDecompressedBytes`.
    */
   cursor(maxDecompressedBytes: number = DEFAULT_MAX_DECOMPRESSED_BYTES): RecordCursor {
-    const start = this.position + RECORD_BATCH_OVERHEAD;
-    const end = this.end;
-    if (!this.isCompressed) return new RecordCursor(this.buffer, start, end);
-    return new RecordCursor(
-      decompress(this.compressionType, this.buffer.subarray(start, end), maxDecompressedBytes),
-    );
+    if (!this.isCompressed)
+      return new RecordCursor(this.buffer, this.position + RECORD_BATCH_OVERHEAD, this.end);
+    return new RecordCursor(decompress(this.compressionType, this.payload, maxDecompressedBytes));
   }
 
   /**

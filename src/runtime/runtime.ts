@@ -330,6 +330,8 @@ export type ExecutorTask = (input: never, effects: TaskEffects) => unknown;
 
 /** Work off the event loop. */
 export interface Executor {
+  /** True if tasks can run on another core than the event loop, so that moving work there raises the throughput. */
+  readonly isParallel?: boolean;
   /**
    * Runs a registered task in a worker (Node) or at a later moment of the same loop (simulator). `input` and output
    * are structured-cloneable; a `SharedArrayBuffer` in them is shared, not copied.

@@ -17,6 +17,7 @@ import { ProducerIdManager } from '../coordinator/transaction/producer-id-manage
 import { transactionCoordinatorConfigOf } from '../coordinator/transaction/transaction-coordinator-config.ts';
 import { TransactionCoordinator } from '../coordinator/transaction-coordinator.ts';
 import { cleanerConfigOf } from '../log/cleaner/cleaner-config.ts';
+import { BatchOffloader } from '../log/append/batch-offloader.ts';
 import { LogManager } from '../log/directories/log-manager.ts';
 import { FeatureName } from '../metadata/features.ts';
 import { MetadataImage } from '../metadata/metadata-image.ts';
@@ -451,6 +452,7 @@ export class BrokerServer {
         topicCreator.request(names, client && clientFields(client), create),
       topicCreationFailure: name => topicCreator.failureOf(name),
       replicaManager,
+      batchOffloader: new BatchOffloader(runtime),
       logManager,
       groupCoordinator,
       transactionCoordinator,

@@ -3,6 +3,7 @@ import type { GroupCoordinator } from '../coordinator/group-coordinator.ts';
 import type { ShareStatePersister } from '../coordinator/share-state/share-state-persister.ts';
 import type { ShareCoordinator } from '../coordinator/share-coordinator.ts';
 import type { TransactionCoordinator } from '../coordinator/transaction-coordinator.ts';
+import type { BatchOffloader } from '../log/append/batch-offloader.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { CreateTopics } from './broker/auto-topic-creator.ts';
@@ -30,6 +31,8 @@ export interface BrokerServices extends NodeServices {
   topicCreationFailure(name: string): string | undefined;
   readonly replicaManager: ReplicaManager;
   readonly logManager: LogManager;
+  /** Checks produced batches in worker threads while they would keep the event loop busy. */
+  readonly batchOffloader: BatchOffloader;
   readonly groupCoordinator: GroupCoordinator;
   readonly transactionCoordinator: TransactionCoordinator;
   /** Keeps the state of share groups for the partitions of `__share_group_state` that this broker leads. */

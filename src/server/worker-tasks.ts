@@ -1,4 +1,5 @@
 import { CLEANER_TASK, CLEANER_TASK_LOCATION } from '../log/cleaner/cleaner-task.ts';
+import { SCAN_BATCHES_TASK, SCAN_BATCHES_TASK_LOCATION } from '../log/append/batch-offloader.ts';
 import { SCAN_BATCH_TASK, SCAN_BATCH_TASK_LOCATION } from '../log/append/large-batches.ts';
 import { READ_TLS_TASK, READ_TLS_TASK_LOCATION } from '../security/tls/read-tls-task.ts';
 import { READ_KEYS_TASK, READ_KEYS_TASK_LOCATION } from '../share-delivery/record-keys.ts';
@@ -9,6 +10,7 @@ import type { TaskLocation } from '../runtime/node/worker-task.ts';
 export const WORKER_TASKS: ReadonlyMap<string, TaskLocation> = new Map<string, TaskLocation>([
   [CLEANER_TASK, CLEANER_TASK_LOCATION],
   [SCAN_BATCH_TASK, SCAN_BATCH_TASK_LOCATION],
+  [SCAN_BATCHES_TASK, SCAN_BATCHES_TASK_LOCATION],
   [READ_TLS_TASK, READ_TLS_TASK_LOCATION],
   [READ_KEYS_TASK, READ_KEYS_TASK_LOCATION],
   [SELECT_RECORDS_TASK, SELECT_RECORDS_TASK_LOCATION],

@@ -1,4 +1,5 @@
 import { CLEANER_TASK, cleanLogStep } from '../../src/log/cleaner/cleaner-task.ts';
+import { SCAN_BATCHES_TASK, scanBatches } from '../../src/log/append/batch-offloader.ts';
 import { SCAN_BATCH_TASK, scanBatch } from '../../src/log/append/large-batches.ts';
 import { READ_KEYS_TASK, readKeysOfBatch } from '../../src/share-delivery/record-keys.ts';
 import { SELECT_RECORDS_TASK, selectRecords } from '../../src/share-delivery/record-selector.ts';
@@ -8,6 +9,7 @@ import type { Disk, ExecutorTask } from '../../src/runtime/runtime.ts';
 const executorTasks = new Map<string, ExecutorTask>([
   [CLEANER_TASK, cleanLogStep],
   [SCAN_BATCH_TASK, scanBatch],
+  [SCAN_BATCHES_TASK, scanBatches],
   [READ_KEYS_TASK, readKeysOfBatch],
   [SELECT_RECORDS_TASK, selectRecords],
 ]);

@@ -1,5 +1,4 @@
 import type { Timestamp } from '../../base/int64.ts';
-import { compress } from '../../compression/codecs.ts';
 import { CompressionType, compressionTypeOf } from '../../compression/compression-type.ts';
 import { recordTimestamp, TimestampType } from '../../record/record.ts';
 import { RECORD_BATCH_OVERHEAD, type RecordBatch } from '../../record/record-batch.ts';
@@ -25,7 +24,7 @@ export function targetCompression(
   return compressionTypeOf(config.compressionType) ?? source;
 }
 
-function targetLevel(config: ValidatorConfig, target: CompressionType): number | undefined {
+export function targetLevel(config: ValidatorConfig, target: CompressionType): number | undefined {
   if (target === CompressionType.GZIP) return config.compressionGzipLevel;
   if (target === CompressionType.LZ4) return config.compressionLz4Level;
   if (target === CompressionType.ZSTD) return config.compressionZstdLevel;
@@ -52,19 +51,18 @@ export function batchOptions(
   return { ...options, producerId, producerEpoch, baseSequence, isTransactional, isControlBatch };
 }
 
-/** Returns the batch with another compression type. The bytes of the records stay the same. */
+/** Returns the batch with another compression type. `records` are its records, already compressed with that type. */
 export function recompressed(
   batch: RecordBatch,
-  plainRecords: Buffer,
+  records: Uint8Array,
   append: ValidatedAppend,
   compression: CompressionType,
   maxTimestamp: Timestamp,
 ): Buffer {
   const { config } = append.context;
-  const records = compress(compression, plainRecords, targetLevel(config, compression));
   checkSize(RECORD_BATCH_OVERHEAD + records.length, config.maxMessageBytes);
   const buffer = Buffer.allocUnsafeSlow(RECORD_BATCH_OVERHEAD + records.length);
-  records.copy(buffer, RECORD_BATCH_OVERHEAD);
+  buffer.set(records, RECORD_BATCH_OVERHEAD);
   const { lastOffsetDelta, baseTimestamp, count } = batch;
   writeBatchHeader(buffer, batchOptions(append, compression, batch), {
     lastOffsetDelta,

@@ -1,16 +1,20 @@
 import { MalformedError } from '../../base/byte-reader.ts';
-import { prepareCodecs } from '../../compression/codecs.ts';
+import { compress, prepareCodecs, withDecompressed } from '../../compression/codecs.ts';
 import { CompressionType, isCompressionType } from '../../compression/compression-type.ts';
 import { outputBound } from '../../compression/output-bound.ts';
 import {
   ATTRIBUTES_POSITION,
+  COMPRESSION_MASK,
   MAGIC_POSITION,
   MAGIC_V2,
   RECORD_BATCH_OVERHEAD,
   RecordBatch,
 } from '../../record/record-batch.ts';
+import { RecordCursor } from '../../record/record-cursor.ts';
 import { type RecordScan, scanRecords } from '../../record/record-scan.ts';
 import type { Executor } from '../../runtime/runtime.ts';
+import { targetCompression, targetLevel } from './batch-rewriter.ts';
+import type { ValidatorConfig } from './validated-append.ts';
 
 /*
  * Compressed batches with very much data are checked in a worker thread, so that decompression does not block the event
@@ -27,11 +31,18 @@ export const SCAN_BATCH_TASK_LOCATION = { module: import.meta.url, export: 'scan
  * Batches that may be larger than this after decompression are scanned in a worker. Decompressing 4 MiB takes about 10
  * ms.
  */
-const LARGE_BYTES = 4 * 1024 * 1024;
+export const LARGE_BYTES = 4 * 1024 * 1024;
+
+/** The compression that a topic requires for a batch that came with another one. */
+export interface Recompression {
+  readonly type: CompressionType;
+  readonly level: number | undefined;
+}
 
 export interface ScanBatchInput {
   readonly records: Uint8Array;
   readonly maxDecompressedBytes: number;
+  readonly target?: Recompression | undefined;
 }
 
 /** The result of scanning a batch in a worker. */
@@ -40,6 +51,8 @@ export interface ScannedBatch {
   readonly plainBytes: number;
   /** Summary of the records; `undefined` if they may be invalid. The validator then finds out the reason. */
   readonly scan?: RecordScan;
+  /** The records, compressed as the input's `target` asks. */
+  readonly recompressed?: Recompression & { readonly records: Uint8Array };
   /** The reason why the records cannot be decompressed. */
   readonly problem?: string;
 }
@@ -47,11 +60,23 @@ export interface ScannedBatch {
 /** The results of finished scans, by the buffer that starts with the batch. */
 const scannedBatches = new WeakMap<Buffer, ScannedBatch>();
 
+/** The codec of the v2 batch at the start of `records`; `undefined` for other bytes. */
+export function codecOfBatch(records: Buffer): CompressionType | undefined {
+  if (records.length <= RECORD_BATCH_OVERHEAD || records[MAGIC_POSITION] !== MAGIC_V2) return undefined;
+  const codec = records[ATTRIBUTES_POSITION + 1]! & COMPRESSION_MASK;
+  return isCompressionType(codec) ? codec : undefined;
+}
+
+/** How a topic with `config` compresses a client's batch of `codec` again; `undefined` if it keeps the batch. */
+export function recompressionOf(codec: CompressionType, config: ValidatorConfig): Recompression | undefined {
+  const type = targetCompression(config, codec, false);
+  return type === codec ? undefined : { type, level: targetLevel(config, type) };
+}
+
 /** Whether the batch at the start of `records` must be scanned with {@link scanLargeBatch} before it is appended. */
 export function isLargeBatch(records: Buffer): boolean {
-  if (records.length <= RECORD_BATCH_OVERHEAD || records[MAGIC_POSITION] !== MAGIC_V2) return false;
-  const codec = records[ATTRIBUTES_POSITION + 1]! & 7;
-  if (codec === CompressionType.NONE || !isCompressionType(codec)) return false;
+  const codec = codecOfBatch(records);
+  if (codec === undefined || codec === CompressionType.NONE) return false;
   return outputBound(codec, records.subarray(RECORD_BATCH_OVERHEAD)) > LARGE_BYTES;
 }
 
@@ -64,10 +89,15 @@ export async function scanLargeBatch(
   // Copy the batch: a view would send the whole memory behind it to the worker, with all batches of the request.
   const input: ScanBatchInput = { records: new Uint8Array(records), maxDecompressedBytes };
   const scanned = (await executor.run(SCAN_BATCH_TASK, input)) as ScannedBatch | undefined;
-  if (scanned !== undefined) scannedBatches.set(records, scanned);
+  if (scanned !== undefined) keepScan(records, scanned);
 }
 
-/** The result of {@link scanLargeBatch} for the batch at the start of `records`, if it was scanned. */
+/** Keeps the result of a worker for the validator, which will get the same `records` object. */
+export function keepScan(records: Buffer, scanned: ScannedBatch): void {
+  scannedBatches.set(records, scanned);
+}
+
+/** The result of a worker for the batch at the start of `records`, if it was scanned. */
 export function scannedBatch(records: Buffer): ScannedBatch | undefined {
   return scannedBatches.get(records);
 }
@@ -79,17 +109,26 @@ export async function scanBatchInWorker(input: ScanBatchInput): Promise<ScannedB
 }
 
 /**
- * Decompresses and scans the records of one batch. Returns `undefined` if the bytes are not a valid batch. The codecs
- * must be loaded.
+ * Decompresses and scans the records of one batch, and compresses them again if `target` is set. Returns `undefined` if
+ * the bytes are not a valid batch. The codecs must be loaded.
  */
-export function scanBatch({ records, maxDecompressedBytes }: ScanBatchInput): ScannedBatch | undefined {
+export function scanBatch({
+  records,
+  maxDecompressedBytes,
+  target,
+}: ScanBatchInput): ScannedBatch | undefined {
   try {
     const batch = RecordBatch.at(Buffer.from(records.buffer, records.byteOffset, records.byteLength), 0);
     if (batch === undefined || !batch.isValid()) return undefined;
-    const cursor = batch.cursor(maxDecompressedBytes);
-    const plainBytes = cursor.end - cursor.position;
-    const scan: RecordScan = { maxTimestampDelta: 0, minTimestampDelta: 0, nullKeys: false };
-    return scanRecords(cursor, batch.count, scan) ? { plainBytes, scan } : { plainBytes };
+    return withDecompressed(batch.compressionType, batch.payload, maxDecompressedBytes, plain => {
+      const plainBytes = plain.length;
+      const scan: RecordScan = { maxTimestampDelta: 0, minTimestampDelta: 0, nullKeys: false };
+      if (!scanRecords(new RecordCursor(plain), batch.count, scan)) return { plainBytes };
+      if (target === undefined) return { plainBytes, scan };
+      // Copy the result: it may be a view of the scratch buffer, or of much more memory.
+      const compressed = new Uint8Array(compress(target.type, plain, target.level));
+      return { plainBytes, scan, recompressed: { ...target, records: compressed } };
+    });
   } catch (error) {
     if (error instanceof MalformedError) return { plainBytes: 0, problem: error.message };
     throw error;

@@ -1,5 +1,6 @@
 import { MalformedError } from '../../base/byte-reader.ts';
 import { add64, diff64, max64, type Timestamp } from '../../base/int64.ts';
+import { compress, withDecompressed } from '../../compression/codecs.ts';
 import { CompressionType, isCompressionType } from '../../compression/compression-type.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { NO_TIMESTAMP, recordTimestamp, TimestampType } from '../../record/record.ts';
@@ -12,11 +13,16 @@ import {
 } from '../../record/record-batch.ts';
 import { RecordCursor } from '../../record/record-cursor.ts';
 import { type RecordScan, scanRecords } from '../../record/record-scan.ts';
-import { recompressed, renumbered, targetCompression } from './batch-rewriter.ts';
+import { recompressed, renumbered, targetCompression, targetLevel } from './batch-rewriter.ts';
 import { validateMessageSet } from './message-set-validator.ts';
 import { scannedBatch } from './large-batches.ts';
 import { checkSize, corruptMessage, invalidRecord, RecordErrors } from './record-errors.ts';
-import { ValidatedAppend, type ValidationContext, type ValidationResult } from './validated-append.ts';
+import {
+  ValidatedAppend,
+  type ValidationContext,
+  type ValidationResult,
+  type ValidatorConfig,
+} from './validated-append.ts';
 
 export { type RecordError, RecordValidationError } from './record-errors.ts';
 export type {
@@ -40,7 +46,6 @@ export type {
 /** The first API version whose records must be v2 batches, and the first that may use zstd. */
 const PRODUCE_V2_RECORDS_VERSION = 3;
 const PRODUCE_ZSTD_VERSION = 7;
-const NO_BYTES = Buffer.alloc(0);
 
 /**
  * Checks the rules for one partition's records in a Produce request of `apiVersion`: from v3 on exactly one v2 batch,
@@ -186,43 +191,81 @@ function checkBatch(batch: RecordBatch, { origin, config, leaderEpoch }: Validat
  * rewritten, else `undefined`.
  */
 function validateBatch(batch: RecordBatch, append: ValidatedAppend): Buffer | undefined {
-  const { context, topicTimestampType } = append;
-  const { count, compressionType } = batch;
-  const target = targetCompression(context.config, compressionType, batch.isControlBatch);
-  const scanned = batch.isCompressed && batch.position === 0 ? scannedBatch(batch.buffer) : undefined;
+  const { config } = append.context;
+  const { compressionType } = batch;
+  const target = targetCompression(config, compressionType, batch.isControlBatch);
+  const mayBeScanned = batch.position === 0 && (batch.isCompressed || target !== compressionType);
+  const scanned = mayBeScanned ? scannedBatch(batch.buffer) : undefined;
   if (scanned?.problem !== undefined) throw invalidRecord(scanned.problem);
-  const maxRecordBytes = batch.isCompressed
-    ? context.config.maxDecompressedMessageBytes
-    : Number.POSITIVE_INFINITY;
-  const isScanEnough =
-    scanned?.scan !== undefined && target === compressionType && scanned.plainBytes <= maxRecordBytes;
-  let look = isScanEnough ? lookAtScan(batch, scanned.scan, append) : undefined;
-  let plainRecords: Buffer = NO_BYTES;
-  if (look === undefined) {
-    try {
-      const cursor = batch.cursor(Math.max(append.maxDecompressedBytes, scanned?.plainBytes ?? 0));
-      plainRecords = cursor.buffer.subarray(cursor.position, cursor.end);
-      if (plainRecords.length > maxRecordBytes)
-        checkRecordSizes(new RecordCursor(plainRecords), maxRecordBytes);
-      look = lookAtRecords(batch, cursor, append);
-    } catch (error) {
-      throw error instanceof MalformedError ? invalidRecord(error.message) : error;
-    }
+  if (scanned?.scan !== undefined && scanned.plainBytes <= maxRecordBytes(batch, config)) {
+    const look = lookAtScan(batch, scanned.scan, append);
+    if (look !== undefined && target === compressionType) return accept(batch, look, append, target);
+    // The topic's configuration may have changed since the worker compressed the records.
+    const done = scanned.recompressed;
+    if (look !== undefined && done?.type === target && done.level === targetLevel(config, target))
+      return accept(batch, look, append, target, done.records);
   }
-  const maxTimestamp =
-    topicTimestampType === TimestampType.LOG_APPEND_TIME ? context.nowMs : look.maxTimestamp;
-  let replacement: Buffer | undefined;
+  const maxBytes = Math.max(append.maxDecompressedBytes, scanned?.plainBytes ?? 0);
+  try {
+    return withDecompressed(compressionType, batch.payload, maxBytes, plainRecords =>
+      validateRecords(batch, plainRecords, append, target),
+    );
+  } catch (error) {
+    throw error instanceof MalformedError ? invalidRecord(error.message) : error;
+  }
+}
+
+function maxRecordBytes(batch: RecordBatch, config: ValidatorConfig): number {
+  return batch.isCompressed ? config.maxDecompressedMessageBytes : Number.POSITIVE_INFINITY;
+}
+
+/** {@link validateBatch} with the decompressed records, which are valid only during this call. */
+function validateRecords(
+  batch: RecordBatch,
+  plainRecords: Buffer,
+  append: ValidatedAppend,
+  target: CompressionType,
+): Buffer | undefined {
+  const { config } = append.context;
+  const maxBytes = maxRecordBytes(batch, config);
+  if (plainRecords.length > maxBytes) checkRecordSizes(new RecordCursor(plainRecords), maxBytes);
+  const look = lookAtRecords(batch, new RecordCursor(plainRecords), append);
   if (!look.sequential) {
-    replacement = renumbered(batch, plainRecords, append, target);
-  } else if (target !== compressionType) {
-    replacement = recompressed(batch, plainRecords, append, target, maxTimestamp);
+    const replacement = renumbered(batch, plainRecords, append, target);
+    append.add(batch.count, add64(append.nextOffset, batch.count - 1), storedMaxTimestamp(look, append));
+    return replacement;
+  }
+  if (target === batch.compressionType) return accept(batch, look, append, target);
+  return accept(batch, look, append, target, compress(target, plainRecords, targetLevel(config, target)));
+}
+
+/**
+ * Assigns offsets to a batch of valid records: in place, or in a new batch of `targetRecords`, which are the same records
+ * compressed with `target`. Returns the new batch, if any.
+ */
+function accept(
+  batch: RecordBatch,
+  look: RecordsLook,
+  append: ValidatedAppend,
+  target: CompressionType,
+  targetRecords?: Uint8Array,
+): Buffer | undefined {
+  const { count } = batch;
+  const maxTimestamp = storedMaxTimestamp(look, append);
+  let replacement: Buffer | undefined;
+  if (targetRecords !== undefined) {
+    replacement = recompressed(batch, targetRecords, append, target, maxTimestamp);
   } else {
     batch.setBaseOffset(append.nextOffset);
-    batch.setPartitionLeaderEpoch(context.leaderEpoch);
-    batch.setMaxTimestamp(topicTimestampType, maxTimestamp);
+    batch.setPartitionLeaderEpoch(append.context.leaderEpoch);
+    batch.setMaxTimestamp(append.topicTimestampType, maxTimestamp);
   }
   append.add(count, add64(append.nextOffset, count - 1), maxTimestamp);
   return replacement;
+}
+
+function storedMaxTimestamp(look: RecordsLook, { topicTimestampType, context }: ValidatedAppend): Timestamp {
+  return topicTimestampType === TimestampType.LOG_APPEND_TIME ? context.nowMs : look.maxTimestamp;
 }
 
 /** Refuses records whose bytes behind the length are more than `maxBytes`. */

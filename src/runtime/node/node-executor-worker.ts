@@ -1,5 +1,5 @@
 import { setPriority } from 'node:os';
-import { parentPort } from 'node:worker_threads';
+import { parentPort, workerData } from 'node:worker_threads';
 import { runHere, type TaskReply, type TaskRequest } from './worker-task.ts';
 
 /* The program of one worker thread of {@link NodeExecutor}. */
@@ -11,7 +11,7 @@ if (port === null) throw new Error('this module runs in a worker thread only');
 const NICENESS = 6;
 
 // A thread has a priority of its own on Linux only: elsewhere this would be that of the whole process.
-if (process.platform === 'linux') {
+if (process.platform === 'linux' && workerData === 'background') {
   try {
     setPriority(NICENESS);
   } catch {

@@ -1,35 +1,32 @@
 import { availableParallelism } from 'node:os';
-import { Worker } from 'node:worker_threads';
 import type { Executor } from '../runtime.ts';
-import { runHere, type TaskLocation, type TaskReply, type TaskRequest } from './worker-task.ts';
+import { WorkerPool } from './worker-pool.ts';
+import { runHere, type TaskLocation } from './worker-task.ts';
 
-interface Pending {
-  readonly request: TaskRequest;
-  resolve(output: unknown): void;
-  reject(error: unknown): void;
-}
+/** One event loop cannot receive and write batches faster than four workers check them. */
+const URGENT_WORKERS_MAX = 4;
 
 /**
- * A pool of worker threads, started when there is work and no idle one, each with one task at a time. The tasks are
- * fixed when the pool is made: a name can never become the path of a module.
+ * Runs tasks in two pools of worker threads: one for urgent tasks, and one for all others, which may take seconds. The
+ * tasks are fixed when the executor is made: a name can never become the path of a module.
  *
  * Run from TypeScript sources (tests), where a worker of Node 20 could not load them, tasks run in this thread.
  */
 export class NodeExecutor implements Executor {
+  readonly isParallel = availableParallelism() > 1;
   private readonly tasks: ReadonlyMap<string, TaskLocation>;
-  private readonly workersMax: number;
-  private readonly idle: Worker[] = [];
-  private readonly busy = new Map<Worker, Pending>();
-  private readonly waiting: Pending[] = [];
-  private nextId = 0;
+  private readonly background: WorkerPool;
+  // One worker for each core: the event loop mostly sleeps while requests wait for these workers.
+  private readonly urgent = new WorkerPool(Math.min(URGENT_WORKERS_MAX, availableParallelism()), 'urgent');
   private closed = false;
 
+  /** `workersMax` limits the workers for tasks that are not urgent. */
   constructor(
     tasks: ReadonlyMap<string, TaskLocation>,
     workersMax: number = Math.max(1, availableParallelism() - 1),
   ) {
     this.tasks = tasks;
-    this.workersMax = workersMax;
+    this.background = new WorkerPool(workersMax, 'background');
   }
 
   run(task: string, input: unknown): Promise<unknown> {
@@ -37,54 +34,11 @@ export class NodeExecutor implements Executor {
     if (location === undefined) return Promise.reject(new Error(`no task '${task}' is registered`));
     if (this.closed) return Promise.reject(new Error('the executor is closed'));
     if (import.meta.url.endsWith('.ts')) return runHere(location, input);
-    return new Promise((resolve, reject) => {
-      this.waiting.push({ request: { ...location, id: this.nextId++, input }, resolve, reject });
-      this.dispatch();
-    });
+    return (location.isUrgent === true ? this.urgent : this.background).run(location, input);
   }
 
   async close(): Promise<void> {
     this.closed = true;
-    for (const pending of this.waiting.splice(0)) pending.reject(new Error('the executor is closed'));
-    await Promise.all([...this.idle, ...this.busy.keys()].map(worker => worker.terminate()));
-  }
-
-  private dispatch(): void {
-    while (this.waiting.length > 0) {
-      const worker = this.idle.pop() ?? this.startWorker();
-      if (worker === undefined) return;
-      const pending = this.waiting.shift()!;
-      this.busy.set(worker, pending);
-      worker.ref();
-      worker.postMessage(pending.request);
-    }
-  }
-
-  private startWorker(): Worker | undefined {
-    if (this.busy.size + this.idle.length >= this.workersMax) return undefined;
-    const worker = new Worker(new URL('./node-executor-worker.js', import.meta.url));
-    let failure: unknown;
-    worker.on('message', (reply: TaskReply) => {
-      const pending = this.busy.get(worker);
-      this.busy.delete(worker);
-      this.idle.push(worker);
-      // An idle worker does not keep the process.
-      worker.unref();
-      if ('error' in reply) pending?.reject(reply.error);
-      else pending?.resolve(reply.output);
-      this.dispatch();
-    });
-    worker.on('error', error => {
-      failure = error;
-    });
-    worker.on('exit', code => {
-      const pending = this.busy.get(worker);
-      this.busy.delete(worker);
-      const at = this.idle.indexOf(worker);
-      if (at >= 0) this.idle.splice(at, 1);
-      pending?.reject(failure ?? new Error(`a worker ended with code ${code} in the middle of a task`));
-      if (!this.closed) this.dispatch();
-    });
-    return worker;
+    await Promise.all([this.background.close(), this.urgent.close()]);
   }
 }

@@ -8,6 +8,8 @@ export interface TaskLocation {
   /** The URL of the module. */
   readonly module: string;
   readonly export: string;
+  /** True for a task of milliseconds that a request waits for. Such tasks never queue behind the others. */
+  readonly isUrgent?: boolean;
 }
 
 /** What goes to a worker. */
@@ -23,9 +25,13 @@ export interface TaskReply {
   readonly error?: unknown;
 }
 
+/** The modules of tasks by their URLs: even a repeated `import()` takes tens of microseconds. */
+const modules = new Map<string, Record<string, unknown>>();
+
 /** The task at `location`, with `input`. */
 export async function runHere(location: TaskLocation, input: unknown): Promise<unknown> {
-  const module = (await import(location.module)) as Record<string, unknown>;
+  const module = modules.get(location.module) ?? ((await import(location.module)) as Record<string, unknown>);
+  modules.set(location.module, module);
   const task = module[location.export];
   if (typeof task !== 'function')
     throw new Error(`${location.module} exports no function '${location.export}'`);

@@ -1,4 +1,3 @@
-import { isLargeBatch, scanLargeBatch } from '../../log/append/large-batches.ts';
 import { checkProducedRecords } from '../../log/append/log-validator.ts';
 import { isInternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
@@ -17,6 +16,7 @@ import type { BrokerServices } from '../broker-services.ts';
 import { defineHandler } from './handler.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import { leaderIdAndEpoch } from './partition-metadata.ts';
+import { scanInWorkers } from './produce-scans.ts';
 import { authorizationError, type Rights } from './rights.ts';
 
 /**
@@ -33,26 +33,7 @@ export const produceHandler = defineHandler({
   request: ProduceRequest,
   response: ProduceResponse,
   authorize: ['Write Topic', 'Write TransactionalId'],
-  prepare({ topicData }, { runtime, config, logger, metadata }, rights) {
-    let scans: Promise<void>[] | undefined;
-    for (const { name, topicId, partitionData } of topicData) {
-      for (const { records } of partitionData) {
-        if (records === null || !isLargeBatch(records)) continue;
-        // Records that will be refused need no scan.
-        const topic = name !== '' ? name : metadata().topics.topicById(topicId)?.name;
-        if (topic === undefined || !rights.allowsQuietly('Write Topic', topic)) break;
-        const maxBytes = config.int('batch.decompressed.max.bytes');
-        scans ??= [];
-        scans.push(
-          // Without a scan the batch is validated on the event loop, within a lower limit.
-          scanLargeBatch(runtime.executor, records, maxBytes).catch((error: unknown) => {
-            logger.warn('a large batch could not be checked by a worker', { error: String(error) });
-          }),
-        );
-      }
-    }
-    return scans === undefined ? undefined : Promise.all(scans).then(() => {});
-  },
+  prepare: scanInWorkers,
   handle(context, request, broker, rights) {
     const { acks } = request;
     if (acks !== 0 && acks !== 1 && acks !== -1) {

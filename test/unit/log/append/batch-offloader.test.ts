@@ -1,0 +1,155 @@
+import { beforeAll, describe, expect, test } from 'vitest';
+import { compress, prepareCodecs } from '../../../../src/compression/codecs.ts';
+import { CompressionType } from '../../../../src/compression/compression-type.ts';
+import { type BatchJob, BatchOffloader, batchJob } from '../../../../src/log/append/batch-offloader.ts';
+import { scannedBatch } from '../../../../src/log/append/large-batches.ts';
+import { type ValidatorConfig, validateAndAssignOffsets } from '../../../../src/log/append/log-validator.ts';
+import { RecordBatchBuilder } from '../../../../src/record/record-batch-builder.ts';
+import { LOG_OVERHEAD, RECORD_BATCH_OVERHEAD, RecordBatch } from '../../../../src/record/record-batch.ts';
+import type { Executor } from '../../../../src/runtime/runtime.ts';
+import { ManualRuntime, NOW_MS } from '../../../support/manual-runtime.ts';
+import { LOG_CONFIG } from '../log-fixture.ts';
+
+const { NONE, GZIP, SNAPPY, LZ4, ZSTD } = CompressionType;
+const CODECS = [GZIP, SNAPPY, LZ4, ZSTD] as const;
+
+beforeAll(prepareCodecs);
+
+function batch(compression: CompressionType, count = 20): Buffer {
+  const builder = new RecordBatchBuilder({ compression });
+  for (let i = 0; i < count; i++)
+    builder.append({ timestamp: NOW_MS + i, key: null, value: Buffer.alloc(100, `value ${i}`) });
+  return builder.build();
+}
+
+/** The batch with other bytes behind its header, and with the right length and checksum. */
+function withPayload(records: Buffer, payload: Buffer): Buffer {
+  const changed = Buffer.concat([records.subarray(0, RECORD_BATCH_OVERHEAD), payload]);
+  changed.writeInt32BE(changed.length - LOG_OVERHEAD, 8);
+  new RecordBatch(changed).updateCrc();
+  return changed;
+}
+
+/** Batches of `codec` that declare 20 records and hold only the first part of them. */
+function cutBatches(codec: CompressionType): Buffer[] {
+  const plain = new RecordBatch(batch(NONE)).payload;
+  const whole = compress(codec, plain);
+  const shorter = [new RecordBatch(batch(NONE, 19)).payload, plain.subarray(0, -1), plain.subarray(0, 1)];
+  const payloads = [...shorter.map(each => compress(codec, each)), whole.subarray(0, -5)];
+  return payloads.map(payload => withPayload(batch(codec), payload));
+}
+
+function configWith(changes: Partial<ValidatorConfig> = {}): ValidatorConfig {
+  return { ...LOG_CONFIG, ...changes };
+}
+
+/** The stored bytes, or the error. */
+function validate(records: Buffer, config = configWith()): Buffer | string {
+  try {
+    const context = { origin: 'client', firstOffset: 100, leaderEpoch: 1, nowMs: NOW_MS, config } as const;
+    return validateAndAssignOffsets(records, context).records;
+  } catch (error) {
+    return String(error);
+  }
+}
+
+function setUp(changes: Partial<Executor> = {}) {
+  const time = { nowMs: 0 };
+  const clock = { wallMs: () => NOW_MS, monotonicMs: () => time.nowMs };
+  const executor = { ...new ManualRuntime().executor, isParallel: true, ...changes };
+  return { time, offloader: new BatchOffloader({ clock, executor }) };
+}
+
+/** A job that counts as `workMs` of work; by default enough to go to a worker at once. */
+function job(records: Buffer, config = configWith(), workMs = 100): BatchJob {
+  return { ...batchJob(records, config)!, workMs };
+}
+
+describe('a batch after a longer one in the same memory', () => {
+  test.each(CODECS)('of codec %i is refused if the missing records are only left over there', codec => {
+    for (const cut of cutBatches(codec)) {
+      expect(validate(batch(codec))).toBeInstanceOf(Buffer);
+      expect(validate(cut)).toMatch(/^KafkaError/);
+    }
+  });
+});
+
+describe('a batch that a worker has checked', () => {
+  const CONFIGS = [
+    configWith(),
+    configWith({ compressionType: 'zstd', compressionZstdLevel: 1 }),
+    configWith({ compressionType: 'uncompressed', messageTimestampType: 'LogAppendTime' }),
+    configWith({ compressionType: 'gzip', cleanupPolicy: new Set(['compact']) }),
+    configWith({ compressionType: 'lz4', messageTimestampAfterMaxMs: 5 }),
+    configWith({ compressionType: 'snappy', maxDecompressedMessageBytes: 50 }),
+  ];
+
+  test.each([NONE, ...CODECS])(
+    'of codec %i is stored or refused exactly as without a worker',
+    async codec => {
+      const { offloader } = setUp();
+      for (const config of CONFIGS) {
+        if (batchJob(batch(codec), config) === undefined) continue;
+        for (const [index, records] of [batch(codec), ...cutBatches(codec)].entries()) {
+          const expected = validate(Buffer.from(records), config);
+          await offloader.offload([job(records, config)]);
+          expect(scannedBatch(records) !== undefined).toBe(index === 0);
+          expect(validate(records, config)).toEqual(expected);
+        }
+      }
+    },
+  );
+
+  test('is stored as the worker has compressed it, unless the configuration has changed since', async () => {
+    const records = batch(LZ4);
+    const config = configWith({ compressionType: 'gzip', compressionGzipLevel: 1 });
+    await setUp().offloader.offload([job(records, config)]);
+    // Mark the worker's result in the time stamp of its gzip header.
+    scannedBatch(records)!.recompressed!.records[4] = 77;
+    expect(validate(records, config)[RECORD_BATCH_OVERHEAD + 4]).toBe(77);
+    for (const changed of [{ ...config, compressionGzipLevel: 9 }, configWith({ compressionType: 'zstd' })])
+      expect(validate(records, changed)).toEqual(validate(batch(LZ4), changed));
+  });
+
+  test('gets its own result among the batches of its request and of other requests', async () => {
+    const { offloader } = setUp();
+    const requests = [
+      [batch(GZIP, 30), batch(ZSTD, 2)],
+      [batch(LZ4, 7), batch(SNAPPY, 11)],
+    ];
+    await Promise.all(requests.map(batches => offloader.offload(batches.map(each => job(each)))));
+    const latest = requests.flat().map(each => scannedBatch(each)?.scan?.maxTimestampDelta);
+    expect(latest).toEqual([29, 1, 6, 10]);
+  });
+});
+
+describe('the event loop checks batches itself', () => {
+  test('until they need more than a quarter of its time, and again when the load has ended', () => {
+    const { offloader, time } = setUp();
+    const isOffloaded = (pauseMs: number): boolean => {
+      time.nowMs += pauseMs;
+      return offloader.offload([job(batch(LZ4, 1), configWith(), 1)]) !== undefined;
+    };
+    expect(Array.from({ length: 100 }, () => isOffloaded(5))).not.toContain(true);
+    expect(Array.from({ length: 30 }, () => isOffloaded(1)).at(-1)).toBe(true);
+    expect(isOffloaded(1_000)).toBe(false);
+  });
+
+  test('if a request has little work, however busy the loop is', async () => {
+    const { offloader } = setUp();
+    await offloader.offload([job(batch(LZ4))]);
+    expect(offloader.offload([batchJob(batch(GZIP), configWith())!])).toBeUndefined();
+  });
+
+  test('on a machine with one core', () => {
+    expect(setUp({ isParallel: false }).offloader.offload([job(batch(GZIP))])).toBeUndefined();
+  });
+
+  test('while 16 requests are at the workers, but not after these have failed', async () => {
+    const { offloader } = setUp({ run: () => Promise.reject(new Error('the worker has ended')) });
+    const scans = Array.from({ length: 17 }, () => offloader.offload([job(batch(LZ4))]));
+    expect(scans.indexOf(undefined)).toBe(16);
+    await Promise.allSettled(scans);
+    await expect(offloader.offload([job(batch(LZ4))])).rejects.toThrow('the worker has ended');
+  });
+});
