@@ -10,7 +10,8 @@ const TWO_TYPOS_MIN_LENGTH = 10;
 
 /**
  * Returns the known key that the unknown key `name` is almost certainly meant to be: they differ only in case and
- * separators, in one or two characters, or in the unit. Other unknown keys may belong to a plug-in or to another version.
+ * separators, in one or two characters, or in the unit. Other unknown keys may belong to a plug-in or to another
+ * version.
  */
 export function misspeltKeyOf(name: string): string | undefined {
   const prefix = LISTENER_PREFIX.exec(name)?.[0] ?? '';
