@@ -17,7 +17,7 @@ export async function lint(run) {
   await run('python3', ['-m', 'venv', python]);
   const requirements = ['-r', '.ci/linters/requirements.txt'];
   await run(join(python, 'bin/pip'), ['install', '-q', '--disable-pip-version-check', ...requirements]);
-  await run(join(python, 'bin/shellcheck'), ['.ci/run', ...filesIn('bin', '.sh')]);
+  await run(join(python, 'bin/shellcheck'), ['.ci/run', ...filesIn('bin', '.sh'), ...filesIn('docs', '.sh')]);
   await run(join(python, 'bin/ruff'), [
     'check',
     '--no-cache',

@@ -12,7 +12,8 @@ export interface Snippet {
 
 /** All snippets that a reader may run: layouts, drawings and output are `text`. */
 export function documentSnippets(): Snippet[] {
-  const files = ['README.md', ...readdirSync(join(projectRoot, 'docs')).map(name => `docs/${name}`)];
+  const pages = readdirSync(join(projectRoot, 'docs'), { recursive: true, encoding: 'utf8' });
+  const files = ['README.md', ...pages.filter(name => name.endsWith('.md')).map(name => `docs/${name}`)];
   return files
     .flatMap(file => {
       const content = readFileSync(join(projectRoot, file), 'utf8');
