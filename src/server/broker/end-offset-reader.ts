@@ -1,17 +1,10 @@
 import type { HostAndPort, NetworkClient } from '../../client/connection/network-client.ts';
+import { askEndOffsets } from '../../client/cluster/end-offsets.ts';
 import type { EndOffset } from '../../coordinator/group/share/share-group-service.ts';
 import { type TopicPartition, topicPartitionKey } from '../../log/topic-partition.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { Errors, errorCodeOf } from '../../protocol/errors.ts';
-import { ListOffsetsRequest, ListOffsetsResponse } from '../../protocol/messages/02-list-offsets.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
-import { partitionsByTopic } from './partitions-by-topic.ts';
-
-const LIST_OFFSETS = { request: ListOffsetsRequest, response: ListOffsetsResponse };
-const CONSUMER = -1;
-const LATEST = -1;
-/** The first version that answers with one offset, not with those of segments. */
-const ONE_OFFSET_MIN_VERSION = 1;
 
 export interface EndOffsetReaderOptions {
   readonly nodeId: number;
@@ -72,28 +65,7 @@ export class EndOffsetReader {
     const failed = (errorCode: number) => partitions.map(() => ({ errorCode, offset: -1 }));
     if (address === undefined) return failed(Errors.LEADER_NOT_AVAILABLE);
     try {
-      const { topics } = await client.send(
-        address,
-        LIST_OFFSETS,
-        {
-          replicaId: CONSUMER,
-          topics: partitionsByTopic(partitions, (name, indexes) => ({
-            name,
-            partitions: indexes.map(partitionIndex => ({ partitionIndex, timestamp: LATEST })),
-          })),
-        },
-        { timeoutMs: requestTimeoutMs(), minVersion: ONE_OFFSET_MIN_VERSION },
-      );
-      const found = new Map(
-        topics.flatMap(({ name, partitions: own }) =>
-          own.map(({ partitionIndex, errorCode, offset }) => [
-            topicPartitionKey({ topic: name, partition: partitionIndex }),
-            { errorCode, offset },
-          ]),
-        ),
-      );
-      const none = { errorCode: Errors.UNKNOWN_SERVER_ERROR, offset: -1 };
-      return partitions.map(each => found.get(topicPartitionKey(each)) ?? none);
+      return await askEndOffsets(client, address, partitions, requestTimeoutMs());
     } catch (error) {
       return failed(errorCodeOf(error));
     }

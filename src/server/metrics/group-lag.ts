@@ -1,10 +1,10 @@
 import { diff64, type Offset } from '../../base/int64.ts';
-import { NetworkClient } from '../../client/connection/network-client.ts';
-import { SaslLogin } from '../../client/connection/sasl-login.ts';
+import type { NetworkClient } from '../../client/connection/network-client.ts';
+import { interBrokerClient } from '../../client/connection/inter-broker-client.ts';
+import { askEndOffsets } from '../../client/cluster/end-offsets.ts';
 import { type TopicPartition, topicPartitionKey } from '../../log/topic-partition.ts';
 import { NO_LEADER } from '../../metadata/partition-registration.ts';
 import { Errors } from '../../protocol/errors.ts';
-import { ListOffsetsRequest, ListOffsetsResponse } from '../../protocol/messages/02-list-offsets.ts';
 import { brokerEndPoint } from '../../replication/replication-options.ts';
 import type { Timer, TlsSettings } from '../../runtime/runtime.ts';
 import type { BrokerServices } from '../broker-services.ts';
@@ -17,10 +17,6 @@ const ANSWER_MAX_BYTES = 16 * 1024 * 1024;
 const PARTITIONS_MAX = 50_000;
 /** The groups that are looked at before others have their turn. */
 const GROUPS_PER_TURN = 50;
-
-const LIST_OFFSETS = { request: ListOffsetsRequest, response: ListOffsetsResponse };
-const LATEST = -1;
-const CONSUMER = -1;
 
 /** How far a group, or a share group, is behind in a partition. */
 export interface Lag {
@@ -42,14 +38,12 @@ export class GroupLag {
 
   /** `tls` gives the TLS settings for connections between brokers, if these use TLS. */
   constructor(broker: BrokerServices, tls: (() => TlsSettings) | undefined) {
-    const { runtime, logger, config, nodeId } = broker;
+    const { runtime, logger, config } = broker;
     this.broker = broker;
-    this.client = new NetworkClient(runtime, logger, {
-      clientId: `broker-${nodeId}-group-lag`,
-      connectTimeoutMs: config.long('socket.connection.setup.timeout.ms'),
+    this.client = interBrokerClient(runtime, logger, config, {
+      purpose: 'group-lag',
       maxFrameBytes: ANSWER_MAX_BYTES,
       tls,
-      sasl: SaslLogin.at(runtime, logger, config, config.interBrokerListenerName),
     });
   }
 
@@ -131,29 +125,12 @@ export class GroupLag {
     const { metadata, config, runtime, logger } = this.broker;
     const address = brokerEndPoint(metadata(), leader, config.interBrokerListenerName);
     if (address === undefined) return;
-    const byTopic = new Map<string, TopicPartition[]>();
-    for (const topicPartition of partitions) {
-      const ofTopic = byTopic.get(topicPartition.topic);
-      if (ofTopic === undefined) byTopic.set(topicPartition.topic, [topicPartition]);
-      else ofTopic.push(topicPartition);
-    }
-    const request = {
-      replicaId: CONSUMER,
-      topics: Array.from(byTopic, ([name, ofTopic]) => ({
-        name,
-        partitions: ofTopic.map(({ partition }) => ({ partitionIndex: partition, timestamp: LATEST })),
-      })),
-    };
     try {
-      const options = { timeoutMs: ANSWER_TIMEOUT_MS, minVersion: 1 };
-      const answer = await this.client.send(address, LIST_OFFSETS, request, options);
+      const ends = await askEndOffsets(this.client, address, partitions, ANSWER_TIMEOUT_MS);
       const nowMs = runtime.clock.monotonicMs();
-      for (const { name, partitions: answered } of answer.topics) {
-        for (const { partitionIndex, errorCode, offset } of answered) {
-          if (errorCode !== Errors.NONE) continue;
-          const key = topicPartitionKey({ topic: name, partition: partitionIndex });
-          this.histories.get(key)?.add(offset, nowMs);
-        }
+      for (const [index, { errorCode, offset }] of ends.entries()) {
+        if (errorCode === Errors.NONE)
+          this.histories.get(topicPartitionKey(partitions[index]!))?.add(offset, nowMs);
       }
     } catch (error) {
       logger.debug('a leader does not say where its partitions end', { leader, error: String(error) });

@@ -1,6 +1,5 @@
 import type { Logger } from '../../base/logger.ts';
-import { NetworkClient } from '../../client/connection/network-client.ts';
-import { SaslLogin } from '../../client/connection/sasl-login.ts';
+import { interBrokerClient } from '../../client/connection/inter-broker-client.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import { Errors } from '../../protocol/errors.ts';
@@ -42,15 +41,8 @@ export class TransactionChannels {
     const metadata = () => broker().metadata();
     const addressOf = (id: number) => brokerEndPoint(metadata(), id, config.interBrokerListenerName);
     const requestTimeoutMs = () => config.int('request.timeout.ms');
-    const sasl = SaslLogin.at(runtime, logger, config, config.interBrokerListenerName);
     const client = (purpose: string) =>
-      new NetworkClient(runtime, logger, {
-        clientId: `broker-${nodeId}-${purpose}`,
-        connectTimeoutMs: config.long('socket.connection.setup.timeout.ms'),
-        maxFrameBytes: FRAME_MAX_BYTES,
-        tls,
-        sasl,
-      });
+      interBrokerClient(runtime, logger, config, { purpose, maxFrameBytes: FRAME_MAX_BYTES, tls });
     this.verifier = new AddPartitionsToTxnManager(logger, {
       nodeId,
       coordinatorOf: transactionalId => {
