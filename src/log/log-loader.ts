@@ -1,7 +1,7 @@
 import { add64, max64, min64, type Offset } from '../base/int64.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { LogConfig } from '../config/log-config.ts';
-import { HEADER_SIZE_UP_TO_MAGIC, type RecordBatch } from '../record/record-batch.ts';
+import type { RecordBatch } from '../record/record-batch.ts';
 import { CorruptCheckpointError } from './directories/checkpoint-file.ts';
 import { LeaderEpochFileCache } from './leader-epoch-file-cache.ts';
 import type { LogEnvironment } from './log-environment.ts';
@@ -20,12 +20,7 @@ import {
 } from './log-file-names.ts';
 import { replaySteps, updateProducerState } from './producers/log-replay.ts';
 import { reportDeletion } from './segment/deletion-report.ts';
-import {
-  LogSegment,
-  NEW_SEGMENT_FILES,
-  type SegmentFiles,
-  SHORT_SEGMENT_BYTES,
-} from './segment/log-segment.ts';
+import { LogSegment, NEW_SEGMENT_FILES, type SegmentFiles } from './segment/log-segment.ts';
 import { LogSegments, openSegment } from './segment/log-segments.ts';
 import { PartitionMetadataFile } from './directories/partition-metadata-file.ts';
 import { ProducerStateManager } from './producers/producer-state-manager.ts';
@@ -118,7 +113,6 @@ class LogLoader {
     const { options, epochs } = this;
     yield* this.removeLeftovers();
     this.findSegments();
-    yield* this.refuseOldFormats();
     try {
       epochs.load();
     } catch (error) {
@@ -275,19 +269,6 @@ class LogLoader {
         this.removeFile(name);
       }
     }
-  }
-
-  /**
-   * Throws {@link OldMessageFormatError} if the first message of the log has an old format. Later ones cannot be older.
-   * A short log is skipped here, because it is read from its start anyway.
-   */
-  private *refuseOldFormats(): ReadSteps<void> {
-    const first = this.segments.all.find(segment => segment.writtenBytes > 0);
-    const isActive = first === this.segments.active;
-    if (first === undefined || (isActive && first.writtenBytes <= SHORT_SEGMENT_BYTES)) return;
-    const { outcome } = yield* first.scanSteps(0, HEADER_SIZE_UP_TO_MAGIC, () => false);
-    if (outcome === 'malformed') yield* first.scanSteps(0, first.writtenBytes, () => false);
-    if (!isActive) first.log.close();
   }
 
   private addSegment(baseOffset: Offset, files?: SegmentFiles, createdMs?: number): void {

@@ -5,7 +5,8 @@ import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { LegacyMagic } from './message-set.ts';
 import { buildMessageSet, type MessageSet } from './message-set-builder.ts';
 import type { KafkaRecord } from './record.ts';
-import { batchesOf, type RecordBatch } from './record-batch.ts';
+import type { RecordBatch } from './record-batch.ts';
+import { storedBatchesOf } from './stored-batch.ts';
 
 /** 32 MiB: many times what a producer of the old formats, or for their consumers, puts into a batch. */
 const DEFAULT_MAX_BATCH_BYTES = 32 * 1024 * 1024;
@@ -20,7 +21,7 @@ export interface DownConversion {
 }
 
 /**
- * Converts v2 batches to messages of an old format, for an old Fetch. Headers, producer fields and control batches have
+ * Converts batches to messages of an old format, for an old Fetch. Headers, producer fields and control batches have
  * no place there and go; a compressed batch becomes a compressed message of the same codec. Records below `firstOffset`
  * go too, unless they are compressed: old clients skip those by themselves.
  *
@@ -41,7 +42,7 @@ export function downConvert(
   let recordCount = 0;
   let nextOffset = firstOffset;
   try {
-    for (const batch of batchesOf(records)) {
+    for (const batch of storedBatchesOf(records)) {
       if (bytes >= maxBytes) break;
       if (!batch.isControlBatch) {
         if (batch.compressionType === CompressionType.ZSTD) {

@@ -1,6 +1,6 @@
 import { diff64, type Offset } from '../base/int64.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
-import { batchesOf } from '../record/record-batch.ts';
+import { inFormatV2, storedBatchesOf } from '../record/stored-batch.ts';
 import { RecordBatchBuilder } from '../record/record-batch-builder.ts';
 import type { RecordSelector } from './record-selector.ts';
 import type { DeadLetterCause } from './record-state.ts';
@@ -46,7 +46,8 @@ export async function readCopies(
   try {
     let bytesLeft = BATCH_BYTES;
     for (const slice of slices) {
-      for (const batch of batchesOf(await slice.load())) {
+      for (const stored of storedBatchesOf(await slice.load())) {
+        const batch = inFormatV2(stored);
         const { baseOffset, lastOffset } = batch;
         const wanted: Offset[] = [];
         for (let at = copies.length; at < offsets.length && offsets[at]! <= lastOffset; at++)

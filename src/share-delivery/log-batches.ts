@@ -1,7 +1,8 @@
 import { diff64, type Offset, type ProducerId } from '../base/int64.ts';
 import type { HashSecret } from '../log/cleaner/key-hash.ts';
 import type { AbortedTransaction, FetchDataInfo, FetchIsolation } from '../log/read/fetch-data-info.ts';
-import { batchesOf, type RecordBatch } from '../record/record-batch.ts';
+import type { RecordBatch } from '../record/record-batch.ts';
+import { inFormatV2, storedBatchesOf } from '../record/stored-batch.ts';
 import type { Executor } from '../runtime/runtime.ts';
 import type { FetchedBatch } from './in-flight-records.ts';
 import { readKeys } from './record-keys.ts';
@@ -77,7 +78,7 @@ function logBatches(
   abortedTransactions: readonly AbortedTransaction[] | undefined,
   { origin, keysFrom, secret, executor }: LogBatchesOptions,
 ): LogBatches | Promise<LogBatches> {
-  const batches = slices.flatMap(slice => [...batchesOf(slice)]);
+  const batches = slices.flatMap(slice => Array.from(storedBatchesOf(slice), batch => inFormatV2(batch)));
   const aborted = new AbortedBatches(abortedTransactions ?? []);
   let isAsync = false;
   const fetched = batches.map((batch): FetchedBatch | Promise<FetchedBatch> => {

@@ -2,7 +2,8 @@ import { add64, type Offset } from '../../base/int64.ts';
 import type { SnapshotRegistry } from '../../base/snapshot-registry.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { ControlRecordType } from '../../record/control-records.ts';
-import { batchesOf, type RecordBatch } from '../../record/record-batch.ts';
+import type { RecordBatch } from '../../record/record-batch.ts';
+import { storedBatchesOf } from '../../record/stored-batch.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { CoordinatorRecordSerde, CoordinatorShard } from './coordinator-shard.ts';
 import type { CoordinatorPartition, PartitionReader } from './partition-writer.ts';
@@ -104,7 +105,7 @@ export async function loadShard<R>(
     await turns.next();
     if (!target.isWanted()) return undefined;
     let next = offset;
-    for (const batch of batchesOf(buffer)) {
+    for (const batch of storedBatchesOf(buffer)) {
       if (batch.nextOffset <= offset) continue;
       if (batch.nextOffset > now.highWatermark) registry.takeSnapshot(next);
       for (const _ of replayBatch(batch, offset, serde, target, counts)) {

@@ -3,6 +3,7 @@ import { diff64, type LeaderEpoch, type Offset } from '../../base/int64.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { NO_PRODUCER_ID } from '../../record/record.ts';
 import { BATCH_LENGTH_POSITION, LOG_OVERHEAD, RecordBatch } from '../../record/record-batch.ts';
+import { storedBatch } from '../../record/stored-batch.ts';
 import type { LocalLog } from '../local-log.ts';
 import type { LogAppendInfo } from './log-append-info.ts';
 import type { LogEnvironment } from '../log-environment.ts';
@@ -14,7 +15,7 @@ import type { AppendOrigin } from '../append-origin.ts';
 import { type AppendedRecords, PendingAppend } from './pending-append.ts';
 import type { BatchMetadata } from '../producers/producer-state-entry.ts';
 import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
-import { batchAround, runsOf, validateReplicated } from './replicated-records.ts';
+import { startOfBatchAround, runsOf, validateReplicated } from './replicated-records.ts';
 import type { VerificationGuard } from '../producers/verification-guard.ts';
 
 export interface AppendOptions {
@@ -95,9 +96,10 @@ export class LogAppender {
     local.checkOnline();
     local.dir.space?.checkNotFull();
     const { stagedEndOffset } = local;
-    const around = stagedEndOffset === logStartOffset ? batchAround(records, logStartOffset) : undefined;
-    const whole = validateReplicated(records, around?.baseOffset ?? stagedEndOffset);
-    if (around !== undefined) log.truncateFullyAndStartAt(around.baseOffset, logStartOffset);
+    const around =
+      stagedEndOffset === logStartOffset ? startOfBatchAround(records, logStartOffset) : undefined;
+    const whole = validateReplicated(records, around ?? stagedEndOffset);
+    if (around !== undefined) log.truncateFullyAndStartAt(around, logStartOffset);
     const nowMs = this.environment.runtime.clock.wallMs();
     let pending: LogAppendInfo | undefined;
     for (const run of runsOf(whole, local.config.segmentBytes)) {
@@ -136,7 +138,7 @@ export class LogAppender {
     const position = segment.stage(records, local.config.indexIntervalBytes);
     segment.lastStagedMs = nowMs;
     for (let at = 0; at < records.length; ) {
-      updateProducerState(producerState, new RecordBatch(records, at), segment);
+      updateProducerState(producerState, storedBatch(records, at), segment);
       at += records.readInt32BE(at + BATCH_LENGTH_POSITION) + LOG_OVERHEAD;
     }
     const pending = PendingAppend.staged(append, leaderEpoch, this.log.logStartOffset, segment, position);

@@ -9,7 +9,8 @@ import {
 } from '../../base/int64.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { NO_TIMESTAMP } from '../../record/record.ts';
-import { batchesOf, RecordBatch } from '../../record/record-batch.ts';
+import type { RecordBatch } from '../../record/record-batch.ts';
+import { firstOffsetOf, storedBatchAt, storedBatchesOf } from '../../record/stored-batch.ts';
 import type { AppendedRecords } from './pending-append.ts';
 
 export interface ReplicatedRecords {
@@ -38,7 +39,7 @@ export function validateReplicated(records: Buffer, firstOffset: Offset): Replic
   let nextOffset: Int64 = firstOffset;
   let end = 0;
   try {
-    for (const batch of batchesOf(records)) {
+    for (const batch of storedBatchesOf(records)) {
       if (!batch.isValid()) {
         if (end > 0) break;
         throw new KafkaError(
@@ -46,10 +47,11 @@ export function validateReplicated(records: Buffer, firstOffset: Offset): Replic
           `the batch at offset ${batch.baseOffset} has a wrong checksum`,
         );
       }
-      if (batch.baseOffset < nextOffset || batch.lastOffsetDelta < 0) {
+      const baseOffset = end === 0 ? firstOffsetOf(batch) : batch.baseOffset;
+      if (baseOffset < nextOffset || batch.lastOffsetDelta < 0) {
         throw new KafkaError(
           Errors.INVALID_RECORD,
-          `the batch at offset ${batch.baseOffset} starts below ${nextOffset}, where it should go on`,
+          `the batch at offset ${baseOffset} starts below ${nextOffset}, where it should go on`,
         );
       }
       nextOffset = batch.nextOffset;
@@ -72,6 +74,7 @@ export function runsOf({ records, batches }: ReplicatedRecords, segmentBytes: nu
   let from = 0;
   while (from < batches.length) {
     const first = batches[from]!;
+    const firstOffset = firstOffsetOf(first);
     let last = first;
     let recordCount = 0;
     let maxTimestamp: Timestamp = NO_TIMESTAMP;
@@ -79,7 +82,7 @@ export function runsOf({ records, batches }: ReplicatedRecords, segmentBytes: nu
     for (; to < batches.length; to++) {
       const batch = batches[to]!;
       const isTooLarge = batch.end - first.position > segmentBytes;
-      const isTooFar = diff64(batch.lastOffset, first.baseOffset) > RELATIVE_OFFSET_MAX;
+      const isTooFar = diff64(batch.lastOffset, firstOffset) > RELATIVE_OFFSET_MAX;
       if (to > from && (isTooLarge || isTooFar)) break;
       last = batch;
       recordCount += batch.count;
@@ -89,7 +92,7 @@ export function runsOf({ records, batches }: ReplicatedRecords, segmentBytes: nu
     runs.push({
       records: isAll ? records : records.subarray(first.position, last.end),
       batches: isAll ? batches : batches.slice(from, to),
-      firstOffset: first.baseOffset,
+      firstOffset,
       lastOffset: last.lastOffset,
       leaderEpoch: last.partitionLeaderEpoch,
       maxTimestamp,
@@ -103,14 +106,15 @@ export function runsOf({ records, batches }: ReplicatedRecords, segmentBytes: nu
 }
 
 /**
- * Returns the first batch of `records` if it starts below `startOffset` and contains it. Leaders return such a batch
- * after DeleteRecords has moved the log start offset into it.
+ * Returns the first offset of the first batch of `records`, if that batch starts below `startOffset` and contains it.
+ * Leaders return such a batch after DeleteRecords has moved the log start offset into it.
  */
-export function batchAround(records: Buffer, startOffset: Offset): RecordBatch | undefined {
+export function startOfBatchAround(records: Buffer, startOffset: Offset): Offset | undefined {
   try {
-    const first = RecordBatch.at(records, 0);
-    const isAround = first !== undefined && first.baseOffset < startOffset && first.lastOffset >= startOffset;
-    return isAround ? first : undefined;
+    const first = storedBatchAt(records, 0);
+    if (first === undefined || first.lastOffset < startOffset) return undefined;
+    const firstOffset = firstOffsetOf(first);
+    return firstOffset < startOffset ? firstOffset : undefined;
   } catch (error) {
     if (error instanceof MalformedError) return undefined;
     throw error;

@@ -1,9 +1,11 @@
 import { MalformedError } from '../../base/byte-reader.ts';
 import { add64, type Offset } from '../../base/int64.ts';
 import { prepareCodecs } from '../../compression/codecs.ts';
+import { CompressionType } from '../../compression/compression-type.ts';
 import type { RecordBatch } from '../../record/record-batch.ts';
+import { inFormatV2 } from '../../record/stored-batch.ts';
 import type { Disk, DiskError, TaskEffects } from '../../runtime/runtime.ts';
-import { isConsistent, OldMessageFormatError, scanBatches } from '../segment/batch-scanner.ts';
+import { isConsistent, scanBatches } from '../segment/batch-scanner.ts';
 import { BatchFilter } from './batch-filter.ts';
 import { CleanedSegment } from './cleaned-segment.ts';
 import { CleanedTransactions } from './cleaned-transactions.ts';
@@ -66,7 +68,7 @@ export function cleanLogStep(step: CleanerStep, { disk }: TaskEffects): CleanerS
 function failureOf(error: unknown): StepFailure {
   if (!(error instanceof Error)) throw error;
   const { message } = error;
-  if (error instanceof DamagedSegmentError || error instanceof OldMessageFormatError)
+  if (error instanceof DamagedSegmentError)
     return { kind: 'failed', reason: 'damaged', message, code: undefined };
   const { code } = error as DiskError;
   if (typeof code !== 'string') throw error;
@@ -133,7 +135,7 @@ function mapKeys(disk: Disk, { map: state, clearMap, source, transactions: befor
   const gone = visitBatches(disk, source, batch => {
     if (batch.isControlBatch) {
       transactions.onControlBatch(batch);
-    } else if (!transactions.onDataBatch(batch) && !noteKeys(map, batch)) {
+    } else if (!transactions.onDataBatch(batch) && !noteKeys(map, inFormatV2(batch, CompressionType.NONE))) {
       // Some keys of this batch are in the map already. That is safe: their records are newer than those that they
       // replace, and are kept.
       isFull = true;
@@ -181,7 +183,8 @@ function copyBatches(disk: Disk, step: CopyStep): CopyResult {
   const target = new CleanedSegment(disk, step.target, source.bufferBytes);
   try {
     const gone = visitBatches(disk, source, batch => {
-      const kept = filter.filter(batch, batch.nextOffset === endOffset);
+      // As in Apache Kafka 4, compaction converts messages of the old formats.
+      const kept = filter.filter(inFormatV2(batch), batch.nextOffset === endOffset);
       if (kept !== undefined) target.append(kept);
       for (const txn of transactions.retained.splice(0)) target.appendAbortedTxn(txn);
       return true;

@@ -1,7 +1,6 @@
 import { min64 } from '../../base/int64.ts';
 import type { LogConfig } from '../../config/log-config.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
-import { OldMessageFormatError } from '../segment/batch-scanner.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { parseLogDirectoryName } from '../log-file-names.ts';
@@ -109,13 +108,5 @@ async function loadIfSupported(
     found.onRefused(options.topicPartition, new KafkaError(Errors.KAFKA_STORAGE_ERROR, reason));
     return undefined;
   }
-  try {
-    return await loadLogInTurns(environment, options);
-  } catch (error) {
-    if (!(error instanceof OldMessageFormatError)) throw error;
-    const { directory, topicPartition } = options;
-    environment.logger.error('a partition is not served', { directory, reason: error.message });
-    found.onRefused(topicPartition, error);
-    return undefined;
-  }
+  return loadLogInTurns(environment, options);
 }

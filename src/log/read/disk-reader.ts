@@ -4,12 +4,12 @@ import type { Offset } from '../../base/int64.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import {
   BATCH_LENGTH_POSITION,
-  batchesOf,
   HEADER_SIZE_UP_TO_MAGIC,
   LOG_OVERHEAD,
   RECORD_BATCH_OVERHEAD,
   type RecordBatch,
 } from '../../record/record-batch.ts';
+import { storedBatchesOf } from '../../record/stored-batch.ts';
 import type { LogDirectoryState, LogEnvironment } from '../log-environment.ts';
 import { DiskBytes } from '../segment/disk-bytes.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
@@ -144,7 +144,7 @@ export class DiskReader {
       let to = 0;
       let at = 0;
       try {
-        for (const batch of batchesOf(bytes)) {
+        for (const batch of storedBatchesOf(bytes)) {
           at = batch.end;
           if (from === undefined && batch.lastOffset < startOffset) {
             this.check(batch, segment, expected);

@@ -131,7 +131,7 @@ function* offsetOfMaxTimestamp(log: OffsetLookupLog): ReadSteps<TimestampAndOffs
   let found: TimestampAndOffset | undefined;
   yield* segment.scanSteps(segment.floorPosition(offset), segment.writtenBytes, batch => {
     if (batch.maxTimestamp !== timestamp) return true;
-    found = firstRecord(batch, timestamp, batch.baseOffset);
+    found = firstRecord(batch, timestamp, 0);
     return false;
   });
   return found;

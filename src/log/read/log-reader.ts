@@ -1,7 +1,7 @@
 import { MemoryReference } from '../../base/counted-memory.ts';
 import { min64, type Offset } from '../../base/int64.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
-import { RecordBatch } from '../../record/record-batch.ts';
+import { storedBatch } from '../../record/stored-batch.ts';
 import type { LogDirectoryState, LogEnvironment } from '../log-environment.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
@@ -293,7 +293,7 @@ class ColdSlice implements FetchSlice {
 function skipBelow(records: Buffer, offset: Offset): number {
   let at = 0;
   while (at < records.length) {
-    const batch = new RecordBatch(records, at);
+    const batch = storedBatch(records, at);
     if (batch.lastOffset >= offset) return at;
     at = batch.end;
   }
@@ -313,7 +313,7 @@ function cutAt(
 ): number {
   let end = from;
   while (end < records.length) {
-    const batch = new RecordBatch(records, end);
+    const batch = storedBatch(records, end);
     if (batch.lastOffset >= maxOffset) return end;
     if (batch.end - from > maxBytes && !(firstWhole && end === from)) return end;
     end = batch.end;

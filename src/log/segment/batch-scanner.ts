@@ -1,4 +1,4 @@
-import { crc32 } from '../../base/crc32c.ts';
+import { MalformedError } from '../../base/byte-reader.ts';
 import {
   BATCH_LENGTH_POSITION,
   HEADER_SIZE_UP_TO_MAGIC,
@@ -8,14 +8,13 @@ import {
   RECORD_BATCH_OVERHEAD,
   RecordBatch,
 } from '../../record/record-batch.ts';
+import { isLegacyMagic, storedBatchAt } from '../../record/stored-batch.ts';
 import type { DiskFile } from '../../runtime/runtime.ts';
 import { type ReadSteps, runNow } from './read-steps.ts';
 
 const FIRST_CHUNK_BYTES = 16 * 1024;
 /** The size of a read. Processing its batches blocks the event loop for about a millisecond. */
 const CHUNK_BYTES = 256 * 1024;
-/** The position of the checksum in a v0 or v1 message. It covers all bytes after it. */
-const OLD_CRC_POSITION = 12;
 
 /**
  * How a scan ended. `end`: at the end of the range; `stopped`: the visitor returned `false`; `incomplete`: the last
@@ -27,19 +26,6 @@ export interface ScanResult {
   readonly outcome: ScanOutcome;
   /** The start position of the first batch that was not accepted, or the end of the range. */
   readonly position: number;
-}
-
-/** A segment has complete messages of format v0 or v1, which this broker cannot read from disk. */
-export class OldMessageFormatError extends Error {
-  constructor(path: string, position: number, magic: number) {
-    super(
-      `${path} holds messages of the format v${magic} (at byte ${position}), and only v2 is read from disk, which Kafka ` +
-        'writes since 0.11. Nothing was changed. Start Apache Kafka on this directory, and copy the topic to a new one ' +
-        'there, or wait until retention has deleted the old segments. If other replicas have the records, or nobody ' +
-        'needs them, remove the directory of the partition instead',
-    );
-    this.name = 'OldMessageFormatError';
-  }
 }
 
 /**
@@ -89,36 +75,28 @@ export function* scanSteps(
     const length = chunk.readInt32BE(at + BATCH_LENGTH_POSITION);
     const magic = chunk.readInt8(at + MAGIC_POSITION);
     const size = length + LOG_OVERHEAD;
-    if (magic === 0 || magic === 1) {
-      const isWhole = length >= 14 && size <= to - position;
-      if (isWhole && (position + size <= chunkEnd || (yield* read(size))))
-        refuseOldFormat(file, chunk, position, chunkStart, size);
+    const isLegacy = isLegacyMagic(magic);
+    if (isLegacy ? size < HEADER_SIZE_UP_TO_MAGIC : magic !== MAGIC_V2 || size < RECORD_BATCH_OVERHEAD)
       return { outcome: 'malformed', position };
-    }
-    if (magic !== MAGIC_V2 || size < RECORD_BATCH_OVERHEAD) return { outcome: 'malformed', position };
     if (size > to - position || (position + size > chunkEnd && !(yield* read(size))))
       return { outcome: 'incomplete', position };
-    if (!visit(new RecordBatch(chunk, position - chunkStart), position))
-      return { outcome: 'stopped', position };
+    const start = position - chunkStart;
+    const batch = isLegacy ? legacyBatchAt(chunk, start) : new RecordBatch(chunk, start);
+    if (batch === undefined) return { outcome: 'malformed', position };
+    if (!visit(batch, position)) return { outcome: 'stopped', position };
     position += size;
   }
   return { outcome: 'end', position };
 }
 
-/**
- * Throws {@link OldMessageFormatError} if the message has a valid checksum. It is data then, and recovery must not cut
- * it.
- */
-function refuseOldFormat(
-  file: DiskFile,
-  chunk: Buffer,
-  position: number,
-  chunkStart: number,
-  size: number,
-): void {
-  const at = position - chunkStart;
-  if (chunk.readUInt32BE(at + OLD_CRC_POSITION) !== crc32(chunk, at + MAGIC_POSITION, at + size)) return;
-  throw new OldMessageFormatError(file.path, position, chunk.readInt8(at + MAGIC_POSITION));
+/** Returns `undefined` if the bytes are not a message of the format v0 or v1. */
+function legacyBatchAt(chunk: Buffer, position: number): RecordBatch | undefined {
+  try {
+    return storedBatchAt(chunk, position);
+  } catch (error) {
+    if (error instanceof MalformedError) return undefined;
+    throw error;
+  }
 }
 
 /** Whether the header fields of a batch are consistent. A scan checks this without reading the records (S1). */

@@ -1,7 +1,8 @@
 import { invariant } from '../../base/assert.ts';
 import { add64, diff64, type Offset, type Timestamp } from '../../base/int64.ts';
 import type { LogConfig } from '../../config/log-config.ts';
-import { BATCH_LENGTH_POSITION, LOG_OVERHEAD, RecordBatch } from '../../record/record-batch.ts';
+import { BATCH_LENGTH_POSITION, LOG_OVERHEAD, type RecordBatch } from '../../record/record-batch.ts';
+import { storedBatch } from '../../record/stored-batch.ts';
 import type { Disk } from '../../runtime/runtime.ts';
 import { isConsistent, type ScanResult, scanSteps } from './batch-scanner.ts';
 import { DELETED_SUFFIX, LOG_SUFFIX, offsetPrefix } from '../log-file-names.ts';
@@ -181,7 +182,7 @@ export class LogSegment {
     this.knownEndOffset = undefined;
     const start = this.stagedBytes;
     for (let at = 0; at < records.length; ) {
-      const batch = new RecordBatch(records, at);
+      const batch = storedBatch(records, at);
       const size = records.readInt32BE(at + BATCH_LENGTH_POSITION) + LOG_OVERHEAD;
       this.index(batch, start + at, size, indexIntervalBytes);
       at += size;
@@ -470,4 +471,4 @@ export function maxSegmentMs(config: LogConfig): number {
 
 const MAX_OFFSET: Offset = (1n << 63n) - 1n;
 /** To find the end of a segment up to this size, it is read from its start, without its indexes. */
-export const SHORT_SEGMENT_BYTES = 64 * 1024;
+const SHORT_SEGMENT_BYTES = 64 * 1024;

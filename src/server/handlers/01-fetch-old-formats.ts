@@ -3,7 +3,8 @@ import { MalformedError } from '../../base/byte-reader.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import type { FetchRequest } from '../../protocol/messages/01-fetch.ts';
 import { type DownConversion, downConvert } from '../../record/down-convert.ts';
-import { batchesOf, type RecordBatch } from '../../record/record-batch.ts';
+import type { RecordBatch } from '../../record/record-batch.ts';
+import { storedBatchesOf } from '../../record/stored-batch.ts';
 import type { FetchPartition } from '../../replication/fetch-params.ts';
 import type { BrokerServices } from '../broker-services.ts';
 
@@ -88,7 +89,7 @@ async function readableFrom(
       const before = offset;
       const { slices } = log.read(offset, maxBytes, 'highWatermark', true);
       for (const slice of slices) {
-        for (const batch of batchesOf(await slice.load())) {
+        for (const batch of storedBatchesOf(await slice.load())) {
           if (isReadable(batch, offset)) return offset;
           offset = batch.nextOffset;
         }

@@ -1,7 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { RecordBatch } from '../../../../src/record/record-batch.ts';
 import { RecordBatchBuilder } from '../../../../src/record/record-batch-builder.ts';
-import { batchAround, runsOf, validateReplicated } from '../../../../src/log/append/replicated-records.ts';
+import {
+  startOfBatchAround,
+  runsOf,
+  validateReplicated,
+} from '../../../../src/log/append/replicated-records.ts';
 
 function batchAt(baseOffset: number, leaderEpoch: number, valueBytes = 50): Buffer {
   const builder = new RecordBatchBuilder({});
@@ -51,9 +55,9 @@ describe('what a follower got', () => {
   });
 
   it('begins in the middle of a batch only if that holds the offset', () => {
-    expect(batchAround(records, 11)?.baseOffset).toBe(10);
-    expect(batchAround(records, 10)).toBeUndefined();
-    expect(batchAround(records, 12)).toBeUndefined();
-    expect(batchAround(records.subarray(0, 20), 11)).toBeUndefined();
+    expect(startOfBatchAround(records, 11)).toBe(10);
+    expect(startOfBatchAround(records, 10)).toBeUndefined();
+    expect(startOfBatchAround(records, 12)).toBeUndefined();
+    expect(startOfBatchAround(records.subarray(0, 20), 11)).toBeUndefined();
   });
 });
