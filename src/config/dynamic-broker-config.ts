@@ -1,6 +1,6 @@
 import { checkKafkaConfig } from './config-checks.ts';
 import { isSensitiveBrokerKey } from './broker-keys.ts';
-import { DYNAMIC_BROKER_KEYS } from './dynamic-broker-keys.ts';
+import { DYNAMIC_BROKER_KEYS, LISTENER_SET_KEYS } from './dynamic-broker-keys.ts';
 import { BAD_REFERENCED_VALUE, type DynamicValue } from './dynamic-values.ts';
 import type { KafkaConfig } from './kafka-config.ts';
 import type { LogConfig } from './log-config.ts';
@@ -100,7 +100,35 @@ export function newProblem(before: KafkaConfig, after: KafkaConfig): string | un
       .filter(({ key }) => key !== 'cordoned.log.dirs')
       .map(({ key, message }) => `${key} ${message}`);
   const known = new Set(problemsOf(before));
-  return problemsOf(after).find(text => !known.has(text));
+  const nodeListeners = [before.interBrokerListenerName, ...before.controllerListenerNames];
+  return (
+    protocolChangeProblem(before, after, nodeListeners) ?? problemsOf(after).find(text => !known.has(text))
+  );
+}
+
+/** Why the listeners cannot change from `before` to `after` while the broker runs; `undefined` if they can. */
+export function listenerChangeProblem(before: KafkaConfig, after: KafkaConfig): string | undefined {
+  for (const name of LISTENER_SET_KEYS) {
+    const problem = after.unreadable.get(name);
+    if (problem !== undefined && problem !== before.unreadable.get(name)) return `${name}: ${problem}`;
+  }
+  const kept = after.listeners
+    .map(({ listenerName }) => listenerName)
+    .filter(name => before.listeners.some(({ listenerName }) => listenerName === name));
+  return protocolChangeProblem(before, after, kept);
+}
+
+function protocolChangeProblem(
+  before: KafkaConfig,
+  after: KafkaConfig,
+  names: readonly string[],
+): string | undefined {
+  const name = names.find(each => before.protocolOf(each) !== after.protocolOf(each));
+  if (name === undefined) return undefined;
+  return (
+    `listener.security.protocol.map must keep ${name}:${before.protocolOf(name)} while the broker runs: ` +
+    'add a listener with another name, or change the file and restart the broker'
+  );
 }
 
 function changedKeys(before: KafkaConfig, after: KafkaConfig): ChangedKey[] {

@@ -29,10 +29,11 @@ export function brokerKey(name: string): KeyDefinition | undefined {
   return BROKER_KEYS.get(name) ?? DYNAMIC_BROKER_KEYS.get(name);
 }
 
+/** The keys that say which listeners a broker has. Each is read with the other. */
+export const LISTENER_SET_KEYS: readonly string[] = ['listeners', 'listener.security.protocol.map'];
+
 /** Keys that Kafka changes in a running broker, and that are read here when the broker starts. */
 export const READ_AT_START: ReadonlySet<string> = new Set([
-  'listener.security.protocol.map',
-  'listeners',
   'sasl.login.refresh.buffer.seconds',
   'sasl.login.refresh.min.period.seconds',
   'sasl.login.refresh.window.factor',

@@ -1,7 +1,8 @@
 import { resolve } from 'node:path';
 import { BROKER_KEYS, brokerKeyFallbacks } from './broker-keys.ts';
 import { type ConfigMachine, ConfigReferences, type Resolved } from './config-references.ts';
-import { type DynamicValue, readDynamicValues } from './dynamic-values.ts';
+import { LISTENER_SET_KEYS } from './dynamic-broker-keys.ts';
+import { BAD_REFERENCED_VALUE, type DynamicValue, readDynamicValues } from './dynamic-values.ts';
 import type { JaasFile } from './jaas-file.ts';
 import type { KeyDefinition } from './key-definition.ts';
 import type { ConfigValue } from './validators.ts';
@@ -294,6 +295,21 @@ export class KafkaConfig {
 
   /** This configuration with `values`, which are ordered weakest first. A value with a problem is left out. */
   withValues(values: readonly DynamicValue[]): KafkaConfig {
+    const isOfListeners = ({ name }: DynamicValue): boolean => LISTENER_SET_KEYS.includes(name);
+    try {
+      return this.withParsedValues(values);
+    } catch (error) {
+      // Listeners and their protocols can only be parsed together, which the constructor does.
+      if (!(error instanceof RangeError) || !values.some(isOfListeners)) throw error;
+      const hasReference = values.some(value => isOfListeners(value) && value.reference !== undefined);
+      const problem = hasReference ? BAD_REFERENCED_VALUE : error.message;
+      return this.withParsedValues(
+        values.map(value => (isOfListeners(value) ? { ...value, problem } : value)),
+      );
+    }
+  }
+
+  private withParsedValues(values: readonly DynamicValue[]): KafkaConfig {
     const entries = new Map(this.entries);
     const unreadable = new Map<string, string>();
     for (const { name, kind, text, value, reference, problem } of values) {

@@ -1,7 +1,7 @@
 import { recognizeBrokerKey } from '../config/broker-keys.ts';
 import { cordonedProblem } from '../config/config-checks.ts';
 import { hasReference } from '../config/config-references.ts';
-import { newProblem } from '../config/dynamic-broker-config.ts';
+import { listenerChangeProblem, newProblem } from '../config/dynamic-broker-config.ts';
 import {
   brokerKey,
   DYNAMIC_BROKER_KEYS,
@@ -88,6 +88,7 @@ function relationProblem(change: BrokerConfigChange): string | undefined {
     threadsProblem(change) ??
     cordoningProblem(change) ??
     localRetentionProblem(change.after) ??
+    listenerChangeProblem(change.before, change.after) ??
     newProblem(change.before, change.after)
   );
 }

@@ -1,3 +1,5 @@
+import { hasReference } from '../config/config-references.ts';
+import { LISTENER_SET_KEYS } from '../config/dynamic-broker-keys.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { LogConfig } from '../config/log-config.ts';
 import { logConfigOf, topicDefaultText } from '../config/topic-config.ts';
@@ -107,7 +109,10 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
     const changed = new Set(alterations.map(alteration => alteration.name));
     if (resource.type === ConfigResourceType.BROKER) {
       if (this.concernsOwnBroker(image, resource.name)) {
-        this.validateBroker(image, resource.name, values, changed);
+        // AlterConfigs repeats all values, also those of Apache Kafka 3. A reference may lead elsewhere now.
+        const isNew = (name: string) =>
+          values.get(name) !== old.get(name) || hasReference(values.get(name) ?? '');
+        this.validateBroker(image, resource.name, values, new Set([...changed].filter(isNew)));
       }
       this.checkMinInsyncReplicas(image, resource, values, changed);
     } else {
@@ -157,15 +162,21 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
     const { staticConfig, nodeId } = this;
     const isForAll = brokerName === '';
     const ofThis = configs.broker(isForAll ? nodeId : Number(brokerName));
+    const isLocalBroker =
+      staticConfig.processRoles.has('broker') && (isForAll || Number(brokerName) === nodeId);
+    // The listeners of another broker make sense only with its own file. That broker checks them.
+    const configWith = (forAll: ReadonlyMap<string, string>, forThis: ReadonlyMap<string, string>) =>
+      staticConfig.withDynamic(
+        forAll,
+        isLocalBroker ? forThis : new Map([...forThis].filter(([name]) => !LISTENER_SET_KEYS.includes(name))),
+      );
     validateBrokerConfigs({
       brokerName,
       values,
       changed,
-      before: staticConfig.withDynamic(configs.defaultBroker(), ofThis),
-      after: isForAll
-        ? staticConfig.withDynamic(values, ofThis)
-        : staticConfig.withDynamic(configs.defaultBroker(), values),
-      isLocalBroker: staticConfig.processRoles.has('broker') && (isForAll || Number(brokerName) === nodeId),
+      before: configWith(configs.defaultBroker(), ofThis),
+      after: isForAll ? configWith(values, ofThis) : configWith(configs.defaultBroker(), values),
+      isLocalBroker,
     });
   }
 

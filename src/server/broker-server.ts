@@ -51,8 +51,9 @@ import { brokerHandlers, ownHandlers } from './handlers/index.ts';
 import { InternalTopicGrowth } from './broker/internal-topic-growth.ts';
 import { BootstrapListeners } from './network/bootstrap-listeners.ts';
 import { connectionRateLimits, listenerLimits } from './network/listener-limits.ts';
-import { registeredListener, supportedFeatures } from './quorum/node-endpoints.ts';
-import { TlsConfigCheck } from './broker/tls-config-check.ts';
+import { supportedFeatures } from './quorum/node-endpoints.ts';
+import { BrokerListeners } from './broker/broker-listeners.ts';
+import { ListenerConfigCheck } from './broker/listener-config-check.ts';
 import { ReplicaPartitionWriter } from './broker/partition-writer.ts';
 import { type RequestInterceptor, RequestRouter } from './network/request-router.ts';
 import type { RuntimeLoggerManager } from './runtime-logger-manager.ts';
@@ -61,7 +62,6 @@ import { DefaultStatePersister } from './share-channels/default-state-persister.
 import { createSharePartitions } from './share-channels/share-partitions.ts';
 import type { NodeIdentity } from './node-identity.ts';
 import type { SharedServer } from './shared-server.ts';
-import { SaslListener } from './network/sasl-listener.ts';
 import { SocketServer } from './network/socket-server.ts';
 import type { TlsStores } from './network/tls-stores.ts';
 import { ClientTelemetry } from './telemetry/client-telemetry.ts';
@@ -119,6 +119,7 @@ interface BrokerParts {
   readonly lifecycle: BrokerLifecycleManager;
   readonly assignments: AssignmentsManager;
   readonly socketServer: SocketServer;
+  readonly listeners: BrokerListeners;
   readonly bootstrapListeners: BootstrapListeners;
   readonly metrics: BrokerMetrics | undefined;
   readonly transactionChannels: TransactionChannels;
@@ -210,8 +211,9 @@ export class BrokerServer {
     if (this.stopping) return;
     const parts = this.createParts(shared, controllerServer);
     const { services, lifecycle, assignments, socketServer, metrics } = parts;
-    const { publisher, internalTopicGrowth, listen } = parts;
-    await listen();
+    const { publisher, internalTopicGrowth, listeners } = parts;
+    // Connections are accepted from now on, but not served until the start is complete.
+    await listeners.start();
     if (this.stopping) return;
     // A controller in this process answers requests when an image is published. Add all publishers before it, so that
     // they have applied the image by then.
@@ -228,20 +230,16 @@ export class BrokerServer {
     await parts.bootstrapListeners.open(this.staticConfig.bootstrapListeners);
     socketServer.serve();
     metrics?.start();
-    if (!this.staticConfig.advertisesDialledAddress) this.checkAdvertised();
+    if (!this.staticConfig.advertisesDialledAddress) this.checkAdvertised(listeners);
   }
 
   /** Checks the advertised addresses in the background. The start does not wait for it. */
-  private checkAdvertised(): void {
-    const addresses = this.advertised().map(({ name, host, port }) => {
+  private checkAdvertised({ advertised }: BrokerListeners): void {
+    const addresses = advertised.map(({ name, host, port }) => {
       const tls = this.options.tls.client(name)?.();
       return { listenerName: name, host, port, tls };
     });
     checkAdvertisedListeners(this.runtime, this.logger, this.identity, addresses);
-  }
-
-  private advertised() {
-    return this.staticConfig.advertisedListeners.map(endPoint => registeredListener(endPoint, this.ports));
   }
 
   /** Moves all leaderships to other brokers, then closes listeners, coordinators and replicas. */
@@ -264,6 +262,7 @@ export class BrokerServer {
     parts.metrics?.close();
     lifecycle.close();
     assignments.close();
+    await parts.listeners.close();
     await socketServer.stop(STOP_GRACE_MS);
     services.transactionCoordinator.shutdown();
     transactionChannels.close();
@@ -420,7 +419,7 @@ export class BrokerServer {
     }, this.limitedLogger);
     const handlers = new HandlerTable([...brokerHandlers, ...ownHandlers]);
     const quotas = new QuotaManagers(runtime.clock, logger, staticConfig, connectionRateLimits(staticConfig));
-    const tlsCheck = new TlsConfigCheck(nodeId, this.options.tls, dynamicConfig, metadata);
+    const listenerCheck = new ListenerConfigCheck(nodeId, this.options.tls, dynamicConfig, metadata);
     const services: BrokerServices = {
       runtime,
       logger,
@@ -444,7 +443,7 @@ export class BrokerServer {
       controllerChannel,
       forwarding: new ForwardingManager(forwardingChannel, controllerServer?.services, {
         defaultTimeoutMs: requestTimeoutMs,
-        checkOf: (apiKey, request) => tlsCheck.of(apiKey, request),
+        checkOf: (apiKey, request) => listenerCheck.of(apiKey, request),
         onAnswer: (...answered) => noteChanges(this.options.causes, ...answered),
       }),
       causes: this.options.causes,
@@ -489,12 +488,20 @@ export class BrokerServer {
     const metrics =
       this.options.metrics &&
       new BrokerMetrics(this.options.metrics, services, socketServer, this.interBrokerTls());
+    const listeners = new BrokerListeners(logger, this.ports, {
+      socketServer,
+      router,
+      tls: this.options.tls,
+      services,
+      staticConfig,
+    });
     dynamicConfig.subscribe(config => {
       socketServer.setConnectionLimits(listenerLimits(runtime, config));
       quotas.connections.setLimits(connectionRateLimits(config));
       logManager.onConfigChanged();
       lifecycle.onConfigChanged();
       this.options.tls.update(config);
+      listeners.onConfigChanged();
       replicaManager.onConfigChanged();
     });
     const channels = [controllerChannel, forwardingChannel, heartbeatChannel];
@@ -503,6 +510,7 @@ export class BrokerServer {
       lifecycle,
       assignments,
       socketServer,
+      listeners,
       bootstrapListeners: new BootstrapListeners(runtime, logger, socketServer),
       metrics,
       transactionChannels,
@@ -521,25 +529,7 @@ export class BrokerServer {
       ...this.parts,
       publisher,
       internalTopicGrowth,
-      listen: () => this.listen(socketServer, router, services),
     };
-  }
-
-  /** Binds the listeners. Connections are accepted, but not served until the start is complete. */
-  private async listen(
-    socketServer: SocketServer,
-    router: RequestRouter<BrokerServices>,
-    services: BrokerServices,
-  ): Promise<void> {
-    const { tls: stores } = this.options;
-    await stores.confirm(this.dynamicConfig.current);
-    for (const endPoint of this.staticConfig.brokerListeners) {
-      const { listenerName, host, port } = endPoint;
-      const sasl = SaslListener.of(endPoint, services);
-      const tls = stores.listener(listenerName);
-      const endpoint = { listenerName, kind: 'broker' as const, host, port, sasl, tls };
-      this.ports.set(listenerName, await socketServer.listen(endpoint, router));
-    }
   }
 
   private createLifecycle(channel: BrokerToControllerChannel): BrokerLifecycleManager {
@@ -553,7 +543,7 @@ export class BrokerServer {
         brokerId: nodeId,
         clusterId,
         incarnationId,
-        listeners: this.advertised(),
+        listeners: this.parts?.listeners.advertised ?? [],
         features: supportedFeatures(),
         rack: config.optionalString('broker.rack'),
         isMigratingZkBroker: false,

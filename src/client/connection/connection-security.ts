@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { silentLogger } from '../../base/logger.ts';
+import { readJaasFile } from '../../config/jaas-file.ts';
 import type { Parsed } from '../../config/listeners.ts';
 import { parseSaslCredentials } from '../../config/sasl-config.ts';
 import type { Runtime, TlsSettings } from '../../runtime/runtime.ts';
@@ -18,6 +19,8 @@ export interface PropertiesOrigin {
   readonly name: string;
   /** The absolute directory against which relative paths in the properties are resolved. */
   readonly directory: string;
+  /** The environment variables of a tool. Without `sasl.jaas.config`, `KAFKA_OPTS` may name a JAAS file. */
+  readonly environment?: Readonly<Record<string, string | undefined>>;
 }
 
 const SECURITY_PROTOCOLS: readonly string[] = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'];
@@ -26,7 +29,7 @@ const SECURITY_PROTOCOLS: readonly string[] = ['PLAINTEXT', 'SSL', 'SASL_PLAINTE
 export function parseConnectionSecurity(
   runtime: Runtime,
   properties: ReadonlyMap<string, string>,
-  { name, directory }: PropertiesOrigin,
+  { name, directory, environment = {} }: PropertiesOrigin,
 ): Parsed<ConnectionSecurity> {
   const values = new Map([['ssl.endpoint.identification.algorithm', 'https']]);
   for (const [key, text] of properties) {
@@ -47,6 +50,7 @@ export function parseConnectionSecurity(
       values.get('sasl.jaas.config'),
       values,
       file => resolve(directory, file),
+      readJaasFile({ environment, readFile: file => runtime.disk.readFileSync(file) }, directory),
     );
     if (!credentials.ok) return { ok: false, problem: `${name}: ${credentials.problem}` };
     sasl = new SaslLogin(runtime, silentLogger, credentials.value);

@@ -37,7 +37,7 @@ export interface SocketServerOptions extends ConnectionOptions, ConnectionLimitO
 interface Listener {
   readonly endpoint: Endpoint;
   readonly acceptor: ConnectionAcceptor;
-  readonly port: number;
+  readonly server: ServerSocket;
 }
 
 /** The interval at which the deadlines of connections are checked. */
@@ -77,8 +77,6 @@ export class SocketServer {
   private readonly ownPorts = new Map<number, number>();
   private readonly handshakes: TlsHandshakes;
   private readonly turns: ConnectionTurns;
-  private readonly servers: ServerSocket[] = [];
-  private readonly saslListeners: SaslListener[] = [];
   private sweepTimer: Timer | undefined;
   private accepted = 0;
   private serving = false;
@@ -123,11 +121,13 @@ export class SocketServer {
    */
   async listen(endpoint: Endpoint, router: RequestRouter): Promise<number> {
     const { listenerName, host, sasl, tls } = endpoint;
-    if (sasl !== undefined) this.saslListeners.push(sasl);
     const counts = newListenerCounts();
     this.countsByListener.set(listenerName, counts);
-    const open = (socket: Socket, principal: string): void =>
-      this.open(socket, endpoint, router, counts, principal);
+    const open = (socket: Socket, principal: string): void => {
+      const connection = this.open(socket, endpoint, router, counts, principal);
+      // The listener was removed during the handshake.
+      if (this.countsByListener.get(listenerName) !== counts) connection.destroy();
+    };
     const dropped = (socket: Socket): void => this.uncount(socket, listenerName);
     const acceptor = new ConnectionAcceptor(this.runtime.timers, this.rates, listenerName, {
       blocked: ms => {
@@ -152,14 +152,35 @@ export class SocketServer {
       },
       dropped,
     });
-    const server = await this.runtime.network.listen(this.optionsOf(endpoint), socket =>
-      this.accept(socket, listenerName, acceptor),
-    );
-    this.listeners.set(listenerName, { endpoint, acceptor, port: server.port });
-    this.servers.push(server);
+    let server: ServerSocket;
+    try {
+      server = await this.runtime.network.listen(this.optionsOf(endpoint), socket =>
+        this.accept(socket, listenerName, acceptor),
+      );
+    } catch (error) {
+      sasl?.close();
+      this.countsByListener.delete(listenerName);
+      throw error;
+    }
+    this.listeners.set(listenerName, { endpoint, acceptor, server });
     this.sweepTimer ??= this.runtime.timers.after(SWEEP_MS, () => this.sweep());
     this.logger.info('listening', { listener: listenerName, host, port: server.port });
     return server.port;
+  }
+
+  /** Closes an open listener. Its connections close when their requests in flight are answered. */
+  async closeListener(listenerName: string): Promise<void> {
+    const { endpoint, acceptor, server } = this.listeners.get(listenerName)!;
+    this.listeners.delete(listenerName);
+    this.countsByListener.delete(listenerName);
+    const closed = server.close();
+    acceptor.close();
+    endpoint.sasl?.close();
+    for (const connection of [...this.connections.keys()]) {
+      if (connection.listenerName === listenerName) connection.shutdown();
+    }
+    await closed;
+    this.logger.info('a listener is closed', { listener: listenerName, port: server.port });
   }
 
   /**
@@ -167,8 +188,8 @@ export class SocketServer {
    * a connection to it is as one to the listener's own port. Throws as {@link listen}. The caller closes it.
    */
   async listenToo(listenerName: string, { host, port }: HostAndPort): Promise<ServerSocket> {
-    const { endpoint, acceptor, port: ownPort } = this.listeners.get(listenerName)!;
-    this.ownPorts.set(port, ownPort);
+    const { endpoint, acceptor, server } = this.listeners.get(listenerName)!;
+    this.ownPorts.set(port, server.port);
     return this.runtime.network.listen({ ...this.optionsOf(endpoint), host, port, isShared: true }, socket =>
       this.accept(socket, listenerName, acceptor),
     );
@@ -192,10 +213,10 @@ export class SocketServer {
   async stop(graceMs: number): Promise<void> {
     this.stopping = true;
     this.sweepTimer?.cancel();
-    const closed = this.servers.map(server => server.close());
+    const closed = [...this.listeners.values()].map(({ server }) => server.close());
     for (const { acceptor } of this.listeners.values()) acceptor.close();
     this.handshakes.close();
-    for (const listener of this.saslListeners) listener.close();
+    for (const { endpoint } of this.listeners.values()) endpoint.sasl?.close();
     for (const connection of [...this.connections.keys()]) connection.shutdown();
     if (this.connections.size > 0) {
       await new Promise<void>(resolve => {
@@ -231,7 +252,7 @@ export class SocketServer {
     router: RequestRouter,
     counts: ListenerCounts,
     principal: string,
-  ): void {
+  ): Connection {
     const { listenerName, kind } = endpoint;
     const address = socket.remoteAddress;
     const { localAddress, localPort, remotePort } = socket;
@@ -270,6 +291,7 @@ export class SocketServer {
     counts.connections++;
     counts.created++;
     this.connections.set(connection, socket);
+    return connection;
   }
 
   private release(connection: Connection, socket: Socket): void {

@@ -84,39 +84,48 @@ export class TlsStores {
   /**
    * Reads the stores of all listeners with TLS and begins to watch their files. Rejects with `KafkaError`
    * INVALID_CONFIG if the stores of a controller listener cannot be used. Errors of other listeners are only logged,
-   * because the dynamic configuration may name other stores, and this node has not read it yet. See {@link confirm}.
+   * because the dynamic configuration may name other stores, and this node has not read it yet. See {@link open}.
    */
   async load(config: KafkaConfig): Promise<void> {
-    for (const name of tlsListenersOf(config)) {
-      const values = tlsValuesOf(config, name);
-      const files = this.versionsOf(config, name);
-      const listener: Listener = {
-        name,
-        loaded: undefined,
-        problem: undefined,
-        config,
-        values,
-        readFiles: files,
-        seenFiles: files,
-        noticedMs: Number.NEGATIVE_INFINITY,
-      };
-      this.listeners.set(name, listener);
-      this.reload(listener);
-    }
+    for (const name of tlsListenersOf(config)) this.add(config, name);
     await this.reading;
     for (const { name, loaded, problem } of this.listeners.values()) {
       if (loaded === undefined && config.controllerListenerNames.includes(name)) throw problem;
     }
-    if (this.listeners.size > 0) this.lookLater();
+  }
+
+  private add(config: KafkaConfig, name: string): Listener {
+    const files = this.versionsOf(config, name);
+    const listener: Listener = {
+      name,
+      loaded: undefined,
+      problem: undefined,
+      config,
+      values: tlsValuesOf(config, name),
+      readFiles: files,
+      seenFiles: files,
+      noticedMs: Number.NEGATIVE_INFINITY,
+    };
+    this.listeners.set(name, listener);
+    this.reload(listener);
+    if (this.timer === undefined && !this.closed) this.lookLater();
+    return listener;
+  }
+
+  /** Stops watching the stores of a listener that was removed. */
+  remove(listenerName: string): void {
+    this.listeners.delete(listenerName);
   }
 
   /**
-   * Applies `config`, with its dynamic values. Rejects with `KafkaError` INVALID_CONFIG if a listener has no usable
-   * store.
+   * Applies `config`, with its dynamic values, and returns the settings of one of its listeners with TLS, which may be
+   * new. Rejects with `KafkaError` INVALID_CONFIG if that listener has no usable store.
    */
-  async confirm(config: KafkaConfig): Promise<void> {
+  async open(config: KafkaConfig, listenerName: string): Promise<ListenerSecurity> {
+    const listener = this.listeners.get(listenerName) ?? this.add(config, listenerName);
     await this.update(config);
-    for (const { loaded, problem } of this.listeners.values()) if (loaded === undefined) throw problem;
+    if (listener.loaded === undefined) throw listener.problem;
+    return this.listener(listenerName)!;
   }
 
   /**
@@ -124,9 +133,10 @@ export class TlsStores {
    * other names than it may have. Changes nothing.
    */
   async check(config: KafkaConfig): Promise<void> {
-    for (const { name, values: current, loaded } of this.listeners.values()) {
+    for (const name of tlsListenersOf(config)) {
+      const { values: current, loaded } = this.listeners.get(name) ?? {};
       const values = tlsValuesOf(config, name);
-      if (isSame(values, current)) continue;
+      if (current !== undefined && isSame(values, current)) continue;
       try {
         const { tls } = await this.read(config, name);
         refuseOtherNames(values, loaded?.tls.certificate, tls.certificate);

@@ -16,7 +16,7 @@ export function connectionSecurity(
   path: string,
   properties: ReadonlyMap<string, string>,
 ): ConnectionSecurity {
-  const origin = { name: path, directory: context.workingDirectory };
+  const origin = { name: path, directory: context.workingDirectory, environment: context.environment };
   const parsed = parseConnectionSecurity(context.runtime, properties, origin);
   if (!parsed.ok) throw new ToolError(parsed.problem);
   return parsed.value;

@@ -66,7 +66,7 @@ const REFUSED: readonly [brokerName: string, key: string, value: string, why: st
   ['1', 'num.replica.alter.log.dirs.threads', '3', "set it in the broker's file and restart"],
   ['1', 'producer.id.expiration.check.interval.ms', '1000', "set it in the broker's file and restart"],
   ['1', 'quota.window.num', '5', "set it in the broker's file and restart"],
-  ['1', 'listeners', 'PLAINTEXT://:1', "set it in the broker's file and restart"],
+  ['1', 'listeners', 'PLAINTEXT://:1', 'names C, which is not one of listeners'],
   ['', 'sasl.jaas.config', 'hunter2', 'broker by broker'],
   ['', 'listener.name.plaintext.ssl.keystore.location', '/x', 'broker by broker'],
   ['1', 'ssl.keystore.password', 'hunter2', 'listener by listener'],

@@ -6,6 +6,8 @@ import {
 } from '../../../src/controller/configuration-control-manager.ts';
 import { PolicyChecks } from '../../../src/controller/policies.ts';
 import { OWN_NODE_FEATURE } from '../../../src/metadata/features.ts';
+import { metadataRecord } from '../../../src/metadata/metadata-record.ts';
+import { encodeMetadataRecord } from '../../../src/metadata/metadata-record-serde.ts';
 import { errorName } from '../../../src/protocol/errors.ts';
 import { ControllerHarness } from './support/controller-harness.ts';
 
@@ -84,6 +86,41 @@ describe('ConfigurationControlManager', () => {
       expect(harness.quorum.logEndOffset()).toBe(before + 1);
     }
   });
+
+  it.each([
+    [TOPIC, 'b', 'retention.ms', { 'message.format.version': '2.8-IV1', 'segment.bytes': '1000' }],
+    [BROKER, '', 'log.retention.ms', { 'log.message.format.version': '2.8', 'a.reporter.url': 'x' }],
+    [BROKER, '1', 'log.retention.ms', { 'advertised.listeners': 'A://a:1', 'log.segment.bytes': '1000' }],
+  ])(
+    'alters resource %i %j, which has values of Apache Kafka 3, by both APIs',
+    async (type, name, key, old) => {
+      const { quorum } = harness;
+      quorum.elect(2);
+      for (const [each, value] of Object.entries(old)) {
+        const fields = { resourceType: type, resourceName: name, name: each, value };
+        quorum.append(encodeMetadataRecord(metadataRecord('ConfigRecord', fields)));
+      }
+      quorum.commit();
+      quorum.elect(1);
+      const stored = values(type, name);
+      expect(stored).toMatchObject(old);
+      expect(await alter(type, name, [[key, SET, '7000']])).toBe('NONE');
+      expect(values(type, name)).toEqual({ ...stored, [key]: '7000' });
+
+      const all = { ...stored, [key]: '8000' };
+      const configs = Object.entries(all).map(([each, value]) => ({ name: each, value }));
+      const resources = [{ resourceType: type, resourceName: name, configs }];
+      const results = await harness.controller.legacyAlterConfigs({ resources, validateOnly: false });
+      expect(results).toMatchObject([{ errorCode: 0, errorMessage: null }]);
+      expect(values(type, name)).toEqual(all);
+
+      const [last] = Object.keys(old).slice(-1);
+      expect(await alter(type, name, [[last!, SET, '999']])).not.toBe('NONE');
+      const deletions = Object.keys(old).map((each): Change => [each, DELETE, null]);
+      expect(await alter(type, name, deletions)).toBe('NONE');
+      expect(Object.keys(values(type, name)).filter(each => each in old)).toEqual([]);
+    },
+  );
 
   it('leaves the configurations of Apache Kafka brokers to them, and checks those of its own', async () => {
     const { features } = harness.registration(3);

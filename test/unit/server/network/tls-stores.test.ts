@@ -230,8 +230,8 @@ describe('the certificates of a node', () => {
     const missing = configOf(join(directory, 'none.pem'));
     await stores.load(missing);
     expect(logger.messages('error')).toEqual(['keys and certificates cannot be used']);
-    await expect(stores.confirm(missing)).rejects.toThrow(/none\.pem .*it is not there/);
-    await stores.confirm(configOf(store('a.pem', issue('dynamic'))));
+    await expect(stores.open(missing, 'SSL')).rejects.toThrow(/none\.pem .*it is not there/);
+    await stores.open(configOf(store('a.pem', issue('dynamic'))), 'SSL');
     expect(shown()).toBe('dynamic');
   });
 

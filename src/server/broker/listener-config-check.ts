@@ -1,20 +1,27 @@
-import type { DynamicBrokerConfig } from '../../config/dynamic-broker-config.ts';
+import {
+  type DynamicBrokerConfig,
+  listenerChangeProblem,
+  newProblem,
+} from '../../config/dynamic-broker-config.ts';
+import { hasReference } from '../../config/config-references.ts';
+import { BAD_REFERENCED_VALUE } from '../../config/dynamic-values.ts';
 import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { ApiKeys } from '../../protocol/api-keys.ts';
+import { Errors, KafkaError } from '../../protocol/errors.ts';
 import type { AlterConfigsRequest } from '../../protocol/messages/33-alter-configs.ts';
 import type { IncrementalAlterConfigsRequest } from '../../protocol/messages/44-incremental-alter-configs.ts';
 import type { TlsStores } from '../network/tls-stores.ts';
 
-const TLS_KEY = /^listener\.name\.[^.]+\.ssl\./;
+const LISTENER_KEY = /^(listeners$|listener\.security\.protocol\.map$|listener\.name\.[^.]+\.ssl\.)/;
 const SET = 0;
 const DELETE = 1;
 
 /**
- * Checks the files that a request would have this broker use for TLS. The controller cannot read them. Clients send a
- * request that changes a broker to that broker.
+ * Checks the listeners that a request would give this broker, and the files that they would use for TLS. The controller
+ * knows neither those files nor the broker's own. Clients send a request that changes a broker to that broker.
  */
-export class TlsConfigCheck {
+export class ListenerConfigCheck {
   private readonly nodeId: number;
   private readonly tls: TlsStores;
   private readonly config: DynamicBrokerConfig;
@@ -28,8 +35,8 @@ export class TlsConfigCheck {
   }
 
   /**
-   * Returns the check that the request needs, or `undefined` if it changes no TLS key of this broker. The check rejects
-   * with `KafkaError` INVALID_REQUEST if a key store or trust store could not be used after the change.
+   * Returns the check that the request needs, or `undefined` if it changes no listener of this broker. The check rejects
+   * with `KafkaError` INVALID_REQUEST if a listener or one of its stores could not be used after the change.
    */
   of(apiKey: number, request: unknown): (() => Promise<void>) | undefined {
     const { configs } = this.metadata();
@@ -40,7 +47,22 @@ export class TlsConfigCheck {
           ? this.replaced(request as AlterConfigsRequest)
           : undefined;
     if (changed === undefined) return undefined;
-    return () => this.tls.check(this.config.staticConfig.withDynamic(configs.defaultBroker(), changed));
+    return async () => {
+      const { current, staticConfig } = this.config;
+      const after = staticConfig.withDynamic(configs.defaultBroker(), changed);
+      const problem = listenerChangeProblem(current, after) ?? newProblem(current, after);
+      if (problem !== undefined) {
+        // The problem may quote what a reference leads to.
+        const referring = [...changed].find(
+          ([name, value]) => hasReference(value) && problem.startsWith(name),
+        );
+        throw new KafkaError(
+          Errors.INVALID_REQUEST,
+          referring ? `${referring[0]}: ${BAD_REFERENCED_VALUE}` : problem,
+        );
+      }
+      await this.tls.check(after);
+    };
   }
 
   private isThisBroker(resource: { readonly resourceType: number; readonly resourceName: string }): boolean {
@@ -54,7 +76,7 @@ export class TlsConfigCheck {
     before: ReadonlyMap<string, string>,
   ): Map<string, string> | undefined {
     const configs = resources.find(resource => this.isThisBroker(resource))?.configs ?? [];
-    if (!configs.some(({ name }) => TLS_KEY.test(name))) return undefined;
+    if (!configs.some(({ name }) => LISTENER_KEY.test(name))) return undefined;
     const values = new Map(before);
     for (const { name, configOperation, value } of configs) {
       if (configOperation === SET && value !== null) values.set(name, value);
@@ -66,7 +88,7 @@ export class TlsConfigCheck {
   /** AlterConfigs names all values that the broker has afterwards. */
   private replaced({ resources }: AlterConfigsRequest): Map<string, string> | undefined {
     const configs = resources.find(resource => this.isThisBroker(resource))?.configs ?? [];
-    if (!configs.some(({ name }) => TLS_KEY.test(name))) return undefined;
+    if (!configs.some(({ name }) => LISTENER_KEY.test(name))) return undefined;
     return new Map(configs.map(({ name, value }) => [name, value ?? '']));
   }
 }
