@@ -31,7 +31,7 @@ const OWN_FILES = '.';
  */
 const INNER_RANKS: Readonly<Record<string, readonly (readonly string[])[]>> = {
   'src/client': [['connection'], ['cluster'], ['admin', 'producer', 'consumer'], ['reassignment', 'perf']],
-  'src/findings': [[OWN_FILES], ['doctor', 'why']],
+  'src/findings': [[OWN_FILES], ['doctor', 'migration', 'why']],
   'src/nodes': [[OWN_FILES], ['host'], ['format'], ['security']],
   'src/tools': [['frame'], ['odradek', 'kafka', 'docs'], [OWN_FILES]],
   'src/tools/kafka': [['common'], ['dump'], ['metadata-shell'], [OWN_FILES]],

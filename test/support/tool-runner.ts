@@ -5,6 +5,19 @@ import { runNamedTool } from '../../src/tools/kafka/tools.ts';
 import { type ToolContext, ToolError } from '../../src/tools/frame/tool-context.ts';
 import type { CommandResult } from './run-command.ts';
 
+/** The surroundings of a command that runs in this process. Its output is dropped. */
+export function toolContext(): ToolContext {
+  return {
+    runtime: new NodeRuntime(),
+    workingDirectory: process.cwd(),
+    hostName: 'localhost',
+    environment: {},
+    terminal: false,
+    print: () => {},
+    complain: () => {},
+  };
+}
+
 /** Runs a command of `odradek`, or one of Kafka's tools by its name, in this process. Arguments must be right. */
 export async function runTool(
   words: readonly string[],
@@ -13,11 +26,7 @@ export async function runTool(
   let stdout = '';
   let stderr = '';
   const context: ToolContext = {
-    runtime: new NodeRuntime(),
-    workingDirectory: process.cwd(),
-    hostName: 'localhost',
-    environment: {},
-    terminal: false,
+    ...toolContext(),
     print: line => {
       stdout += `${line}\n`;
     },

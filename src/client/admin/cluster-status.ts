@@ -1,6 +1,7 @@
 import type { ClusterClient } from '../cluster/cluster-client.ts';
 import type { BrokerDescription } from '../cluster/cluster-nodes.ts';
 import { type BrokerLoad, type ClusterView, loadOf, readCluster, sizedPartitions } from './cluster-view.ts';
+import type { HostAndPort } from '../connection/network-client.ts';
 import { ConfigType, describeConfigs } from './configs.ts';
 import { versionOf } from './describe-broker.ts';
 import { type HostRisk, hostRisks } from './host-risks.ts';
@@ -66,13 +67,17 @@ function crowdedPartitions({ brokers, partitions }: ClusterView): PartitionDescr
   );
 }
 
-/** The `min.insync.replicas` of the topics of `partitions`, by topic. */
+/** The `min.insync.replicas` of the topics of `partitions`, by topic. Asks the broker at `from`, or any. */
 export async function minInsyncReplicasOf(
   client: ClusterClient,
   partitions: readonly PartitionDescription[],
+  from?: HostAndPort,
 ): Promise<Map<string, number>> {
   const topics = [...new Set(partitions.map(({ topic }) => topic))];
-  const configs = await describeConfigs(client, ConfigType.topic, topics);
+  const configs = await describeConfigs(client, ConfigType.topic, topics, {
+    from,
+    keys: ['min.insync.replicas'],
+  });
   return new Map(
     Array.from(configs, ([topic, entries]) => [
       topic,

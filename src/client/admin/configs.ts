@@ -71,16 +71,20 @@ export async function listConfigResources(client: ClusterClient, type: ConfigTyp
   return configResources.map(({ resourceName }) => resourceName).sort();
 }
 
+interface DescribeOptions {
+  readonly from?: HostAndPort | undefined;
+  /** Default: all keys. */
+  readonly keys?: readonly string[];
+  readonly synonyms?: boolean;
+  readonly documentation?: boolean;
+}
+
 /** The configurations of resources of one type, by name. For a broker, `from` must be that broker's address. */
 export async function describeConfigs(
   client: ClusterClient,
   type: ConfigType,
   names: readonly string[],
-  {
-    from,
-    synonyms = false,
-    documentation = false,
-  }: { from?: HostAndPort | undefined; synonyms?: boolean; documentation?: boolean } = {},
+  { from, keys, synonyms = false, documentation = false }: DescribeOptions = {},
 ): Promise<Map<string, readonly ConfigEntry[]>> {
   if (names.length === 0) return new Map();
   const { results } = await client.askAt(
@@ -91,7 +95,7 @@ export async function describeConfigs(
       resources: names.map(resourceName => ({
         resourceType: type,
         resourceName,
-        configurationKeys: null,
+        configurationKeys: keys === undefined ? null : [...keys],
       })),
       includeSynonyms: synonyms,
       includeDocumentation: documentation,

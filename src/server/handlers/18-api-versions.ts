@@ -2,7 +2,7 @@ import { SOFTWARE_NAME } from '../../client/connection/client-connection.ts';
 import { ApiKeys } from '../../protocol/api-keys.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { ApiVersionsRequest, ApiVersionsResponse } from '../../protocol/messages/18-api-versions.ts';
-import { FeatureName, SUPPORTED_FEATURES } from '../../metadata/features.ts';
+import { FeatureName, OWN_NODE_FEATURE, SUPPORTED_FEATURES } from '../../metadata/features.ts';
 import { defineNodeHandler } from './handler.ts';
 import type { ServedApi } from '../network/served-api.ts';
 
@@ -50,8 +50,9 @@ export const apiVersions = defineNodeHandler({
       );
     }
 
+    const isOwnClient = request.clientSoftwareName === SOFTWARE_NAME;
     const apiKeys = advertised(node.apis.all(), {
-      knowsOwnApis: request.clientSoftwareName === SOFTWARE_NAME,
+      knowsOwnApis: isOwnClient,
       // kafka-python fails on an API that it does not know.
       knowsNewestApi: apiVersion >= 5,
     });
@@ -61,6 +62,8 @@ export const apiVersions = defineNodeHandler({
     for (const [name, { min, max }] of SUPPORTED_FEATURES) {
       if (apiVersion >= 4 || min > 0) supportedFeatures.push({ name, minVersion: min, maxVersion: max });
     }
+    // A controller has no API of our own, so `odradek migrate status` recognizes it by this feature.
+    if (isOwnClient) supportedFeatures.push({ name: OWN_NODE_FEATURE, minVersion: 0, maxVersion: 0 });
     const { features, highestOffset } = node.metadata();
     const finalizedFeatures = [];
     for (const [name, level] of features.finalizedVersions.entries()) {

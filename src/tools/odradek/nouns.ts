@@ -116,6 +116,13 @@ export const NOUNS: ReadonlyMap<string, Noun> = new Map<string, Noun>([
     },
   ],
   [
+    'migrate',
+    {
+      summary: 'move a running cluster from Apache Kafka, node by node, and back',
+      load: async () => (await import('./migrate/migrate-commands.ts')).MIGRATE_COMMANDS,
+    },
+  ],
+  [
     'perf',
     {
       summary: 'measure how fast records are written and read',

@@ -10,6 +10,7 @@ import { type KeyStatus, noEffect } from '../../../config/key-definition.ts';
 import { HIDDEN, withoutSecrets } from '../../../config/secret-text.ts';
 import { unreadListenerKeys } from '../../../config/unread-listener-keys.ts';
 import { configInput } from '../../../nodes/configuration-files.ts';
+import type { CheckedFile } from '../../../findings/migration/file-findings.ts';
 import { printJson } from '../../frame/output.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 import { checkTls } from './check-tls.ts';
@@ -39,7 +40,7 @@ export async function checkConfig(
   file: string,
   options: CheckOptions,
 ): Promise<number> {
-  const report = await inspect(context, file, options.override);
+  const report = await inspectFile(context, file, options.override);
   if (options.json) printJson(context, reportAsJson(report));
   else printReport(context, report, options.all);
   return report.problems.length === 0 ? 0 : 1;
@@ -49,22 +50,24 @@ export async function checkConfig(
  * The report of a start, with the problems of TLS stores. A misspelt listener name is an error here: it can leave a
  * listener without its protection. A node starts with it, as Apache Kafka does.
  */
-async function inspect(
+export async function inspectFile(
   context: ToolContext,
   file: string,
   overrides: readonly string[],
-): Promise<ConfigReport> {
+): Promise<CheckedFile> {
   const report = inspectKafkaConfig(configInput(context, file, overrides));
-  if (report.config === undefined) return report;
+  if (report.config === undefined) return { ...report, unchecked: [] };
   const misspelt = unreadListenerKeys(report.config).filter(({ isMisspelt }) => isMisspelt);
   const isError = ({ key, message }: ConfigMessage): boolean =>
     misspelt.some(each => each.key === key && message.endsWith(each.reason));
   const tls = await checkTls(context.runtime, report.config);
   const general = (message: string): ConfigMessage => ({ key: '', source: { kind: 'default' }, message });
+  const unchecked = tls.unchecked.map(general);
   return {
     ...report,
+    unchecked,
     problems: [...report.warnings.filter(isError), ...tls.problems.map(general)],
-    warnings: [...report.warnings.filter(each => !isError(each)), ...tls.warnings.map(general)],
+    warnings: [...report.warnings.filter(each => !isError(each)), ...tls.warnings.map(general), ...unchecked],
   };
 }
 

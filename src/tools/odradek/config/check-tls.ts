@@ -4,15 +4,16 @@ import { readListenerTls, TlsProblem } from '../../../security/tls/listener-tls.
 import { tlsInputOf, tlsListenersOf } from '../../../security/tls/node-listeners.ts';
 
 /**
- * Opens the key stores and trust stores of all listeners, as a start does. A file that cannot be read is only a
- * warning: the configuration may be checked on another machine, or by another user.
+ * Opens the key stores and trust stores of all listeners, as a start does. A file that cannot be read is no
+ * problem, and is listed in `unchecked`: the configuration may be checked on another machine, or by another user.
  */
 export async function checkTls(
   { disk, clock, network }: Runtime,
   config: KafkaConfig,
-): Promise<{ problems: string[]; warnings: string[] }> {
+): Promise<{ problems: string[]; warnings: string[]; unchecked: string[] }> {
   const problems: string[] = [];
   const warnings: string[] = [];
+  const unchecked: string[] = [];
   for (const name of tlsListenersOf(config)) {
     const input = tlsInputOf(config, name, clock.wallMs());
     let isUnreadable = false;
@@ -32,9 +33,9 @@ export async function checkTls(
       });
     } catch (error) {
       if (!(error instanceof TlsProblem)) throw error;
-      if (isUnreadable) warnings.push(`${error.message}. The TLS settings of this listener are not checked`);
+      if (isUnreadable) unchecked.push(`${error.message}. The TLS settings of this listener are not checked`);
       else problems.push(error.message);
     }
   }
-  return { problems, warnings };
+  return { problems, warnings, unchecked };
 }

@@ -5,6 +5,12 @@ import { listPartitions } from '../../../client/admin/topics.ts';
 import { minInsyncReplicasOf } from '../../../client/admin/cluster-status.ts';
 import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
 import { partitionKey } from '../../../client/cluster/topic-partition.ts';
+import {
+  keepsMajority,
+  partitionsThatNeed,
+  replicasBehind,
+  withoutBrokers,
+} from '../../../findings/stop-safety.ts';
 import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
 import { stopProcesses } from '../server/server-stop.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
@@ -82,15 +88,14 @@ async function partitionThatNeeds(
   id: number,
   dead: readonly number[],
 ): Promise<string | undefined> {
-  const weakened = (await listPartitions(client))
-    .map(each => ({ ...each, isr: each.isr.filter(replica => !dead.includes(replica)) }))
-    .filter(({ isr, replicas }) => isr.includes(id) && isr.length < replicas.length);
+  const weakened = withoutBrokers(await listPartitions(client), dead).filter(
+    ({ isr, replicas }) => isr.includes(id) && isr.length < replicas.length,
+  );
   const minimums = await minInsyncReplicasOf(client, weakened);
-  const needing = weakened.find(({ topic, isr }) => isr.length <= minimums.get(topic)!);
+  const [needing] = partitionsThatNeed(id, weakened, minimums);
   if (needing === undefined) return undefined;
-  const { topic, partition, replicas, isr } = needing;
-  const behind = replicas.filter(replica => !isr.includes(replica));
-  return `${partitionKey(topic, partition)} needs it until broker ${behind.join(', ')} is in sync`;
+  const behind = replicasBehind(needing).join(', ');
+  return `${partitionKey(needing.topic, needing.partition)} needs it until broker ${behind} is in sync`;
 }
 
 /** Says so if the quorum would lose its majority without voter `id`, because another voter is silent. */
@@ -100,8 +105,8 @@ async function quorumThatNeeds(client: ClusterClient, id: number): Promise<strin
   const silent = voters
     .filter(voter => voter.id !== id && (voter.silentMs < 0 || isSilent(voter)))
     .map(voter => voter.id);
-  const keepsMajority = 2 * (voters.length - silent.length - 1) > voters.length;
-  if (silent.length === 0 || keepsMajority || voters.every(voter => voter.id !== id)) return undefined;
+  const isSpare = keepsMajority(voters.length, silent.length + 1);
+  if (silent.length === 0 || isSpare || voters.every(voter => voter.id !== id)) return undefined;
   return `the metadata quorum needs it until controller ${silent.join(', ')} runs`;
 }
 

@@ -1,0 +1,68 @@
+import type { ClusterSurvey, SurveyedNode } from './cluster-survey.ts';
+import type { Product } from './node-software.ts';
+import type { Obstacle } from './obstacle.ts';
+import { obstaclesToStop, unsettled } from './stop-obstacles.ts';
+
+export interface StatusQuestion {
+  /** The program that all nodes are to run. */
+  readonly target: Product;
+  /** The node to be stopped. Default: the next one that does not run `target`. */
+  readonly node: number | undefined;
+  /** The operator accepts obstacles of the kind `pause`. */
+  readonly allowPause: boolean;
+}
+
+export interface MigrationStatus {
+  readonly clusterId: string;
+  readonly nodes: readonly SurveyedNode[];
+  /** The node that the answer is about; `null` if no node is known to be left. */
+  readonly next: number | null;
+  /**
+   * `stop`: node `next` may be stopped. `done`: all nodes run the target and are in sync. Otherwise the kind of the
+   * obstacle that decides.
+   */
+  readonly answer: 'stop' | 'done' | Obstacle['kind'];
+  /** With the pauses that were allowed. */
+  readonly obstacles: readonly Obstacle[];
+}
+
+/** Decides which node moves next, and whether it may be stopped now. */
+export function migrationStatus(survey: ClusterSurvey, question: StatusQuestion): MigrationStatus {
+  const { clusterId, nodes } = survey;
+  const next = question.node ?? nextNode(nodes, question.target);
+  const obstacles =
+    next === null
+      ? [...survey.gaps, ...unsettled(survey), ...unidentified(nodes)]
+      : [...obstaclesToStop(survey, next), ...unlisted(nodes, next)];
+  const deciding = (['unknown', 'wait', 'pause'] as const).find(
+    kind => obstacles.some(each => each.kind === kind) && !(kind === 'pause' && question.allowPause),
+  );
+  return { clusterId, nodes, next, answer: deciding ?? (next === null ? 'done' : 'stop'), obstacles };
+}
+
+/** Brokers go first, because one broker is the smallest trial. The active controller goes last, to save elections. */
+function nextNode(nodes: readonly SurveyedNode[], target: Product): number | null {
+  const rank = ({ controller }: SurveyedNode): number =>
+    controller === null ? 0 : controller === 'leader' ? 2 : 1;
+  const left = nodes.filter(({ software }) => software !== null && software.product !== target);
+  return left.sort((a, b) => rank(a) - rank(b))[0]?.id ?? null;
+}
+
+/** A move is not done while the program of a node is unknown. */
+function unidentified(nodes: readonly SurveyedNode[]): Obstacle[] {
+  return nodes
+    .filter(({ software, controller }) => software === null && controller !== 'behind')
+    .map(({ id, address, broker }): Obstacle => {
+      if (broker !== null)
+        return { kind: 'wait', reason: `the program of broker ${id} is unknown while it is down`, names: [] };
+      const reason =
+        `controller ${id} runs, but its listener${address === null ? '' : ` at ${address}`} does not tell which ` +
+        'program. Give the settings for that listener with --controller-config, or choose a node with --node';
+      return { kind: 'unknown', reason, names: [] };
+    });
+}
+
+function unlisted(nodes: readonly SurveyedNode[], id: number): Obstacle[] {
+  if (nodes.some(each => each.id === id)) return [];
+  return [{ kind: 'unknown', reason: `the cluster lists no broker or voter with the id ${id}`, names: [] }];
+}
