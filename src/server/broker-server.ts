@@ -1,8 +1,8 @@
 import type { CauseJournal } from '../base/cause-journal.ts';
 import { min64 } from '../base/int64.ts';
 import { LimitedLogger, type Logger } from '../base/logger.ts';
-import { NetworkClient } from '../client/connection/network-client.ts';
-import { SaslLogin } from '../client/connection/sasl-login.ts';
+import type { NetworkClient } from '../client/connection/network-client.ts';
+import { interBrokerClient } from '../client/connection/inter-broker-client.ts';
 import { prepareCodecs } from '../compression/codecs.ts';
 import { DynamicBrokerConfig } from '../config/dynamic-broker-config.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
@@ -578,14 +578,8 @@ export class BrokerServer {
   }
 
   private interBrokerClient(purpose: string, maxFrameBytes: number): NetworkClient {
-    const { runtime, logger, staticConfig: config, identity } = this;
-    return new NetworkClient(runtime, logger, {
-      clientId: `broker-${identity.nodeId}-${purpose}`,
-      connectTimeoutMs: config.long('socket.connection.setup.timeout.ms'),
-      maxFrameBytes,
-      tls: this.interBrokerTls(),
-      sasl: SaslLogin.at(runtime, logger, config, config.interBrokerListenerName),
-    });
+    const options = { purpose, maxFrameBytes, tls: this.interBrokerTls() };
+    return interBrokerClient(this.runtime, this.logger, this.staticConfig, options);
   }
 
   private interBrokerTls(): (() => TlsSettings) | undefined {
