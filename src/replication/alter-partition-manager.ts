@@ -13,8 +13,8 @@ import type { Timers } from '../runtime/runtime.ts';
 import type { BrokerState } from './partition-state.ts';
 
 /**
- * Brings a request to the active controller, however often that changes. It may take its time; a rejection means that
- * nobody knows whether the request took effect. `body` gets the version: v3 has the epochs of brokers.
+ * Sends a request to the active controller, following controller changes. It may take long. After a rejection it is
+ * unknown whether the request took effect. `body` gets the API version: v3 carries broker epochs.
  */
 export type SendAlterPartition = (
   body: (version: number) => Input<typeof AlterPartitionRequest>,
@@ -25,12 +25,12 @@ export interface IsrProposal {
   readonly topicPartition: TopicPartition;
   readonly topicId: Uuid;
   readonly leaderEpoch: LeaderEpoch;
-  /** The state that the proposal is made on: compare and set (R6). */
+  /** The partition epoch that the proposal is based on, for compare-and-set (R6). */
   readonly partitionEpoch: number;
   readonly isr: readonly BrokerState[];
 }
 
-/** The controller's word on a proposal. */
+/** The controller's answer to a proposal. */
 export type AlterPartitionResult =
   | {
       readonly errorCode: typeof Errors.NONE;
@@ -53,9 +53,9 @@ interface Waiting {
   isSent: boolean;
 }
 
-/** Before a proposal is sent again that the controller could not decide, ms. */
+/** The delay before resending a proposal that the controller could not decide, in ms. */
 const RETRY_MS = 50;
-/** The controller has decided: to send the same again would bring the same answer. */
+/** Error codes that are final: resending the proposal would get the same answer. */
 const DECISIONS: ReadonlySet<number> = new Set([
   Errors.NONE,
   Errors.OPERATION_NOT_ATTEMPTED,
@@ -70,16 +70,16 @@ const DECISIONS: ReadonlySet<number> = new Set([
 const FIRST_VERSION_OF_BROKER_EPOCHS = 3;
 
 /**
- * The proposals of all partitions that this broker leads. There is one request under way at a time, and what comes
- * meanwhile goes into the next one: thousands of partitions that lose a follower at once take two requests.
+ * Sends the ISR proposals of all partitions that this broker leads. One request is in flight at a time, and later
+ * proposals go into the next one: thousands of partitions that lose a follower at once need two requests.
  */
 export class AlterPartitionManager {
   private readonly timers: Timers;
   private readonly logger: Logger;
   private readonly options: AlterPartitionManagerOptions;
-  /** By topic id and partition: those that are sent, and those that wait for the next request. */
+  /** Unanswered proposals, in flight or queued, by topic id and partition. */
   private readonly waiting = new Map<string, Waiting>();
-  /** The changes of ISRs that were made since the start, and those that the controller did not take. */
+  /** Counts of ISR changes since startup, and of proposals that the controller rejected. */
   readonly counts = { expands: 0, shrinks: 0, failures: 0 };
   private isScheduled = false;
   private isInFlight = false;
@@ -170,7 +170,7 @@ export class AlterPartitionManager {
     }
   }
 
-  /** STALE_BROKER_EPOCH and all else that concerns the whole request: it may be another epoch the next time. */
+  /** Handles an error of the whole request, such as STALE_BROKER_EPOCH: a retry may carry a newer broker epoch. */
   private onFailure(sent: readonly Waiting[], errorCode: number): void {
     if (this.closed) return;
     this.logger.debug('an AlterPartition request failed and is repeated', { error: errorName(errorCode) });
@@ -178,7 +178,7 @@ export class AlterPartitionManager {
     this.sendLater();
   }
 
-  /** Nothing is sent meanwhile: the controller has trouble. */
+  /** Backs off after a controller error. No request is sent during the backoff. */
   private sendLater(): void {
     this.timers.after(RETRY_MS, () => {
       this.isInFlight = false;

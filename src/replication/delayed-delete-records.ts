@@ -5,17 +5,17 @@ import { Errors, errorCodeOf, KafkaError } from '../protocol/errors.ts';
 import type { Timer, Timers } from '../runtime/runtime.ts';
 import type { Partition } from './partition.ts';
 
-/** The records of one partition that a DeleteRecords request wants gone. */
+/** One partition of a DeleteRecords request. */
 export interface DeleteRecordsEntry {
   readonly topicPartition: TopicPartition;
   /** The first offset that stays; -1 for the high watermark. */
   readonly offset: Offset;
 }
 
-/** What became of the records of one partition. */
+/** The DeleteRecords result of one partition. */
 export interface DeleteRecordsResult {
   errorCode: number;
-  /** The smallest log start offset of the live replicas; -1 with an error, but for REQUEST_TIMED_OUT. */
+  /** The smallest log start offset of the live replicas; -1 with an error, except with REQUEST_TIMED_OUT. */
   lowWatermark: Offset;
 }
 
@@ -27,23 +27,22 @@ export interface DeleteRecordsOptions {
   readonly timeoutMs: number;
   /** Throws UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER. */
   readonly partition: (topicPartition: TopicPartition) => Partition;
-  /** Writes the log start offsets in these log directories. When it resolves they outlive the process. */
+  /** Checkpoints the log start offsets of these log directories. Once it resolves, they survive a process crash. */
   readonly persist: (logDirs: ReadonlySet<string>) => Promise<void>;
 }
 
-/** Stands for the checkpoints among the indexes of the entries that are waited for. */
+/** The pseudo entry index that stands for the pending checkpoint write. */
 const CHECKPOINTS = -1;
 
 /**
- * A DeleteRecords request (KIP-107). The log start offsets here move at once and are written to their checkpoints; then
- * it waits for every live replica to have moved its own as far. What has moved stays moved, also where the answer is
- * REQUEST_TIMED_OUT.
+ * A DeleteRecords request (KIP-107). The local log start offsets advance at once and are checkpointed. The request then
+ * waits until every live replica has advanced its own. REQUEST_TIMED_OUT does not undo the deletion.
  */
 export class DelayedDeleteRecords {
   private readonly options: DeleteRecordsOptions;
   private readonly results: DeleteRecordsResult[];
   private readonly onComplete: DeleteRecordsCallback;
-  /** Of the waits that are not over, by the index of their entry. */
+  /** The cancel functions of the pending waits, by entry index. */
   private readonly cancels = new Map<number, () => void>();
   private timer: Timer | undefined;
 
@@ -77,7 +76,7 @@ export class DelayedDeleteRecords {
     } else this.onComplete(this.results);
   }
 
-  /** Before anybody is told: a process that is killed may not bring back what was said to be gone (S6). */
+  /** Checkpoints before the response: records reported as deleted must not reappear after a crash (S6). */
   private persist(
     logDirs: ReadonlySet<string>,
     deleted: ReadonlyMap<number, { partition: Partition; offset: Offset }>,

@@ -3,12 +3,12 @@ import type { FetchParams } from './fetch-params.ts';
 import type { FetchContext } from './fetch-session.ts';
 import { releaseRead, type TargetRead } from './fetch-target.ts';
 
-/** One read of everything that a fetch asks for and that is due. */
+/** The result of one pass over the due partitions of a fetch. */
 export interface FetchRead {
   readonly reads: readonly TargetRead[];
-  /** Of all partitions. Where records are still on disk it is an estimate. */
+  /** The total over all partitions; an estimate while records are still on disk. */
   readonly sizeInBytes: number;
-  /** There is something to tell that waiting would only delay: an error, a divergence. */
+  /** The response must not wait: it has an error or a diverging epoch. */
   readonly mustAnswer: boolean;
   /** Some of the records have to be read from disk. */
   readonly isCold: boolean;
@@ -17,14 +17,13 @@ export interface FetchRead {
 /** Where a {@link DelayedFetch} gets its records from. */
 export interface FetchSteps {
   read(): FetchRead;
-  /** Reads from disk what `read` has found there. It may stop when `isOver`: nobody waits for it any more. */
+  /** Loads the on-disk records of `read`. It may stop early once `isOver` returns true. */
   load(read: FetchRead, isOver: () => boolean): Promise<FetchRead>;
 }
 
 /**
- * A fetch that found less than its `minBytes`, or whose records are on disk. It costs nothing while nothing happens:
- * partitions wake it when more can be read of them. It looks again once a turn at most, since one turn writes to many
- * partitions.
+ * A fetch that found less than `minBytes`, or must read from disk. It does not poll: partitions wake it when they have
+ * more to read. It rereads at most once per event loop turn, since one turn writes to many partitions.
  */
 export class DelayedFetch {
   private readonly timers: Timers;
@@ -35,7 +34,7 @@ export class DelayedFetch {
   private readonly timer: Timer;
   private isScheduled = false;
   private isLoading = false;
-  /** Something has happened while records were read from disk. */
+  /** A partition reported progress during the disk read. */
   private hasProgress = false;
   private isExpired = false;
   private isDone = false;
@@ -90,7 +89,7 @@ export class DelayedFetch {
     this.context.listen(undefined);
   }
 
-  /** Answers with `read`, when what is on disk of it has been read. */
+  /** Responds with `read`, after loading its on-disk records. */
   finish(read: FetchRead): void {
     if (read.isCold) void this.load(read);
     else this.complete(read);

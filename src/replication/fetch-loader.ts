@@ -7,7 +7,7 @@ import { type FetchTarget, releaseRead, type TargetRead } from './fetch-target.t
 
 /** How long an answer waits for the disk when it can leave partitions out, ms. */
 const PATIENCE_MS = 100;
-/** How long records are kept that came too late for an answer, ms. */
+/** How long records that loaded too late for a response are kept, in ms. */
 const KEEP_LATE_MS = 10_000;
 
 export interface FetchLoaderOptions {
@@ -15,30 +15,30 @@ export interface FetchLoaderOptions {
   /** Partitions may be left out of the answer, and their targets are those of the next fetch. */
   readonly isSession: boolean;
   readonly isolation: FetchIsolation;
-  /** Of the whole answer. */
+  /** The size limit of the whole response. */
   readonly maxBytes: number;
-  /** What the fetch asks for and what may have records. */
+  /** Returns the requested targets that may have records. */
   readonly due: () => readonly FetchTarget[];
-  /** Reads these targets, where an answer has `sizeInBytes` already. */
+  /** Reads more targets for a response that already holds `sizeInBytes`. */
   readonly readMore: (targets: readonly FetchTarget[], sizeInBytes: number) => FetchRead;
   /** Nobody waits for the answer any more. */
   readonly isOver: () => boolean;
 }
 
 /**
- * Reads from disk what a fetch has found there. How much a partition gives is only known then: it may have no batch
- * that fits, or a damaged one. Where less than half of the answer is filled by that, other partitions get the room;
- * where there is nothing at all, each in its turn may exceed its limit by its first batch.
+ * Loads the on-disk records of a fetch. A partition's real size is known only after loading: no batch may fit, or a
+ * batch may be corrupt. If the response is less than half full, other partitions get the space. If it is empty, each
+ * partition in turn may exceed its limit with its first batch.
  *
- * A session does not wait for a slow disk: what is late is left out, wakes the fetch that waits then, and goes into its
- * answer.
+ * A fetch session does not wait for a slow disk. A late read is left out; when it finishes, it wakes the fetch that is
+ * waiting then and goes into that response.
  */
 export async function loadFetch(first: FetchRead, options: FetchLoaderOptions): Promise<FetchRead> {
   const { timers, isSession, maxBytes, due, readMore, isOver } = options;
   const answer = new Map<FetchTarget, TargetRead>();
-  /** Those that have given what they can. */
+  /** Targets with nothing more to read. */
   const settled = new Set<FetchTarget>();
-  /** Those that were read, and had no batch that fits. */
+  /** Targets that an earlier pass has already read. */
   const tried = new Set<FetchTarget>();
   let sizeInBytes = 0;
   let mustAnswer = false;
@@ -65,7 +65,7 @@ export async function loadFetch(first: FetchRead, options: FetchLoaderOptions): 
     }
     const planned = pass.reads.filter(({ result }) => (result.data?.sizeInBytes ?? 0) > 0);
     if (isFirst && sizeInBytes === 0 && planned.length > 0) {
-      // The first one could have exceeded the limit. It is asked twice, since its log may just have changed.
+      // The first target may exceed the limit, yet gave nothing. Try it twice: its log may just have changed.
       const { target } = planned[0]!;
       if (tried.has(target)) settled.add(target);
     }
@@ -103,7 +103,7 @@ function inTime(
   });
 }
 
-/** Has what is late wake the fetch that waits when it is there. It is kept for a while. */
+/** Keeps a late read for a while, and wakes the waiting fetch when the read finishes. */
 function keepLate(target: FetchTarget, timers: Timers): void {
   const late = target.pendingLoad;
   if (late === undefined || late.isLate) return;
@@ -113,7 +113,7 @@ function keepLate(target: FetchTarget, timers: Timers): void {
     timers.after(KEEP_LATE_MS, () => {
       if (target.pendingLoad === late) target.setPendingLoad(undefined);
     });
-    // Else the session does not fetch the partition any more.
+    // A target without a partition has left the session.
     if (target.partition !== undefined) target.onPartitionProgress('logEnd');
   });
 }

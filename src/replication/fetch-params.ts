@@ -2,34 +2,34 @@ import type { BrokerEpoch, Int64, LeaderEpoch, Offset } from '../base/int64.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { AbortedTransaction, FetchDataInfo, FetchIsolation } from '../log/read/fetch-data-info.ts';
 
-/** The replica id of whoever is no replica. */
+/** The replica id of a fetcher that is not a replica. */
 export const CONSUMER = -1;
 
-/** What a fetch asks for as a whole. */
+/** The request-level parameters of a fetch. */
 export interface FetchParams {
   /** The broker id of a follower, or {@link CONSUMER}. */
   readonly replicaId: number;
-  /** Of the follower; -1 if it does not say. */
+  /** The follower's broker epoch; -1 if not sent. */
   readonly replicaEpoch: BrokerEpoch;
   /** How long it may wait for `minBytes`, ms. */
   readonly maxWaitMs: number;
   readonly minBytes: number;
-  /** Of all partitions together. The first batch of the first partition that has one is exceeded for. */
+  /** The limit for all partitions together. The first batch of the first non-empty partition may exceed it. */
   readonly maxBytes: number;
-  /** Of a consumer; a follower reads up to the end of the log. */
+  /** Applies to consumers only; a follower reads up to the log end offset. */
   readonly isolation: FetchIsolation;
-  /** A consumer that can be sent to another replica, and so may read from a follower (KIP-392); its rack, or ''. */
+  /** The consumer's rack, or ''. Set only if the consumer may be redirected to a follower (KIP-392). */
   readonly clientRack: string | undefined;
   /**
-   * A higher high watermark alone is no reason to answer; it is told with what comes next. So it is for followers,
-   * since an answer for each would double the requests of replication, unless consumers read from them.
+   * A higher high watermark alone does not complete the fetch; it goes out with the next response. True for followers,
+   * unless consumers read from them: a response per advance would double the replication requests.
    */
   readonly ignoresHighWatermark: boolean;
   /** Whether the consumer may read a topic; left out where everybody may read everything. */
   readonly mayRead?: ((topic: string) => boolean) | undefined;
 }
 
-/** What a fetch asks of one partition. */
+/** The fetch parameters of one partition. */
 export interface FetchPartition {
   /** Undefined where a topic id names no topic of this cluster. */
   readonly topic: string | undefined;
@@ -41,7 +41,7 @@ export interface FetchPartition {
   readonly fetchOffset: Offset;
   /** The epoch of the last record that the fetcher has; -1 if it does not say. */
   readonly lastFetchedEpoch: LeaderEpoch;
-  /** Of a follower; -1 if it does not say. */
+  /** The follower's log start offset; -1 if not sent. */
   readonly logStartOffset: Offset;
   readonly maxBytes: number;
 }
@@ -59,7 +59,7 @@ export interface FetchPartitionResult {
   readonly divergingEpoch: { readonly epoch: LeaderEpoch; readonly endOffset: Offset } | undefined;
   /** The broker id of the replica that the consumer should read from; -1 for this one. */
   readonly preferredReadReplica: number;
-  /** There is nothing behind the fetch offset that this fetcher may read. */
+  /** This fetcher has nothing to read at or after the fetch offset. */
   readonly isAtEnd: boolean;
 }
 

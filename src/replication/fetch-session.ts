@@ -40,7 +40,7 @@ export interface RequestedPartition {
   readonly maxBytes: number;
 }
 
-/** What {@link FetchSessions} knows of the topics of the cluster. */
+/** Topic lookups for {@link FetchSessions}. */
 export interface TopicNames {
   nameOf(topicId: Uuid): string | undefined;
 }
@@ -59,28 +59,28 @@ export interface FetchSessionRequest {
   }[];
 }
 
-/** Called when a target may have more to read; from inside an append: it only takes note. */
+/** Called when a target may have more to read. It runs inside an append, so it must only note the event. */
 export type ProgressListener = (progress: PartitionProgress) => void;
 
-/** One request in the light of its session. */
+/** One fetch request, combined with the state of its session. */
 export interface FetchContext {
-  /** Not 0: the request is answered with it alone. */
+  /** If not 0, the response carries only this error. */
   readonly errorCode: number;
   /** The session, for the followers' state; undefined where there is none. */
   readonly source: FetchSource | undefined;
-  /** Every target is answered, with news or without. */
+  /** The response includes every target, changed or not. */
   readonly isFull: boolean;
-  /** What to read now, in this order. */
+  /** The targets to read now, in order. */
   due(): readonly FetchTarget[];
-  /** A read of `target` has found nothing to tell: it is left alone until it has progress. */
+  /** Marks `target` as having nothing new. It is not read again until it reports progress. */
   settle(target: FetchTarget): void;
-  /** Waits for progress of the targets, until it is called with undefined. */
+  /** Sets the listener for progress of the targets; undefined removes it. */
   listen(listener: ProgressListener | undefined): void;
   /** The client is gone: there will be no answer. */
   abandon(): void;
-  /** Notes what is answered, of all that was due and read. */
+  /** Selects the reads that go into the response, and records them as sent. */
   finish(reads: readonly TargetRead[]): { sessionId: number; included: readonly TargetRead[] };
-  /** The answer is an empty one instead: what was read stays due. Gives the id of the session, if there is one. */
+  /** Used when an empty response is sent instead: the targets stay due. Returns the session id, if there is one. */
   withhold(): number;
 }
 
@@ -91,7 +91,7 @@ function keyOf(
   return `${usesTopicIds ? partition.topicId : partition.topic}-${partition.partition}`;
 }
 
-/** What a client has told once and what changed since. */
+/** An incremental fetch session: the client's partitions, and which of them have changed. */
 class FetchSession implements FetchTargetOwner, FetchSource, FetchContext {
   readonly id: number;
   readonly usesTopicIds: boolean;
@@ -103,7 +103,7 @@ class FetchSession implements FetchTargetOwner, FetchSource, FetchContext {
   epoch = 1;
   readonly errorCode = Errors.NONE;
   readonly isFull = false;
-  /** In the order in which they are read: those that had records go to the end. */
+  /** The targets to read, in order. A target that returned records moves to the end. */
   private readonly dueTargets = new Set<FetchTarget>();
   private listener: ProgressListener | undefined;
 
@@ -162,7 +162,7 @@ class FetchSession implements FetchTargetOwner, FetchSource, FetchContext {
     this.release(target);
   }
 
-  /** The follower's silence means nothing any more: it has left the partition. */
+  /** The follower has dropped the partition, so its session's fetches no longer show that it is caught up. */
   private release(target: FetchTarget): void {
     const { partition } = target;
     target.watch(undefined);
@@ -213,7 +213,7 @@ class FetchSession implements FetchTargetOwner, FetchSource, FetchContext {
   }
 }
 
-/** A fetch that names all that it wants, and may begin a session. */
+/** A fetch that lists all its partitions and may start a session. */
 class FullFetch implements FetchTargetOwner, FetchContext {
   readonly errorCode = Errors.NONE;
   readonly isFull = true;
@@ -273,7 +273,7 @@ export class FetchSessions {
   private readonly clock: Clock;
   private readonly random: Random;
   private readonly slots: number;
-  /** The one used longest ago comes first. */
+  /** Least recently used first. */
   private readonly sessions = new Map<number, FetchSession>();
 
   constructor(clock: Clock, random: Random, slots: number) {
@@ -348,8 +348,8 @@ export class FetchSessions {
   }
 
   /**
-   * A full cache gives up a session that is idle, an old one that is smaller than the new one, or for a follower that
-   * of a consumer: replication would read all partitions at each fetch without one.
+   * Evicts a session if the cache is full: an idle one, an old one smaller than the new one, or, for a follower, a
+   * consumer's. Followers come first because without a session each of their fetches reads all partitions.
    */
   private makeRoom(partitionCount: number, isFollower: boolean, nowMs: number): boolean {
     if (this.slots <= 0) return false;
@@ -368,7 +368,7 @@ export class FetchSessions {
   }
 }
 
-/** One entry for each partition, as in Apache Kafka: the last of several, in the place of the first. */
+/** Removes duplicate partitions as Apache Kafka does: the last entry wins and takes the position of the first. */
 function withoutRepeats(
   partitions: readonly RequestedPartition[],
   usesTopicIds: boolean,

@@ -5,7 +5,7 @@ import type { FetchPartition, FetchPartitionResult } from './fetch-params.ts';
 import type { Partition } from './partition.ts';
 import type { PartitionProgress, PartitionWatcher } from './partition-waits.ts';
 
-/** Who wants to know that a target may have more to read. */
+/** The session or fetch that is notified when a target may have more to read. */
 export interface FetchTargetOwner {
   readonly isFollower: boolean;
   onTargetProgress(target: FetchTarget, progress: PartitionProgress): void;
@@ -21,18 +21,18 @@ export interface PendingLoad {
   readonly isolation: FetchIsolation;
   /** Never rejects: a failure is in the result. */
   readonly read: Promise<TargetRead>;
-  /** An answer has gone without it. */
+  /** A response was already sent without these records. */
   isLate: boolean;
 }
 
 /**
- * A partition that somebody fetches: what is asked of it, what was told, and the replica here that it is read from.
- * In a session it lives as long as the session names it.
+ * One fetched partition: its request parameters, the offsets last sent, and the local replica. In a session it lives
+ * until the session drops the partition.
  */
 export class FetchTarget implements PartitionWatcher {
   wanted: FetchPartition;
   owner: FetchTargetOwner;
-  /** The request at hand names it, and its follower's state has not been updated yet. */
+  /** The current request lists this partition, and the follower's state has not been updated yet. */
   isNamed = true;
   private load: PendingLoad | undefined;
   private highWatermark: Int64 = -1;
@@ -60,7 +60,7 @@ export class FetchTarget implements PartitionWatcher {
     this.load = load;
   }
 
-  /** Tells the owner of progress of `partition` from now on, or no more. */
+  /** Starts reporting the progress of `partition` to the owner; undefined stops it. */
   watch(partition: Partition | undefined): void {
     if (partition === this.watched) return;
     this.setPendingLoad(undefined);
@@ -73,7 +73,7 @@ export class FetchTarget implements PartitionWatcher {
     this.owner.onTargetProgress(this, progress);
   }
 
-  /** Whether `result` says something that was not told before. */
+  /** Whether `result` has anything that the fetcher has not been sent yet. */
   isNews(result: FetchPartitionResult): boolean {
     return (
       (result.data?.sizeInBytes ?? 0) > 0 ||
@@ -85,14 +85,14 @@ export class FetchTarget implements PartitionWatcher {
     );
   }
 
-  /** Whether the log starts elsewhere now than was told before. */
+  /** Whether the log start offset has advanced since it was last sent. */
   isNewStart(result: FetchPartitionResult): boolean {
     return this.logStartOffset >= 0 && result.logStartOffset > this.logStartOffset;
   }
 
-  /** `result` is in an answer. */
+  /** Records that `result` was sent in a response. */
   told(result: FetchPartitionResult): void {
-    // After an error what follows it is told too, whatever it is: the client has dropped what it knew.
+    // After an error the next result is always sent, because the client has dropped its state.
     this.highWatermark = result.errorCode === Errors.NONE ? result.highWatermark : -1;
     this.logStartOffset = result.logStartOffset;
   }

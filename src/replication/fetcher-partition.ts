@@ -23,22 +23,22 @@ export class FetcherPartition {
   readonly leaderId: number;
   readonly leaderEpoch: LeaderEpoch;
   status: FetcherPartitionStatus = 'fetching';
-  /** A request has named it, so that an answer may be for it. */
+  /** A request has listed this partition, so a response may contain it. */
   isRequested = false;
   /** Failures in a row. */
   failures = 0;
-  /** It has got records of this leader in this epoch. */
+  /** Records from this leader have been appended in this epoch. */
   hasAppended = false;
   /**
-   * Where the log starts as far as that is on the disk; `undefined` if it is all there. The leader counts on what a
-   * fetch says of the start, also after this process was killed.
+   * The checkpointed log start offset; `undefined` if the checkpoint is current. The leader relies on the log start
+   * offset in a fetch, even after this process crashes.
    */
   savedStartOffset: Offset | undefined;
-  /** How often the leader has said that these are not in its log. */
+  /** How often the leader has reported divergence for records that it sent itself in this epoch. */
   contradictions = 0;
   /** The committed records that this replica lacked when the leader last answered. */
   lag = 0;
-  /** Its log was cut below the high watermark: only the leader knows what is committed now. */
+  /** The log was truncated below the high watermark, so only the leader knows what is committed. */
   private isUnclean = false;
 
   constructor(partition: Partition, log: UnifiedLog) {
@@ -62,8 +62,8 @@ export class FetcherPartition {
   }
 
   /**
-   * Without leader epochs nothing tells which of the records behind the high watermark the leader has: they go, as they
-   * did before there were epochs.
+   * Truncates a log without leader epochs to its high watermark, as Kafka did before epochs existed: nothing shows
+   * which later records the leader has.
    */
   prepare(logger: Logger): void {
     const { log } = this;
@@ -72,7 +72,7 @@ export class FetcherPartition {
     }
   }
 
-  /** What the leader says of committed records and of where the log starts. Whether the start has moved. */
+  /** Applies the leader's high watermark and log start offset. Returns whether the local log start offset moved. */
   onLeaderOffsets(highWatermark: Offset, logStartOffset: Offset): boolean {
     const { log } = this;
     this.lag = Math.max(0, diff64(highWatermark, log.logEndOffset));
@@ -84,8 +84,8 @@ export class FetcherPartition {
   }
 
   /**
-   * The leader's log starts at `leaderStart`: what is below it was committed, and counts for nobody any more. Whether
-   * the start of our log has moved. It ends where it did.
+   * Advances the log start offset towards `leaderStart`; records below it were committed and are no longer needed. The
+   * log end offset stays. Returns whether the log start offset moved.
    */
   followLogStart(leaderStart: Offset): boolean {
     const { log } = this;
@@ -96,13 +96,13 @@ export class FetcherPartition {
   }
 
   /**
-   * The leader's log has parted from ours behind `leaderEnd` of `leaderEpoch`, the largest epoch not above our last one
-   * that it knows (KIP-101, KIP-279). What lies behind the end of the largest epoch that both know goes; if we do not
-   * know the leader's epoch either, the next fetch asks again from the end of the largest one below it.
+   * Truncates to the end of the largest epoch that both logs share (KIP-101, KIP-279). `leaderEpoch` is the leader's
+   * largest epoch not above our last one, and `leaderEnd` is its end offset. If we lack that epoch too, the next fetch
+   * asks again from the end of our largest epoch below it.
    *
-   * With the records below its log start the leader has forgotten their epochs: whether ours were the same nobody can
-   * tell. Where nothing else is left of our log it begins anew at `leaderStart`, or the power would only have to fail
-   * before that is on the disk for both to show records that differ (R1).
+   * The leader has no epochs below its log start offset, so our records there cannot be verified. If only such records
+   * remain, the log restarts at `leaderStart`. Otherwise a power failure before the new start is on disk could leave
+   * the two replicas with different records (R1).
    */
   truncateToDivergence(
     leaderEpoch: LeaderEpoch,
@@ -119,7 +119,7 @@ export class FetcherPartition {
     if (offset <= leaderStart && log.logStartOffset < leaderStart) log.truncateFullyAndStartAt(leaderStart);
   }
 
-  /** Removes the records at and behind `offset` (R8). */
+  /** Removes the records at and after `offset` (R8). */
   truncate(offset: Offset, logger: Logger): void {
     const { log } = this;
     const fields = {

@@ -40,7 +40,9 @@ export class FetcherSession {
     }
   }
 
-  /** Nobody knows what the leader has of the last request. A full fetch ends the session that it may still have. */
+  /**
+   * Makes the next fetch a full one, since the leader's session state is unknown. That fetch closes the old session.
+   */
   reset(): void {
     this.sessionEpoch = 0;
   }

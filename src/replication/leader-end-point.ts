@@ -9,15 +9,15 @@ import type { Infer, Input } from '../protocol/schema.ts';
 export interface LeaderEndPoint {
   readonly brokerId: number;
   /**
-   * `body` gets the version of Fetch that both sides speak. The records of the answer are views of the frame that
-   * `onFrame` gets.
+   * Sends a Fetch request. `body` gets the negotiated version. The response's records are views into the frame passed
+   * to `onFrame`.
    */
   fetch(
     body: (version: number) => Input<typeof FetchRequest>,
     onFrame: (frame: MemoryReference) => void,
   ): Promise<Infer<typeof FetchResponse>>;
   listOffsets(body: Input<typeof ListOffsetsRequest>): Promise<Infer<typeof ListOffsetsResponse>>;
-  /** What is under way is rejected. */
+  /** Rejects the requests in flight. */
   close(): void;
 }
 
@@ -32,7 +32,7 @@ export class RemoteLeaderEndPoint implements LeaderEndPoint {
   private readonly timeoutMs: () => number;
 
   /**
-   * `client` is this end point's own. `address` is asked at each request, since a broker may come back elsewhere;
+   * The end point owns `client`. `address` is called for each request, since a broker may restart at another address.
    * `timeoutMs` is `replica.socket.timeout.ms`.
    */
   constructor(

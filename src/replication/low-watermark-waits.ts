@@ -1,16 +1,16 @@
 import type { Offset } from '../base/int64.ts';
 import type { KafkaError } from '../protocol/errors.ts';
 
-/** `lowWatermark` is what it had come to; -1 with an error. */
+/** `lowWatermark` is the low watermark reached; -1 with an error. */
 export type LowWatermarkCallback = (error: KafkaError | undefined, lowWatermark: Offset) => void;
 
 interface LowWatermarkWait {
-  /** The low watermark that is enough. */
+  /** The low watermark to wait for. */
   readonly offset: Offset;
   readonly callback: LowWatermarkCallback;
 }
 
-/** Those who have deleted records of a partition and wait until all of its live replicas have done so. */
+/** DeleteRecords requests that wait until all live replicas of a partition have deleted the records. */
 export class LowWatermarkWaits {
   private waits: LowWatermarkWait[] = [];
 
@@ -34,7 +34,7 @@ export class LowWatermarkWaits {
     for (const { callback } of done) callback(undefined, lowWatermark);
   }
 
-  /** The role has changed: nobody here knows the low watermark any more. */
+  /** Fails all waits after a role change: this broker no longer knows the low watermark. */
   failAll(makeError: () => KafkaError): void {
     if (this.isEmpty) return;
     const { waits } = this;

@@ -10,7 +10,7 @@ export interface IsrOwner {
   maybeExpandIsrs(): void;
 }
 
-/** What all partitions of a broker share. */
+/** The state and services that all partitions of a broker share. */
 export interface PartitionContext {
   readonly localId: number;
   readonly clock: Clock;
@@ -21,6 +21,6 @@ export interface PartitionContext {
   localBrokerEpoch(): BrokerEpoch;
   /** `replica.lag.time.max.ms` */
   replicaLagTimeMaxMs(): number;
-  /** Looks at the ISR of the partition again in a while. */
+  /** Schedules another ISR check for the partition. */
   checkIsrLater(partition: IsrOwner): void;
 }

@@ -15,7 +15,7 @@ import {
 } from './partition-state.ts';
 import type { Replica } from './replica.ts';
 
-/** The partition whose ISR it is. */
+/** The partition that owns a {@link PartitionIsr}. */
 export interface LedPartition extends IsrOwner {
   readonly topicPartition: TopicPartition;
   readonly topicId: Uuid;
@@ -31,8 +31,8 @@ export interface LedPartition extends IsrOwner {
 }
 
 /**
- * The ISR of a partition, as the controller has decided it; and on the leader the proposals to change it, one at a
- * time. See {@link PartitionState} for what holds meanwhile.
+ * A partition's ISR as committed by the controller and, on the leader, the one pending proposal to change it. See
+ * {@link PartitionState} for the rules while a proposal is pending.
  */
 export class PartitionIsr {
   private readonly partition: LedPartition;
@@ -49,7 +49,7 @@ export class PartitionIsr {
     return this.current;
   }
 
-  /** The metadata say what the ISR is: what was proposed before is decided. */
+  /** Adopts the ISR from the metadata, which settles any earlier proposal. */
   adopt({ isr, partitionEpoch, leader }: PartitionRegistration): void {
     if (leader === this.context.localId && this.current.kind === 'committed') {
       const removed = this.current.isr.filter(brokerId => !isr.includes(brokerId));
@@ -79,14 +79,14 @@ export class PartitionIsr {
     );
   }
 
-  /** It would never get into the ISR if the high watermark ran away from it. */
+  /** Whether the replica is about to join the ISR. The high watermark waits for it, or it might never catch up. */
   isJoining(replica: Replica, leaderEndOffset: Offset): boolean {
     const { clock } = this.context;
     const lagMaxMs = this.context.replicaLagTimeMaxMs();
     return replica.isCaughtUp(leaderEndOffset, clock.monotonicMs(), lagMaxMs) && this.isEligible(replica);
   }
 
-  /** Neither fenced nor shutting down, and alive in the life in which it fetched. */
+  /** Whether the broker is neither fenced nor shutting down, and still has the broker epoch of its last fetch. */
   private isEligible(replica: Replica): boolean {
     const { brokerEpoch } = replica;
     const broker = this.context.cluster().broker(replica.brokerId);
@@ -94,7 +94,7 @@ export class PartitionIsr {
     return brokerEpoch !== undefined && (brokerEpoch === -1 || brokerEpoch === broker.epoch);
   }
 
-  /** Proposes again what could not be proposed when the follower last fetched. One that is gone does not come back. */
+  /** Retries ISR expansions that were not possible at the followers' last fetch. Followers that are gone stay out. */
   maybeExpandIsrs(): void {
     if (!this.partition.isUnderReplicated) return;
     const nowMs = this.context.clock.monotonicMs();
@@ -104,7 +104,7 @@ export class PartitionIsr {
     }
   }
 
-  /** A follower joins when it has all that is committed and all from before this leader's epoch (R6). */
+  /** Proposes to add a follower that has reached the high watermark and the start of this leader epoch (R6). */
   maybeExpandIsr(replica: Replica): void {
     const { state } = this;
     if (state.kind !== 'committed' || state.isr.includes(replica.brokerId)) return;
@@ -149,7 +149,7 @@ export class PartitionIsr {
       result => this.onAlterPartitionResult(pending, leaderEpoch, result),
     );
     if (!isAccepted) {
-      // That of an earlier leader epoch is not answered yet.
+      // A proposal from an earlier leader epoch is still unanswered.
       this.context.checkIsrLater(this.partition);
       return;
     }
@@ -204,7 +204,7 @@ export class PartitionIsr {
     const { errorCode } = result;
     if (errorCode === Errors.INELIGIBLE_REPLICA || errorCode === Errors.OPERATION_NOT_ATTEMPTED) {
       this.current = committedState(pending.isr, pending.partitionEpoch);
-      // The controller may be ahead of us or behind. A follower of an idle partition does not name it again.
+      // Our metadata and the controller's may differ. Retry on a timer: fetches do not list an idle partition.
       this.context.checkIsrLater(this.partition);
       return;
     }
@@ -215,7 +215,7 @@ export class PartitionIsr {
   }
 }
 
-/** How late a follower is, for people. */
+/** Describes a follower's lag for a log message. */
 function lagOf(replica: Replica, leaderEndOffset: Offset, nowMs: number): string {
   const { brokerId, logEndOffset } = replica;
   if (logEndOffset === -1) return `broker ${brokerId} has not fetched from this leader`;

@@ -1,6 +1,6 @@
 import type { BrokerEpoch } from '../base/int64.ts';
 
-/** A member of a proposed ISR, with the epoch in which it last fetched: -1 where it did not say. */
+/** A member of a proposed ISR, with the broker epoch of its last fetch; -1 if not sent. */
 export interface BrokerState {
   readonly brokerId: number;
   readonly brokerEpoch: BrokerEpoch;
@@ -27,11 +27,11 @@ export interface BrokerState {
  */
 export interface PartitionState {
   readonly kind: 'committed' | 'pendingExpand' | 'pendingShrink';
-  /** Broker ids as the controller last told them. */
+  /** The broker ids in the ISR, as last committed by the controller. */
   readonly isr: readonly number[];
-  /** Of the controller's last word; the next proposal holds only on top of it. */
+  /** The partition epoch last received from the controller. The next proposal is valid only against it. */
   readonly partitionEpoch: number;
-  /** The union of all that the ISR may be now. */
+  /** The union of the committed ISR and the proposed ISR. */
   readonly maximalIsr: readonly number[];
 }
 

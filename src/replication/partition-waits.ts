@@ -2,26 +2,26 @@ import type { Offset } from '../base/int64.ts';
 import type { KafkaError } from '../protocol/errors.ts';
 
 /**
- * What has changed about a partition. `logEnd`: followers find more in the leader's log. `highWatermark`: consumers may
- * read more. `logStart`: the oldest records are gone. `role`: reading it as before fails, or gives other answers.
+ * The kind of change in a partition. `logEnd`: followers can read more. `highWatermark`: consumers can read more.
+ * `logStart`: the oldest records were deleted. `role`: the role or leader epoch changed, so reads may now fail.
  */
 export type PartitionProgress = 'logEnd' | 'highWatermark' | 'logStart' | 'role';
 
-/** Somebody who waits for records of partitions: a fetch that did not find enough. */
+/** A fetch that waits for more records in a partition. */
 export interface PartitionWatcher {
-  /** Called from inside an append or a change of metadata: it only takes note. */
+  /** Called inside an append or a metadata change, so it must only note the event. */
   onPartitionProgress(progress: PartitionProgress): void;
 }
 
 export type HighWatermarkCallback = (error: KafkaError | undefined) => void;
 
 interface HighWatermarkWait {
-  /** The high watermark that is enough. */
+  /** The high watermark to wait for. */
   readonly offset: Offset;
   readonly callback: HighWatermarkCallback;
 }
 
-/** All who wait for a partition: produce requests for its high watermark, fetches for more records. */
+/** The requests waiting on a partition: produce requests for the high watermark, fetches for more records. */
 export class PartitionWaits {
   /** In the order of their offsets. */
   private highWatermarkWaits: HighWatermarkWait[] = [];
@@ -31,7 +31,7 @@ export class PartitionWaits {
 
   /** Calls `callback` once: when the high watermark has come to `offset`, or when it never will. */
   awaitHighWatermark(offset: Offset, callback: HighWatermarkCallback): void {
-    // A batch sent twice waits for the offset of the first time, which may be below those of others.
+    // A duplicate batch waits for its original offset, which may be below the offsets of other waits.
     const waits = this.highWatermarkWaits;
     let at = waits.length;
     while (at > 0 && waits[at - 1]!.offset > offset) at--;
@@ -39,7 +39,7 @@ export class PartitionWaits {
     else waits.splice(at, 0, { offset, callback });
   }
 
-  /** `isFollower`: it reads up to the end of the log, else up to the high watermark. */
+  /** Registers a watcher. A follower watches the log end offset, a consumer the high watermark. */
   watch(watcher: PartitionWatcher, isFollower: boolean): void {
     (isFollower ? this.followerWatchers : this.watchers).add(watcher);
   }
@@ -61,7 +61,7 @@ export class PartitionWaits {
     for (const watcher of this.followerWatchers) watcher.onPartitionProgress('logEnd');
   }
 
-  /** `makeError`: what those are told who have waited for it, if it is not success. */
+  /** Completes the waits up to `highWatermark`. `makeError` returns their error, or undefined for success. */
   onHighWatermark(highWatermark: Offset, makeError: () => KafkaError | undefined): void {
     const waits = this.highWatermarkWaits;
     let done = 0;
@@ -79,7 +79,7 @@ export class PartitionWaits {
     this.tell('logStart');
   }
 
-  /** The role has changed: nobody's high watermark comes any more, and reading gives other answers. */
+  /** Fails all high watermark waits and wakes all watchers after a role change. */
   onRole(makeError: () => KafkaError): void {
     const waits = this.highWatermarkWaits;
     if (waits.length > 0) {
@@ -90,7 +90,7 @@ export class PartitionWaits {
     this.tell('role');
   }
 
-  /** The leader is the same in a new epoch: whoever reads with the old one has to be told. */
+  /** Wakes the watchers when the same leader starts a new epoch: fetches with the old epoch must get an error. */
   onLeaderEpoch(): void {
     this.tell('role');
   }

@@ -45,7 +45,7 @@ export class Partition implements LogOffsetsListener {
   private epochStartOffset: Offset | undefined;
   /** The first of the leader epochs in which this broker has led without a break. */
   private firstLeaderEpoch: LeaderEpoch = 0;
-  /** The log end offset that followers have been measured against. */
+  /** The log end offset that the followers' lag was last measured against. */
   private knownEndOffset: Offset = 0;
   private readonly waits = new PartitionWaits();
   private readonly lowWatermarkWaits = new LowWatermarkWaits();
@@ -65,9 +65,9 @@ export class Partition implements LogOffsetsListener {
     this.isr = new PartitionIsr(this, context, registration);
   }
 
-  // What it is.
+  // State.
 
-  /** As the controller last told it, but for the ISR, which {@link partitionState} has. */
+  /** The latest registration from the controller. For the current ISR see {@link partitionState}. */
   get registration(): PartitionRegistration {
     return this.current;
   }
@@ -103,7 +103,7 @@ export class Partition implements LogOffsetsListener {
     return this.localLog;
   }
 
-  /** Those on other brokers, where this one leads. */
+  /** The replicas on other brokers, if this broker is the leader. */
   get remoteReplicas(): Iterable<Replica> {
     return this.replicas.values();
   }
@@ -135,8 +135,8 @@ export class Partition implements LogOffsetsListener {
   }
 
   /**
-   * The smallest log start offset of the replicas on live brokers; -1 while one of them is not known. One that comes
-   * back later moves its own before it is in sync. Throws what {@link leaderLog} throws.
+   * The smallest log start offset of the replicas on live brokers; -1 while one of them is not known. A returning
+   * replica advances its own before it rejoins the ISR. Throws what {@link leaderLog} throws.
    */
   get lowWatermark(): Offset {
     let low = this.leaderLog().logStartOffset;
@@ -170,8 +170,8 @@ export class Partition implements LogOffsetsListener {
   // Roles.
 
   /**
-   * Takes the role of leader in the epoch of `registration`, with `log` as its log. Metadata that is older than what
-   * the controller has answered to this leader itself changes nothing.
+   * Becomes the leader in the epoch of `registration`, with `log` as its log. Metadata older than the controller's last
+   * AlterPartition answer is ignored.
    */
   makeLeader(registration: PartitionRegistration, log: UnifiedLog): void {
     const { leaderEpoch, partitionEpoch } = registration;
@@ -180,7 +180,7 @@ export class Partition implements LogOffsetsListener {
     const isNewEpoch = isNewLeader || leaderEpoch !== this.current.leaderEpoch;
     if (!isNewEpoch && partitionEpoch < this.isr.state.partitionEpoch) return;
     const isSameState = !isNewEpoch && partitionEpoch === this.isr.state.partitionEpoch;
-    // In an epoch that this broker never heard of, the followers may have been cut to the log of another leader.
+    // If this broker missed an epoch, the followers may have truncated to another leader's log.
     const knowsFollowers = !isNewLeader && leaderEpoch - this.current.leaderEpoch <= 1;
     this.current = registration;
     this.attach(log);
@@ -204,8 +204,8 @@ export class Partition implements LogOffsetsListener {
   }
 
   /**
-   * Follows the leader of `registration`, or nobody if there is none. Whether the leader epoch is new: the log may have
-   * to be cut, and is fetched from the leader anew.
+   * Follows the leader of `registration`, if there is one. Returns whether the leader epoch is new; then the log may
+   * need truncating, and fetching restarts.
    */
   makeFollower(registration: PartitionRegistration, log: UnifiedLog): boolean {
     const { leaderEpoch, partitionEpoch } = registration;
@@ -253,7 +253,7 @@ export class Partition implements LogOffsetsListener {
     }
   }
 
-  /** The log's disk has failed: nothing that is not yet acknowledged ever will be (S8). */
+  /** Takes the partition offline after a disk failure. Pending appends are never acknowledged (S8). */
   markOffline(error: KafkaError): void {
     this.offlineError = error;
     this.epochStartOffset = undefined;
@@ -274,8 +274,8 @@ export class Partition implements LogOffsetsListener {
   }
 
   /**
-   * Checks the leader epoch that a client believes in; -1 for one that does not say. Throws FENCED_LEADER_EPOCH or
-   * UNKNOWN_LEADER_EPOCH (R7).
+   * Checks a client's current leader epoch; -1 skips the check. Throws FENCED_LEADER_EPOCH or UNKNOWN_LEADER_EPOCH
+   * (R7).
    */
   checkLeaderEpoch(epoch: LeaderEpoch): void {
     const { leaderEpoch } = this.current;
@@ -314,7 +314,7 @@ export class Partition implements LogOffsetsListener {
           `min.insync.replicas asks for ${this.effectiveMinIsr}`,
       );
     }
-    // What coordinators write is little, and the work of groups rests on it.
+    // Coordinators skip the space check: they write little, and groups depend on their writes.
     if ((options.origin ?? 'client') === 'client') log.checkSpace();
     return log.appendAsLeader(records, this.current.leaderEpoch, options);
   }
@@ -391,7 +391,7 @@ export class Partition implements LogOffsetsListener {
 
   // Watching.
 
-  /** `isFollower`: it reads up to the end of the log, else up to the high watermark. */
+  /** Registers a watcher. A follower watches the log end offset, a consumer the high watermark. */
   watch(watcher: PartitionWatcher, isFollower: boolean): void {
     this.waits.watch(watcher, isFollower);
   }
@@ -424,9 +424,9 @@ export class Partition implements LogOffsetsListener {
   // Followers.
 
   /**
-   * A follower has fetched, and so has all below its fetch offset. It may join the ISR by that, and the high watermark
-   * may move. Throws NOT_LEADER_OR_FOLLOWER for an earlier life of the broker (R10), and for one that is no replica as
-   * far as is known here; UNKNOWN_LEADER_EPOCH if that one names the leader epoch: its metadata may be newer.
+   * Records a follower's fetch, which shows that it has all records below the fetch offset. This may expand the ISR and
+   * advance the high watermark. Throws NOT_LEADER_OR_FOLLOWER for a stale broker epoch (R10) or an unknown replica. An
+   * unknown replica that sends a leader epoch gets UNKNOWN_LEADER_EPOCH, since its metadata may be newer.
    */
   updateFollowerFetchState(brokerId: number, fetch: FollowerFetch): void {
     const replica = this.replicas.get(brokerId);
@@ -453,7 +453,7 @@ export class Partition implements LogOffsetsListener {
 
   /**
    * The high watermark is the smallest log end offset of the maximal ISR (R3), and of the replicas that are about to
-   * join it. It stands still while the ISR is smaller than `min.insync.replicas`: what fewer replicas hold is not
+   * join it. It does not advance while the ISR is smaller than `min.insync.replicas`: records on fewer replicas are not
    * committed (KIP-966).
    */
   private maybeIncrementHighWatermark(): void {
@@ -472,7 +472,7 @@ export class Partition implements LogOffsetsListener {
 
   // The ISR.
 
-  /** Brokers have come, gone or been fenced: others may join the ISR, or are not waited for any more. */
+  /** Rechecks the ISR and the low watermark after brokers have registered, left or been fenced. */
   onBrokersChanged(): void {
     this.checkLowWatermark();
     if (!this.isUnderReplicated) return;
@@ -490,7 +490,7 @@ export class Partition implements LogOffsetsListener {
     this.isr.maybeShrinkIsr();
   }
 
-  /** For {@link PartitionIsr}: fewer may be waited for now, and others may join. */
+  /** Called by {@link PartitionIsr} after an ISR change: the high watermark may advance, and more replicas may join. */
   onIsrCommitted(): void {
     this.maybeIncrementHighWatermark();
     this.maybeExpandIsrs();

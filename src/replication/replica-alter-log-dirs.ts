@@ -8,7 +8,7 @@ export interface ReplicaAlterLogDirsOptions {
   readonly logManager: LogManager;
   /** `replica.alter.log.dirs.io.max.bytes.per.second`, of all moves together. */
   readonly bytesPerSecond: () => number;
-  /** The partition has `log` as its log now. */
+  /** Called after a move, with the partition's new log. */
   readonly onMoved: (partition: Partition, log: UnifiedLog) => void;
 }
 
@@ -18,7 +18,7 @@ interface Move {
   readonly current: UnifiedLog;
   readonly future: UnifiedLog;
   isEnded: boolean;
-  /** The last copy took all that there was: what has come since is little, and still in memory. */
+  /** The last copy reached the log end, so the remaining records are few and still in memory. */
   isClose: boolean;
   /** All but the last records of the copy are on disk. */
   isFlushed: boolean;
@@ -28,7 +28,7 @@ interface Move {
 
 /** Bytes that are copied in one go. A larger batch is copied whole. */
 const CHUNK_BYTES = 1024 * 1024;
-/** Before a move goes on that found no room, or could not read, ms. */
+/** The delay before retrying a move that ran out of space or failed to read, in ms. */
 const RETRY_MS = 1_000;
 /**
  * How long a move away from a slow disk waits for a moment without pending appends, in ms. After that the event loop
@@ -54,7 +54,7 @@ export class ReplicaAlterLogDirsManager {
   private readonly options: ReplicaAlterLogDirsOptions;
   private readonly moves = new Map<Partition, Move>();
   private readonly waits = new Map<Timer, () => void>();
-  /** When what was copied last has used up its time, monotonic, ms. */
+  /** The time until which the throttle delays the next copy. Monotonic clock, ms. */
   private paidUntilMs = 0;
 
   constructor(runtime: Runtime, logger: Logger, options: ReplicaAlterLogDirsOptions) {
@@ -68,7 +68,7 @@ export class ReplicaAlterLogDirsManager {
   }
 
   /**
-   * Has the replica move to `logDir`; or stay, where it is on its way from there. Throws LOG_DIR_NOT_FOUND,
+   * Starts moving the replica to `logDir`, or cancels a move away from `logDir`. Throws LOG_DIR_NOT_FOUND,
    * KAFKA_STORAGE_ERROR, INVALID_TOPIC_EXCEPTION.
    */
   alter(partition: Partition, logDir: string): void {
@@ -100,7 +100,7 @@ export class ReplicaAlterLogDirsManager {
     void this.run(move);
   }
 
-  /** Ends the move of `partition`, if there is one. What was copied stays where it is. */
+  /** Stops the move of `partition`, if there is one, and keeps the future log. */
   end(partition: Partition): void {
     const move = this.moves.get(partition);
     if (move === undefined) return;
@@ -108,13 +108,13 @@ export class ReplicaAlterLogDirsManager {
     this.moves.delete(partition);
   }
 
-  /** Ends the move of `partition`, and what was copied goes. */
+  /** Stops the move of `partition` and deletes the future log. */
   cancel(partition: Partition): void {
     this.end(partition);
     this.options.logManager.asyncDelete(partition.topicPartition, { isFuture: true });
   }
 
-  /** Ends the moves that come from `logDir`, which may go on after a restart, and those that lead there. */
+  /** Stops the moves from and to `logDir`. A move from `logDir` may resume after a restart. */
   onLogDirFailure(logDir: string): void {
     for (const { partition, current, future } of [...this.moves.values()]) {
       if (future.logDirectory === logDir) this.cancel(partition);
@@ -122,7 +122,7 @@ export class ReplicaAlterLogDirsManager {
     }
   }
 
-  /** The rate may be another: what was copied counted at the old one. */
+  /** Resets the throttle, because its delay was computed at the old rate. */
   onConfigChanged(): void {
     this.paidUntilMs = 0;
     this.wakeAll();
@@ -156,10 +156,10 @@ export class ReplicaAlterLogDirsManager {
     this.end(move.partition);
   }
 
-  /** Whether the move is done. */
+  /** Runs one step of a move. Returns whether the move is done. */
   private async step(move: Move): Promise<boolean> {
     const { current, future } = move;
-    // A step before this one may have left something to write.
+    // An earlier step may have left a write pending.
     await future.settled();
     if (future.isShortOfSpace) {
       await this.pause(RETRY_MS);
@@ -175,7 +175,7 @@ export class ReplicaAlterLogDirsManager {
       move.isFlushed = true;
       return false;
     }
-    // It has to be read from files again if this is not the end.
+    // If this attempt does not finish the move, the next step must read from the files again.
     move.isClose = false;
     if (future.isDiskSlow) {
       // The swap would make the event loop wait for the new disk.
@@ -199,14 +199,16 @@ export class ReplicaAlterLogDirsManager {
     const { logEndOffset } = current;
     const { slices } = current.read(future.logEndOffset, maxBytes, 'logEnd', true);
     const parts = await Promise.all(slices.map(slice => slice.load()));
-    // The current log may have been cut meanwhile: what it has no more is cut from the copy before that is used.
+    // The current log may have been truncated meanwhile. The copy is truncated to match before it is used.
     if (move.isEnded) return;
     const bytes = await appended(future, parts);
     move.isClose = future.logEndOffset >= logEndOffset;
     await this.pay(bytes);
   }
 
-  /** Copies what is left, if it is in memory, and swaps; all in this turn. Whether it has. */
+  /**
+   * Copies the remaining records, if they are in memory, and swaps the logs in the same turn. Returns whether it did.
+   */
   private finish(move: Move): boolean {
     const { partition, current, future } = move;
     if (partition.log !== current || current.isOffline) return false;
@@ -265,9 +267,9 @@ export class ReplicaAlterLogDirsManager {
   }
 }
 
-/** Appends to `future` what was read of the current log. Resolves with the count of bytes when that is written. */
+/** Appends records of the current log to `future`. Resolves with the byte count once they are written. */
 function appended(future: UnifiedLog, parts: readonly Buffer[]): Promise<number> {
-  // A copy: the bytes are those of the current log's own memory.
+  // Copy the bytes: the buffers belong to the current log.
   const records = Buffer.concat(parts);
   return new Promise((resolve, reject) => {
     const info = future.appendAsFollower(records);
@@ -277,8 +279,8 @@ function appended(future: UnifiedLog, parts: readonly Buffer[]): Promise<number>
 }
 
 /**
- * Cuts from `future` what `current` does not have: records that were deleted at its start, and those that it has cut
- * off at its end since they were copied. The leader epochs tell where the two part, as between replicas.
+ * Removes from `future` the records that `current` has deleted or truncated since they were copied. Leader epochs
+ * locate the divergence, as between replicas.
  */
 function align(current: UnifiedLog, future: UnifiedLog): void {
   if (future.logEndOffset < current.logStartOffset) future.truncateFullyAndStartAt(current.logStartOffset);

@@ -16,11 +16,11 @@ export interface ReplicaFetcherManagerOptions {
   readonly brokerEpoch: () => BrokerEpoch;
   readonly config: () => KafkaConfig;
   readonly leaderEndPoint: (leaderId: number, fetcherId: number) => LeaderEndPoint;
-  /** Of the throttled replicas of this broker, over all its fetchers. */
+  /** The quota for this broker's throttled replicas, shared by all fetchers. */
   readonly quota: ReplicationQuota;
-  /** Writes the log start offsets in these log directories, so that they outlive the process. */
+  /** Checkpoints the log start offsets of these log directories, so that they survive a process crash. */
   readonly persistLogStartOffsets: (logDirs: ReadonlySet<string>) => Promise<void>;
-  /** Of all topics. */
+  /** The traffic counters for all topics together. */
   readonly traffic: TopicTraffic;
 }
 
@@ -59,7 +59,7 @@ export class ReplicaFetcherManager {
     return this.fetchers.values();
   }
 
-  /** The committed records that each replica lacks which follows another broker. */
+  /** Yields each follower replica with its lag in committed records. */
   *lags(): Iterable<[partition: Partition, lag: number]> {
     for (const [partition, { state }] of this.assignments) yield [partition, state.lag];
   }
@@ -78,7 +78,7 @@ export class ReplicaFetcherManager {
     fetcher.add(state);
   }
 
-  /** This broker leads the partition now, or has no replica of it that works. */
+  /** Stops fetching a partition that this broker now leads, or no longer has a working replica of. */
   remove(partition: Partition): void {
     const assignment = this.assignments.get(partition);
     if (assignment === undefined) return;
@@ -87,7 +87,7 @@ export class ReplicaFetcherManager {
     this.sweepLater();
   }
 
-  /** There may be more fetchers, or fewer: partitions go over to those that are theirs now. */
+  /** Redistributes the partitions if `num.replica.fetchers` has changed. */
   onConfigChanged(): void {
     const count = this.options.config().int('num.replica.fetchers');
     if (count === this.fetcherCount) return;
@@ -100,7 +100,7 @@ export class ReplicaFetcherManager {
     this.sweepLater();
   }
 
-  /** Brokers may be reachable that were not. */
+  /** Retries at once, because an unreachable broker may be back. */
   onBrokersChanged(): void {
     for (const fetcher of this.fetchers.values()) fetcher.retryNow();
   }
@@ -124,7 +124,7 @@ export class ReplicaFetcherManager {
     return fetcher;
   }
 
-  /** A delta of the metadata may take all partitions of a fetcher and give it others. */
+  /** Closes idle fetchers later: one metadata delta may remove all partitions of a fetcher and add others. */
   private sweepLater(): void {
     if (this.isSweepScheduled) return;
     this.isSweepScheduled = true;

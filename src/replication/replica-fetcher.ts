@@ -19,9 +19,9 @@ export interface ReplicaFetcherOptions {
   readonly brokerEpoch: () => BrokerEpoch;
   readonly config: () => KafkaConfig;
   readonly quota: ReplicationQuota;
-  /** Writes the log start offsets in these log directories, so that they outlive the process. */
+  /** Checkpoints the log start offsets of these log directories, so that they survive a process crash. */
   readonly persistLogStartOffsets: (logDirs: ReadonlySet<string>) => Promise<void>;
-  /** Of all topics. */
+  /** The traffic counters for all topics together. */
   readonly traffic: TopicTraffic;
 }
 
@@ -40,9 +40,9 @@ const BACKOFF_MIN_MS = 50;
 const LOG_PERIOD_MS = 10_000;
 /** A log directory that takes longer than this to write something holds up its own partitions only. */
 const SLOW_DISK_MS = 100;
-/** How often a partition looks whether there is room again in its log directory. */
+/** How often a paused partition checks its log directory for free space. */
 const ROOM_PERIOD_MS = 1_000;
-/** How often a leader is asked where its logs start, for partitions that are not fetched for want of room. */
+/** How often a leader is asked for the log start offsets of partitions that are paused for lack of space. */
 const LOG_START_PERIOD_MS = 5_000;
 
 /**
@@ -68,19 +68,19 @@ export class ReplicaFetcher {
   private readonly options: ReplicaFetcherOptions;
   private readonly session = new FetcherSession();
   private readonly partitions = new Map<string, FetcherPartition>();
-  /** Those that the next request of the session has to name. */
+  /** Partitions that the next incremental request must list. */
   private readonly changed = new Set<FetcherPartition>();
-  /** Those that the session has and that are not fetched any more. */
+  /** Partitions to remove from the session with the next request. */
   private readonly forgotten = new Map<string, FetcherPartition>();
-  /** Of the partitions that are left out for a while. */
+  /** The resume timers of paused partitions. */
   private readonly timers = new Map<FetcherPartition, Timer>();
-  /** Of the fetches that wait for a disk. */
+  /** The timers of fetches that wait for a disk. */
   private readonly diskTimers = new Set<Timer>();
-  /** Partitions whose log starts elsewhere than before, and no checkpoint is being written that says so. */
+  /** Partitions with a new log start offset and no checkpoint write in progress for it. */
   private readonly unsavedStarts = new Set<FetcherPartition>();
   private backoffTimer: Timer | undefined;
   private failures = 0;
-  /** Partitions that are not left out for a while. */
+  /** The number of partitions that are not paused. */
   private fetching = 0;
   private logStartsAskedMs = Number.NEGATIVE_INFINITY;
   private mustAskLogStarts = false;
@@ -101,8 +101,8 @@ export class ReplicaFetcher {
   }
 
   /**
-   * What an earlier leader epoch has staged here is written first: until then the end of the log and its last epoch do
-   * not belong together, and nothing may be cut.
+   * Adds a partition. Appends staged in an earlier leader epoch are written first: until then the log end offset and
+   * the last epoch do not match, and truncation is unsafe.
    */
   add(partition: FetcherPartition): void {
     this.partitions.set(keyOf(partition), partition);
@@ -161,7 +161,7 @@ export class ReplicaFetcher {
 
   // The loop.
 
-  /** All that one delta of the metadata adds goes into one request. */
+  /** Defers the fetch, so that all partitions added by one metadata delta go into one request. */
   private schedule(): void {
     if (this.isScheduled || this.isBusy || this.closed) return;
     this.isScheduled = true;
@@ -211,7 +211,7 @@ export class ReplicaFetcher {
       );
   }
 
-  /** Writes where logs start, then fetches. Partitions on other disks do not wait for a slow one. */
+  /** Checkpoints the log start offsets, then fetches. Partitions on other disks do not wait for a slow one. */
   private saveStarts(): void {
     const starts = new Map(Array.from(this.unsavedStarts, state => [state, state.log.logStartOffset]));
     const logDirs = new Set(Array.from(this.unsavedStarts, state => state.log.logDirectory));
@@ -234,7 +234,7 @@ export class ReplicaFetcher {
     });
   }
 
-  /** Full: all partitions. Incremental: those that have changed, and those to forget. */
+  /** Builds a full request with all partitions, or an incremental one with the changed and forgotten partitions. */
   private nextRequest(): Input<typeof FetchRequest> {
     const { session } = this;
     const config = this.options.config();
@@ -287,7 +287,7 @@ export class ReplicaFetcher {
     return topics;
   }
 
-  /** The whole request has failed, or nobody knows: the leader's session is not relied on. */
+  /** Handles a request that failed or has an unknown outcome. The leader's session state is no longer trusted. */
   private onFailure(error: unknown): void {
     this.isBusy = false;
     if (this.closed) return;
@@ -314,7 +314,7 @@ export class ReplicaFetcher {
     const { errorCode } = response;
     if (errorCode !== Errors.NONE) {
       if (errorCode === Errors.FETCH_SESSION_ID_NOT_FOUND) {
-        // The leader has given the session up, or it is another process now.
+        // The leader has evicted the session or has restarted.
         this.session.forget();
         this.next();
       } else this.onFailure(new KafkaError(errorCode));
@@ -338,7 +338,7 @@ export class ReplicaFetcher {
     if (round.appending.size > 0) this.leaveSlowOnes(round);
   }
 
-  /** Partitions whose append takes long are left out until it is written: those on other disks do not wait for them. */
+  /** Pauses partitions with a slow append until it is written, so that partitions on other disks do not wait. */
   private leaveSlowOnes(round: Round): void {
     const timer = this.runtime.timers.after(SLOW_DISK_MS, () => {
       this.diskTimers.delete(timer);
@@ -354,7 +354,7 @@ export class ReplicaFetcher {
     };
   }
 
-  /** Undefined for what was not asked for as it is now: the partition has moved meanwhile. */
+  /** Returns the partition's state; undefined if the partition was removed or replaced since the request. */
   private stateOf(topic: string, topicId: string, index: number): FetcherPartition | undefined {
     let state: FetcherPartition | undefined;
     if (topicId !== ZERO_UUID) state = this.partitions.get(`${topicId}-${index}`);
@@ -395,7 +395,7 @@ export class ReplicaFetcher {
         if (state.fetchOffset >= fetchOffset && state.lastFetchedEpoch >= lastFetchedEpoch) {
           throw new KafkaError(Errors.UNKNOWN_SERVER_ERROR, 'the leader names no point of divergence');
         }
-        // What it has given in this epoch is in its log. To cut and fetch the same again could go on for ever.
+        // The leader must have the records it sent in this epoch. Truncating and refetching could loop forever.
         if (state.hasAppended) {
           state.contradictions++;
           throw new KafkaError(
@@ -416,7 +416,7 @@ export class ReplicaFetcher {
   private append(state: FetcherPartition, fetched: FetchedPartition, records: Buffer, round: Round): void {
     const { log } = state;
     if (lacksRoom(state)) {
-      // What the leader has deleted may make room here.
+      // Following the leader's log start offset may free space here.
       this.takeOffsets(state, fetched);
       log.checkSpace();
     }
@@ -442,7 +442,7 @@ export class ReplicaFetcher {
     if (!state.onLeaderOffsets(highWatermark, logStartOffset)) return;
     state.savedStartOffset ??= before;
     this.unsavedStarts.add(state);
-    // The leader may wait to hear of it.
+    // A DeleteRecords request on the leader may be waiting for our new log start offset.
     this.changed.add(state);
   }
 
@@ -460,7 +460,7 @@ export class ReplicaFetcher {
     const throttled = state.log.config.followerReplicationThrottledReplicas;
     const { topicPartition } = state.partition;
     if (!isThrottledReplica(throttled, topicPartition, this.options.brokerId)) return;
-    // A replica in sync is not held back: the ISR would lose it.
+    // An in-sync replica is not throttled, or it would drop out of the ISR.
     if (state.partition.isInSync(this.options.brokerId)) return;
     this.options.quota.record(bytes);
     const delayMs = this.options.quota.delayMs();
@@ -504,7 +504,7 @@ export class ReplicaFetcher {
     if (this.leaveOut(state)) this.resumeLater(state, delayMs);
   }
 
-  /** Leaves the partition out of fetches until {@link resume}. Whether it was in them. */
+  /** Leaves the partition out of fetches until {@link resume}. Returns whether it was being fetched. */
   private leaveOut(state: FetcherPartition): boolean {
     if (state.status !== 'fetching') return false;
     this.fetching--;
@@ -513,7 +513,7 @@ export class ReplicaFetcher {
     return true;
   }
 
-  /** What there is no room for is not fetched. The leader takes the replica out of the ISR, as any that is behind. */
+  /** Resumes the partition after `delayMs`, once it has disk space. Meanwhile the leader may drop it from the ISR. */
   private resumeLater(state: FetcherPartition, delayMs: number): void {
     const timer = this.runtime.timers.after(delayMs, () => {
       this.timers.delete(state);
@@ -538,7 +538,7 @@ export class ReplicaFetcher {
     this.schedule();
   }
 
-  // Want of room.
+  // Lack of disk space.
 
   private askLogStarts(): void {
     const nowMs = this.runtime.clock.monotonicMs();
@@ -549,8 +549,8 @@ export class ReplicaFetcher {
   }
 
   /**
-   * A partition that is not fetched for want of room would not hear that its leader has deleted records, which may be
-   * what makes room. One whose log start has moved is fetched once, so that the leader hears of that.
+   * Asks the leader for the log start offsets of partitions paused for lack of space, since deleting records may free
+   * space. If a log start offset moves, the partition is fetched once to report it to the leader.
    */
   private async followLogStarts(): Promise<void> {
     const states = [...this.partitions.values()].filter(each => each.status === 'waiting' && lacksRoom(each));
@@ -567,7 +567,7 @@ export class ReplicaFetcher {
         this.resume(state);
       }
     } catch (error) {
-      // They are asked for again in a while.
+      // The offsets are requested again later.
       this.logger.debug('a leader does not say where its logs start', { error: String(error) });
     }
   }
@@ -575,8 +575,8 @@ export class ReplicaFetcher {
   // Out of range.
 
   /**
-   * The leader has no record at the end of our log: it was cut behind our back (an unclean election), or has deleted
-   * all that we have, or we are new and it does not start at 0.
+   * Handles OFFSET_OUT_OF_RANGE. The leader's log was truncated (an unclean election), or the leader has deleted all
+   * records that we have, or this replica is new and the leader's log does not start at 0.
    */
   private async resolveOutOfRange(states: readonly FetcherPartition[]): Promise<void> {
     try {
@@ -608,7 +608,7 @@ export class ReplicaFetcher {
       state.truncate(leaderEnd, this.logger);
     } else if (leaderStart > log.logEndOffset) {
       if (log.hasNoRoom) {
-        // To begin anew takes files. What has to go first may make room for them.
+        // Restarting the log creates files. Deleting the old records first may free space for them.
         state.followLogStart(leaderStart);
         log.checkSpace();
       }
@@ -660,7 +660,7 @@ interface KnownOffset {
 
 type OffsetAnswer = KnownOffset | KafkaError | undefined;
 
-/** These pass by themselves when the metadata has reached both sides. */
+/** Errors that clear up once the metadata has reached both brokers. */
 const EXPECTED_ERRORS: ReadonlySet<number> = new Set([
   Errors.UNKNOWN_LEADER_EPOCH,
   Errors.FENCED_LEADER_EPOCH,
@@ -671,14 +671,14 @@ const EXPECTED_ERRORS: ReadonlySet<number> = new Set([
   Errors.OFFSET_NOT_AVAILABLE,
 ]);
 
-/** What one answer has set going: the next request is sent when all of it is done. */
+/** The pending work from one fetch response. The next request is sent when all of it is done. */
 class Round {
-  /** The partitions that it has brought records which are not written yet. */
+  /** The partitions with records from this response that are not written yet. */
   readonly appending = new Set<FetcherPartition>();
-  /** Called when there are no such partitions any more. */
+  /** Called when `appending` becomes empty. */
   onAppended: (() => void) | undefined;
   private readonly onDone: () => void;
-  /** One is the handling of the answer itself. */
+  /** Starts at 1, for the handling of the response itself. */
   private pending = 1;
 
   constructor(onDone: () => void) {
@@ -694,7 +694,7 @@ class Round {
   }
 }
 
-/** The records of Kafka's own topics are few, and the work of groups rests on them. */
+/** Whether fetching must pause for disk space. Internal topics go on longer: they are small, and groups need them. */
 function lacksRoom({ log, partition }: FetcherPartition): boolean {
   return log.hasNoRoom || (log.isShortOfSpace && !isInternalTopic(partition.topicPartition.topic));
 }

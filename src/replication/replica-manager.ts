@@ -44,11 +44,11 @@ export interface AppendEntry {
   readonly topicPartition: TopicPartition;
   /** May be changed in place. Null where the client sent none. */
   readonly records: Buffer | null;
-  /** Nothing is appended, this is the result. */
+  /** If set, nothing is appended and this error is the result. */
   readonly refusal?: KafkaError | undefined;
 }
 
-/** One whose records are transactional has the header of their batch. */
+/** An append entry with its batch header, if the records are transactional. */
 export interface TransactionalEntry extends AppendEntry {
   readonly batch?: TransactionalBatch | undefined;
 }
@@ -64,7 +64,7 @@ const ERRORS_WITHOUT_LOG_START: ReadonlySet<number> = new Set([
   Errors.KAFKA_STORAGE_ERROR,
 ]);
 
-/** Before an ISR is proposed again that the controller has refused, ms. */
+/** The delay before retrying an ISR proposal that the controller refused, in ms. */
 const ISR_RETRY_MS = 500;
 
 interface HostedTopic {
@@ -87,16 +87,16 @@ export class ReplicaManager {
   private readonly transactionalAppends: TransactionalAppends;
   private isrTimer: Timer | undefined;
   private isrRetryTimer: Timer | undefined;
-  /** Those whose proposal the controller has refused, or that could not make one yet. */
+  /** Partitions with an ISR proposal that was refused or could not be sent yet. */
   private readonly isrRetries = new Set<IsrOwner>();
   readonly fetchSessions: FetchSessions;
-  /** The followers' side. */
+  /** The fetchers of this broker's follower replicas. */
   readonly fetchers: ReplicaFetcherManager;
-  /** The traffic of all topics, also of those that are gone. */
+  /** The traffic of all topics, including deleted ones. */
   readonly traffic = new TopicTraffic();
   /** Moves between log directories. */
   readonly moves: ReplicaAlterLogDirsManager;
-  /** Where replicas are to be made that are not here yet, by partition: AlterReplicaLogDirs may come first. */
+  /** The log directory for each replica that does not exist yet: AlterReplicaLogDirs may arrive first. */
   private readonly preferredLogDirs = new Map<string, string>();
 
   constructor(
@@ -178,7 +178,7 @@ export class ReplicaManager {
     await this.fetchers.shutdown();
   }
 
-  /** The broker's configuration is another now. */
+  /** Applies a change of the broker's configuration. */
   onConfigChanged(): void {
     this.fetchers.onConfigChanged();
     this.moves.onConfigChanged();
@@ -189,7 +189,7 @@ export class ReplicaManager {
     return this.options.config().optionalString('replica.selector.class') === RACK_AWARE_REPLICA_SELECTOR;
   }
 
-  /** Twice in `replica.lag.time.max.ms`, so that a follower is dropped after one and a half of it at the latest. */
+  /** Checks the ISRs twice per `replica.lag.time.max.ms`, so a follower is dropped after at most 1.5 times that. */
   private checkIsrsLater(): void {
     const periodMs = Math.max(1, Math.floor(this.partitionContext.replicaLagTimeMaxMs() / 2));
     this.isrTimer = this.runtime.timers.after(Math.min(periodMs, 0x7fff_ffff), () => {
@@ -246,7 +246,7 @@ export class ReplicaManager {
     return this.alterPartitions.counts;
   }
 
-  /** The traffic of each topic with a replica here, since that came. */
+  /** Yields the traffic of each topic since it got a replica on this broker. */
   *trafficByTopic(): Iterable<[topic: string, traffic: TopicTraffic]> {
     for (const { name, traffic } of this.topics.values()) yield [name, traffic];
   }
@@ -294,8 +294,8 @@ export class ReplicaManager {
   }
 
   /**
-   * As {@link appendRecords}, for a client's request with transactional records. Those that begin a transaction in
-   * their partition wait for the coordinator of `request`, and hold up what the same producer writes to that partition.
+   * Like {@link appendRecords}, for a client's transactional records. Records that begin a transaction in their
+   * partition wait for the coordinator's verification, and block the producer's later appends to that partition.
    */
   appendTransactional(
     entries: readonly TransactionalEntry[],
@@ -316,7 +316,7 @@ export class ReplicaManager {
       const { topic, partition: number } = topicPartition;
       const partition = this.partition(topic, number);
       if (partition === undefined) {
-        // It says which of the reasons there are.
+        // The append fails with the right error for the missing partition.
         this.append(entry, acks, CLIENT, produce);
         continue;
       }
@@ -361,7 +361,7 @@ export class ReplicaManager {
     }
   }
 
-  /** Kafka tells the log start offset with an error, unless the error is one of these. */
+  /** The log start offset to send with `error`. As in Kafka, it is -1 for {@link ERRORS_WITHOUT_LOG_START}. */
   private logStartOffsetFor({ topic, partition }: TopicPartition, error: unknown): Offset {
     if (ERRORS_WITHOUT_LOG_START.has(errorCodeOf(error))) return -1;
     return this.partition(topic, partition)?.log?.logStartOffset ?? -1;
@@ -446,7 +446,7 @@ export class ReplicaManager {
     for (const image of changed) this.applyTopic(image);
   }
 
-  /** Brokers have come, gone or been fenced: followers may join ISRs that could not before. */
+  /** Rechecks the partitions after brokers have registered, left or been fenced: followers may now join ISRs. */
   onBrokersChanged(): void {
     for (const partition of this.partitions()) partition.onBrokersChanged();
     this.fetchers.onBrokersChanged();
@@ -472,7 +472,7 @@ export class ReplicaManager {
         this.closePartition(partition);
         partition = undefined;
       }
-      // Images share what has not changed.
+      // Metadata images share unchanged objects, so an identity check is enough.
       if (partition?.registration === registration && partition.log !== undefined) continue;
       topic ??= { id: image.id, name: image.name, partitions: new Map(), traffic: new TopicTraffic() };
       this.topics.set(image.name, topic);
@@ -496,7 +496,7 @@ export class ReplicaManager {
     registration: PartitionRegistration,
     openLog: () => UnifiedLog,
   ): void {
-    // What its directory holds is not to be trusted any more, until the broker starts anew.
+    // A log in a failed directory is not trusted again until the broker restarts.
     if (partition.log?.isOffline === true) return;
     const isOpen = partition.log !== undefined;
     try {
@@ -517,8 +517,8 @@ export class ReplicaManager {
   }
 
   /**
-   * In the log directory that the metadata names, if it is one of ours that works. Where that may be one that has
-   * failed, the log may be in there: another one, which knows nothing, does not take its place.
+   * Opens the log in the directory that the metadata assigns, if that directory is online. If the assigned directory
+   * may be a failed one, it may still hold the log, so no empty log is created elsewhere.
    */
   private openLog(
     partition: Partition,
@@ -553,7 +553,7 @@ export class ReplicaManager {
     return log;
   }
 
-  /** The controller is told where the replica is, if it takes it to be in `assigned`, or nowhere. */
+  /** Reports the replica's log directory to the controller if it differs from `assigned`. */
   private tellDirectory(
     { topicPartition, topicId }: Partition,
     log: UnifiedLog,
@@ -567,8 +567,8 @@ export class ReplicaManager {
   // Moves between log directories.
 
   /**
-   * Has the replica here move to the log directory `logDir`, or be made there when it comes. Throws LOG_DIR_NOT_FOUND,
-   * KAFKA_STORAGE_ERROR, INVALID_TOPIC_EXCEPTION, and what {@link partitionOrThrow} throws.
+   * Moves the local replica to `logDir`, or remembers `logDir` for a replica that is created later. Throws
+   * LOG_DIR_NOT_FOUND, KAFKA_STORAGE_ERROR, INVALID_TOPIC_EXCEPTION, and what {@link partitionOrThrow} throws.
    */
   alterReplicaLogDir(topicPartition: TopicPartition, logDir: string): void {
     const { topic, partition: index } = topicPartition;
@@ -627,10 +627,7 @@ function isNoDirectory(id: Uuid): boolean {
   return id === DirectoryId.UNASSIGNED || id === DirectoryId.MIGRATING;
 }
 
-/**
- * `leader.` or `follower.replication.throttled.rate`, bytes a second. They are set while the cluster runs and stand in
- * no file of properties.
- */
+/** `leader.` or `follower.replication.throttled.rate`, in bytes per second. Both are dynamic-only configs. */
 function throttledRate(options: ReplicaManagerOptions, role: 'leader' | 'follower'): number {
   return dynamicRate(options, `${role}.replication.throttled.rate`);
 }

@@ -14,8 +14,8 @@ interface ReplicaView {
 export const RACK_AWARE_REPLICA_SELECTOR = 'org.apache.kafka.common.replica.RackAwareReplicaSelector';
 
 /**
- * The broker id of the replica in the consumer's rack that is furthest (KIP-392): the leader stays if it is in that
- * rack, or if no member of the ISR there has `fetchOffset`. -1 for the leader, which is not told.
+ * Returns the broker id of the most caught-up replica in the consumer's rack (KIP-392). Returns -1 to stay with the
+ * leader: if the leader is in that rack, or no ISR member there has `fetchOffset`.
  */
 export function rackAwareReplica(
   partition: Partition,

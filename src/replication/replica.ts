@@ -2,25 +2,25 @@ import { type BrokerEpoch, type LeaderEpoch, max64, type Offset } from '../base/
 
 const UNKNOWN: Offset = -1;
 
-/** A fetch session of a follower, for partitions that it does not name because nothing has changed. */
+/** A follower's fetch session. Its fetches also count for the unchanged partitions that they do not list. */
 export interface FetchSource {
   /** When the follower last fetched, on the monotonic clock, ms. */
   lastFetchMs: number;
 }
 
-/** What one fetch of a follower says about one partition. */
+/** One partition's data in a follower's fetch. */
 export interface FollowerFetch {
-  /** It has everything below. */
+  /** The follower has all records below this offset. */
   readonly fetchOffset: Offset;
   /** Its log start offset; -1 if it does not say. */
   readonly logStartOffset: Offset;
   /** -1 where the version of Fetch has none. */
   readonly brokerEpoch: BrokerEpoch;
-  /** The leader epoch that the follower believes in; -1 if it does not say. */
+  /** The follower's current leader epoch; -1 if not sent. */
   readonly currentLeaderEpoch: LeaderEpoch;
   /** Monotonic, ms. */
   readonly nowMs: number;
-  /** Of the leader, at this moment. */
+  /** The leader's log end offset at the time of the fetch. */
   readonly leaderEndOffset: Offset;
   /** The session it came in, if there is one. */
   readonly source: FetchSource | undefined;
@@ -28,10 +28,9 @@ export interface FollowerFetch {
 
 /**
  * A replica on another broker, as the leader knows it from its fetches.
- *
- * A follower in a fetch session does not name a partition that has nothing new. While it is at the end of the leader's
- * log, the time of the session's last fetch is when it was last caught up; {@link onLeaderAppend} takes it down before
- * the leader's log goes on.
+ *  A follower in a fetch session does not name a partition that has nothing new. While it is at the end of the leader's
+ * log, the time of the session's last fetch is when it was last caught up; {@link onLeaderAppend} records that time
+ * before the leader's log grows.
  */
 export class Replica {
   readonly brokerId: number;
@@ -39,14 +38,14 @@ export class Replica {
   logEndOffset: Offset = UNKNOWN;
   /** -1 while it is not known. */
   logStartOffset: Offset = UNKNOWN;
-  /** In which it last fetched; undefined before it has. -1 where it does not say. */
+  /** The broker epoch of the last fetch: undefined before the first fetch, -1 if not sent. */
   brokerEpoch: BrokerEpoch | undefined;
-  /** When it was last at the end of the leader's log, monotonic, ms, if not {@link source} knows better. */
+  /** When the replica was last caught up, unless {@link source} has a later time. Monotonic clock, ms. */
   private caughtUpMs = Number.NEGATIVE_INFINITY;
   private lastFetchMs = Number.NEGATIVE_INFINITY;
   private leaderEndAtLastFetch: Offset = UNKNOWN;
   private source: FetchSource | undefined;
-  /** The one before {@link source}: bytes of an old connection that come late begin and end a session meanwhile. */
+  /** The previous {@link source}, kept because late requests of an old connection may open and close a session. */
   private earlierSource: FetchSource | undefined;
 
   constructor(brokerId: number) {
@@ -54,8 +53,8 @@ export class Replica {
   }
 
   /**
-   * A new leader epoch. What is known of the replica's log is forgotten with `isNewLeader`. A member of the ISR has from `nowMs` on the
-   * whole time that a follower may lag.
+   * Resets the state for a new leader epoch. With `isNewLeader` the replica's offsets are forgotten too. An ISR member
+   * gets the full allowed lag time, counted from `nowMs`.
    */
   reset(nowMs: number, isNewLeader: boolean, isInSync: boolean, leaderEndOffset: Offset): void {
     this.caughtUpMs = isInSync ? nowMs : Number.NEGATIVE_INFINITY;
@@ -73,7 +72,7 @@ export class Replica {
     const { fetchOffset, leaderEndOffset, nowMs } = fetch;
     if (fetchOffset >= leaderEndOffset) this.caughtUpMs = Math.max(this.caughtUpMs, nowMs);
     else if (this.leaderEndAtLastFetch >= 0 && fetchOffset >= this.leaderEndAtLastFetch) {
-      // It has all that was there when it asked before: at that time it was behind by nothing.
+      // The follower has reached the leader's log end offset of its previous fetch, so it was caught up then.
       this.caughtUpMs = Math.max(this.caughtUpMs, this.lastFetchMs);
     }
     this.logStartOffset = fetch.logStartOffset;
@@ -93,7 +92,7 @@ export class Replica {
     this.leaderEndAtLastFetch = max64(this.leaderEndAtLastFetch, leaderEndOffset);
   }
 
-  /** The partition belongs to a session from now on, whose fetches need not name it. */
+  /** Attaches the partition to a fetch session, which keeps fetching it without listing it. */
   attach(source: FetchSource): void {
     if (source === this.source) return;
     this.earlierSource = this.source;
@@ -114,7 +113,7 @@ export class Replica {
     return nowMs - Math.max(this.lastFetchMs, this.source?.lastFetchMs ?? this.lastFetchMs) <= lagMaxMs;
   }
 
-  /** Monotonic, ms; minus infinity if it never was. */
+  /** When the replica was last caught up; minus infinity if never. Monotonic clock, ms. */
   lastCaughtUpMs(leaderEndOffset: Offset): number {
     const isAtEnd = this.source !== undefined && this.logEndOffset >= leaderEndOffset;
     return isAtEnd ? Math.max(this.caughtUpMs, this.source!.lastFetchMs) : this.caughtUpMs;

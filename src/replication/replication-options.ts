@@ -8,7 +8,7 @@ import type { SendAlterPartition } from './alter-partition-manager.ts';
 import type { LeaderEndPoint } from './leader-end-point.ts';
 import type { TransactionVerifier } from './transaction-verifier.ts';
 
-/** What the replicas of a broker need of the world around them. */
+/** The dependencies of the replica manager. */
 export interface ReplicaManagerOptions {
   readonly brokerId: number;
   /** The configuration in force of a topic. */
@@ -17,16 +17,16 @@ export interface ReplicaManagerOptions {
   readonly metadata: () => MetadataImage;
   /** The broker's configuration in force: `replica.*`, `num.replica.fetchers`, the throttle rates. */
   readonly config: () => KafkaConfig;
-  /** Of this broker, as the controller has given it; -1 before it is registered. */
+  /** This broker's epoch, assigned by the controller; -1 before registration. */
   readonly brokerEpoch: () => BrokerEpoch;
   /**
-   * A way to the broker that leads, with a connection of its own: a fetcher waits in a long poll. Called once for each
-   * fetcher; closed by it.
+   * Creates an end point to a leader, with its own connection because fetches long-poll. Each fetcher calls this once
+   * and closes the end point.
    */
   readonly leaderEndPoint: (leaderId: number, fetcherId: number) => LeaderEndPoint;
   /**
-   * Asks the coordinators of transactions about records that begin one in a partition. Left out where
-   * `transaction.partition.verification.enable` is off for good: without it such records are not taken.
+   * Verifies with the transaction coordinator the records that begin a transaction in a partition. Omit it only if
+   * `transaction.partition.verification.enable` is permanently off: otherwise such records are rejected.
    */
   readonly transactionVerifier?: TransactionVerifier;
   /** Brings an AlterPartition request to the active controller. */

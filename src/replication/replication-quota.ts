@@ -2,7 +2,10 @@ import { type RateWindow, SampledRate } from '../base/sampled-rate.ts';
 import type { TopicPartition } from '../log/topic-partition.ts';
 import type { Clock } from '../runtime/runtime.ts';
 
-/** `*`, or `partition:broker` each: `leader.` and `follower.replication.throttled.replicas` of a topic. */
+/**
+ * Whether a topic's `leader.` or `follower.replication.throttled.replicas` lists the replica. The value is `*` or a
+ * list of `partition:broker`.
+ */
 export function isThrottledReplica(
   throttledReplicas: readonly string[],
   { partition }: TopicPartition,
@@ -13,9 +16,9 @@ export function isThrottledReplica(
 }
 
 /**
- * A limit in bytes a second for the replication of throttled replicas (KIP-73), over
- * `replication.quota.window.num` samples of `replication.quota.window.size.seconds`. What is read goes over the limit
- * by one answer at most; then nothing is read until the rate has come down.
+ * A limit in bytes a second for the replication of throttled replicas (KIP-73), over `replication.quota.window.num`
+ * samples of `replication.quota.window.size.seconds`. Reads exceed the limit by at most one response, and then stop
+ * until the rate has come down.
  */
 export class ReplicationQuota {
   private readonly clock: Clock;
@@ -23,7 +26,7 @@ export class ReplicationQuota {
   private readonly bytesPerSecond: () => number;
   private readonly rate: SampledRate;
 
-  /** `bytesPerSecond` is asked each time, since operators change it while they wait. */
+  /** `bytesPerSecond` is called on each use, since operators change the rate during a reassignment. */
   constructor(clock: Clock, window: RateWindow, bytesPerSecond: () => number) {
     this.clock = clock;
     this.window = window;
@@ -36,12 +39,12 @@ export class ReplicationQuota {
     return bound < Number.MAX_SAFE_INTEGER && this.rate.measure(this.clock.monotonicMs()) > bound;
   }
 
-  /** Until {@link isExceeded} is false again, ms; 0 if it is. */
+  /** The time until {@link isExceeded} becomes false, in ms; 0 if it already is. */
   delayMs(): number {
     const bound = this.bytesPerSecond();
     if (bound >= Number.MAX_SAFE_INTEGER) return 0;
     const delayMs = this.rate.throttleMs(bound, this.clock.monotonicMs());
-    // By then every sample is forgotten, also where nothing is let through.
+    // After one full window every sample has expired, even if the limit lets nothing through.
     return Math.min(delayMs, this.window.samples * this.window.sampleMs);
   }
 

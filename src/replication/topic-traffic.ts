@@ -1,4 +1,4 @@
-/** What clients and followers have written and read, of one topic or of all topics of this broker, since the start. */
+/** Produce, fetch and replication counters since startup, for one topic or for all topics of this broker. */
 export class TopicTraffic {
   /** Records that producers have appended. */
   messagesIn = 0;
@@ -7,10 +7,10 @@ export class TopicTraffic {
   bytesOut = 0;
   /** Bytes of batches that were refused because they are too large. */
   bytesRejected = 0;
-  /** Appends to one partition each, and those of them that failed. */
+  /** Per-partition appends: the total and the failed ones. */
   produceRequests = 0;
   failedProduceRequests = 0;
-  /** Answers to a fetch for one partition each, and those of them that failed. */
+  /** Per-partition fetch responses: the total and the failed ones. */
   fetchRequests = 0;
   failedFetchRequests = 0;
   /** Bytes that this broker has fetched as a follower. */

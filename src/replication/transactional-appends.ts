@@ -6,7 +6,7 @@ import type { Runtime } from '../runtime/runtime.ts';
 import type { Partition } from './partition.ts';
 import type { TransactionVerifier } from './transaction-verifier.ts';
 
-/** What a Produce request says of its transactional records. */
+/** The transactional fields of a Produce request. */
 export interface TransactionalRequest {
   readonly transactionalId: string;
   readonly operation: TransactionOperation;
@@ -19,7 +19,7 @@ export interface TransactionalBatch {
   readonly baseSequence: number;
 }
 
-/** Records for one partition. One of the two is called, in the turn in which it is known which. */
+/** Transactional records for one partition. Exactly one callback is called, in the turn that decides the outcome. */
 export interface TransactionalAppend {
   readonly partition: Partition;
   readonly batch: TransactionalBatch;
@@ -33,7 +33,7 @@ export interface AddPartitionRetry {
   readonly forMs: number;
 }
 
-/** The question to the coordinator about one partition. */
+/** A verification request to the coordinator for one partition. */
 interface Verification extends TransactionalRequest {
   readonly partition: Partition;
   readonly batch: TransactionalBatch;
@@ -41,7 +41,7 @@ interface Verification extends TransactionalRequest {
   answer: 'none' | 'verified' | KafkaError;
 }
 
-/** An append that stands behind a verification: its own, or that of one before it. */
+/** An append that waits for its own verification, or for that of an earlier append. */
 interface Waiting {
   readonly append: TransactionalAppend;
   readonly verification: Verification | undefined;
@@ -50,7 +50,7 @@ interface Waiting {
 /** The appends of one producer to one partition, in the order in which they came; never empty. */
 type Queue = Waiting[];
 
-/** The coordinator cannot say, and may later. Clients know how to try again after NOT_ENOUGH_REPLICAS. */
+/** Errors meaning that the coordinator cannot answer now. They become NOT_ENOUGH_REPLICAS, which clients retry. */
 const NOT_VERIFIABLE: ReadonlySet<number> = new Set([
   Errors.NETWORK_EXCEPTION,
   Errors.COORDINATOR_LOAD_IN_PROGRESS,
@@ -85,7 +85,7 @@ export class TransactionalAppends {
     this.retry = retry;
   }
 
-  /** The appends of one request, of one producer. Those that wait for nothing are done when this returns. */
+  /** Submits one producer's appends from one request. Appends that need not wait are done when this returns. */
   submit(request: TransactionalRequest, appends: readonly TransactionalAppend[]): void {
     const asked: Verification[] = [];
     for (const append of appends) {
@@ -121,7 +121,7 @@ export class TransactionalAppends {
     else queue.push(waiting);
   }
 
-  /** `verifications` are of one request. */
+  /** Asks the coordinator. All `verifications` belong to one request. */
   private ask(verifications: readonly Verification[], begunMs: number): void {
     const { transactionalId, operation, batch } = verifications[0]!;
     const { producerId, producerEpoch } = batch;
@@ -147,11 +147,11 @@ export class TransactionalAppends {
         this.settle(verification, code === Errors.NONE ? 'verified' : refusal(code, verification.operation));
       }
     }
-    // The client would wait longer, and would send its records once more.
+    // Retry here: the client would back off longer and send its records again.
     if (again.length > 0) this.runtime.timers.after(backoffMs, () => this.askAgain(again, begunMs));
   }
 
-  /** The marker of the transaction before may have come meanwhile: each needs the guard of now. */
+  /** Retries with fresh verification guards, since the previous transaction's marker may have arrived meanwhile. */
   private askAgain(verifications: readonly Verification[], begunMs: number): void {
     const asked: Verification[] = [];
     for (const verification of verifications) {
