@@ -220,7 +220,7 @@ export class LocalLog implements AppendQueueOwner {
 
   onError(error: Error): void {
     if (this.closed && (error instanceof KafkaError || isNoRoom(error))) {
-      // The log has ended during the write, and the disk is sound.
+      // The log was closed during the write. The disk has not failed.
       this.queue.failAll(new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, 'the log is closed'));
       return;
     }
@@ -232,7 +232,9 @@ export class LocalLog implements AppendQueueOwner {
     this.dir.space?.onWritten(bytes);
   }
 
-  /** If the disk was full, cuts off what was written of the failed appends, and restores the state before them. */
+  /**
+   * If the disk was full, truncates the partly written bytes of the failed appends, and restores the state before them.
+   */
   undoWrite(
     error: Error,
     failed: readonly PendingAppend[],

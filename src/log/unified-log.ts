@@ -483,7 +483,7 @@ export class UnifiedLog implements LocalLogOwner {
     this.producerState.takeSnapshot();
   }
 
-  // A move to another log directory.
+  // Moving to another log directory.
 
   /** Whether the last step of a move into this log's directory would hold up the event loop. */
   get isDiskSlow(): boolean {

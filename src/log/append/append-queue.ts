@@ -38,9 +38,9 @@ export interface AppendQueueOwner {
    */
   onError(error: Error): void;
   /**
-   * Called when a write fails, possibly after a part of it. `failed` are the appends of that write and those staged
-   * since; `endOffset` is the log end offset without them. If the log can be restored to its state before them, does so
-   * and returns the error that they get. Else returns `undefined`, and {@link onError} follows.
+   * Called when a write fails, possibly after a part of it. `failed` has the appends of that write and all later staged
+   * appends; `endOffset` is the log end offset without them. If the log can be restored to its state before them, does
+   * so and returns the error that they get. Else returns `undefined`, and {@link onError} follows.
    */
   undoWrite(
     error: Error,

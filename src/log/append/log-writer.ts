@@ -37,7 +37,10 @@ export class LogWriter {
     this.runSoon();
   }
 
-  /** Calls `append` at the end of this turn of the event loop, before the writes: they include what it stages. */
+  /**
+   * Calls `append` at the end of this turn of the event loop, before the writes: they include the records that it
+   * stages.
+   */
   beforeWrites(append: () => void): void {
     this.gatherers.push(append);
     this.runSoon();
@@ -66,7 +69,7 @@ export class LogWriter {
     try {
       while (done < queues.length && done < LOGS_PER_TURN) queues[done++]!.write();
     } finally {
-      // Also if a callback throws, the remaining logs come first in the next turn.
+      // Even if a callback throws, the remaining logs come first in the next turn.
       if (done < queues.length) {
         this.queues = queues.slice(done).concat(this.queues);
         this.runSoon();

@@ -109,7 +109,7 @@ export class PendingAppend implements LogAppendInfo {
       endOffset: add64(batch.lastOffset, 1),
       lastLeaderEpoch: leaderEpoch,
       maxTimestamp: batch.timestamp,
-      // Kafka answers so for duplicates, even if the topic has CreateTime.
+      // Kafka returns the batch's timestamp for a duplicate, even if the topic uses CreateTime.
       logAppendTime: batch.timestamp,
       logStartOffset,
       recordCount,

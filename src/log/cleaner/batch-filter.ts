@@ -76,9 +76,9 @@ export class BatchFilter {
   }
 
   /**
-   * Returns what is kept of `batch`, whose checksum must be valid: its own bytes, a rewritten batch that is valid until
-   * the next call, or `undefined`. With `isLast` at least an empty batch is kept. Throws `MalformedError` if the
-   * records cannot be read.
+   * The checksum of `batch` must be valid. Returns the part of it to keep: its own bytes, a rewritten batch that is
+   * valid until the next call, or `undefined`. With `isLast` at least an empty batch is kept. Throws `MalformedError`
+   * if the records cannot be read.
    */
   filter(batch: RecordBatch, isLast: boolean): Buffer | undefined {
     const { rules } = this;

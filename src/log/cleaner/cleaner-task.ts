@@ -136,8 +136,8 @@ function mapKeys(disk: Disk, { map: state, clearMap, source, transactions: befor
     if (batch.isControlBatch) {
       transactions.onControlBatch(batch);
     } else if (!transactions.onDataBatch(batch) && !noteKeys(map, inFormatV2(batch, CompressionType.NONE))) {
-      // Some keys of this batch are in the map already. That is safe: their records are newer than those that they
-      // replace, and are kept.
+      // Some keys of this batch are in the map already. That is safe: their records are kept, and are newer than the
+      // records that they supersede.
       isFull = true;
       return false;
     }

@@ -13,7 +13,7 @@ const CLUSTER_METADATA_TOPIC = '__cluster_metadata';
 const LOGS_PER_TURN = 64;
 const FLUSHES_AT_ONCE = 8;
 
-/** Receives what {@link loadLogDirectory} finds in a log directory. */
+/** Receives the partitions that {@link loadLogDirectory} finds in a log directory. */
 export interface LoadedLogs {
   onLog(log: UnifiedLog): void;
   /** Called for a partition that cannot be served, because it needs tiered storage or has an unsupported format. */

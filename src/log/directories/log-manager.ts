@@ -60,7 +60,7 @@ export interface LogManagerOptions {
   readonly flushOffsetCheckpointMs?: number;
   /** log.flush.start.offset.checkpoint.interval.ms */
   readonly flushStartOffsetCheckpointMs?: number;
-  /** replica.high.watermark.checkpoint.interval.ms */
+  /** fsync before the log end offsets are used: replicas and clients take them as a guarantee of durability. */
   readonly highWatermarkCheckpointMs?: number;
   /** log.retention.check.interval.ms */
   readonly retentionCheckMs?: number;

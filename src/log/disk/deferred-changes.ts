@@ -12,7 +12,7 @@ export interface DeferredChange {
 interface Queue {
   /** The names in the log directory that lead to this queue. A rename adds one. */
   readonly names: string[];
-  /** The first change is running. */
+  /** The pending changes, in order. The first one is running. */
   readonly changes: Set<DeferredChange>;
   /** Resolves when the last change has ended. */
   last: Promise<void>;

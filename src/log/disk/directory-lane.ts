@@ -25,7 +25,7 @@ const RECOVERY_MAX_MS = 10_000;
 /**
  * Limits the operations off the event loop on the files of one log directory to `limit` at a time; others wait in
  * order. A disk that hangs can thus block only `limit` threads of the pool, and other directories, DNS and cryptography
- * have the rest. If `limit` is 2 or more, one place is reserved for writes, which the system accepts during an fsync.
+ * have the rest. If `limit` is 2 or more, one slot is reserved for writes, which the system accepts during an fsync.
  */
 export class DirectoryLane {
   readonly changes: DeferredChanges;
@@ -77,7 +77,7 @@ export class DirectoryLane {
     else this.timed(now);
   }
 
-  /** Runs a deferred change in the place of a write, and measures the time. */
+  /** Runs a deferred change in a write slot of the lane, and measures the time. */
   private runChange(operation: () => Promise<void>): Promise<void> {
     return this.run(async () => {
       const startMs = this.clock.monotonicMs();
@@ -103,7 +103,7 @@ export class DirectoryLane {
     }
   }
 
-  /** For a call that promises that the earlier changes at `path` are done. */
+  /** Checks that no change at `path` is still deferred. Used by calls that guarantee that earlier changes are done. */
   checkNoChanges(path: string): void {
     invariant(!this.changes.has(path), 'deferred changes', () => `changes of ${path} are pending`);
   }

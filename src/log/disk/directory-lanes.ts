@@ -186,7 +186,7 @@ export class DirectoryLanes implements Disk {
   }
 
   space(path: string): Promise<DiskSpace> {
-    // In the place of a write, so that it does not wait behind fsyncs while writes fill the disk.
+    // Use a write slot, so that the query does not wait behind fsyncs while writes fill the disk.
     return this.laneOf(path).run(() => this.disk.space(path), true);
   }
 

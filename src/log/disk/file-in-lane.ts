@@ -36,7 +36,8 @@ export class FileInLane implements DiskFile {
       this.file = await this.disk.open(this.path, mode);
     } catch (error) {
       this.openError = error;
-      // An existing file is opened for some use, and that use gets the error. A creation is a change of its own.
+      // If an existing file cannot be opened, the operation that needs it gets the error. A failed creation is a failed
+      // change.
       if (mode !== 'read' && mode !== 'existing') throw error;
     } finally {
       this.opening = undefined;

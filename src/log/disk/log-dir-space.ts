@@ -3,8 +3,8 @@ import { Errors, KafkaError } from '../../protocol/errors.ts';
 import type { Disk } from '../../runtime/runtime.ts';
 
 /**
- * The least number of bytes above the reserve that must be free before records are accepted again. Else a tenth of the
- * reserve.
+ * The minimum free space above the reserve before records are accepted again. The margin is a tenth of the reserve if
+ * that is more.
  */
 const MARGIN_MIN_BYTES = 1024 * 1024;
 /** With fewer free bytes than this, even the small files of a log may not fit. */

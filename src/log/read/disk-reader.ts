@@ -18,7 +18,7 @@ import type { LogSegments } from '../segment/log-segments.ts';
 const EMPTY = Buffer.alloc(0);
 /** The number of positions that are remembered for readers that continue where a read ended. */
 const HINTS_MAX = 8;
-/** Read in addition when the position comes from an index entry, because the wanted batch starts somewhat later. */
+/** Extra bytes to read when the position comes from an index entry, because the wanted batch starts somewhat later. */
 const INDEX_SLACK_BYTES = 8 * 1024;
 
 /** The position of a batch that starts exactly where an earlier read ended. */
@@ -215,14 +215,16 @@ export class DiskReader {
     return undefined;
   }
 
-  /** Whether the offset index has batches that start behind `position`: the damage is then not at the segment's end. */
+  /**
+   * Whether the offset index has batches that start after `position`. If so, the damage is not at the segment's end.
+   */
   private hasBatchesBehind(segment: LogSegment, position: number): boolean {
     // Look up any offset, to have the index in memory.
     this.directory.onDisk(() => segment.floorPosition(segment.baseOffset));
     return segment.indexes.offsets.firstAtOrAfter(position + 1) !== undefined;
   }
 
-  /** Whether the segment behind `segment` starts at or below `offset`, so that no record is missing in between. */
+  /** Whether the segment after `segment` starts at or below `offset`, so that no record is missing in between. */
   private isAtNextSegment(segment: LogSegment, offset: Offset): boolean {
     const next = this.segments.higher(segment.baseOffset);
     return next !== undefined && offset >= next.baseOffset;

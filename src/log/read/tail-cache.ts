@@ -110,8 +110,8 @@ function isOfPool(records: Buffer): boolean {
 }
 
 /**
- * The cached end of one log: consecutive entries in the order of offsets. A log that nobody follows is left out until
- * it is read again: its records would only push those of other logs out of the cache.
+ * The cached end of one log: consecutive entries in the order of offsets. A log without readers is not cached until it
+ * is read again: its records would only evict the records of other logs.
  */
 export class TailCacheOfLog {
   private readonly cache: TailCache;

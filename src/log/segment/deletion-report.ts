@@ -4,7 +4,7 @@ import type { LogSegment } from './log-segment.ts';
 /** Why segments are deleted. */
 export interface DeletionCause {
   readonly reason: string;
-  /** The setting behind the deletion, as `key=value`. Left out if no setting has a part in it. */
+  /** The setting that caused the deletion, as `key=value`. Absent if no setting did. */
   readonly setting?: string;
 }
 

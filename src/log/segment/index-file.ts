@@ -151,7 +151,7 @@ export class IndexFile {
     this.unsynced = true;
   }
 
-  /** Whether {@link persist} has written what is not synced yet. */
+  /** Whether {@link persist} has written entries that are not synced yet. */
   get needsSync(): boolean {
     return this.unsynced;
   }

@@ -103,7 +103,7 @@ export class SegmentIndexes {
 
   // Loading.
 
-  /** Has the indexes in memory when it returns. Reads on the event loop; see {@link prepareSteps}. */
+  /** Loads the indexes into memory, reading on the event loop. See {@link prepareSteps}. */
   prepareNow(): void {
     if (this.isVerified && this.isLoaded) this.environment.indexMemory.touch(this);
     else runNow(this.prepareSteps());
@@ -339,7 +339,7 @@ export class SegmentIndexes {
     return Promise.all([this.times.index.sync(), this.transactions.index.sync()]);
   }
 
-  /** Whether {@link sync} has something to do. */
+  /** Whether {@link sync} has any file to fsync. */
   get needsSync(): boolean {
     return this.times.index.needsSync || this.transactions.index.needsSync;
   }
