@@ -18,8 +18,8 @@ export interface ShareLog {
   readonly leaderEpoch: LeaderEpoch | undefined;
   readonly logStartOffset: Offset;
   readonly logEndOffset: Offset;
-  /** The log end offset at the start of the current leader epoch. */
-  readonly epochStartOffset: Offset;
+  /** The leader epochs of the log with their start offsets, ascending. The last one is the current epoch. */
+  readonly epochs: readonly { readonly epoch: LeaderEpoch; readonly startOffset: Offset }[];
   /** The end of what consumers may read. */
   endOffset(isolation: FetchIsolation): Offset;
   /** As `UnifiedLog.read`. Throws KafkaError if the broker does not lead the partition or its disk has failed. */

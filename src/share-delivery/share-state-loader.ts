@@ -1,3 +1,8 @@
+import type {
+  SharePartitionResult,
+  ShareStateResponse,
+} from '../coordinator/share-state/share-state-apis.ts';
+import type { ReadShareGroupStateRequest } from '../protocol/messages/84-read-share-group-state.ts';
 import { diff64, min64, type Offset, sub64, toInt64 } from '../base/int64.ts';
 import type { Logger } from '../base/logger.ts';
 import type { ShareStatePersister } from '../coordinator/share-state/share-state-persister.ts';
@@ -43,33 +48,80 @@ interface StoredState {
 
 /** Reads the state of a share partition from the share coordinator, and fits it to the log. Rejects with KafkaError. */
 export async function loadShareState(source: ShareStateSource): Promise<LoadedState> {
-  const stored = await readState(source);
+  const { log } = source;
+  // A read in the current epoch makes the coordinator forget the former leader's epoch, so a repair comes first.
+  const former = await readAsFormerLeader(source);
+  const reusedFrom = former?.epochEndOffset ?? log.epochs.at(-1)?.startOffset ?? log.logEndOffset;
+  const repaired =
+    former !== undefined && isAhead(former.stored, log)
+      ? await rewind(source, former.stored, reusedFrom)
+      : undefined;
+  const stored = succeeded(await readState(source, source.leaderEpoch));
   const { stateEpoch, startOffset, stateBatches } = stored;
-  // A group that begins at the latest offset must not begin later if it comes back before its first acknowledgement.
+  // The start offset is stored at once. Otherwise a group that starts at the latest offset would skip records if it
+  // were loaded again before its first acknowledgement.
   if (startOffset < 0)
     return { stateEpoch, startOffset: await resetOffset(source), batches: [], isStored: false };
-  const { logEndOffset } = source.log;
-  if (startOffset > logEndOffset || stateBatches.some(({ lastOffset }) => lastOffset >= logEndOffset))
-    return rewind(source, stored);
+  if (isAhead(stored, log)) return rewind(source, stored, reusedFrom);
+  if (repaired?.startOffset === startOffset) return repaired;
   const batches = stateBatches.map(batch => relativeBatch(batch, startOffset));
   return { stateEpoch, startOffset, batches, isStored: true };
 }
 
-async function readState(source: ShareStateSource): Promise<StoredState> {
-  const { runtime, persister, groupId, leaderEpoch, isWanted } = source;
+/** Whether the state covers offsets that the log does not have. The log has then lost records. */
+function isAhead({ startOffset, stateBatches }: StoredState, { logEndOffset }: ShareLog): boolean {
+  return startOffset > logEndOffset || stateBatches.some(({ lastOffset }) => lastOffset >= logEndOffset);
+}
+
+/**
+ * Reads the state in the epoch of the leader that read it last, and returns where that epoch ends in this log: later
+ * leaders wrote all records from there on. Returns `undefined` if the current leader has read the state before.
+ */
+async function readAsFormerLeader(
+  source: ShareStateSource,
+): Promise<{ readonly stored: StoredState; readonly epochEndOffset: Offset } | undefined> {
+  const { persister, log } = source;
+  if (log.epochs.length <= 1) return undefined;
+  const summary = succeeded(await ask(source, source.leaderEpoch, request => persister.readSummary(request)));
+  if (summary.startOffset < 0) return undefined;
+  // A reset sets the summary's leader epoch to 0, but the coordinator still fences older leaders than the last one.
+  for (const next of log.epochs.filter(({ epoch }) => epoch > summary.leaderEpoch)) {
+    const result = await readState(source, () => next.epoch - 1);
+    if (result?.errorCode !== Errors.FENCED_LEADER_EPOCH)
+      return { stored: succeeded(result), epochEndOffset: next.startOffset };
+  }
+  return undefined;
+}
+
+function readState(source: ShareStateSource, leaderEpoch: () => number) {
+  return ask(source, leaderEpoch, request => source.persister.read(request));
+}
+
+/** Returns the coordinator's result for the partition. Asks again while the coordinator is not available. */
+async function ask<Result extends SharePartitionResult>(
+  source: ShareStateSource,
+  leaderEpoch: () => number,
+  send: (request: ReadShareGroupStateRequest) => Promise<ShareStateResponse<Result>>,
+): Promise<Result | undefined> {
+  const { runtime, groupId, isWanted } = source;
   const { topicId, partition } = source.partition;
   for (;;) {
-    const { results } = await persister.read({
+    const { results } = await send({
       groupId,
       topics: [{ topicId, partitions: [{ partition, leaderEpoch: leaderEpoch() }] }],
     });
-    const stored = results[0]?.partitions[0];
-    const error = persisterError(stored);
-    if (error === undefined) return stored!;
-    if (error.code !== Errors.COORDINATOR_NOT_AVAILABLE || !isWanted()) throw error;
+    const result = results[0]?.partitions[0];
+    if (persisterError(result)?.code !== Errors.COORDINATOR_NOT_AVAILABLE || !isWanted()) return result;
     await new Promise<void>(resolve => runtime.timers.after(LOAD_RETRY_MS, resolve));
-    if (!isWanted()) throw error;
+    if (!isWanted()) return result;
   }
+}
+
+/** Returns `result`, or throws its error. */
+function succeeded<Result extends SharePartitionResult>(result: Result | undefined): Result {
+  const error = persisterError(result);
+  if (error !== undefined) throw error;
+  return result!;
 }
 
 /** The offset at which the group begins with a partition that is new to it. */
@@ -84,15 +136,19 @@ async function resetOffset({ runtime, log, config }: ShareStateSource): Promise<
 }
 
 /**
- * Repairs a state that reaches beyond the end of the log. The log has lost records, and new ones reuse their offsets
- * from the start of the leader's epoch on, so the state of these offsets is dropped. A write cannot lower the stored
- * start offset or a record's state: the state is initialized again.
+ * Repairs a state that reaches beyond the end of the log. The log has lost records, and new records reuse the offsets
+ * from `reusedFrom` on, so the state of these offsets is dropped. The state is initialized again, because a write
+ * cannot lower the stored start offset or a record's state.
  */
-async function rewind(source: ShareStateSource, stored: StoredState): Promise<LoadedState> {
-  const { logger, persister, groupId, log } = source;
+async function rewind(
+  source: ShareStateSource,
+  stored: StoredState,
+  reusedFrom: Offset,
+): Promise<LoadedState> {
+  const { logger, persister, groupId } = source;
   const { topic, topicId, partition } = source.partition;
   const { stateEpoch } = stored;
-  const reusedFrom = min64(log.epochStartOffset, log.logEndOffset);
+
   const startOffset = min64(stored.startOffset, reusedFrom);
   const batches = stored.stateBatches
     .filter(({ firstOffset }) => firstOffset < reusedFrom)
@@ -102,10 +158,9 @@ async function rewind(source: ShareStateSource, stored: StoredState): Promise<Lo
     groupId,
     topics: [{ topicId, partitions: [{ partition, stateEpoch, startOffset }] }],
   });
-  const error = persisterError(results[0]?.partitions[0]);
-  if (error !== undefined) throw error;
+  succeeded(results[0]?.partitions[0]);
   logger.warn(
-    'a share group was ahead of a log that has lost records; it gets all records of the new leader',
+    'a share group was ahead of a log that has lost records; it gets all records written since the loss',
     {
       group: groupId,
       topic,

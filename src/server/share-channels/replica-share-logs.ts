@@ -46,8 +46,8 @@ class ReplicaShareLog implements ShareLog, PartitionWatcher {
     return this.partition.leaderLog().logEndOffset;
   }
 
-  get epochStartOffset(): Offset {
-    return this.partition.leaderEpochStartOffset ?? this.logEndOffset;
+  get epochs(): ShareLog['epochs'] {
+    return this.partition.leaderLog().epochEntries;
   }
 
   endOffset(isolation: FetchIsolation): Offset {

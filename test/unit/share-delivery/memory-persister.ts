@@ -18,6 +18,8 @@ export class MemoryPersister implements ShareStatePersister {
   /** Writes are stored, but not answered before {@link answer} is called. */
   isHeld = false;
   writeCount = 0;
+  /** The highest leader epoch that has read each state. As in the share coordinator, it survives `initialize`. */
+  private readonly fences = new Map<string, number>();
   private readonly held: (() => void)[] = [];
 
   state(groupId: string, topicId: string, partition = 0): StoredState | undefined {
@@ -49,8 +51,28 @@ export class MemoryPersister implements ShareStatePersister {
     throw new Error('the leader of a partition does not delete its state');
   }
 
-  async readSummary(): Promise<never> {
-    throw new Error('the leader of a partition does not read summaries');
+  async readSummary({ groupId, topics }: Parameters<ShareStatePersister['readSummary']>[0]) {
+    const results = topics.map(({ topicId, partitions }) => ({
+      topicId,
+      partitions: partitions.map(({ partition }) => {
+        const {
+          stateEpoch = 0,
+          leaderEpoch = 0,
+          startOffset = -1,
+          deliveryCompleteCount = -1,
+        } = this.state(groupId, topicId, partition) ?? {};
+        return {
+          partition,
+          errorCode: Errors.NONE,
+          errorMessage: null,
+          stateEpoch,
+          leaderEpoch,
+          startOffset,
+          deliveryCompleteCount,
+        };
+      }),
+    }));
+    return { results };
   }
 
   async read({ groupId, topics }: Parameters<ShareStatePersister['read']>[0]) {
@@ -59,11 +81,14 @@ export class MemoryPersister implements ShareStatePersister {
         topicId,
         partitions: partitions.map(({ partition, leaderEpoch }) => {
           const state = this.state(groupId, topicId, partition);
-          if (state !== undefined) state.leaderEpoch = leaderEpoch;
+          const key = `${groupId}/${topicId}/${partition}`;
+          const fence = this.fences.get(key) ?? 0;
+          if (state !== undefined && leaderEpoch > fence) state.leaderEpoch = leaderEpoch;
+          this.fences.set(key, Math.max(fence, leaderEpoch));
           const records = [...(state?.records ?? [])].filter(([offset]) => offset >= state!.startOffset);
           return {
             partition,
-            errorCode: Errors.NONE,
+            errorCode: leaderEpoch < fence ? Errors.FENCED_LEADER_EPOCH : Errors.NONE,
             errorMessage: null,
             stateEpoch: state?.stateEpoch ?? 0,
             startOffset: state?.startOffset ?? -1,

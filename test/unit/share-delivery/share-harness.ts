@@ -42,7 +42,8 @@ export class TestLog implements ShareLogs {
   leaderEpoch: number | undefined = 3;
   startOffset = 0;
   endOffset = 0;
-  epochStartOffset = 0;
+  /** The start offset of each leader epoch. */
+  epochs = [{ epoch: 3, startOffset: 0 }];
   /** The error of reads. */
   failure: KafkaError | undefined;
   /** The end for readers of committed transactions; `undefined`: all. */
@@ -87,8 +88,14 @@ export class TestLog implements ShareLogs {
   loseFrom(offset: number): void {
     this.batches.splice(this.batches.findIndex(batch => batch.lastOffset >= offset));
     this.endOffset = offset;
-    this.epochStartOffset = offset;
+    this.elect();
+  }
+
+  /** Begins a new leader epoch at the end of the log, after another broker has led the partition. */
+  elect(): void {
     this.leaderEpoch! += 2;
+    const earlier = this.epochs.filter(({ startOffset }) => startOffset < this.endOffset);
+    this.epochs = [...earlier, { epoch: this.leaderEpoch!, startOffset: this.endOffset }];
     this.tell('role');
   }
 
@@ -113,8 +120,9 @@ export class TestLog implements ShareLogs {
       get logEndOffset() {
         return log.endOffset;
       },
-      get epochStartOffset() {
-        return log.epochStartOffset;
+
+      get epochs() {
+        return log.epochs;
       },
       endOffset: isolation =>
         isolation === 'txnCommitted' ? (log.lastStableOffset ?? log.endOffset) : log.endOffset,

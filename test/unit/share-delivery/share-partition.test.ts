@@ -53,6 +53,40 @@ describe('a stored state beyond the end of the log', () => {
     expect(await ann.fetch()).toEqual(['2:x']);
   });
 
+  describe('after two elections before the first load', () => {
+    /** The first election loses the records from offset 2 on. Each new leader appends one record. */
+    function electTwice(): void {
+      world.log.loseFrom(2);
+      world.log.append(['x']);
+      world.log.elect();
+      world.log.append(['y']);
+    }
+
+    beforeEach(async () => {
+      await ann.acknowledge(ACCEPT, 0, 5);
+      await unload(ann);
+    });
+
+    it('delivers the records of both leaders', async () => {
+      electTwice();
+      expect(await ann.fetch()).toEqual(['2:x', '3:y']);
+    });
+
+    it('delivers them also if the first attempt to store the correction fails', async () => {
+      electTwice();
+      world.persister.failure = Errors.NOT_COORDINATOR;
+      expect(await ann.fetch()).toEqual([`error ${Errors.COORDINATOR_NOT_AVAILABLE}`]);
+      world.persister.failure = Errors.NONE;
+      expect(await ann.fetch()).toEqual(['2:x', '3:y']);
+    });
+
+    it('does not go back further because a reset has cleared the stored leader epoch', async () => {
+      await reset(6, 1);
+      electTwice();
+      expect(await ann.fetch()).toEqual(['2:x', '3:y']);
+    });
+  });
+
   it('keeps the acknowledgements of the remaining records only', async () => {
     await ann.acknowledge(ACCEPT, 1, 5);
     await unload(ann);
