@@ -25,6 +25,16 @@ export interface DeadLetterTopics {
 }
 
 const LOG_PERIOD_MS = 10_000;
+/** Clients choose group ids, so losses are counted for at most this many pairs of group and topic. */
+const LOSS_COUNTS_MAX = 10_000;
+
+/** A number of dead letters of one group and source topic. */
+export interface DeadLetterCount {
+  readonly groupId: string;
+  readonly topic: string;
+  readonly count: number;
+}
+
 /** The most batches of dead letters that one group reads and writes at a time. This bounds their memory. */
 const BATCHES_MAX = 4;
 
@@ -32,14 +42,31 @@ const BATCHES_MAX = 4;
  * The way to the dead-letter topics (KIP-1191), shared by the `DeadLetterWriter`s of all share partitions of a broker.
  */
 export class DeadLetterQueue {
+  /** For warnings that each retry would repeat. */
   readonly logger: LimitedLogger;
+  /** For losses, each of which is logged. */
+  readonly lossLogger: Logger;
+  private readonly lossCounts = new Map<string, DeadLetterCount>();
   private readonly topics: DeadLetterTopics;
   /** By group: the number of batches in progress, and the callbacks of the writers that wait for their turn. */
   private readonly turns = new Map<string, { running: number; readonly waiting: (() => void)[] }>();
 
   constructor(runtime: Runtime, logger: Logger, topics: DeadLetterTopics) {
     this.logger = new LimitedLogger(logger, () => runtime.clock.monotonicMs(), LOG_PERIOD_MS);
+    this.lossLogger = logger;
     this.topics = topics;
+  }
+
+  /** The records that were deleted or damaged before their dead letters were written, since the broker started. */
+  get losses(): Iterable<DeadLetterCount> {
+    return this.lossCounts.values();
+  }
+
+  countLoss(groupId: string, topic: string, count: number): void {
+    const key = `${topic} ${groupId}`;
+    const known = this.lossCounts.get(key)?.count;
+    if (known !== undefined || this.lossCounts.size < LOSS_COUNTS_MAX)
+      this.lossCounts.set(key, { groupId, topic, count: (known ?? 0) + count });
   }
 
   /** Runs `writeBatch` as soon as the group has fewer than {@link BATCHES_MAX} batches in progress. */

@@ -31,6 +31,8 @@ export interface DeadLetterWriterOptions {
   /** The offset to which the offsets of {@link StateBatch} are relative. */
   readonly origin: Offset;
   readonly config: () => ShareDeliveryConfig;
+  /** The start offset of the share partition, relative to `origin`. It follows the start of the log. */
+  readonly startOffset: () => number;
   /** Called with records that need no dead letter any more, so that they can be archived. */
   readonly onDone: (records: readonly StateBatch[]) => void;
   /** Called before each attempt that follows a pause. */
@@ -51,7 +53,7 @@ interface Pending extends StateBatch {
  * |-----------------------------------------------------|------------------------------------------------------|
  * | the topic or the source log cannot be used now      | all letters wait and are tried again                 |
  * | the topic refuses one letter, for its size or key   | that letter waits and is tried again; the others go  |
- * | the log deletes a record while its letter waits     | the letter is dropped with a warning                 |
+ * | the log deletes a record while its letter waits     | the letter is lost, logged and counted               |
  */
 export class DeadLetterWriter {
   private readonly options: DeadLetterWriterOptions;
@@ -87,8 +89,11 @@ export class DeadLetterWriter {
 
   /** Stops writing. The next leader finds the records in the stored state. */
   close(): void {
+    const isWriting = this.state === 'writing';
     this.state = 'closed';
     this.retryTimer?.cancel();
+    // A drain in progress holds some of the letters, and does this when it ends.
+    if (!isWriting) this.dropPassed();
   }
 
   private get isClosed(): boolean {
@@ -96,11 +101,11 @@ export class DeadLetterWriter {
   }
 
   private async drain(isRetry = false): Promise<void> {
-    const { queue, groupId, runtime } = this.options;
+    const { queue, groupId, runtime, log, origin } = this.options;
     this.state = 'writing';
     let hasFailed = false;
     try {
-      if (isRetry) this.dropDeleted();
+      if (isRetry) this.dropBelow(diff64(log.logStartOffset, origin));
       while (this.ready.length > 0 && !this.isClosed) {
         // Each batch has a turn of the event loop of its own, apart from the acknowledgement that caused it.
         await new Promise<void>(resolve => runtime.timers.soon(resolve));
@@ -110,7 +115,10 @@ export class DeadLetterWriter {
       hasFailed = true;
       if (!this.isClosed) this.warnOfWait(reasonOf(error));
     }
-    if (this.isClosed) return;
+    if (this.isClosed) {
+      this.dropPassed();
+      return;
+    }
     this.state = hasFailed ? 'paused' : 'idle';
     this.lettersMax = LETTERS_MAX;
     if (this.pendingCount === 0) this.backoffMs = BACKOFF_MIN_MS;
@@ -128,18 +136,37 @@ export class DeadLetterWriter {
     if (!this.isClosed) void this.drain(true);
   }
 
-  /** Deleted records leave the window of records in flight, so nothing else bounds the number of their letters. */
-  private dropDeleted(): void {
-    const { log, origin } = this.options;
-    const start = diff64(log.logStartOffset, origin);
-    const deleted = this.ready.filter(({ last }) => last < start);
-    if (deleted.length === 0) return;
-    this.ready = this.ready.filter(({ last }) => last >= start);
-    this.warn('dead letters are lost: the log deleted their records while they waited', {
-      count: countOf(deleted),
-      logStartOffset: String(log.logStartOffset),
-    });
-    this.finish(deleted);
+  /** The start offset has passed deleted records, so the next leader will not find their letters in the state. */
+  private dropPassed(): void {
+    this.ready = this.ready.concat(this.refused.splice(0));
+    this.dropBelow(this.options.startOffset());
+  }
+
+  /**
+   * Gives up the letters of the records below `start`, which the log has deleted. These records no longer count as in
+   * flight, so nothing else would limit the number of their letters.
+   */
+  private dropBelow(start: number): void {
+    const { queue, groupId, source, origin } = this.options;
+    const lost = this.ready
+      .filter(({ first }) => first < start)
+      .map(each => ({ ...each, last: Math.min(each.last, start - 1) }))
+      .sort((a, b) => a.first - b.first);
+    if (lost.length === 0) return;
+    this.ready = this.ready
+      .filter(({ last }) => last >= start)
+      .map(each => ({ ...each, first: Math.max(each.first, start) }));
+    const count = countOf(lost);
+    queue.countLoss(groupId, source.topic, count);
+    queue.lossLogger.warn(
+      'dead letters are lost: the log deleted their records while they waited; remove the cause of the wait, or raise the retention of the topic',
+      {
+        ...this.subject,
+        count,
+        offsets: `${add64(origin, lost[0]!.first)}-${add64(origin, lost.at(-1)!.last)}`,
+      },
+    );
+    this.finish(lost);
   }
 
   private async writeBatch(): Promise<void> {
@@ -234,15 +261,24 @@ export class DeadLetterWriter {
 
   private warnOfUncopied(offsets: readonly Offset[]): void {
     if (offsets.length === 0) return;
+    const { queue, groupId, source } = this.options;
+    queue.countLoss(groupId, source.topic, offsets.length);
     const message = 'dead letters were written without key and value: their records are gone or damaged';
     this.warn(message, { count: offsets.length, offset: String(offsets[0]) });
   }
 
   private warn(message: string, fields: LogFields): void {
-    const { queue, groupId, source, config } = this.options;
-    const { topic, partition } = source;
-    const subject = { group: groupId, topic, partition, deadLetterTopic: config().deadLetterTopic };
-    queue.logger.warn(`${message} ${groupId}`, message, { ...subject, ...fields });
+    const { queue, groupId } = this.options;
+    queue.logger.warn(`${message} ${groupId}`, message, { ...this.subject, ...fields });
+  }
+
+  private get subject(): LogFields {
+    const {
+      groupId,
+      source: { topic, partition },
+      config,
+    } = this.options;
+    return { group: groupId, topic, partition, deadLetterTopic: config().deadLetterTopic };
   }
 }
 

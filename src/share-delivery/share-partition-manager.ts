@@ -1,4 +1,6 @@
 import { Errors, KafkaError } from '../protocol/errors.ts';
+import type { DeadLetterCount } from './dead-letter-queue.ts';
+import { mapInTurns } from './partition-turns.ts';
 import { ShareFetch, type ShareFetchParams, type ShareFetchResult } from './share-fetch.ts';
 import type { ShareLogs, ShareTopicPartition } from './share-log.ts';
 import { type ShareAcknowledgement, SharePartition, type ShareServices } from './share-partition.ts';
@@ -57,11 +59,16 @@ export class SharePartitionManager {
   }
 
   /** The share partitions with dead letters that are not written yet. */
-  *waitingDeadLetters(): Generator<{ groupId: string; topic: string; count: number }> {
+  *waitingDeadLetters(): Generator<DeadLetterCount> {
     for (const partitions of this.groups.values()) {
       for (const { groupId, partition, waitingDeadLetters: count } of partitions.values())
         if (count > 0) yield { groupId, topic: partition.topic, count };
     }
+  }
+
+  /** The records that were deleted or damaged before their dead letters were written, by group and topic. */
+  lostDeadLetters(): Iterable<DeadLetterCount> {
+    return this.options.deadLetters.losses;
   }
 
   // Sessions.
@@ -113,9 +120,14 @@ export class SharePartitionManager {
     if (!this.sessions.remove(session)) return;
     const { groupId, memberId } = session;
     const partitions = [...(this.groups.get(groupId)?.values() ?? [])];
-    await Promise.all(partitions.map(partition => partition.release(memberId)));
-    if (this.sessions.hasGroup(groupId)) return;
-    for (const partition of partitions) partition.setWanted(false);
+    const { timers } = this.options.runtime;
+    // Between two turns, the member may open a new session and acquire records.
+    await mapInTurns(timers, partitions, async partition => {
+      if (this.sessions.find(groupId, memberId) === undefined) await partition.release(memberId);
+    });
+    await mapInTurns(timers, partitions, async partition => {
+      if (!this.sessions.hasGroup(groupId)) partition.setWanted(false);
+    });
   }
 
   /** How long a member of the group may keep a record, ms. */

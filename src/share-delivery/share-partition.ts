@@ -213,6 +213,7 @@ export class SharePartition {
       log,
       origin,
       config,
+      startOffset: () => records.startOffset,
       onDone: done => {
         writer.writeSettled(records.archiveDeadLetters(done), () => this.closeIfUnwanted());
         this.wake();
@@ -281,6 +282,7 @@ export class SharePartition {
    */
   async acquire(read: ShareRead, wanted: ShareAcquire): Promise<ShareRecords | undefined> {
     const { records, services } = this;
+    if (this.isReading) this.isMissed = true;
     if (records === undefined || this.isReading || wanted.maxRecords <= 0) return NOTHING;
     this.isReading = true;
     try {

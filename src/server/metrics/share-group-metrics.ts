@@ -60,7 +60,7 @@ export function shareGroupMetrics(
   };
 }
 
-/** The dead letters that this broker has not written yet, by group and source topic. */
+/** The dead letters that this broker has not written yet, and those that it has lost, by group and source topic. */
 export function deadLetterMetrics(partitions: SharePartitionManager): MetricSource {
   return function* write(page) {
     const counts = new Map<string, number>();
@@ -75,5 +75,13 @@ export function deadLetterMetrics(partitions: SharePartitionManager): MetricSour
       'Records of a topic that a share group has given up and that are not in its dead-letter topic yet.',
     );
     for (const [labels, count] of counts) page.add(count, labels);
+    yield;
+    page.open(
+      'odradek_sharegroup_dead_letters_lost_total',
+      'counter',
+      'Records of a topic that were deleted or damaged before a share group wrote their dead letters.',
+    );
+    for (const { groupId, topic, count } of partitions.lostDeadLetters())
+      page.add(count, metricLabels({ sharegroup: groupId, topic }));
   };
 }

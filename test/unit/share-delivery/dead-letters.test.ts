@@ -25,6 +25,7 @@ const stored = () => world.persister.state(GROUP, TOPIC_ID);
 const values = () => world.deadLetters.records.map(({ value }) => value);
 const offsets = () => world.deadLetters.records.map(({ headers }) => Number(headers['__dlq.errors.offset']));
 const waiting = () => [...world.manager.waitingDeadLetters()].map(({ count }) => count);
+const lost = () => [...world.manager.lostDeadLetters()];
 const warnings = () =>
   world.logger.entries.filter(({ level }) => level === 'warn').map(({ fields }) => String(fields.reason));
 
@@ -128,6 +129,7 @@ describe('copies in dead letters', () => {
     await world.runtime.settle();
     expect(values()).toEqual([null, 'a', null, 'b']);
     expect(world.logger.messages('warn')).toEqual([expect.stringContaining('without key and value')]);
+    expect(lost()).toEqual([{ groupId: GROUP, topic: 't', count: 2 }]);
   });
 
   it.each([
@@ -200,6 +202,29 @@ describe('a dead letter whose topic is missing', () => {
     world.persister.states.clear();
     for (let i = 0; i < 2; i++) await world.runtime.pass(RETRY_MS);
     expect([world.manager.partitionCount, world.runtime.pendingTimers]).toEqual([0, 0]);
+  });
+
+  it.each([
+    ['at the next attempt', () => world.runtime.pass(RETRY_MS)],
+    [
+      'if the leader changes before that',
+      async () => {
+        await ann.fetch();
+        world.log.elect();
+        await world.runtime.settle();
+      },
+    ],
+  ])('is named and counted as lost when the log deletes its record, %s', async (_name, proceed) => {
+    world.log.append(['b', 'c']);
+    await ann.fetch();
+    await ann.acknowledge(REJECT, 1, 2);
+    world.log.startOffset = 2;
+    await proceed();
+    const losses = world.logger.entries.filter(({ message }) => message.includes('lost'));
+    expect(losses.map(({ fields }) => fields)).toMatchObject([
+      { group: GROUP, topic: 't', partition: 0, count: 2, offsets: '0-1' },
+    ]);
+    expect(lost()).toEqual([{ groupId: GROUP, topic: 't', count: 2 }]);
   });
 
   it('ends with a warning when the log deletes its record', async () => {
