@@ -54,7 +54,7 @@ import type { StreamsHeartbeatResult } from './group/streams/streams-group-manag
 import { validateStreamsHeartbeat } from './group/streams/streams-heartbeat-validation.ts';
 import { validateDescription } from './group/streams/topology-description.ts';
 import { type GrownTopic, TopicArrivals } from './group/classic/topic-arrivals.ts';
-import { AnswerTurns } from './runtime/answer-turns.ts';
+import { TurnBudget } from './runtime/turn-budget.ts';
 import { coordinatorErrorOf } from './runtime/coordinator-errors.ts';
 import { coordinatorPartitionOf } from './runtime/coordinator-partition.ts';
 import { CoordinatorRuntime } from './runtime/coordinator-runtime.ts';
@@ -80,6 +80,11 @@ export interface GroupCoordinatorOptions {
   readonly partitionCount: () => number | undefined;
 }
 
+/** The array entries of large answers that are encoded in one turn of the event loop: a few ms of work. */
+const ANSWER_ENTRIES_PER_TURN = 20_000;
+/** The members that one operation removes. The records of an operation are replayed without a pause. */
+const LEAVING_MEMBERS_MAX = 25;
+
 export type ListGroupsAnswer = Input<typeof ListGroupsResponse>;
 
 /**
@@ -97,7 +102,7 @@ export class GroupCoordinator {
   private readonly partitionCount: () => number | undefined;
   private readonly shards: CoordinatorRuntime<GroupCoordinatorShard, GroupRecord>;
   private readonly arrivals: TopicArrivals;
-  private readonly largeAnswers: AnswerTurns;
+  private readonly largeAnswers: TurnBudget;
   private readonly consumerConfig: () => ConsumerGroupConfig;
   private readonly streamsConfig: () => StreamsGroupConfig;
   private newestTopicVersion: Offset | undefined;
@@ -118,7 +123,7 @@ export class GroupCoordinator {
       newestTopicVersion: () => (this.newestTopicVersion ??= metadata().highestOffset),
     };
     this.partitionCount = partitionCount;
-    this.largeAnswers = new AnswerTurns(runtime);
+    this.largeAnswers = new TurnBudget(runtime, ANSWER_ENTRIES_PER_TURN);
     this.shards = new CoordinatorRuntime(runtime, logger.child('group-coordinator'), {
       topic: InternalTopic.CONSUMER_OFFSETS,
       serde: groupRecordSerde(() => metadata().features.metadataVersion),
@@ -238,6 +243,20 @@ export class GroupCoordinator {
   /** Errors are in the answer, one for each member where the group is not there. */
   async leaveGroup(request: LeaveGroupRequest): Promise<LeaveGroupAnswer> {
     if (request.groupId === '') return { errorCode: Errors.INVALID_GROUP_ID };
+    if (request.members.length <= LEAVING_MEMBERS_MAX) return this.removeMembers(request);
+    const members: NonNullable<LeaveGroupAnswer['members']>[number][] = [];
+    for (let at = 0; at < request.members.length; at += LEAVING_MEMBERS_MAX) {
+      const part = await this.removeMembers({
+        ...request,
+        members: request.members.slice(at, at + LEAVING_MEMBERS_MAX),
+      });
+      if (part.members === undefined) return part;
+      members.push(...part.members);
+    }
+    return { members };
+  }
+
+  private async removeMembers(request: LeaveGroupRequest): Promise<LeaveGroupAnswer> {
     try {
       return await this.write(request.groupId, shard => shard.leave(request));
     } catch (error) {

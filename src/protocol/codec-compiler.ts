@@ -351,9 +351,10 @@ class EncoderCompiler extends Compiler {
     const elementPlan: FieldPlan = { ...plan, type: element, options: {}, nullable: false, tag: undefined };
     const item = this.id('e');
     const isTopLevel = plan.path.indexOf('.') === plan.path.lastIndexOf('.');
+    const mayBeEncoded = isTopLevel || plan.path.endsWith('.groups.members');
     return [
       flexible ? `${writer}.uvarint(${value}.length + 1);` : `${writer}.int32(${value}.length);`,
-      isTopLevel
+      mayBeEncoded
         ? `if (${value} instanceof H.EncodedList) for (const c of ${value}.chunks) ${writer}.chunk(c); else`
         : '',
       `for (let i = 0; i < ${value}.length; i++) {`,

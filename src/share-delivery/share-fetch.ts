@@ -1,7 +1,14 @@
 import type { Uuid } from '../base/uuid.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { Timer, Timers } from '../runtime/runtime.ts';
-import { type SharePartition, type ShareRead, type ShareRecords, STATE_REPLACED } from './share-partition.ts';
+import { nextTurn, startsTurn } from './partition-turns.ts';
+import {
+  type SharePartition,
+  type ShareRead,
+  type ShareReadLimits,
+  type ShareRecords,
+  STATE_REPLACED,
+} from './share-partition.ts';
 
 /** What a ShareFetch request asks for as a whole. */
 export interface ShareFetchParams {
@@ -30,6 +37,17 @@ export interface ShareFetchResult extends Partial<ShareRecords> {
   readonly error: KafkaError | undefined;
 }
 
+/** The reads that one pass over the partitions has planned. */
+interface Found {
+  readonly reads: {
+    readonly target: ShareFetchTarget;
+    readonly source: SharePartition;
+    readonly read: ShareRead;
+  }[];
+  readonly errors: ShareFetchResult[];
+  sizeInBytes: number;
+}
+
 /**
  * One fetch by a member of a share group. If there are too few records it waits: a partition wakes it when there are
  * new ones or when some come back. It looks again once a turn at most.
@@ -37,6 +55,8 @@ export interface ShareFetchResult extends Partial<ShareRecords> {
 export class ShareFetch {
   private readonly timers: Timers;
   private readonly params: ShareFetchParams;
+  /** The limits for each partition. */
+  private readonly limits: ShareReadLimits;
   private readonly targets: readonly ShareFetchTarget[];
   private readonly onComplete: (results: readonly ShareFetchResult[]) => void;
   /** The opened share partition of each target, by index. */
@@ -58,6 +78,8 @@ export class ShareFetch {
   ) {
     this.timers = timers;
     this.params = params;
+    const maxBytes = Math.max(1, Math.floor(params.maxBytes / Math.max(1, targets.length)));
+    this.limits = { maxBytes, minBytes: params.minBytes, maxRecords: params.maxRecords };
     this.targets = targets;
     this.onComplete = onComplete;
     this.isExpired = params.maxWaitMs <= 0 || params.maxRecords <= 0 || targets.length === 0;
@@ -94,7 +116,13 @@ export class ShareFetch {
     this.isLooking = true;
     this.hasProgress = false;
     const wasExpired = this.isExpired;
-    const { reads, errors, sizeInBytes } = this.readAll();
+    const found: Found = { reads: [], errors: [], sizeInBytes: 0 };
+    for (let index = 0; index < this.targets.length; index++) {
+      if (startsTurn(index)) await nextTurn(this.timers);
+      if (this.isDone) return;
+      this.read(index, found);
+    }
+    const { reads, errors, sizeInBytes } = found;
     const isEnough = sizeInBytes > 0 && (sizeInBytes >= this.params.minBytes || wasExpired);
     const results = isEnough ? await this.acquireAll(reads, errors) : errors;
     this.isLooking = false;
@@ -108,30 +136,19 @@ export class ShareFetch {
     if (this.hasProgress || this.isExpired) this.lookSoon();
   }
 
-  private readAll() {
-    const reads: {
-      readonly target: ShareFetchTarget;
-      readonly source: SharePartition;
-      readonly read: ShareRead;
-    }[] = [];
-    const errors: ShareFetchResult[] = [];
-    let sizeInBytes = 0;
-    const { minBytes, maxRecords } = this.params;
-    const maxBytes = Math.max(1, Math.floor(this.params.maxBytes / Math.max(1, this.targets.length)));
-    const limits = { maxBytes, minBytes, maxRecords };
-    for (const [index, target] of this.targets.entries()) {
-      const source = this.sourceOf(index);
-      try {
-        if (source instanceof KafkaError) throw source;
-        const read = source.read(limits, sizeInBytes === 0);
-        if (read === undefined) continue;
-        reads.push({ target, source, read });
-        sizeInBytes += read.data.sizeInBytes;
-      } catch (error) {
-        errors.push(failed(target, error));
-      }
+  /** Plans a read of the target at `index`, and adds it to `found`. */
+  private read(index: number, found: Found): void {
+    const target = this.targets[index]!;
+    const source = this.sourceOf(index);
+    try {
+      if (source instanceof KafkaError) throw source;
+      const read = source.read(this.limits, found.sizeInBytes === 0);
+      if (read === undefined) return;
+      found.reads.push({ target, source, read });
+      found.sizeInBytes += read.data.sizeInBytes;
+    } catch (error) {
+      found.errors.push(failed(target, error));
     }
-    return { reads, errors, sizeInBytes };
   }
 
   /** Opens the share partition of a target at the first look, and again after its offsets were reset. */
@@ -144,13 +161,14 @@ export class ShareFetch {
   }
 
   private async acquireAll(
-    reads: ReturnType<ShareFetch['readAll']>['reads'],
+    reads: Found['reads'],
     errors: readonly ShareFetchResult[],
   ): Promise<readonly ShareFetchResult[]> {
     const { memberId, maxRecords, isStrict, batchSize } = this.params;
     const results = [...errors];
     let left = maxRecords;
-    for (const { target, source, read } of reads) {
+    for (const [index, { target, source, read }] of reads.entries()) {
+      if (startsTurn(index)) await nextTurn(this.timers);
       if (left <= 0 || this.isDone) break;
       const wanted = {
         memberId,

@@ -1,11 +1,13 @@
 import type { DescribedConsumerGroup } from '../../coordinator/group/consumer/describe-consumer-group.ts';
-import { Errors } from '../../protocol/errors.ts';
 import {
   ConsumerGroupDescribeRequest,
   ConsumerGroupDescribeResponse,
 } from '../../protocol/messages/69-consumer-group-describe.ts';
+import { describeAuthorizedGroups, memberMessageOf, topicsRefused } from './group-descriptions.ts';
 import { requireGroupProtocol } from './group-protocols.ts';
 import { defineHandler } from './handler.ts';
+
+const MEMBER = memberMessageOf(ConsumerGroupDescribeResponse);
 
 /**
  * ConsumerGroupDescribe, v0 and v1: consumer groups with their members (KIP-848). v1 tells the protocol of each
@@ -15,27 +17,14 @@ export const consumerGroupDescribe = defineHandler({
   request: ConsumerGroupDescribeRequest,
   response: ConsumerGroupDescribeResponse,
   authorize: ['Describe Group', 'Describe Topic'],
-  handle(_context, request, broker, rights) {
+  handle({ apiVersion }, request, broker, rights) {
     requireGroupProtocol('consumer', broker);
-    const mayDescribe = rights.filter('Describe Group');
-    const hidden = request.groupIds.filter(groupId => mayDescribe?.(groupId) === false);
-    const visible = request.groupIds.filter(groupId => mayDescribe?.(groupId) !== false);
-    const maySee = rights.filter('Describe Topic');
-    const groups = broker.groupCoordinator.describeConsumerGroups(visible).map(group => {
-      if ((group.errorCode ?? Errors.NONE) !== Errors.NONE) return group;
-      if (maySee !== undefined && !topicsOf(group).every(maySee)) {
-        return {
-          groupId: group.groupId,
-          errorCode: Errors.TOPIC_AUTHORIZATION_FAILED,
-          errorMessage: 'The group has described topic(s) that the client is not authorized to describe.',
-        };
-      }
-      return request.includeAuthorizedOperations
-        ? { ...group, authorizedOperations: rights.operationsOn('Group', group.groupId) }
-        : group;
+    return describeAuthorizedGroups<DescribedConsumerGroup>(broker.runtime, apiVersion, request, rights, {
+      member: MEMBER,
+      describe: groupId => broker.groupCoordinator.describeConsumerGroups([groupId])[0]!,
+      topicsOf,
+      withoutTopics: topicsRefused,
     });
-    const errorCode = Errors.GROUP_AUTHORIZATION_FAILED;
-    return { groups: [...hidden.map(groupId => ({ groupId, errorCode })), ...groups] };
   },
   failure: (request, errorCode, errorMessage) => ({
     groups: request.groupIds.map(groupId => ({ groupId, errorCode, errorMessage })),

@@ -1,6 +1,7 @@
 import type { Offset } from '../../base/int64.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
+import { mapInTurns } from '../../share-delivery/partition-turns.ts';
 import { AcknowledgeType } from '../../share-delivery/record-state.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import { endpointForClient, leaderIdAndEpoch } from './partition-metadata.ts';
@@ -58,27 +59,24 @@ export function acknowledgeAll(
 ): Promise<readonly AcknowledgeResult[]> {
   const types = apiVersion >= FIRST_VERSION_OF_RENEWAL ? AcknowledgeType.RENEW : AcknowledgeType.REJECT;
   const metadata = broker.metadata().topics;
-  return Promise.all(
-    topics.flatMap(({ topicId, partitions }) => {
-      const topic = metadata.topicById(topicId);
-      return partitions.map(async ({ partitionIndex: partition, acknowledgementBatches: batches }) => {
-        try {
-          if (topic === undefined) throw new KafkaError(Errors.UNKNOWN_TOPIC_ID);
-          checkBatches(batches, types, isRenewal);
-          if (mayRead?.(topic.name) === false) throw new KafkaError(Errors.TOPIC_AUTHORIZATION_FAILED);
-          if (topic.partitions[partition] === undefined)
-            throw new KafkaError(Errors.UNKNOWN_TOPIC_OR_PARTITION);
-          const id = { topic: topic.name, topicId, partition };
-          const { groupId, memberId } = member;
-          if (batches.length > 0) await broker.sharePartitions.acknowledge(groupId, memberId, id, batches);
-          return { topicId, partition, error: undefined };
-        } catch (error) {
-          if (!(error instanceof KafkaError)) throw error;
-          return { topicId, partition, error };
-        }
-      });
-    }),
-  );
+  const all = topics.flatMap(({ topicId, partitions }) => partitions.map(data => ({ topicId, data })));
+  return mapInTurns(broker.runtime.timers, all, async ({ topicId, data }) => {
+    const { partitionIndex: partition, acknowledgementBatches: batches } = data;
+    const topic = metadata.topicById(topicId);
+    try {
+      if (topic === undefined) throw new KafkaError(Errors.UNKNOWN_TOPIC_ID);
+      checkBatches(batches, types, isRenewal);
+      if (mayRead?.(topic.name) === false) throw new KafkaError(Errors.TOPIC_AUTHORIZATION_FAILED);
+      if (topic.partitions[partition] === undefined) throw new KafkaError(Errors.UNKNOWN_TOPIC_OR_PARTITION);
+      const id = { topic: topic.name, topicId, partition };
+      const { groupId, memberId } = member;
+      if (batches.length > 0) await broker.sharePartitions.acknowledge(groupId, memberId, id, batches);
+      return { topicId, partition, error: undefined };
+    } catch (error) {
+      if (!(error instanceof KafkaError)) throw error;
+      return { topicId, partition, error };
+    }
+  });
 }
 
 /** Throws INVALID_REQUEST for batches that are out of order, and for types that do not fit. */

@@ -1,3 +1,4 @@
+import { TurnBudget } from '../../coordinator/runtime/turn-budget.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { HostAndPort, NetworkClient } from '../../client/connection/network-client.ts';
@@ -32,6 +33,9 @@ const RETRY_MAX_MS = 1_000;
 const IN_FLIGHT_MAX = 5;
 /** The most partitions in one request. */
 const PARTITIONS_MAX = 1_000;
+
+/** The partitions that are asked for, and those that are answered, in one turn of the event loop: about 10 ms each. */
+const PARTITIONS_PER_TURN = 250;
 
 /** Errors that another attempt, perhaps at another coordinator, may not have. */
 const PASSING: ReadonlySet<number> = new Set([
@@ -96,12 +100,16 @@ export class DefaultStatePersister implements ShareStatePersister {
   private readonly destinations = new Map<number, Destination>();
   /** The calls that wait for their next attempt. */
   private readonly pausing = new Map<PartitionCall, Timer>();
+  private readonly asking: TurnBudget;
+  private readonly answering: TurnBudget;
   private closed = false;
 
   constructor(runtime: Runtime, logger: Logger, options: DefaultStatePersisterOptions) {
     this.runtime = runtime;
     this.logger = logger.child('share-state-persister');
     this.options = options;
+    this.asking = new TurnBudget(runtime, PARTITIONS_PER_TURN);
+    this.answering = new TurnBudget(runtime, PARTITIONS_PER_TURN);
   }
 
   initialize(request: InitializeShareGroupStateRequest) {
@@ -140,12 +148,15 @@ export class DefaultStatePersister implements ShareStatePersister {
     { groupId, topics }: ShareStateRequest,
   ): Promise<ShareStateAnswer<Api>> {
     const lastAttemptMs = this.runtime.clock.monotonicMs() + ATTEMPTS_MS;
-    const askOne = (topicId: Uuid, data: PartitionCall['data']): Promise<SharePartitionResult> =>
-      new Promise(resolve => {
-        const key = sharePartitionKey(groupId, topicId, data.partition);
-        const pauseMs = RETRY_MIN_MS;
-        this.send({ api, groupId, topicId, data, key, lastAttemptMs, pauseMs, resolve });
-      });
+    const askOne = async (topicId: Uuid, data: PartitionCall['data']): Promise<SharePartitionResult> => {
+      await this.asking.admit(1);
+      const key = sharePartitionKey(groupId, topicId, data.partition);
+      const result = await new Promise<SharePartitionResult>(resolve =>
+        this.send({ api, groupId, topicId, data, key, lastAttemptMs, pauseMs: RETRY_MIN_MS, resolve }),
+      );
+      await this.answering.admit(1);
+      return result;
+    };
     const asked = topics.map(({ topicId, partitions }) => ({
       topicId,
       partitions: partitions.map(data => askOne(topicId, data)),

@@ -1,25 +1,24 @@
 import type { Runtime } from '../../runtime/runtime.ts';
 
-/** The array entries of the answers that leave in one turn. Encoding them takes a few ms. */
-const ENTRIES_PER_TURN = 20_000;
-
 /**
- * Spreads large answers over turns of the event loop. All answers that wait for the same records are ready at one
- * moment, and each is encoded as soon as its promise resolves.
+ * Spreads work that becomes ready at one moment over turns of the event loop, in the order of its arrival. An example is
+ * the encoding of all answers that wait for the same records.
  */
-export class AnswerTurns {
+export class TurnBudget {
   private readonly runtime: Runtime;
+  private readonly entriesPerTurn: number;
   private readonly waiting: { readonly entries: number; readonly resolve: () => void }[] = [];
   /** The entries since the last pause. They may span turns: that only makes a pause come early. */
   private entries = 0;
 
-  constructor(runtime: Runtime) {
+  constructor(runtime: Runtime, entriesPerTurn: number) {
     this.runtime = runtime;
+    this.entriesPerTurn = entriesPerTurn;
   }
 
-  /** Resolves when an answer with this number of array entries may be encoded. */
+  /** Resolves when the caller may work on this many entries. */
   async admit(entries: number): Promise<void> {
-    if (this.waiting.length === 0 && this.entries < ENTRIES_PER_TURN) {
+    if (this.waiting.length === 0 && this.entries < this.entriesPerTurn) {
       this.entries += entries;
       return;
     }
@@ -29,7 +28,7 @@ export class AnswerTurns {
 
   private readonly nextTurn = (): void => {
     this.entries = 0;
-    while (this.waiting.length > 0 && this.entries < ENTRIES_PER_TURN) {
+    while (this.waiting.length > 0 && this.entries < this.entriesPerTurn) {
       const { entries, resolve } = this.waiting.shift()!;
       this.entries += entries;
       resolve();
