@@ -64,19 +64,19 @@ import type { ShareStatePersister } from './share-state/share-state-persister.ts
 
 export interface GroupCoordinatorOptions {
   readonly config: GroupCoordinatorConfig;
-  /** The keys `group.consumer.*` as they are now. */
+  /** The current values of the keys `group.consumer.*`. */
   readonly consumerConfig: () => ConsumerGroupConfig;
-  /** The keys `group.share.*` as they are now. */
+  /** The current values of the keys `group.share.*`. */
   readonly shareConfig: () => ShareGroupConfig;
   /** Keeps the state of the partitions of share groups. */
   readonly sharePersister: ShareStatePersister;
   readonly endOffsets: ShareGroupServiceOptions['endOffsets'];
-  /** The keys `group.streams.*` as they are now. */
+  /** The current values of the keys `group.streams.*`. */
   readonly streamsConfig: () => StreamsGroupConfig;
   readonly metadata: () => MetadataImage;
   readonly writer: PartitionWriter;
   readonly reader: PartitionReader;
-  /** How many partitions `__consumer_offsets` has; `undefined` while it is not there. */
+  /** The number of partitions of `__consumer_offsets`; `undefined` until the topic exists. */
   readonly partitionCount: () => number | undefined;
 }
 
@@ -88,12 +88,13 @@ const LEAVING_MEMBERS_MAX = 25;
 export type ListGroupsAnswer = Input<typeof ListGroupsResponse>;
 
 /**
- * The group coordinator of a broker: every group belongs to one partition of `__consumer_offsets`, and is served by
- * the leader of that partition.
+ * The group coordinator of a broker: every group belongs to one partition of `__consumer_offsets`, and is served by the
+ * leader of that partition.
  *
- * Requests that write to one partition take effect in the order of their calls. Methods reject with `KafkaError` where
- * the request fails as a whole; besides the codes given with each, `NOT_COORDINATOR`, `COORDINATOR_LOAD_IN_PROGRESS`
- * and `COORDINATOR_NOT_AVAILABLE` send the client to look for the coordinator again.
+ * Requests that write to one partition take effect in the order of their calls. Methods reject with `KafkaError` if the
+ * whole request fails. Besides the codes listed for a method, it can reject with `NOT_COORDINATOR`,
+ * `COORDINATOR_LOAD_IN_PROGRESS` or `COORDINATOR_NOT_AVAILABLE`, after which the client looks for the coordinator
+ * again.
  */
 export class GroupCoordinator {
   /** The requests about share groups. */
@@ -119,7 +120,8 @@ export class GroupCoordinator {
       config: consumerConfig,
       shareConfig,
       streamsConfig,
-      // A broker does not know when the topics came that it found at its start: any of them may be the newest.
+      // The broker does not know when the topics that it found at its start were created, so it assumes the latest
+      // time.
       newestTopicVersion: () => (this.newestTopicVersion ??= metadata().highestOffset),
     };
     this.partitionCount = partitionCount;
@@ -147,7 +149,7 @@ export class GroupCoordinator {
         this.shards
           .write(partition, shard => shard.onTopicsDue(topics))
           .catch(() => {
-            // The next coordinator of the partition hears of later topics.
+            // The shard has stopped. The next coordinator reacts only to later topics.
           });
       }
     });
@@ -160,22 +162,19 @@ export class GroupCoordinator {
     return coordinatorPartitionOf(groupId, this.partitionCount() ?? this.config.offsetsTopicPartitions);
   }
 
-  /**
-   * This broker has become the leader of a partition of `__consumer_offsets`: its groups are served when it has loaded.
-   * Resolves then.
-   */
+  /** Loads a partition of `__consumer_offsets` that this broker now leads. Resolves when its groups are loaded. */
   onElection(partition: number, leaderEpoch: LeaderEpoch): Promise<void> {
     return this.stopped ? Promise.resolve() : this.shards.load(partition, leaderEpoch);
   }
 
-  /** Another broker leads the partition as of `leaderEpoch`, or (without an epoch) the partition is gone. */
+  /** Another broker leads the partition from `leaderEpoch` on, or, without an epoch, the partition is deleted. */
   onResignation(partition: number, leaderEpoch?: LeaderEpoch): void {
     this.shards.unload(partition, leaderEpoch);
   }
 
   /**
-   * Classic groups whose members miss these topics, and do not notice that they are there, are rebalanced in a while.
-   * Consumer groups look up their patterns again. `version`: of the metadata with these topics.
+   * Reports new topics and topics with new partitions, as of the metadata offset `version`. Classic groups that miss
+   * them are rebalanced after a grace period. Consumer groups resolve their patterns again.
    */
   onTopicsGrown(topics: readonly GrownTopic[], version: Offset): void {
     if (topics.some(({ isNew }) => isNew)) this.newestTopicVersion = version;
@@ -188,7 +187,7 @@ export class GroupCoordinator {
     const writes = this.shards
       .activePartitions()
       .map(partition => this.shards.write(partition, shard => shard.onTopicsDeleted(topics)));
-    // A shard that is lost meanwhile leaves them to expire.
+    // If a shard is unloaded meanwhile, the offsets stay until they expire.
     await Promise.allSettled(writes);
   }
 
@@ -235,12 +234,12 @@ export class GroupCoordinator {
       return await this.write(request.groupId, shard => shard.heartbeat(request));
     } catch (error) {
       const errorCode = errorCodeOf(error);
-      // The member is not late as long as nobody counts.
+      // A loading coordinator has no session timers yet, so the member cannot expire.
       return { errorCode: errorCode === Errors.COORDINATOR_LOAD_IN_PROGRESS ? Errors.NONE : errorCode };
     }
   }
 
-  /** Errors are in the answer, one for each member where the group is not there. */
+  /** Errors are in the answer. If the group does not exist, each member gets its own error. */
   async leaveGroup(request: LeaveGroupRequest): Promise<LeaveGroupAnswer> {
     if (request.groupId === '') return { errorCode: Errors.INVALID_GROUP_ID };
     if (request.members.length <= LEAVING_MEMBERS_MAX) return this.removeMembers(request);
@@ -273,7 +272,7 @@ export class GroupCoordinator {
   }
 
   /**
-   * The heartbeat of a member of a consumer group, by which it joins and leaves, too. Rejects with `INVALID_REQUEST`,
+   * ConsumerGroupHeartbeat, which also joins and leaves the group. Rejects with `INVALID_REQUEST`,
    * `UNSUPPORTED_ASSIGNOR`, `GROUP_ID_NOT_FOUND`, `UNKNOWN_MEMBER_ID`, `FENCED_MEMBER_EPOCH`, `FENCED_INSTANCE_ID`,
    * `UNRELEASED_INSTANCE_ID`, `GROUP_MAX_SIZE_REACHED`, `INVALID_REGULAR_EXPRESSION`.
    */
@@ -286,7 +285,7 @@ export class GroupCoordinator {
   }
 
   /**
-   * The heartbeat of a member of a streams group, by which it joins and leaves, too. Rejects with `INVALID_REQUEST`,
+   * StreamsGroupHeartbeat, which also joins and leaves the group. Rejects with `INVALID_REQUEST`,
    * `STREAMS_INVALID_TOPOLOGY`, `GROUP_ID_NOT_FOUND`, `UNKNOWN_MEMBER_ID`, `FENCED_MEMBER_EPOCH`, `FENCED_INSTANCE_ID`,
    * `UNRELEASED_INSTANCE_ID`, `GROUP_MAX_SIZE_REACHED`.
    */
@@ -303,17 +302,17 @@ export class GroupCoordinator {
 
   // Groups
 
-  /** Groups that cannot be described carry their error. */
+  /** A group that cannot be described has an error code in its entry. */
   describeConsumerGroups(groupIds: readonly string[]): DescribedConsumerGroup[] {
     return this.describe(groupIds, (groupId, shard, offset) => shard.describeConsumerGroup(groupId, offset));
   }
 
-  /** Groups that cannot be described carry their error. */
+  /** A group that cannot be described has an error code in its entry. */
   describeShareGroups(groupIds: readonly string[]): DescribedShareGroup[] {
     return this.describe(groupIds, (groupId, shard, offset) => shard.describeShareGroup(groupId, offset));
   }
 
-  /** Groups that cannot be described carry their error. */
+  /** A group that cannot be described has an error code in its entry. */
   describeStreamsGroups(groupIds: readonly string[], withDescription: boolean): DescribedStreamsGroup[] {
     return this.describe(groupIds, (groupId, shard, offset) =>
       shard.describeStreamsGroup(groupId, withDescription, offset),
@@ -321,8 +320,8 @@ export class GroupCoordinator {
   }
 
   /**
-   * Keeps the description that a member of a streams group gives of its topology, in memory. Throws
-   * `UNSUPPORTED_VERSION` where descriptions are not kept, `GROUP_ID_NOT_FOUND`, `UNKNOWN_MEMBER_ID`, `INVALID_REQUEST`,
+   * Keeps a streams member's description of its topology in memory. Throws `UNSUPPORTED_VERSION` if descriptions are
+   * not kept, `GROUP_ID_NOT_FOUND`, `UNKNOWN_MEMBER_ID`, `INVALID_REQUEST`,
    * `STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED`.
    */
   updateTopologyDescription(request: StreamsGroupTopologyDescriptionUpdateRequest): void {
@@ -355,7 +354,7 @@ export class GroupCoordinator {
     });
   }
 
-  /** Groups that cannot be described carry their error. */
+  /** A group that cannot be described has an error code in its entry. */
   describeGroups(groupIds: readonly string[], apiVersion: number): DescribedGroup[] {
     return groupIds.map(groupId => {
       try {
@@ -368,7 +367,7 @@ export class GroupCoordinator {
     });
   }
 
-  /** The groups that this broker serves, by names of states and types in any case; no names let all through. */
+  /** Lists this broker's groups with one of `states` and `types`, ignoring case. An empty list matches all. */
   listGroups(states: readonly string[], types: readonly string[]): ListGroupsAnswer {
     if (this.stopped) return { errorCode: Errors.COORDINATOR_NOT_AVAILABLE };
     const stateSet = new Set(states.map(state => state.toLowerCase()));
@@ -382,7 +381,7 @@ export class GroupCoordinator {
         for (const group of listed) groups.push(group);
       } catch (error) {
         const errorCode = errorCodeOf(error);
-        // Another broker lists those.
+        // The shard has moved, and its new leader lists its groups.
         if (errorCode !== Errors.NOT_COORDINATOR) return { errorCode };
       }
     }
@@ -411,7 +410,7 @@ export class GroupCoordinator {
     return results.flat();
   }
 
-  /** Deletes groups of one partition. The state of a share group goes first: without that the group stays. */
+  /** Deletes groups of one partition. A share group's state is deleted first; if that fails, the group stays. */
   private async deleteGroupsIn(
     partition: number,
     groupIds: readonly string[],
@@ -436,9 +435,9 @@ export class GroupCoordinator {
   }
 
   /**
-   * Offsets that a producer commits with its transaction, for `request.groupId`. Rejects with `INVALID_GROUP_ID`,
+   * Commits offsets for `request.groupId` inside a producer's transaction. Rejects with `INVALID_GROUP_ID`,
    * `ILLEGAL_GENERATION`, `UNKNOWN_MEMBER_ID`, `FENCED_INSTANCE_ID`, `GROUP_ID_NOT_FOUND`; `INVALID_PRODUCER_EPOCH`,
-   * `INVALID_TXN_STATE`, and what the coordinator of the transaction says.
+   * `INVALID_TXN_STATE`, or the transaction coordinator's error.
    */
   async commitTransactionalOffsets(
     request: TxnOffsetCommitRequest,
@@ -447,7 +446,7 @@ export class GroupCoordinator {
     const { groupId, transactionalId, producerId, producerEpoch } = request;
     const partition = this.activePartition(groupId);
     if (groupId === '') throw new KafkaError(Errors.INVALID_GROUP_ID);
-    // Such a producer has no transaction, whoever is asked.
+    // Such a producer cannot have a transaction, even if verification is off.
     if (producerId < 0) throw new KafkaError(Errors.INVALID_PRODUCER_ID_MAPPING);
     const operation = transactionOperationOf('TxnOffsetCommit', apiVersion);
     const transaction = { transactionalId, producerId, producerEpoch, operation };
@@ -457,11 +456,10 @@ export class GroupCoordinator {
   }
 
   /**
-   * A transaction that has committed offsets to groups of `partition` has ended: writes its marker there, and from
-   * then on they count, or are gone. Resolves when that is committed.
+   * Writes the marker of a transaction that has committed offsets in `partition`. Its offsets then take effect or are
+   * dropped. Resolves when the marker is committed.
    *
-   * Besides the codes that send somebody to look for the coordinator again, rejects with `INVALID_PRODUCER_EPOCH` and
-   * `TRANSACTION_COORDINATOR_FENCED` where the marker comes too late.
+   * Also rejects with `INVALID_PRODUCER_EPOCH` or `TRANSACTION_COORDINATOR_FENCED` if the marker comes too late.
    */
   async completeTransaction(partition: number, marker: TransactionMarker): Promise<void> {
     if (this.stopped) throw new KafkaError(Errors.COORDINATOR_NOT_AVAILABLE);
@@ -469,8 +467,8 @@ export class GroupCoordinator {
   }
 
   /**
-   * The offsets of a group: of the topics asked for, or all for null. With `requireStable` a partition that an open
-   * transaction has written answers `UNSTABLE_OFFSET_COMMIT`.
+   * Returns a group's offsets for the requested topics, or for all topics if they are null. With `requireStable`, a
+   * partition with an offset in an open transaction gets `UNSTABLE_OFFSET_COMMIT`.
    */
   async fetchOffsets(request: OffsetFetchGroup, requireStable: boolean): Promise<OffsetFetchGroupAnswer> {
     if (!requireStable) {
@@ -484,14 +482,16 @@ export class GroupCoordinator {
         shard.fetchSettledOffsets(request, committedOffset),
       );
     }
-    // As a write: the answer waits until all that it has seen is committed.
+    // Run as a write operation, so that the answer waits until the state that it has read is committed.
     return this.write(request.groupId, shard => ({
       records: [],
       response: shard.fetchOffsets(request, true, 0),
     }));
   }
 
-  /** The groups that this broker serves, with what they have committed. Each is read when it is asked for. */
+  /**
+   * The groups that this broker serves, with their committed offsets. Each group is read when the iterator reaches it.
+   */
   *groupOffsets(): Iterable<GroupOffsets> {
     for (const partition of this.shards.activePartitions()) {
       try {
@@ -500,7 +500,7 @@ export class GroupCoordinator {
           this.shards.read(partition, (shard, offset) => shard.nextGroupOffsets(ids, offset));
         for (let group = next(); group !== undefined; group = next()) yield group;
       } catch (error) {
-        // Another broker has taken over, and knows the rest.
+        // The shard has moved. Its new leader reports the remaining entries.
         if (!(error instanceof KafkaError)) throw error;
       }
     }

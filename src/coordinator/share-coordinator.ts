@@ -37,11 +37,11 @@ export interface ShareCoordinatorOptions {
   readonly metadata: () => MetadataImage;
   readonly writer: PartitionWriter;
   readonly reader: PartitionReader;
-  /** How many partitions `__share_group_state` has; `undefined` while it is not there. */
+  /** The number of partitions of `__share_group_state`; `undefined` until the topic exists. */
   readonly partitionCount: () => number | undefined;
 }
 
-/** The partitions of a request whose operations run before other work gets its turn: a few ms. */
+/** The partitions of a request that are handled in one turn of the event loop: a few ms of work. */
 const PARTITIONS_PER_TURN = 500;
 
 type Operation<P> = (
@@ -51,13 +51,13 @@ type Operation<P> = (
 ) => CoordinatorResult<StateAnswer, ShareRecord>;
 
 /**
- * The share coordinator of a broker (KIP-932): what a share group has done with a partition belongs to one partition of
- * `__share_group_state`, and is kept by the leader of that.
+ * The share coordinator of a broker (KIP-932). The delivery state of each share partition belongs to one partition of
+ * `__share_group_state`, whose leader keeps it.
  *
- * Requests are answered with a result for each partition, and never reject. Besides the codes given with each,
- * `NOT_COORDINATOR`, `COORDINATOR_LOAD_IN_PROGRESS` and `COORDINATOR_NOT_AVAILABLE` send the caller to look for the
- * coordinator again; all have `INVALID_REQUEST` for a negative partition and `UNKNOWN_TOPIC_OR_PARTITION`. As in Apache
- * Kafka the answer is empty where the group id is, or where a topic has no partitions.
+ * Requests never reject: the answer has a result for each partition. Besides the codes listed for a method, a result
+ * can be `INVALID_REQUEST` for a negative partition, `UNKNOWN_TOPIC_OR_PARTITION`, or one of `NOT_COORDINATOR`,
+ * `COORDINATOR_LOAD_IN_PROGRESS` and `COORDINATOR_NOT_AVAILABLE`, after which the caller looks for the coordinator
+ * again. As in Apache Kafka, the answer is empty if the group id is empty or a topic has no partitions.
  */
 export class ShareCoordinator implements ShareStatePersister {
   private readonly runtime: Runtime;
@@ -93,32 +93,29 @@ export class ShareCoordinator implements ShareStatePersister {
     return coordinatorPartitionOf(key, this.partitionCount() ?? this.config.topicPartitions);
   }
 
-  /**
-   * This broker has become the leader of a partition of `__share_group_state`: its states are served when it has
-   * loaded. Resolves then.
-   */
+  /** Loads a partition of `__share_group_state` that this broker now leads. Resolves when its states are loaded. */
   onElection(partition: number, leaderEpoch: LeaderEpoch): Promise<void> {
     return this.stopped ? Promise.resolve() : this.shards.load(partition, leaderEpoch);
   }
 
-  /** Another broker leads the partition as of `leaderEpoch`, or (without an epoch) the partition is gone. */
+  /** Another broker leads the partition from `leaderEpoch` on, or, without an epoch, the partition is deleted. */
   onResignation(partition: number, leaderEpoch?: LeaderEpoch): void {
     this.shards.unload(partition, leaderEpoch);
   }
 
-  /** There are topics less: what share groups have done with them is forgotten. */
+  /** Removes the states of deleted topics. */
   onTopicsDeleted(): void {
     for (const partition of this.shards.activePartitions())
       this.shards.read(partition, shard => shard.onTopicsDeleted());
   }
 
-  /** Where the groups are whose state this broker keeps. Other work may have its turn while they are walked. */
+  /** The start offsets of all share partitions whose state is here. The iterator can be continued in later turns. */
   *startOffsets(): Iterable<SharePartitionStart> {
     for (const partition of this.shards.activePartitions()) {
       try {
         yield* this.shards.read(partition, (shard, offset) => shard.startOffsets(offset));
       } catch (error) {
-        // Another broker has taken over, and knows the rest.
+        // The shard has moved. Its new leader reports the remaining entries.
         if (!(error instanceof KafkaError)) throw error;
       }
     }
@@ -132,38 +129,38 @@ export class ShareCoordinator implements ShareStatePersister {
 
   // Requests
 
-  /** A group begins with partitions, or begins anew with them. Errors: `FENCED_STATE_EPOCH`. */
+  /** Creates or resets the state of partitions. Errors: `FENCED_STATE_EPOCH`. */
   initialize(request: InitializeShareGroupStateRequest) {
     return this.each('initialize', request, (shard, key, data) => shard.initialize(key, data));
   }
 
   /**
-   * What a group has done with partitions, for their leaders: an older leader is fenced from now on. Errors:
-   * `FENCED_LEADER_EPOCH`, `INVALID_REQUEST` where the group has not begun with the partition.
+   * Returns the state of partitions to their leader, and fences older leaders. Errors: `FENCED_LEADER_EPOCH`, and
+   * `INVALID_REQUEST` for a partition that is not initialized.
    */
   read(request: ReadShareGroupStateRequest) {
     return this.each('read', request, (shard, key, data) => shard.read(key, data));
   }
 
   /**
-   * Adds to what a group has done with partitions. Errors: `FENCED_LEADER_EPOCH`, `FENCED_STATE_EPOCH`,
-   * `INVALID_REQUEST` where the group has not begun with the partition.
+   * Adds changes to the state of partitions. Errors: `FENCED_LEADER_EPOCH`, `FENCED_STATE_EPOCH`, and `INVALID_REQUEST`
+   * for a partition that is not initialized.
    */
   write(request: WriteShareGroupStateRequest) {
     return this.each('write', request, (shard, key, data) => shard.write(key, data));
   }
 
-  /** A group gives partitions up. There is no error where it has not begun with them. */
+  /** Deletes the state of partitions. A missing state is not an error. */
   delete(request: DeleteShareGroupStateRequest) {
     return this.each('delete', request, (shard, key) => shard.delete(key));
   }
 
-  /** Where a group is in partitions. */
+  /** Returns the start offsets and epochs of partitions, without their state batches. */
   readSummary(request: ReadShareGroupStateSummaryRequest) {
     return this.each('readSummary', request, (shard, key) => shard.readSummary(key));
   }
 
-  /** The synchronous half of the first {@link PARTITIONS_PER_TURN} partitions runs in the call. */
+  /** The operations for the first {@link PARTITIONS_PER_TURN} partitions are submitted before this returns. */
   private async each<Api extends ShareStateApi, P extends { readonly partition: number }>(
     api: Api,
     { groupId, topics }: ShareStateRequest<P>,

@@ -39,13 +39,13 @@ export interface TransactionCoordinatorOptions {
   readonly reader: PartitionReader;
   readonly markerWriter: TransactionMarkerWriter;
   readonly producerIds: ProducerIdManager;
-  /** How many partitions `__transaction_state` has; `undefined` while it is not there. */
+  /** The number of partitions of `__transaction_state`; `undefined` until the topic exists. */
   readonly partitionCount: () => number | undefined;
   /** The level of the feature `transaction.version`: 0, 1 or 2. */
   readonly transactionVersion: () => number;
 }
 
-/** As the fields of InitProducerId. */
+/** The fields of InitProducerId. */
 export interface InitProducerIdInput {
   readonly transactionalId: string | null;
   readonly transactionTimeoutMs: number;
@@ -55,18 +55,18 @@ export interface InitProducerIdInput {
   readonly keepPreparedTxn: boolean;
 }
 
-/** The records are few and small, and every one of them is waited for. */
+/** Records are few and small, and a client waits for each. So they linger only until the end of the turn. */
 const APPEND_LINGER_MS = -1;
 /** `__transaction_state` is not compressed, as in Apache Kafka. */
 const UNCOMPRESSED = 0;
 
 /**
- * The transaction coordinator of a broker: every transactional id belongs to one partition of `__transaction_state`, and
- * is served by the leader of that partition.
+ * The transaction coordinator of a broker: every transactional id belongs to one partition of `__transaction_state`,
+ * and is served by the leader of that partition.
  *
- * Methods that serve a request run their synchronous half in the call, and never reject: errors are in the answer.
- * Besides the codes given with each, `NOT_COORDINATOR`, `COORDINATOR_LOAD_IN_PROGRESS` and `COORDINATOR_NOT_AVAILABLE`
- * send the client to look for the coordinator again.
+ * Methods that serve a request submit their operation before they return, and never reject: errors are in the answer.
+ * Besides the codes listed for a method, the answer can have `NOT_COORDINATOR`, `COORDINATOR_LOAD_IN_PROGRESS` or
+ * `COORDINATOR_NOT_AVAILABLE`, after which the client looks for the coordinator again.
  */
 export class TransactionCoordinator {
   private readonly config: TransactionCoordinatorConfig;
@@ -109,14 +109,14 @@ export class TransactionCoordinator {
   }
 
   /**
-   * This broker has become the leader of a partition of `__transaction_state`: its ids are served when it has loaded, and
-   * what was decided about them is carried out. Resolves then.
+   * Loads a partition of `__transaction_state` that this broker now leads, and completes its prepared transactions.
+   * Resolves when it is loaded.
    */
   onElection(partition: number, leaderEpoch: LeaderEpoch): Promise<void> {
     return this.stopped ? Promise.resolve() : this.shards.load(partition, leaderEpoch);
   }
 
-  /** Another broker leads the partition as of `leaderEpoch`, or (without an epoch) the partition is gone. */
+  /** Another broker leads the partition from `leaderEpoch` on, or, without an epoch, the partition is deleted. */
   onResignation(partition: number, leaderEpoch?: LeaderEpoch): void {
     this.shards.unload(partition, leaderEpoch);
   }
@@ -130,11 +130,12 @@ export class TransactionCoordinator {
   // Producers
 
   /**
-   * A producer id of one's own (null), or that of a transactional id, whose producer before this one is fenced.
+   * Without a transactional id, returns a new producer id. With one, returns its producer id with a new epoch, which
+   * fences the previous producer.
    *
-   * Errors: `INVALID_REQUEST` for an empty id, `INVALID_TRANSACTION_TIMEOUT`, `CONCURRENT_TRANSACTIONS` while the
-   * transaction of the producer before ends, `PRODUCER_FENCED`; for a two-phase commit, if that is off,
-   * `TRANSACTIONAL_ID_AUTHORIZATION_FAILED`, to keep a prepared one `UNSUPPORTED_VERSION`.
+   * Errors: `INVALID_REQUEST` for an empty id, `INVALID_TRANSACTION_TIMEOUT`, `PRODUCER_FENCED`, and
+   * `CONCURRENT_TRANSACTIONS` while the previous producer's transaction ends. Two-phase commit gets
+   * `TRANSACTIONAL_ID_AUTHORIZATION_FAILED` if it is disabled, and `keepPreparedTxn` gets `UNSUPPORTED_VERSION`.
    */
   async initProducerId(request: InitProducerIdInput): Promise<ProducerAnswer> {
     const { transactionalId, enable2Pc, producerId, producerEpoch } = request;
@@ -157,7 +158,7 @@ export class TransactionCoordinator {
   }
 
   /**
-   * Takes partitions into the producer's transaction, and begins one with the first of them.
+   * Adds partitions to the producer's transaction. The first partition starts the transaction.
    *
    * Errors: `INVALID_REQUEST` for an empty id, `INVALID_PRODUCER_ID_MAPPING`, `PRODUCER_FENCED`,
    * `CONCURRENT_TRANSACTIONS` while its last transaction ends.
@@ -185,7 +186,8 @@ export class TransactionCoordinator {
   }
 
   /**
-   * Decides the producer's transaction. Answered when the decision is committed; the markers follow.
+   * Commits or aborts the producer's transaction. Resolves when the decision is committed; the markers are written
+   * later.
    *
    * Errors: `INVALID_REQUEST` for an empty id, `INVALID_PRODUCER_ID_MAPPING`, `PRODUCER_FENCED`,
    * `CONCURRENT_TRANSACTIONS` while a transaction ends, `INVALID_TXN_STATE`.
@@ -216,7 +218,7 @@ export class TransactionCoordinator {
   }
 
   /**
-   * The ids that this broker serves, over as many turns of the event loop as that takes. Errors:
+   * Lists the transactional ids of this broker, over several turns of the event loop. Errors:
    * `INVALID_REGULAR_EXPRESSION`.
    */
   async listTransactions(filters: TransactionFilters): Promise<ListTransactionsAnswer> {
@@ -245,7 +247,7 @@ export class TransactionCoordinator {
     filter: TransactionFilter,
     listed: ListedTransaction[],
   ): Promise<void> {
-    // Another broker lists those of a partition that is not served here any more.
+    // If the partition has moved, its new leader lists its ids.
     if (!this.isServed(partition)) return;
     const ids = this.shards.read(partition, shard => shard.transactionalIds());
     const go = () =>

@@ -9,8 +9,8 @@ const CUT_MIN_BYTES = 16_384;
 const CUT_BELOW_SHARE = 0.25;
 
 /**
- * The batches that a consumer gets for `acquired`. A batch of which it acquired only a part is cut down to that part:
- * always with key order, else if that saves much. Whole batches are not copied, and neighbours stay in one buffer.
+ * Returns the batches to send for `acquired`. A partly acquired batch is cut down to the acquired records: always with
+ * key order, and otherwise if that saves much. Whole batches are not copied, and adjacent ones stay in one buffer.
  */
 export async function acquiredBytes(
   { batches, fetched }: LogBatches,

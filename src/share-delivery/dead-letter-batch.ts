@@ -28,8 +28,8 @@ export interface DeadLetter {
 export type RecordCopy = { readonly key: Buffer | null; readonly value: Buffer | null } | undefined;
 
 /**
- * Copies the records at the first of `offsets`, which ascend: as many as one read gives, and at least one. Rejects with
- * KafkaError if the log cannot be read now.
+ * Copies the records at a prefix of `offsets`, which are ascending: as many as one read returns, and at least one.
+ * Rejects with KafkaError if the log cannot be read now.
  */
 export async function readCopies(
   log: ShareLog,
@@ -71,8 +71,8 @@ export async function readCopies(
 }
 
 /**
- * Builds a batch of the first letters, one for each of `copies`: as many as fit into `maxBytes`, and at least one.
- * `count` is their number.
+ * Builds a batch from a prefix of `letters` and `copies`: as many as fit into `maxBytes`, and at least one. `count` is
+ * the number of letters in it.
  */
 export function deadLetterBatch(
   letters: readonly DeadLetter[],

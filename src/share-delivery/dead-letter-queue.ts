@@ -10,7 +10,7 @@ export interface DeadLetterTopic {
   readonly maxMessageBytes: number;
 }
 
-/** The topics of the cluster, for dead letters. */
+/** Access to the cluster's dead-letter topics. */
 export interface DeadLetterTopics {
   /** `errors.deadletterqueue.topic.name.prefix` */
   readonly namePrefix: string;
@@ -38,9 +38,7 @@ export interface DeadLetterCount {
 /** The most batches of dead letters that one group reads and writes at a time. This bounds their memory. */
 const BATCHES_MAX = 4;
 
-/**
- * The way to the dead-letter topics (KIP-1191), shared by the `DeadLetterWriter`s of all share partitions of a broker.
- */
+/** Gives the `DeadLetterWriter`s of a broker access to the dead-letter topics (KIP-1191), and limits their batches. */
 export class DeadLetterQueue {
   /** For warnings that each retry would repeat. */
   readonly logger: LimitedLogger;

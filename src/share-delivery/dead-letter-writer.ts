@@ -41,7 +41,10 @@ export interface DeadLetterWriterOptions {
 
 /** Consecutive records that wait for their dead letters. */
 interface Pending extends StateBatch {
-  /** For one record whose copy exceeded `max.message.bytes`: the size of its batch, so that it is not read again. */
+  /**
+   * Set for a single record whose letter exceeded `max.message.bytes`: the size that it needs. This avoids rereading
+   * it.
+   */
   readonly neededBytes?: number;
 }
 
@@ -62,7 +65,7 @@ export class DeadLetterWriter {
   /** Single records whose letters the topic has refused. They become ready after the pause. */
   private refused: Pending[] = [];
   private pendingCount = 0;
-  /** Halved when the topic refuses a batch, until the letter that causes it is alone. */
+  /** Halved whenever the topic refuses a batch, until the refused letter is alone in its batch. */
   private lettersMax = LETTERS_MAX;
   private backoffMs = BACKOFF_MIN_MS;
   private retryTimer: Timer | undefined;
@@ -107,7 +110,7 @@ export class DeadLetterWriter {
     try {
       if (isRetry) this.dropBelow(diff64(log.logStartOffset, origin));
       while (this.ready.length > 0 && !this.isClosed) {
-        // Each batch has a turn of the event loop of its own, apart from the acknowledgement that caused it.
+        // Write each batch in a new turn of the event loop, not in the turn of the acknowledgement.
         await new Promise<void>(resolve => runtime.timers.soon(resolve));
         await queue.inTurn(groupId, () => this.writeBatch());
       }
@@ -205,7 +208,10 @@ export class DeadLetterWriter {
     }
   }
 
-  /** Takes the next records out of {@link ready}, singly and in order. Sets aside those known to exceed `maxBytes`. */
+  /**
+   * Takes the next records out of {@link ready}, one entry each and in order. Refuses records known to exceed
+   * `maxBytes`.
+   */
   private take(maxBytes: number): Pending[] {
     const { ready } = this;
     ready.sort((a, b) => a.first - b.first);
@@ -222,7 +228,7 @@ export class DeadLetterWriter {
     return taken;
   }
 
-  /** Builds a batch for the first `count` of `taken`. `uncopied`: its letters that lack the wanted copy. */
+  /** Builds a batch for the first `count` of `taken`. `uncopied` are the offsets whose record could not be copied. */
   private async build(taken: readonly Pending[], hasCopies: boolean, maxBytes: number) {
     const { runtime, groupId, source, log, origin } = this.options;
     const letters = taken.map(({ first, deliveryCount, cause = 'rejected' }): DeadLetter => {

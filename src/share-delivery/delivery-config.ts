@@ -1,11 +1,11 @@
 import type { FetchIsolation } from '../log/read/fetch-data-info.ts';
 
-/** Where a share group begins with a partition: `share.auto.offset.reset`. */
+/** Where a share group starts in a new partition: `share.auto.offset.reset`. */
 export type OffsetReset =
   | { readonly type: 'earliest' | 'latest' }
   | { readonly type: 'by_duration'; readonly durationMs: number };
 
-/** The configuration in force of one share group, for the leaders of its partitions. */
+/** The effective configuration with which partition leaders deliver records to one share group. */
 export interface ShareDeliveryConfig {
   readonly recordLockDurationMs: number;
   readonly deliveryCountLimit: number;
@@ -28,8 +28,8 @@ export interface BrokerValues {
 }
 
 /**
- * The configuration of a group that has set `own` for itself. As in Kafka, a value outside the limits of the broker
- * counts as the nearest one inside. `hasDeadLetters`: the cluster supports dead-letter topics.
+ * Combines a group's `own` configuration with the broker's. As in Kafka, values are clamped to the broker's limits.
+ * `hasDeadLetters` is true if the cluster supports dead-letter topics.
  */
 export function shareDeliveryConfig(
   broker: BrokerValues,

@@ -15,13 +15,13 @@ interface Run extends Chained {
   /** Inclusive. */
   last: number;
   state: RecordState;
-  /** How often the records have been handed out. */
+  /** How often the records have been delivered. */
   deliveryCount: number;
-  /** The member that has acquired the records; empty if nobody has. */
+  /** The member that has acquired the records; empty if they are not acquired. */
   memberId: string;
   /** The end of the acquisition lock, monotonic, ms. */
   lockedUntilMs: number;
-  /** The number of records in the fetch that first handed them out. */
+  /** The number of records in the fetch that first delivered them. */
   origin: number;
   /** Set while the next state of the records is being stored. */
   transition: Transition | undefined;
@@ -33,7 +33,7 @@ export interface Transition {
   readonly batches: readonly StateBatch[];
 }
 
-/** Records that a consumer gets. */
+/** A range of records that a consumer has acquired. */
 export interface AcquiredRange {
   readonly first: number;
   /** Inclusive. */
@@ -41,16 +41,16 @@ export interface AcquiredRange {
   readonly deliveryCount: number;
 }
 
-/** A batch of the log, as far as share groups need to know it. */
+/** The properties of a log batch that matter for share groups. */
 export interface FetchedBatch {
   readonly first: number;
   /** Inclusive. */
   readonly last: number;
   /** The batch has no records for consumers: it is a control batch or belongs to an aborted transaction. */
   readonly isHidden: boolean;
-  /** The records of the batch with hashes of their keys, if the order of keys is kept and the batch is new. */
+  /** The batch's records with their key hashes. Set only with key order, for a batch that has not been chained yet. */
   readonly keys?: readonly KeyedRecord[] | undefined;
-  /** The last offset that `keys` tells of; left out if that is `last`. A very large batch is taken in parts. */
+  /** The last offset that `keys` covers; absent if that is `last`. A very large batch is handled in parts. */
   readonly keysTo?: number | undefined;
 }
 
@@ -65,9 +65,9 @@ export interface AcquireRequest {
   /** The end of the acquisition locks, monotonic, ms. */
   readonly lockedUntilMs: number;
   readonly maxRecords: number;
-  /** Never exceed `maxRecords`; otherwise the batch that reaches it is acquired as a whole. */
+  /** Whether `maxRecords` is a hard limit. Otherwise the batch that reaches it is acquired as a whole. */
   readonly isStrict: boolean;
-  /** A range of acquired records ends with the batch with which it reaches this number of records. */
+  /** A range of acquired records ends at the first batch boundary at which it has this many records. */
   readonly batchSize: number;
   /** The offset from which the log was read. */
   readonly from: number;
@@ -76,7 +76,7 @@ export interface AcquireRequest {
 
 export interface Acquisition {
   readonly acquired: readonly AcquiredRange[];
-  /** Records that were archived because consumers do not get them. */
+  /** Records that were archived because they are not for consumers: markers, aborted or compacted records. */
   readonly archived: readonly StateBatch[];
 }
 
@@ -91,7 +91,7 @@ export interface AcknowledgementBatch {
 /** The limits of a group, which can change at any time. */
 export interface InFlightLimits {
   readonly maxDeliveryCount: number;
-  /** The number of records that may be between the first incomplete one and the last one handed out. */
+  /** The most records from the first incomplete one to the last delivered one. */
   readonly maxInFlight: number;
   /** Whether rejected and exhausted records go to a dead-letter topic. */
   readonly hasDeadLetters: boolean;
@@ -100,14 +100,14 @@ export interface InFlightLimits {
 }
 
 /**
- * With the order of keys, records that wait for their turn do not count as in flight, but their state is kept. This is
- * the number of records after which a key that stands still holds up the others.
+ * With key order, records that wait behind their key do not count as in flight, but their state is kept. After this
+ * many records, one stalled key holds up the whole partition.
  */
 export const KEY_WINDOW_RECORDS = 10_000;
 
 /**
  * The state of the records of one partition for one share group, from the first incomplete record to the last one that
- * was read. It has no effects: the caller stores what changes, and tells it the time.
+ * was read. It has no effects: the caller stores the changes and passes in the time.
  *
  * | from \ event | acquire  | accept       | release, lock over, member gone | reject            | deleted, hidden |
  * |--------------|----------|--------------|---------------------------------|-------------------|-----------------|
@@ -117,7 +117,7 @@ export const KEY_WINDOW_RECORDS = 10_000;
  * |              |          |              |                                 | topic ARCHIVING   |                 |
  * | ARCHIVING    | written to the dead-letter topic: ARCHIVED                                                      |
  *
- * What a member asks for takes effect when it is stored ({@link commit}); until then nobody else gets the records.
+ * An acknowledgement takes effect when it is stored ({@link commit}). Until then no other member gets the records.
  *
  * Offsets are numbers here, relative to any offset that the caller chooses. The runs cover the whole window: a binary
  * search finds the state of an offset, and thousands of records with the same state cost as much as one.
@@ -138,7 +138,7 @@ export class InFlightRecords {
   private lockedCount = 0;
   private isChained = false;
 
-  /** `stored`: the state as it was stored, in the order of the offsets and not below `start`. */
+  /** `stored` is the stored state, sorted by offset. It has no offsets below `start`. */
   constructor(start: number, stored: readonly StateBatch[], limits: () => InFlightLimits) {
     this.limits = limits;
     this.start = start;
@@ -146,7 +146,7 @@ export class InFlightRecords {
     this.chainedTo = start;
     this.searchFrom = start;
     for (const { first, last, state, deliveryCount } of stored) {
-      // Offsets without a state were handed out or skipped before, but nobody has answered for them.
+      // A gap in the stored state was delivered or skipped before, but never acknowledged.
       if (first > this.end) this.append(this.end, first - 1, RecordState.AVAILABLE, 0);
       if (last >= this.end) this.append(Math.max(first, this.end), last, state, deliveryCount);
     }
@@ -163,7 +163,7 @@ export class InFlightRecords {
     return this.end;
   }
 
-  /** The number of complete records from the start offset on, with those that are about to be. */
+  /** The number of complete records from the start offset on, including those whose completion is being stored. */
   get deliveryCompleteCount(): number {
     return this.completeCount;
   }
@@ -184,7 +184,7 @@ export class InFlightRecords {
     return Number.isFinite(earliest) ? earliest : undefined;
   }
 
-  /** The records that are on their way to the dead-letter topic. */
+  /** The records that wait for their dead letters. */
   archiving(): StateBatch[] {
     return this.runs
       .filter(({ state }) => state === RecordState.ARCHIVING)
@@ -196,7 +196,7 @@ export class InFlightRecords {
 
   // Acquiring.
 
-  /** The offset from which the log should be read next; `undefined` if no more records may be handed out now. */
+  /** The offset from which to read the log next; `undefined` if no more records may be delivered now. */
   nextFetchOffset(): number | undefined {
     const { ordersKeys, maxInFlight } = this.limits();
     this.followKeyOrder(ordersKeys);
@@ -204,19 +204,19 @@ export class InFlightRecords {
     if (available !== undefined) return this.hasRoom(ordersKeys, maxInFlight) ? available : undefined;
     if (ordersKeys) {
       if (this.lockedCount >= maxInFlight) return undefined;
-      // The keys of records that were in flight before must be read, too.
+      // Records from the stored state, or from before key order was enabled, need their keys read too.
       if (this.chainedTo < this.end) return this.chainedTo;
       return this.end - this.start < Math.max(KEY_WINDOW_RECORDS, maxInFlight) ? this.end : undefined;
     }
     return this.end - this.start < maxInFlight ? this.end : undefined;
   }
 
-  /** Records that come back can be handed out even if the window is full, but not more than may be locked. */
+  /** A full window does not stop redeliveries. With key order, the limit of locks does. */
   private hasRoom(ordersKeys: boolean, maxInFlight: number): boolean {
     return !ordersKeys || this.lockedCount < maxInFlight;
   }
 
-  /** The offset from which on the keys of records are wanted; `undefined` if the order of keys is not kept. */
+  /** The offset from which the keys of records are needed; `undefined` without key order. */
   get keysWantedFrom(): number | undefined {
     return this.limits().ordersKeys ? this.chainedTo : undefined;
   }
@@ -226,7 +226,7 @@ export class InFlightRecords {
     const { ordersKeys, maxInFlight } = this.limits();
     this.followKeyOrder(ordersKeys);
     const room = maxInFlight - (ordersKeys ? this.lockedCount : this.end - this.start);
-    // Records that come back may be handed out again in a full window.
+    // In a full window, only redeliveries are possible.
     const isFull = room <= 0 && !ordersKeys;
     const limit = isFull ? request.maxRecords : Math.min(request.maxRecords, room);
     const taking = new Taking(request, limit, this.limits().maxDeliveryCount);
@@ -253,7 +253,7 @@ export class InFlightRecords {
     return { acquired: taking.ranges, archived };
   }
 
-  /** Takes the available records of a batch, and with `mayGrow` those that are new. */
+  /** Acquires the available records of a batch. With `mayGrow`, it also acquires records beyond the window's end. */
   private take(first: number, last: number, taking: Taking, mayGrow: boolean): void {
     if (first < this.end) {
       for (let index = this.indexOf(first); index < this.runs.length; index++) {
@@ -300,7 +300,7 @@ export class InFlightRecords {
     this.lockedCount += last - first + 1;
   }
 
-  /** Archives what is available from `first` to `last`, and all that is new. */
+  /** Archives the records from `first` to `last` that are available or beyond the window's end. */
   private archive(first: number, last: number, archived: StateBatch[]): void {
     const note = (from: number, to: number, deliveryCount: number) => {
       archived.push({ first: from, last: to, state: RecordState.ARCHIVED, deliveryCount });
@@ -341,9 +341,9 @@ export class InFlightRecords {
     return undefined;
   }
 
-  // The order of keys.
+  // Key order.
 
-  /** Forgets or demands the keys of the records in flight if the group's configuration has changed. */
+  /** Drops or requests the keys of the records in flight when key order has been switched off or on. */
   private followKeyOrder(ordersKeys: boolean): void {
     if (ordersKeys === this.isChained) return;
     this.isChained = ordersKeys;
@@ -358,8 +358,8 @@ export class InFlightRecords {
   }
 
   /**
-   * Puts the records of a new batch behind those with the same key. Each has a run of its own then. Records that are
-   * acquired already, from before the order of keys was switched on, take their place as well.
+   * Appends the records of a new batch to the chains of their keys. Each record gets a run of its own. This includes
+   * records that were acquired before key order was switched on.
    */
   private chain(first: number, batch: FetchedBatch, archived: StateBatch[]): void {
     const from = Math.max(first, this.chainedTo);
@@ -384,12 +384,12 @@ export class InFlightRecords {
     this.searchFrom = Math.min(this.searchFrom, from);
   }
 
-  // What members say.
+  // Acknowledgements.
 
   /**
-   * Checks acknowledgements of a member and begins to apply them. Throws INVALID_RECORD_STATE if the member has not
-   * acquired one of the records, INVALID_REQUEST for offsets that were never handed out; then nothing has changed.
-   * Records that were deleted or are complete for all members are passed over.
+   * Checks a member's acknowledgements and starts their transition. Throws INVALID_RECORD_STATE if the member has not
+   * acquired one of the records, and INVALID_REQUEST for offsets that were never delivered. After an error nothing has
+   * changed. Offsets below the start offset are ignored.
    */
   acknowledge(
     memberId: string,
@@ -444,7 +444,7 @@ export class InFlightRecords {
     return parts;
   }
 
-  /** Begins to give back all records of a member that has gone. */
+  /** Starts the transition that releases all records of a member that has left. */
   release(memberId: string): Transition {
     const changes = new Changes();
     for (const run of this.runs) {
@@ -472,7 +472,7 @@ export class InFlightRecords {
     return [RecordState.ARCHIVING, isRejected ? 'rejected' : 'exhausted'];
   }
 
-  /** Applies a transition: it is stored. */
+  /** Applies a transition after it has been stored. */
   commit(transition: Transition): void {
     this.forEachIn(transition, run => {
       this.unlock(run, run.nextState);
@@ -500,9 +500,9 @@ export class InFlightRecords {
     }
   }
 
-  // What happens by itself.
+  // Changes without a request.
 
-  /** Takes back the records whose acquisition locks are over. Returns the new states, which have taken effect. */
+  /** Releases the records whose acquisition locks have expired. Returns their new states, which have taken effect. */
   expire(nowMs: number): StateBatch[] {
     const changes = new Changes();
     for (const run of this.runs) {
@@ -568,7 +568,7 @@ export class InFlightRecords {
     else if (isComplete(state)) this.passOn(run);
   }
 
-  /** The next record of the same key may be handed out. */
+  /** Lets the next record of the same key be delivered. */
   private passOn(run: Run): void {
     const next = this.chains.remove(run);
     if (next !== undefined) this.searchFrom = Math.min(this.searchFrom, next.first);
@@ -645,16 +645,16 @@ export class InFlightRecords {
   }
 }
 
-/** The records that one fetch gets. */
+/** Collects the records that one fetch acquires. */
 class Taking {
   readonly request: AcquireRequest;
   readonly ranges: { first: number; last: number; deliveryCount: number }[] = [];
-  /** Runs that are handed out for the first time. */
+  /** Runs that are delivered for the first time. */
   readonly newRuns: Run[] = [];
   count = 0;
   private readonly limit: number;
   private readonly maxDeliveryCount: number;
-  /** The number of records that a fetch gets which contains records that have failed often. */
+  /** The lower limit on records that applies once the fetch has a record with many failed deliveries. */
   private cautiousLimit: number | undefined;
   private isOver = false;
   private mayContinue = false;
@@ -680,8 +680,9 @@ class Taking {
   }
 
   /**
-   * How many of `count` records that come back the fetch may have. As in Kafka, records that have been handed out often
-   * come in fewer and fewer at a time, and the last time alone: one bad record shall not spoil its neighbours.
+   * Returns how many of `count` redelivered records the fetch may take. As in Kafka, records with many deliveries come
+   * in ever smaller groups, and alone the last time. So one bad record does not use up the deliveries of its
+   * neighbours.
    */
   allowed({ deliveryCount, origin }: Run, count: number): number {
     if (this.isOver || (this.request.isStrict && this.left === 0)) return 0;

@@ -32,7 +32,7 @@ export class KeyChains<Entry extends Chained> {
     this.ends.set(entry.key, entry);
   }
 
-  /** Removes a record. Returns the record that is the first of the key by this, if there is one. */
+  /** Removes a record. Returns the record that this makes the first of its key, if there is one. */
   remove(entry: Entry): Entry | undefined {
     const { key } = entry;
     if (key === undefined) return undefined;

@@ -8,7 +8,7 @@ import type { FetchedBatch } from './in-flight-records.ts';
 import { readKeys } from './record-keys.ts';
 import type { ShareLog } from './share-log.ts';
 
-/** Batches that were read from the log, with what share groups have to know of them. */
+/** Batches read from the log, with their properties for share groups. */
 export interface LogBatches {
   readonly batches: readonly RecordBatch[];
   readonly fetched: readonly FetchedBatch[];
@@ -17,23 +17,23 @@ export interface LogBatches {
 export interface LogBatchesOptions {
   /** The offset to which the offsets of {@link FetchedBatch} are relative. */
   readonly origin: Offset;
-  /** Read the keys of records from this offset on; `undefined`: none. */
+  /** The offset from which to read the keys of records; `undefined` for none. */
   readonly keysFrom: Offset | undefined;
   readonly secret: HashSecret;
   readonly executor: Executor;
 }
 
-/** How much of a log is wanted. */
+/** How much of a log to read. */
 export interface LogExtent {
   readonly maxBytes: number;
-  /** Records that consumers get. Those of the batch with which the number is reached come, too. */
+  /** The number of records for consumers. The batch that reaches it is read as a whole. */
   readonly records: number;
   readonly isolation: FetchIsolation;
 }
 
 /**
- * Loads the batches of `first`, a read from `offset` on, and those that follow, until there are as many records as
- * wanted. To read as much as a client allows would be to read many times what it takes.
+ * Loads the batches of `first`, a read from `offset` on, and reads on until it has enough records. Reading up to the
+ * client's byte limit would read many times more than the client acquires.
  */
 export async function readBatches(
   log: ShareLog,
@@ -54,7 +54,7 @@ export async function readBatches(
     const looked = logBatches(slices, data.abortedTransactions, options);
     const part = looked instanceof Promise ? await looked : looked;
     const last = part.batches.at(-1);
-    // Not even the first batch is whole.
+    // The byte limit is too small for the first batch.
     if (last === undefined && partBytes >= bytesLeft) break;
     if (last !== undefined) {
       all.push(part);
@@ -72,7 +72,7 @@ export async function readBatches(
   return { batches: all.flatMap(({ batches }) => batches), fetched: all.flatMap(({ fetched }) => fetched) };
 }
 
-/** Looks at the batches in `slices`. Returns a promise if the keys of a large batch are wanted. */
+/** Parses the batches in `slices`. Returns a promise if the keys of a large batch must be read. */
 function logBatches(
   slices: readonly Buffer[],
   abortedTransactions: readonly AbortedTransaction[] | undefined,
@@ -98,7 +98,7 @@ function logBatches(
   return Promise.all(fetched).then(all => ({ batches, fetched: all }));
 }
 
-/** Tells which batches belong to aborted transactions, as consumers find out. To be asked about each batch in order. */
+/** Finds the batches of aborted transactions, as a consumer does. `has` must be called for each batch in order. */
 class AbortedBatches {
   private readonly transactions: AbortedTransaction[];
   private readonly producers = new Set<ProducerId>();

@@ -17,12 +17,12 @@ export const READ_KEYS_TASK_LOCATION = { module: import.meta.url, export: 'readK
 /** The keys of a batch with more data than this are read in a worker, so that they do not hold up the event loop. */
 const LARGE_BYTES = 1024 * 1024;
 
-/** The largest number of records of one batch whose keys are kept at a time. */
+/** The most records of one batch whose keys are read at a time. */
 export const KEYS_MAX = 50_000;
 
 export interface RecordKeys {
   readonly records: readonly KeyedRecord[];
-  /** The last offset that `records` tells of; `undefined` if that is the last one of the batch. */
+  /** The last offset that `records` covers; `undefined` if that is the last offset of the batch. */
   readonly to: number | undefined;
 }
 
@@ -38,7 +38,7 @@ type FlatKeys = Float64Array;
 
 /**
  * Reads hashes of the keys of a batch, from offset `from` on. Offsets in the result are relative to `origin`. Returns a
- * promise if the batch is large. A batch that cannot be read has no keys: its records are handed out in any order, and
+ * promise if the batch is large. A batch that cannot be read has no keys: its records are delivered in any order, and
  * the consumer finds the damage.
  */
 export function readKeys(
@@ -52,7 +52,7 @@ export function readKeys(
   const base = diff64(batch.baseOffset, origin);
   const last = diff64(batch.lastOffset, origin);
   if (plainBytes(batch) <= LARGE_BYTES) return keysOf(flatKeys(batch, start, secret), base, last);
-  // A copy: a view would send all memory behind it to the worker.
+  // Copied, because a view would send its whole underlying buffer to the worker.
   const input: ReadKeysInput = { batch: new Uint8Array(batch.bytes), from: start, secret };
   return executor.run(READ_KEYS_TASK, input).then(flat => keysOf(flat as FlatKeys, base, last));
 }
@@ -87,7 +87,7 @@ function flatKeys(batch: RecordBatch, from: number, secret: HashSecret): FlatKey
       let key = -1;
       if (cursor.keyLength >= 0) {
         hash.hash(cursor.buffer, cursor.keyStart, cursor.keyLength);
-        // 53 bits are exact in a number.
+        // A JavaScript number holds 53 bits exactly.
         key = (hash.first & 0x1f_ffff) * 0x1_0000_0000 + hash.second;
       }
       flat.push(cursor.offsetDelta, key);

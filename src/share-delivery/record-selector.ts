@@ -58,7 +58,7 @@ export class RecordSelector {
   ): Promise<RecordBatch | undefined> {
     if (batch.isCompressed) this.decompressedBytes += plainBytes(batch);
     const isInline = !batch.isCompressed || this.decompressedBytes <= INLINE_BYTES;
-    // The worker gets a copy: a view would send all memory behind it.
+    // The worker gets a copy, because a view would send its whole underlying buffer.
     const selected = isInline
       ? selectRecords({ batch: batch.bytes, ranges, maxBytes })
       : await this.executor.run(SELECT_RECORDS_TASK, {

@@ -3,13 +3,13 @@ export const RecordState = {
   AVAILABLE: 0,
   ACQUIRED: 1,
   ACKNOWLEDGED: 2,
-  /** On its way to the dead-letter topic. */
+  /** Waiting for its dead letter to be written. */
   ARCHIVING: 3,
   ARCHIVED: 4,
 } as const;
 export type RecordState = (typeof RecordState)[keyof typeof RecordState];
 
-/** What a consumer says of a record that it has acquired. */
+/** The ways in which a consumer can acknowledge an acquired record. */
 export const AcknowledgeType = {
   /** There is no record at the offset. */
   GAP: 0,
@@ -36,6 +36,6 @@ export interface StateBatch {
   readonly last: number;
   readonly state: RecordState;
   readonly deliveryCount: number;
-  /** With the state ARCHIVING. */
+  /** Set only for the state ARCHIVING. */
   readonly cause?: DeadLetterCause | undefined;
 }

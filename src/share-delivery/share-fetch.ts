@@ -10,7 +10,7 @@ import {
   STATE_REPLACED,
 } from './share-partition.ts';
 
-/** What a ShareFetch request asks for as a whole. */
+/** The parameters of a ShareFetch request that apply to all its partitions. */
 export interface ShareFetchParams {
   readonly memberId: string;
   /** The longest time to wait for `minBytes`, ms. */
@@ -18,7 +18,7 @@ export interface ShareFetchParams {
   readonly minBytes: number;
   readonly maxBytes: number;
   readonly maxRecords: number;
-  /** Never exceed `maxRecords`, which is otherwise reached with a whole batch. */
+  /** Whether `maxRecords` is a hard limit. Otherwise the batch that reaches it is acquired as a whole. */
   readonly isStrict: boolean;
   readonly batchSize: number;
 }
@@ -49,8 +49,8 @@ interface Found {
 }
 
 /**
- * One fetch by a member of a share group. If there are too few records it waits: a partition wakes it when there are
- * new ones or when some come back. It looks again once a turn at most.
+ * One fetch by a member of a share group. If there are too few records, it waits until a partition has new or released
+ * ones. It checks its partitions at most once per turn of the event loop.
  */
 export class ShareFetch {
   private readonly timers: Timers;
@@ -111,7 +111,7 @@ export class ShareFetch {
     this.onComplete(results);
   }
 
-  /** Reads and acquires what there is, then answers or waits. */
+  /** Reads and acquires the available records, then answers or waits. */
   private async look(): Promise<void> {
     this.isLooking = true;
     this.hasProgress = false;
@@ -132,7 +132,7 @@ export class ShareFetch {
       return;
     }
     this.wait();
-    // Records that consumers do not get were passed over, or others came while the disk was read.
+    // Check again if records were skipped, or if new ones arrived during the read.
     if (this.hasProgress || this.isExpired) this.lookSoon();
   }
 
@@ -151,7 +151,7 @@ export class ShareFetch {
     }
   }
 
-  /** Opens the share partition of a target at the first look, and again after its offsets were reset. */
+  /** Opens a target's share partition on first use, and again after its offsets were reset. */
   private sourceOf(index: number): SharePartition | KafkaError {
     const known = this.sources[index];
     if (known instanceof KafkaError || (known !== undefined && known.error !== STATE_REPLACED)) return known;

@@ -9,24 +9,27 @@ export interface ShareTopicPartition {
   readonly partition: number;
 }
 
-/** What has happened to a log: there are more records to read, or another broker may lead the partition now. */
+/** `records`: there are more records to read. `role`: the partition's leader or leader epoch may have changed. */
 export type ShareLogEvent = 'records' | 'role';
 
 /** The log of a partition that this broker leads. */
 export interface ShareLog {
-  /** `undefined` if this broker does not lead the partition any more, or has not led it all the time. */
+  /** `undefined` if this broker no longer leads the partition. */
   readonly leaderEpoch: LeaderEpoch | undefined;
   readonly logStartOffset: Offset;
   readonly logEndOffset: Offset;
   /** The leader epochs of the log with their start offsets, ascending. The last one is the current epoch. */
   readonly epochs: readonly { readonly epoch: LeaderEpoch; readonly startOffset: Offset }[];
-  /** The end of what consumers may read. */
+  /** The offset up to which consumers may read, exclusive. */
   endOffset(isolation: FetchIsolation): Offset;
   /** As `UnifiedLog.read`. Throws KafkaError if the broker does not lead the partition or its disk has failed. */
   read(offset: Offset, maxBytes: number, isolation: FetchIsolation, minOneMessage: boolean): FetchDataInfo;
   /** The first offset with this timestamp or a later one; `undefined` if there is none. */
   offsetForTimestamp(timestamp: Timestamp): Promise<Offset | undefined>;
-  /** Calls `listener` from inside an append or a change of metadata: it may only take note. Ends with `close`. */
+  /**
+   * Calls `listener` until `close`. The calls come from inside an append or a metadata change, so it must only schedule
+   * work.
+   */
   listen(listener: (event: ShareLogEvent) => void): void;
   close(): void;
 }

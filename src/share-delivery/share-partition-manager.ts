@@ -32,8 +32,8 @@ export interface ShareSessionRequest {
 }
 
 /**
- * Share groups on the partitions that this broker leads: the sessions of their members, and the state of their records.
- * A share partition is loaded when a member first fetches it, and closed when no member is left.
+ * Delivers records to share groups from the partitions that this broker leads. It keeps the members' sessions and the
+ * share partitions. A share partition is loaded when a member first fetches it, and closed when no member is left.
  */
 export class SharePartitionManager {
   private readonly options: SharePartitionManagerOptions;
@@ -115,7 +115,7 @@ export class SharePartitionManager {
     return this.sessions.next(groupId, memberId, epoch);
   }
 
-  /** Ends a session: the member has left or is gone, and others get its records. */
+  /** Ends the session of a member that has left or disconnected, and releases its records. */
   async endSession(session: ShareSession): Promise<void> {
     if (!this.sessions.remove(session)) return;
     const { groupId, memberId } = session;
@@ -138,9 +138,8 @@ export class SharePartitionManager {
   // Records.
 
   /**
-   * Fetches records for a member. `partitions` may have errors already. `onComplete` gets results for the partitions
-   * that have records or errors, and none if the member's session ends first. Returns a function that ends the fetch
-   * without an answer.
+   * Fetches records for a member. `onComplete` gets results for the partitions that have records or errors, or no
+   * results if the member's session ends first. Returns a function that ends the fetch without an answer.
    */
   fetch(
     groupId: string,
@@ -204,7 +203,7 @@ export class SharePartitionManager {
   ): Promise<void> {
     const partition = this.groups.get(groupId)?.get(keyOf(id));
     if (partition === undefined) {
-      // Throws if the partition has moved, so that the member learns where.
+      // Throws if the partition has moved, so that the member learns its new leader.
       this.options.logs.open(id).close();
       throw new KafkaError(
         Errors.INVALID_RECORD_STATE,

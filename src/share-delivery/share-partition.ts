@@ -17,13 +17,13 @@ import type { ShareLog, ShareTopicPartition } from './share-log.ts';
 import { loadShareState } from './share-state-loader.ts';
 import { ShareStateWriter } from './share-state-writer.ts';
 
-/** What share partitions need of the broker. */
+/** The broker's services for share partitions. */
 export interface ShareServices {
   readonly runtime: Runtime;
   readonly logger: Logger;
   readonly persister: ShareStatePersister;
   readonly deadLetters: DeadLetterQueue;
-  /** The configuration in force of a group. */
+  /** The effective configuration of a group. */
   readonly config: (groupId: string) => ShareDeliveryConfig;
   readonly keySecret: HashSecret;
 }
@@ -36,16 +36,16 @@ export interface ShareAcknowledgement {
   readonly acknowledgeTypes: readonly number[];
 }
 
-/** What a fetch wants of one share partition. */
+/** A fetch's request to acquire records of one share partition. */
 export interface ShareAcquire {
   readonly memberId: string;
   readonly maxRecords: number;
   /** See `AcquireRequest`. */
   readonly isStrict: boolean;
   readonly batchSize: number;
-  /** The client is gone: nothing may be acquired any more. */
+  /** Whether the fetch has ended. No more records may be acquired then. */
   readonly isOver: () => boolean;
-  /** The callback of the fetch itself, see `SharePartition.awaitRecords`. */
+  /** The fetch's own callback from `SharePartition.awaitRecords`, so that it does not wake itself. */
   readonly waiter: () => void;
 }
 
@@ -64,24 +64,24 @@ export interface ShareRecords {
 export interface ShareReadLimits {
   readonly maxBytes: number;
   readonly maxRecords: number;
-  /** The read tells whether there are as many bytes. */
+  /** The read covers at least this many bytes, so that the fetch can tell whether it has its minimum. */
   readonly minBytes: number;
 }
 
-/** A read of the log that is about to be handed out. */
+/** A planned read whose records are about to be acquired. */
 export interface ShareRead {
   readonly offset: Offset;
-  /** The first part of it. */
+  /** The first part of the read. */
   readonly data: FetchDataInfo;
   readonly maxBytes: number;
 }
 
-/** The size that records are taken to have before any were read, bytes. */
+/** The assumed size of a record before any has been read, bytes. */
 const RECORD_BYTES = 100;
-/** Reads come a bit larger than the records wanted, which seldom end with a batch. */
+/** Added to the size of a read, because the wanted records seldom end at a batch boundary. */
 const SPARE_BYTES = 16_384;
 
-/** A partition that is in use without acknowledgements compares its state with the stored one this often, ms. */
+/** How often a partition that is fetched but gets no acknowledgements compares its state with the stored one, ms. */
 const STATE_CHECK_MS = 10_000;
 
 /** The error of a partition that was closed because its stored state was replaced. It can be opened again at once. */
@@ -108,8 +108,8 @@ const FATAL: ReadonlySet<number> = new Set([
  *     └──────────────────────── state cannot be read ──────────────────────────────────────▲
  * ```
  *
- * The records in flight are in {@link InFlightRecords}. This class reads the log for them, stores what changes, runs
- * the timer of the acquisition locks and wakes the fetches that wait.
+ * The records in flight are in {@link InFlightRecords}. This class reads the log for them, stores their changes, runs
+ * the timer of the acquisition locks and wakes waiting fetches.
  */
 export class SharePartition {
   readonly groupId: string;
@@ -129,10 +129,10 @@ export class SharePartition {
   private closeError: KafkaError | undefined;
   /** Callbacks of the fetches that wait, the oldest first. */
   private readonly waiting = new Set<() => void>();
-  /** Of the records that were acquired last, on average. */
+  /** The average size of the records that were acquired last, bytes. */
   private recordBytes = RECORD_BYTES;
   private isReading = false;
-  /** Another fetch found the partition occupied. */
+  /** Whether another fetch found the partition busy with a read, and must be woken. */
   private isMissed = false;
   private lockTimer: { readonly atMs: number; readonly timer: Timer } | undefined;
   private isUnwanted = false;
@@ -153,13 +153,13 @@ export class SharePartition {
     this.leaderEpoch = log.leaderEpoch ?? -1;
     log.listen(event => {
       if (event === 'records') this.wake();
-      // The new role is complete at the end of the turn.
+      // The change of leadership is complete only at the end of the turn.
       else services.runtime.timers.soon(() => this.followLeader());
     });
     this.load().catch(error => this.close(asKafkaError(error)));
   }
 
-  /** The reason why the partition is closed, for those who still use it. */
+  /** The reason why the partition was closed, for fetches that still refer to it. */
   get error(): KafkaError | undefined {
     return this.closeError;
   }
@@ -226,8 +226,8 @@ export class SharePartition {
   }
 
   /**
-   * A member begins to fetch the partition. The group may have been empty and reset since the state was loaded, and
-   * nobody tells the leader of a reset. So fetches wait until the state is compared with the stored one.
+   * Called when a member starts to fetch the partition. The group may have been empty and reset since the state was
+   * loaded, and the leader is not notified of a reset. So fetches wait until the state is compared with the stored one.
    */
   onMemberAdded(): void {
     if (this.writer === undefined) return;
@@ -237,7 +237,7 @@ export class SharePartition {
     });
   }
 
-  /** Finds a reset for members that keep their sessions, and for dead letters that wait without any member. */
+  /** Detects a reset when no new session does: members keep their sessions, or only dead letters are waiting. */
   private checkStateIfDue(): void {
     if (this.services.runtime.clock.monotonicMs() - this.checkedAtMs >= STATE_CHECK_MS)
       void this.checkState();
@@ -256,8 +256,8 @@ export class SharePartition {
   // Fetching.
 
   /**
-   * Plans a read of the records that are to be handed out next; `undefined` if there are none now. Throws the error with
-   * which the partition was closed, or that of the log.
+   * Plans a read of the next records to deliver; `undefined` if there are none now. Throws the error with which the
+   * partition was closed, or the log's error.
    */
   read(limits: ShareReadLimits, minOneMessage: boolean): ShareRead | undefined {
     if (this.closeError !== undefined) throw this.closeError;
@@ -277,8 +277,8 @@ export class SharePartition {
   }
 
   /**
-   * Acquires records of a read. Nobody else reads the partition meanwhile. `undefined`: no records were acquired, but
-   * another read may find some.
+   * Acquires records of a read. No other fetch reads the partition meanwhile. Returns `undefined` if no records were
+   * acquired but another read may find some.
    */
   async acquire(read: ShareRead, wanted: ShareAcquire): Promise<ShareRecords | undefined> {
     const { records, services } = this;
@@ -380,7 +380,7 @@ export class SharePartition {
     await this.store(records, records.acknowledge(memberId, batches, renewedUntilMs));
   }
 
-  /** Gives back the records of a member that has gone. Resolves in any case. */
+  /** Releases the records of a member that has left. Never rejects. */
   async release(memberId: string): Promise<void> {
     const { records } = this;
     if (records === undefined || this.closeError !== undefined) return;
@@ -428,12 +428,12 @@ export class SharePartition {
     const changes = records.expire(this.services.runtime.clock.monotonicMs());
     this.watchLocks(records.nextDeadlineMs());
     if (changes.length === 0) return;
-    // The change has effect even if it cannot be stored: the next leader hands the records out as well.
+    // The change takes effect even if it cannot be stored: the next leader would deliver the records again anyway.
     this.writer!.writeSettled(changes, () => this.letters!.add(changes));
     this.wake();
   }
 
-  // The end.
+  // Closing.
 
   private followLeader(): void {
     if (this.closeError !== undefined) return;
@@ -446,7 +446,7 @@ export class SharePartition {
     } else this.leaderEpoch = max64(leaderEpoch, this.leaderEpoch);
   }
 
-  /** Whether any member uses the partition. If none does, it is closed as soon as its state is stored. */
+  /** Sets whether any member uses the partition. An unused partition is closed as soon as its state is stored. */
   setWanted(isWanted: boolean): void {
     this.isUnwanted = !isWanted;
     this.closeIfUnwanted();
@@ -458,7 +458,7 @@ export class SharePartition {
     this.close(new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, 'the share partition was not in use'));
   }
 
-  /** Ends everything. Fetches that wait get `error`. */
+  /** Closes the partition. Waiting fetches get `error`. */
   close(error: KafkaError): void {
     if (this.closeError !== undefined) return;
     this.closeError = error;

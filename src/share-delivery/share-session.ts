@@ -15,7 +15,7 @@ export interface SharePartitionId {
 export class ShareSession {
   readonly groupId: string;
   readonly memberId: string;
-  /** Ends the watch over the connection of the member. */
+  /** Stops watching the member's connection for a disconnect. */
   readonly stopWatching: () => void;
   /** The epoch of the next request. */
   epoch = 1;
@@ -29,7 +29,7 @@ export class ShareSession {
     this.stopWatching = stopWatching;
   }
 
-  /** The partitions, beginning with another one at each epoch, so that none is always the last. */
+  /** The partitions, rotated by the session epoch, so that no partition is always the last. */
   inTurn(): SharePartitionId[] {
     const all = [...this.partitions.values()];
     const first = all.length === 0 ? 0 : this.epoch % all.length;
@@ -93,7 +93,7 @@ export class ShareSessions {
   }
 
   /**
-   * The session for a request with `epoch`, which is used up by that. Throws SHARE_SESSION_NOT_FOUND or
+   * Returns the session for a request with `epoch`, and advances its epoch. Throws SHARE_SESSION_NOT_FOUND or
    * INVALID_SHARE_SESSION_EPOCH.
    */
   next(groupId: string, memberId: string, epoch: number): ShareSession {
@@ -113,8 +113,8 @@ export class ShareSessions {
   }
 
   /**
-   * Begins a session, in the place of an earlier one of the same member. `watch` gets a function that ends the session,
-   * and returns one that stops watching. Throws SHARE_SESSION_LIMIT_REACHED.
+   * Starts a session, replacing an earlier one of the same member. `watch` gets a function that returns the session,
+   * and returns a function that stops watching its connection. Throws SHARE_SESSION_LIMIT_REACHED.
    */
   begin(groupId: string, memberId: string, watch: (session: () => ShareSession) => () => void): ShareSession {
     this.remove(this.find(groupId, memberId));

@@ -26,7 +26,7 @@ export interface ShareStateSource {
   readonly log: ShareLog;
   readonly config: () => ShareDeliveryConfig;
   readonly leaderEpoch: () => number;
-  /** Whether anybody still waits for the state. If not, an unavailable coordinator is not asked again. */
+  /** Whether the state is still needed. If not, an unavailable coordinator is not asked again. */
   readonly isWanted: () => boolean;
 }
 
@@ -36,7 +36,7 @@ export interface LoadedState {
   readonly startOffset: Offset;
   /** Relative to `startOffset`. */
   readonly batches: readonly StateBatch[];
-  /** False if the start offset and the batches must be written before records are handed out. */
+  /** False if the start offset and the batches must be written before records are delivered. */
   readonly isStored: boolean;
 }
 

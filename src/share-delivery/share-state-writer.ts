@@ -5,14 +5,14 @@ import type { InFlightRecords } from './in-flight-records.ts';
 import type { StateBatch } from './record-state.ts';
 import type { ShareTopicPartition } from './share-log.ts';
 
-/** Called when a change is stored, or with the reason why it is not. */
+/** Called when a change is stored, or with the error if it could not be stored. */
 export type StoredCallback = (error: KafkaError | undefined) => void;
 
 interface PendingWrite {
   readonly batches: readonly StateBatch[];
   /**
-   * The change has taken effect already. Others may have changed the same records since, so that nothing behind it may
-   * be in the same request.
+   * Whether the change has already taken effect. Later changes may then concern the same records, so they must go into
+   * a later request.
    */
   readonly isSettled: boolean;
   readonly onStored: StoredCallback | undefined;
@@ -32,8 +32,8 @@ export interface ShareStateWriterOptions {
 }
 
 /**
- * Stores state changes of one share partition in their order. One request is in flight at a time; what comes meanwhile
- * goes into the next one, so that many acknowledgements cost few requests.
+ * Stores the state changes of one share partition in order. One request is in flight at a time. Changes that arrive
+ * meanwhile share the next request, so that many acknowledgements need few requests.
  */
 export class ShareStateWriter {
   private readonly options: ShareStateWriterOptions;
@@ -152,7 +152,7 @@ const RETRIED_ELSEWHERE: ReadonlySet<number> = new Set([
 const FENCED: ReadonlySet<number> = new Set([Errors.FENCED_LEADER_EPOCH, Errors.FENCED_STATE_EPOCH]);
 const TOLD: ReadonlySet<number> = new Set([Errors.GROUP_ID_NOT_FOUND, Errors.UNKNOWN_TOPIC_OR_PARTITION]);
 
-/** The error of a share coordinator as Kafka tells it to consumers; `undefined` for none. */
+/** Maps a share coordinator's error to the one that Kafka returns to consumers; `undefined` if there is no error. */
 export function persisterError(
   result: { readonly errorCode: number; readonly errorMessage: string | null } | undefined,
 ): KafkaError | undefined {

@@ -67,7 +67,7 @@ export interface DeletedGroupResult {
   readonly errorCode: number;
 }
 
-/** What a group has committed. */
+/** The committed offsets of a group. */
 export interface GroupOffsets {
   readonly groupId: string;
   /** `undefined` if the group is gone. */
@@ -75,7 +75,7 @@ export interface GroupOffsets {
   readonly offsets: readonly CommittedOffset[];
 }
 
-/** What the groups of all shards depend on besides their own state. */
+/** The metadata and configuration that the groups of all shards read. */
 export type GroupSurroundings = ConsumerGroupSurroundings & ShareGroupSurroundings & StreamsGroupSurroundings;
 
 const EXPIRY_KEY = 'expire-offsets';
@@ -140,7 +140,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, Sha
     return group === undefined ? this.classic.leave(request) : this.classicMembers.leave(group, request);
   }
 
-  /** The group, if it has members and is not a classic one. */
+  /** Returns the group if it is a consumer group with members. */
   private consumerGroup(groupId: string): ConsumerGroup | undefined {
     const group = this.groups.consumer.find(groupId);
     return group?.isEmpty === false ? group : undefined;
@@ -247,7 +247,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, Sha
     return this.offsets.fetchSettled(request, committedOffset);
   }
 
-  /** The next of `ids` with its offsets, or `undefined` if there is none. A group that is gone has no state. */
+  /** Returns the next group of `ids` with its offsets, or `undefined` at the end. A deleted group has no state. */
   nextGroupOffsets(ids: Iterator<string>, committedOffset: Offset): GroupOffsets | undefined {
     const { done, value: groupId } = ids.next();
     if (done === true) return undefined;
@@ -255,7 +255,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, Sha
     return { groupId, state, offsets: [...this.offsets.committed(groupId, committedOffset)] };
   }
 
-  /** The ids of all groups, to go on with turn by turn. */
+  /** The ids of all groups. The iterator can be continued in later turns. */
   groupIds(): Iterator<string> {
     return this.groups.ids();
   }
@@ -274,7 +274,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, Sha
     return this.classic.onTopicsDue(topics);
   }
 
-  /** Removes what has expired, and groups of which nothing is left. */
+  /** Removes expired offsets, and empty groups without offsets. */
   private cleanup(): Result {
     const records: GroupRecord[] = [];
     for (const { groupId, type } of this.groups.all()) {

@@ -1,25 +1,25 @@
 import { requiredModule } from '../../base/optional-module.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 
-/** RE2 refuses counts whose product is larger. */
+/** RE2 refuses nested repetitions whose counts multiply to more than this. */
 const REPEAT_MAX = 1_000;
 
 export interface ClientPatternOptions {
-  /** What the pattern is of, for messages: `transactional ids`. */
+  /** The kind of names that the pattern matches, for error messages: `transactional ids`. */
   readonly of: string;
-  /** UTF-16 units. */
+  /** The maximum length of the pattern, in UTF-16 units. */
   readonly lengthMax: number;
-  /** The length with what its counts repeat written out, at most; to compile 10,000 takes some ms. */
+  /** The maximum length with all counted repetitions expanded. Compiling 10,000 characters takes a few ms. */
   readonly writtenOutLengthMax: number;
 }
 
 /**
- * A regular expression of a client over whole names, in the syntax of RE2: the time of a match grows with the length
- * of the name only, however the expression is made. What is left of it is bounded here, as one event loop serves all:
- * a pattern that takes too much work is refused as one that is malformed.
+ * A client's regular expression in RE2 syntax, matched against whole names. With RE2, the time of a match is linear in
+ * the length of the name. The size of the pattern is limited too, because one event loop serves all clients. A pattern
+ * over the limits is refused like a malformed one.
  */
 export class ClientPattern {
-  /** The steps that a turn of the event loop may do: about 10 ms. */
+  /** The matching steps allowed in one turn of the event loop: about 10 ms. */
   static readonly STEPS_PER_TURN = 300_000;
 
   private readonly expression: { testExact(text: string): boolean; programSize(): number };
@@ -29,14 +29,14 @@ export class ClientPattern {
     if (pattern.length > lengthMax) throw refusedPattern(of, 'it is too long');
     if (writtenOutLength(pattern) > writtenOutLengthMax) throw refusedPattern(of, 'it repeats too much');
     try {
-      // Loaded when somebody has a pattern: few have, and it costs every start time and memory.
+      // Loaded on first use: few clients have patterns, and loading it would cost every start time and memory.
       this.expression = requiredModule<typeof import('re2js')>('re2js').RE2JS.compile(pattern);
     } catch (error) {
       throw refusedPattern(of, error instanceof Error ? error.message : String(error));
     }
   }
 
-  /** About how much work a match is, in the unit of {@link ClientPattern.STEPS_PER_TURN}. */
+  /** Estimates the work of matching `name`, in the unit of {@link ClientPattern.STEPS_PER_TURN}. */
   steps(name: string): number {
     return this.expression.programSize() * (name.length + 1);
   }
@@ -50,7 +50,7 @@ export function refusedPattern(of: string, why: string): KafkaError {
   return new KafkaError(Errors.INVALID_REGULAR_EXPRESSION, `the pattern of ${of} is refused: ${why}`);
 }
 
-/** An upper bound: as if every count repeated the whole pattern, within all the others. */
+/** An upper bound of the expanded length. It assumes that all counts are nested and repeat the whole pattern. */
 function writtenOutLength(pattern: string): number {
   let repeats = 1;
   for (const [, low, high] of pattern.matchAll(/\{(\d+)(?:,(\d*))?\}/g)) {

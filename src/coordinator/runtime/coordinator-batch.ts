@@ -7,22 +7,22 @@ import type { SerializedRecord } from './coordinator-shard.ts';
 import type { Completion } from './deferred-events.ts';
 import type { CoordinatorAppendOptions } from './partition-writer.ts';
 
-/** The open transaction that records are written in: whose it is, and that the log may take them. */
+/** The open transaction in which records are written. */
 export interface VerifiedTransaction {
   readonly producerId: ProducerId;
   readonly producerEpoch: number;
-  /** What the verification gave; `undefined` where nobody had to be asked. */
+  /** The result of verifying the transaction; `undefined` if no verification was needed. */
   readonly verificationGuard?: VerificationGuard | undefined;
 }
 
-/** What goes to the log as one record batch, and who waits for it. */
+/** One record batch for the log, with the operations that wait for it. */
 export interface AppendableBatch {
-  /** The offset of its first record; also the snapshot to go back to. */
+  /** The offset of its first record. If the append fails, the state reverts to the snapshot at this offset. */
   readonly baseOffset: Offset;
   /** The offset after its last record. */
   readonly nextOffset: Offset;
   readonly appendOptions: CoordinatorAppendOptions;
-  /** Operations that wait for it, with or without records in it. */
+  /** The operations that wait for the batch, including those that added no records to it. */
   readonly waiting: readonly Completion[];
   build(): Buffer;
 }
@@ -31,13 +31,13 @@ export interface CoordinatorBatchOptions {
   readonly baseOffset: Offset;
   readonly maxBytes: number;
   readonly compression: CompressionType;
-  /** Of all its records. */
+  /** The timestamp of all its records. */
   readonly timestamp: Timestamp;
   /** Left out for records outside of any transaction. */
   readonly transaction?: VerifiedTransaction | undefined;
 }
 
-/** The coordinator's own sequences are not checked: every one of its transactional batches begins with this one. */
+/** The log does not check the coordinator's sequences, so all its transactional batches start with this one. */
 const BASE_SEQUENCE = 0;
 
 /** The records of one or more operations of a shard that go to the log as one record batch. */

@@ -38,7 +38,7 @@ import type { CoordinatorPartition, PartitionListener, PartitionWriter } from '.
  */
 export type CoordinatorState = 'INITIAL' | 'LOADING' | 'ACTIVE' | 'FAILED' | 'CLOSED';
 
-/** What all shards of a coordinator share. */
+/** The options that all shards of a coordinator share. */
 export interface CoordinatorOptions<S extends CoordinatorShard<R>, R> {
   /** The topic that holds the coordinator's log. */
   readonly topic: string;
@@ -46,11 +46,11 @@ export interface CoordinatorOptions<S extends CoordinatorShard<R>, R> {
   readonly shardFactory: CoordinatorShardFactory<S, R>;
   readonly writer: PartitionWriter;
   /**
-   * How long records wait for others to share their batch, ms. 0: not at all. -1: until the end of the present turn
-   * of the event loop, which costs no time when there is little to do and gathers much when there is much.
+   * How long records wait for others to share their batch, ms. 0 means no wait. -1 means until the end of the current
+   * turn of the event loop, which adds no delay under low load and makes large batches under high load.
    */
   readonly appendLingerMs: number;
-  /** How long a request waits for its turn in the shard, and its response for the records to be committed, ms. */
+  /** The longest that a request waits for its turn in the shard, and a response for its commit, ms. */
   readonly writeTimeoutMs: number;
   readonly compression: CompressionType;
 }
@@ -66,8 +66,8 @@ type Complete<T> = (code: number | undefined, response?: T) => void;
 const TIMER_RETRY_MS = 500;
 
 /**
- * One shard and what surrounds it: its log, the responses that wait, the timers, the offset up to which its state is
- * committed. The state has a snapshot at the end of every batch from the committed one on.
+ * One shard with its log, waiting responses, timers and committed offset. The state has a snapshot at the committed
+ * offset and at the end of every later batch.
  */
 export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements PartitionListener, LogOwner<R> {
   readonly partition: CoordinatorPartition;
@@ -84,12 +84,12 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
   private deadlineTimer: Timer | undefined;
   private readonly log: CoordinatorLog<R>;
   private committed: Offset = 0;
-  /** The highest high watermark told, which may be ahead of the log's end while an append is under way. */
+  /** The highest high watermark reported. During an append it can be ahead of the known end of the log. */
   private highWatermark: Offset = 0;
-  /** The log has been replayed. */
+  /** Whether the log has been replayed. */
   private isLoaded = false;
 
-  /** `onFailed`: a write has failed, and the shard with it. */
+  /** `onFailed` is called when a failed write has stopped the shard. */
   constructor(
     runtime: Runtime,
     logger: Logger,
@@ -112,9 +112,10 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
   }
 
   /**
-   * Ends the load: the state holds the log up to `written`, and has snapshots at batch ends around `highWatermark`. A
-   * new leader learns only from its followers how far its predecessor had committed. The shard serves when the high
-   * watermark has come to `written`: before that it might tell an offset older than one that was acknowledged (G4).
+   * Ends the load: the state holds the log up to `written`, with snapshots at the batch ends around `highWatermark`. A
+   * new leader learns only from its followers how far the former leader had committed. So the shard starts to serve
+   * when the high watermark reaches `written`. Before that, it could return an older offset than one that was
+   * acknowledged (G4).
    */
   activate(written: Offset, highWatermark: Offset): void {
     invariant(this.state === 'LOADING', 'G5', () => `${this.state} shard activated`);
@@ -143,8 +144,8 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
 
   /**
    * Runs a write operation and calls `complete` once with its outcome. Operations take effect in the order of these
-   * calls: in the call, or in a later turn if the coordinator is busy. With `transaction` its records are part of
-   * that: the shard is told with each, and later how it has ended.
+   * calls: at once, or in a later turn if the coordinator is busy. With `transaction`, the records belong to that
+   * transaction, and the shard learns its outcome from the marker.
    */
   write<T>(
     operation: (shard: S) => OperationOutcome<T, R>,
@@ -197,7 +198,7 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
     const serialized: SerializedRecord[] = [];
     return () => {
       try {
-        // Whatever comes of this operation, it may take nothing back that others have done.
+        // Flush first: if this operation fails, it must not revert the records of other operations.
         if (transaction !== undefined) this.flushOrThrow();
         outcome ??= operation(this.shard);
         result ??= 'records' in outcome ? outcome : this.takeSteps(outcome);
@@ -233,7 +234,7 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
   /** Whether the running operation must pause. If so, the batch being filled is appended first. */
   private pauses(): boolean {
     if (!this.options.turns.isOver) return false;
-    // A batch that failed during the pause would take back the state that the operation has read.
+    // Flush before the pause: a batch that failed during it would revert state that the operation has read.
     this.flushOrThrow();
     return true;
   }
@@ -266,7 +267,7 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
     return operation(this.shard, this.committed);
   }
 
-  /** The operation wrote nothing, but may have seen what is not yet committed. */
+  /** For an operation that wrote nothing: waits until the state that it may have read is committed. */
   private awaitPresentState(done: Completion): void {
     if (this.log.awaitBatch(done)) return;
     if (this.committed < this.log.written) this.defer(done);
@@ -274,8 +275,8 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
   }
 
   /**
-   * Ends the transaction of a producer: what it has written counts from here on, or is dropped. Calls `complete` once;
-   * with the log's code where the marker is fenced, and then nothing has changed.
+   * Ends a producer's transaction: its records take effect or are dropped. Calls `complete` once. If the log fences the
+   * marker, `complete` gets the log's error code and nothing has changed.
    */
   completeTransaction(marker: TransactionMarker, complete: Completion): void {
     this.submit(() => {
@@ -319,7 +320,7 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
   private advance(): void {
     if (this.state !== 'ACTIVE') return;
     const reached = min64(this.highWatermark, this.log.written);
-    // The high watermark of a follower's fetch need not be a batch end: the last snapshot that it has passed counts.
+    // The high watermark can lie inside a batch. Use the last snapshot at or below it.
     let committed = this.committed;
     for (const { epoch } of this.registry.snapshots) {
       if (epoch > reached) break;
@@ -342,12 +343,12 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
     this.onFailed();
   }
 
-  /** Ends the shard: those who wait are told to look for the coordinator again. */
+  /** Stops the shard. Waiting requests get `NOT_COORDINATOR`. */
   close(): void {
     if (this.state !== 'CLOSED') this.stop('CLOSED');
   }
 
-  /** The load has failed. */
+  /** Stops the shard after a failed load. */
   fail(): void {
     this.stop('FAILED');
   }
@@ -362,7 +363,7 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
     this.deferred.failAll(Errors.NOT_COORDINATOR);
     for (const done of waiting) done(Errors.NOT_COORDINATOR);
     if (was === 'ACTIVE') this.shard.onUnloaded();
-    // What those callbacks may have scheduled.
+    // The callbacks above may have scheduled new timers.
     this.timers.cancelAll();
   }
 
@@ -372,7 +373,7 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
     this.timers.schedule(key, TIMER_RETRY_MS, operation);
   }
 
-  /** A mistake in the shard. If it has broken an invariant, its memory is not to be trusted any more. */
+  /** Logs a bug in the shard. A broken invariant also stops the shard, because its state cannot be trusted. */
   onUnexpected(message: string, error: unknown): void {
     const stack = error instanceof Error ? error.stack : String(error);
     this.logger.error(message, {

@@ -1,8 +1,8 @@
 import { Errors, errorCodeOf } from '../../protocol/errors.ts';
 
 /**
- * What a client of a coordinator is told when an operation on the coordinator's log failed: the log's own errors mean
- * nothing to somebody who asked about a group.
+ * Maps an error of the coordinator's log to the error for its client. A client that asked about a group cannot act on
+ * the log's own errors.
  */
 export function coordinatorErrorCode(code: number): number {
   switch (code) {
@@ -27,7 +27,7 @@ export function coordinatorErrorCode(code: number): number {
   }
 }
 
-/** {@link coordinatorErrorCode} of whatever was thrown. */
+/** Applies {@link coordinatorErrorCode} to a thrown error. */
 export function coordinatorErrorOf(error: unknown): number {
   return coordinatorErrorCode(errorCodeOf(error));
 }

@@ -9,13 +9,13 @@ import type { CoordinatorRecordSerde, CoordinatorShard } from './coordinator-sha
 import type { CoordinatorPartition, PartitionReader } from './partition-writer.ts';
 
 const READ_BYTES_MAX = 256 * 1024;
-/** How long records are replayed before others have their turn, ms. */
+/** How long records are replayed before the event loop does other work, ms. */
 const TURN_MS = 4;
-/** Records between two looks at the clock. */
+/** The number of records between two readings of the clock. */
 const RECORDS_PER_LOOK = 200;
 /** The clock is also read before each record with a value of this size, bytes. */
 const LARGE_VALUE_BYTES = 1024;
-/** Of one offset: that the log changes under so many reads in a row is not to be believed. */
+/** The most empty reads in a row at one offset. Compaction can explain a few; more mean a corrupt log. */
 const EMPTY_READS_MAX = 10;
 
 export interface LoadTarget<R> {
@@ -33,17 +33,17 @@ export interface LoadSummary {
   readonly endOffset: Offset;
   readonly highWatermark: Offset;
   readonly records: number;
-  /** Records of a type that this coordinator does not keep. */
+  /** The number of records of unknown types. */
   readonly skipped: number;
-  /** Records and batches that could not be read. */
+  /** The number of records and batches that could not be read. */
   readonly unreadable: number;
 }
 
 type Counts = { -readonly [name in 'records' | 'skipped' | 'unreadable']: LoadSummary[name] };
 
 /**
- * The turns of shards that load at the same time: in each turn of the event loop, one of them replays records. If all
- * did, clients would have to wait for all of them.
+ * Lets only one of the loading shards replay records in each turn of the event loop. Otherwise clients would wait for
+ * all of them in every turn.
  */
 export class LoadTurns {
   private readonly runtime: Runtime;
@@ -115,7 +115,7 @@ export async function loadShard<R>(
       }
       next = batch.nextOffset;
     }
-    // A read gives nothing when the log was compacted under it.
+    // A read returns nothing if the cleaner replaced the segment during it.
     emptyReads = next === offset ? emptyReads + 1 : 0;
     if (emptyReads > EMPTY_READS_MAX)
       throw new KafkaError(Errors.CORRUPT_MESSAGE, `no record batch at offset ${offset}`);
@@ -123,7 +123,7 @@ export async function loadShard<R>(
   }
 }
 
-/** Yields every few records, wherever batches end: there others may have their turn. */
+/** Yields every few records, also inside a batch, so that the event loop can do other work. */
 function* replayBatch<R>(
   batch: RecordBatch,
   fromOffset: Offset,

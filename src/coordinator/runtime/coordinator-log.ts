@@ -24,41 +24,41 @@ export interface CoordinatorLogOptions {
   readonly compression: CompressionType;
 }
 
-/** What a {@link CoordinatorLog} writes for. */
+/** The shard context that a {@link CoordinatorLog} belongs to. */
 export interface LogOwner<R> {
   readonly shard: CoordinatorShard<R>;
   readonly registry: SnapshotRegistry;
-  /** In which the owner leads the partition. */
+  /** The leader epoch in which this broker leads the partition. */
   readonly epoch: LeaderEpoch;
-  /** A batch is in the log, which now ends at `written`: those who wait for it wait until that is committed. */
+  /** A batch was appended. The operations in `waiting` must now wait until it is committed. */
   onWritten(waiting: readonly Completion[]): void;
-  /** The log has given a batch other offsets than the state says. `waiting` have been answered. */
+  /** The log gave a batch other offsets than the state expects. The batch's operations have got an error. */
   onOutOfStep(): void;
-  /** A mistake in the shard. */
+  /** Reports a bug in the shard. */
   onUnexpected(message: string, error: unknown): void;
 }
 
-/** What an operation of the shard has given, to be appended. */
+/** The result of an operation, ready to be appended. */
 export interface PendingRecords<R> {
   readonly result: CoordinatorResult<unknown, R>;
-  /** Those of `result`. */
+  /** The records of `result`, serialized. */
   readonly serialized: readonly SerializedRecord[];
-  /** Given: they are a batch of their own, in this open transaction. No batch is being filled then. */
+  /** If set, the records form a batch of their own in this transaction. The caller has flushed the open batch. */
   readonly transaction: VerifiedTransaction | undefined;
   readonly done: Completion;
 }
 
 /**
- * The log of a shard, as the shard writes it: the batch being filled, and where the log ends.
+ * The writing side of a shard's log: the batch being filled, and the end offset.
  *
  * A record changes the state when it is taken into the batch, a transaction marker when it is appended. The state has a
- * snapshot at the end of every batch; an append that fails takes the state back to the end of the batch before it.
+ * snapshot at the end of every batch; an append that fails reverts the state to the end of the previous batch.
  *
  * | what is appended                 | goes to the log                                                     |
  * |----------------------------------|---------------------------------------------------------------------|
- * | records of an operation          | with those of others, at the end of the linger or of the turn       |
- * | records in a transaction         | at once, in a batch of their own, when that being filled has gone   |
- * | the marker that ends one         | the same                                                            |
+ * | records of an operation          | in a shared batch, at the end of the linger time or of the turn    |
+ * | records in a transaction         | at once, in a batch of their own, after the batch being filled     |
+ * | a transaction marker             | the same                                                            |
  */
 export class CoordinatorLog<R> {
   /** The offset after the last record in the log. */
@@ -82,13 +82,13 @@ export class CoordinatorLog<R> {
     return this.appending;
   }
 
-  /** Has `done` wait with the batch being filled. Returns false if there is none. */
+  /** Makes `done` wait for the batch being filled. Returns false if there is none. */
   awaitBatch(done: Completion): boolean {
     this.batch?.waiting.push(done);
     return this.batch !== undefined;
   }
 
-  /** Forgets the batch being filled, and returns who waits for it. */
+  /** Discards the batch being filled, and returns the operations that waited for it. */
   drop(): readonly Completion[] {
     const waiting = this.batch?.waiting ?? [];
     this.batch = undefined;
@@ -108,7 +108,7 @@ export class CoordinatorLog<R> {
     invariant(transaction === undefined || this.batch === undefined, 'T7', 'a transaction shares a batch');
     if (this.batch?.hasRoomFor(serialized) === false) {
       const code = this.flush();
-      // The batch before this operation is lost, and with it the state that the operation started from.
+      // The previous batch failed, so the state that this operation has read was reverted.
       if (code !== undefined) {
         done(code);
         return;
@@ -145,7 +145,7 @@ export class CoordinatorLog<R> {
     if (transaction !== undefined || this.options.appendLingerMs === 0) this.flush();
   }
 
-  /** Returns false if that failed, and the batch with it. */
+  /** Returns false if the replay threw. The whole batch has then failed. */
   private replay(record: R, batch: CoordinatorBatch): boolean {
     const { producerId, producerEpoch } = batch.transaction ?? NO_TRANSACTION;
     try {
@@ -234,7 +234,7 @@ export class CoordinatorLog<R> {
     return undefined;
   }
 
-  /** Somebody else has written to the partition: the state is not that of the log, and its offsets are wrong. */
+  /** Another writer has appended to the partition, so the state and its offsets no longer match the log. */
   private endOutOfStep(batch: AppendableBatch): number {
     this.logger.error('the log of a coordinator has other records than its state', {
       ...this.options.partition,

@@ -8,6 +8,6 @@ export function javaHashCode(text: string): number {
 /** The partition of a coordinator's topic that `key` (a group id, a transactional id) belongs to. */
 export function coordinatorPartitionOf(key: string, partitionCount: number): number {
   const hash = javaHashCode(key);
-  // As in Java the one number without a positive counterpart counts as 0.
+  // As in Kafka, the smallest int32 counts as 0, because it has no absolute value.
   return (hash === -0x8000_0000 ? 0 : Math.abs(hash)) % partitionCount;
 }

@@ -17,9 +17,9 @@ export interface CoordinatorRuntimeOptions<S extends CoordinatorShard<R>, R>
   readonly reader: PartitionReader;
 }
 
-/** Before a shard whose write has failed is loaded anew, ms. */
+/** The pause before a shard is loaded again after a failed write, ms. */
 const LOAD_AGAIN_MS = 1_000;
-/** Unreadable records of a load that have a log line each. The summary of the load counts them all. */
+/** The most unreadable records that one load logs individually. Its summary counts all of them. */
 const UNREADABLE_LINES_MAX = 20;
 
 /**
@@ -50,8 +50,9 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
   }
 
   /**
-   * This broker leads `partition` in `epoch`: replays it and then serves it. Does nothing for an epoch that is not
-   * newer; for a newer one the shard that is there goes on. Resolves when the shard has loaded, or does not load.
+   * Loads and then serves `partition`, which this broker leads in `epoch`. Does nothing if the epoch is not newer than
+   * the known one. A shard that is loading or active only takes over the newer epoch. Resolves when the load has ended,
+   * also if it has failed.
    */
   async load(partition: number, epoch: LeaderEpoch): Promise<void> {
     const present = this.contexts.get(partition);
@@ -126,8 +127,8 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
   }
 
   /**
-   * A disk that had no room for a write may have some again while this broker goes on leading: what the log holds is
-   * what the shard has to know. Where the log is lost the load fails, and that is the end of it.
+   * Reloads a shard after a failed write: a full disk may have room again while this broker still leads. If the log is
+   * gone, the load fails and is not repeated.
    */
   private loadAgainLater(context: CoordinatorContext<S, R>): void {
     this.runtime.timers.after(LOAD_AGAIN_MS, () => {
@@ -139,8 +140,8 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
   }
 
   /**
-   * This broker no longer leads `partition`, as of `epoch`, or it is gone (no epoch). Does nothing if the shard is of
-   * a later epoch.
+   * Unloads `partition`: another broker leads it from `epoch` on, or, without `epoch`, it is deleted. Does nothing if
+   * the shard has a later epoch.
    */
   unload(partition: number, epoch?: LeaderEpoch): void {
     const context = this.contexts.get(partition);
@@ -171,10 +172,9 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
   }
 
   /**
-   * Runs a write operation whose records are part of `transaction`: the state may hold them, but they count from the
-   * marker on that ends it. It runs when the transaction has been verified to be open; in this call where nobody has
-   * to be asked. Rejects as {@link write}, with `INVALID_PRODUCER_EPOCH`, `INVALID_TXN_STATE`, and with what the
-   * coordinator of the transaction says.
+   * Runs a write operation whose records belong to `transaction`. They take effect with its commit marker. The
+   * operation runs once the transaction is verified to be open, and at once if no verification is needed. Rejects as
+   * {@link write} does, and with `INVALID_PRODUCER_EPOCH`, `INVALID_TXN_STATE` or the transaction coordinator's error.
    */
   async writeTransactional<T>(
     partition: number,
@@ -187,7 +187,7 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
     try {
       const verification = this.options.writer.verifyTransaction(context.partition, transaction);
       const verificationGuard = verification && (await verification);
-      // No producer has such an epoch. Who is asked says more, if the producer is another one too.
+      // Checked after the verification, whose error is more precise if the producer id is wrong too.
       if (producerEpoch < 0) throw new KafkaError(Errors.INVALID_PRODUCER_EPOCH);
       return await new Promise((resolve, reject) => {
         const producer = { producerId, producerEpoch, verificationGuard };
@@ -210,8 +210,8 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
 
   /**
    * Runs a read operation on the state as of `committedOffset` (G4). Throws `KafkaError`: the operation's own, or
-   * `NOT_COORDINATOR`, `COORDINATOR_LOAD_IN_PROGRESS`. A shard that lacks replicas is read before it serves: it may take
-   * hours until they are back.
+   * `NOT_COORDINATOR`, `COORDINATOR_LOAD_IN_PROGRESS`. A loaded shard with too few replicas in sync can be read
+   * although it is not active, because the replicas may be away for hours.
    */
   read<T>(partition: number, operation: (shard: S, committedOffset: Offset) => T): T {
     const context = this.contexts.get(partition);
@@ -226,12 +226,12 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
     return this.options.reader.bounds(context.partition)?.isUnderMinIsr === true;
   }
 
-  /** The partitions whose shard is here, whatever its state. */
+  /** The partitions that have a shard on this broker, in any state. */
   partitions(): number[] {
     return [...this.contexts.keys()];
   }
 
-  /** The partitions whose shard serves. */
+  /** The partitions whose shard is active. */
   activePartitions(): number[] {
     return this.partitions().filter(partition => this.contexts.get(partition)!.state === 'ACTIVE');
   }

@@ -9,17 +9,17 @@ export interface SerializedRecord {
   readonly value: Buffer | null;
 }
 
-/** Between a coordinator's records and their bytes. */
+/** Converts a coordinator's records to bytes and back. */
 export interface CoordinatorRecordSerde<R> {
   serialize(record: R): SerializedRecord;
   /**
-   * `undefined` for a type of record that this coordinator does not keep: it is skipped. Throws `MalformedError` for
-   * bytes that are not what their type says. The record may not refer to the given buffers.
+   * Returns `undefined` for an unknown type of record, which is then skipped. Throws `MalformedError` if the bytes do
+   * not match their type. The record must not keep references to the given buffers.
    */
   deserialize(key: Buffer, value: Buffer | null): R | undefined;
 }
 
-/** Where a record stands in the log, and whose transaction it belongs to. */
+/** The offset of a record, and the producer of its transaction. */
 export interface RecordPosition {
   readonly offset: Offset;
   /** -1 for a record outside of any transaction. */
@@ -27,13 +27,13 @@ export interface RecordPosition {
   readonly producerEpoch: number;
 }
 
-/** What an operation of a shard gives back. */
+/** The result of a shard's operation. */
 export interface CoordinatorResult<T, R> {
-  /** To append, in this order. */
+  /** The records to append, in this order. */
   readonly records: readonly R[];
   /** Whether the records must go in one batch (default), so that a reader sees all of them or none. */
   readonly atomic?: boolean;
-  /** Delivered once the records, and all that the operation may have seen, are committed. */
+  /** Delivered once the records, and all state that the operation may have read, are committed. */
   readonly response: T;
   /**
    * Whether the runtime replays the records into the shard (default). `false` where the operation has changed the
@@ -44,12 +44,12 @@ export interface CoordinatorResult<T, R> {
   readonly onCompleted?: (code?: number) => void;
 }
 
-/** A long computation that gives a `T`. It yields wherever the event loop may do other work: every millisecond or so. */
+/** A long computation that returns a `T`. It yields about every millisecond, so that the event loop can run. */
 export type Steps<T> = Generator<void, T, void>;
 
 /**
- * What a write operation returns: its result, or the steps to it. Between two steps no other write operation of the
- * shard runs, but the metadata and the clock may change. The steps are dropped if the shard is unloaded.
+ * The result of a write operation, or the steps that compute it. Between two steps no other write operation of the
+ * shard runs, but the metadata and the clock may change. The remaining steps are dropped if the shard is unloaded.
  */
 export type OperationOutcome<T, R> = CoordinatorResult<T, R> | Steps<CoordinatorResult<T, R>>;
 
@@ -57,11 +57,11 @@ export type TimerOperation<R> = () => OperationOutcome<void, R>;
 
 /** Timers of a shard, by key. Their operations run inside the shard, as write operations do. */
 export interface CoordinatorTimer<R> {
-  /** Runs `operation` once after `delayMs`, instead of the one that `key` has scheduled. */
+  /** Runs `operation` once after `delayMs`. Replaces an operation that is scheduled under `key`. */
   schedule(key: string, delayMs: number, operation: TimerOperation<R>): void;
   /**
-   * Runs `operation` without a delay, instead of the one that `key` has scheduled: for events outside of the shard.
-   * Not to be called from inside an operation.
+   * Runs `operation` without a delay, and cancels an operation that is scheduled under `key`. For events from outside
+   * the shard: an operation must not call it.
    */
   run(key: string, operation: TimerOperation<R>): void;
   cancel(key: string): void;
@@ -69,28 +69,28 @@ export interface CoordinatorTimer<R> {
 }
 
 /**
- * The state machine of one partition of a coordinator's topic: synchronous, without any effect of its own. All its
- * state is in containers of the {@link SnapshotRegistry}, or is taken back by `onCompleted`.
+ * The state machine for one partition of a coordinator's topic. It is synchronous and has no effects. All its state
+ * must be in containers of the {@link SnapshotRegistry}, or be reverted by `onCompleted`.
  */
 export interface CoordinatorShard<R> {
-  /** Applies a record: one just made, or one read back from the log. Must not depend on anything but the log. */
+  /** Applies a record, either a new one or one read from the log. Must depend on nothing but the log. */
   replay(record: R, position: RecordPosition): void;
   /** A transaction that wrote to this partition has ended. */
   replayEndTransactionMarker(producerId: ProducerId, producerEpoch: number, committed: boolean): void;
   /** The log has been replayed: start timers. */
   onLoaded(): void;
-  /** The shard is about to be dropped: answer those who wait. */
+  /** The shard is about to be dropped: answer the waiting requests. */
   onUnloaded(): void;
 }
 
-/** What a shard is made of. */
+/** The services that the runtime gives a shard. */
 export interface CoordinatorShardContext<R> {
   readonly runtime: Runtime;
   readonly logger: Logger;
   readonly registry: SnapshotRegistry;
   readonly timer: CoordinatorTimer<R>;
   readonly partition: number;
-  /** In which this broker leads the partition; it may rise while the shard goes on. */
+  /** The leader epoch of the partition. It can rise while the shard stays active. */
   leaderEpoch(): LeaderEpoch;
 }
 

@@ -1,7 +1,7 @@
 import type { Runtime, Timer } from '../../runtime/runtime.ts';
 import type { CoordinatorTimer, TimerOperation } from './coordinator-shard.ts';
 
-/** The longest that a timer of the event loop runs; a longer one is armed again. */
+/** The longest delay that a timer of the event loop supports. For a longer one, the timer is armed again. */
 const TIMER_MAX_MS = 0x7fff_ffff;
 
 interface Entry<R> {
@@ -12,12 +12,12 @@ interface Entry<R> {
   timer: Timer;
 }
 
-/** Returns the operation of a timer when its turn has come; `undefined` if it has been cancelled or put off since. */
+/** Returns a timer's operation when its turn comes; `undefined` if the timer was cancelled or postponed meanwhile. */
 export type DueOperation<R> = () => TimerOperation<R> | undefined;
 
 /**
- * A {@link CoordinatorTimer} over the timers of a {@link Runtime}. Putting a timer off (every heartbeat does) only
- * moves its due time: the timer of the event loop stays, finds on firing that it is early, and goes on for the rest.
+ * A {@link CoordinatorTimer} on the timers of a {@link Runtime}. Every heartbeat postpones a timer, so that only
+ * changes its due time. The underlying timer fires early and is then armed for the remaining time.
  */
 export class ShardTimers<R> implements CoordinatorTimer<R> {
   private readonly runtime: Runtime;
@@ -75,7 +75,7 @@ export class ShardTimers<R> implements CoordinatorTimer<R> {
     const entry = this.entries.get(key);
     if (entry === undefined || this.armAgain(key, entry)) return;
     this.execute(key, () => {
-      // A heartbeat that waited in front of this operation has put the session off.
+      // A heartbeat that was queued before this operation may have postponed the timer.
       if (this.entries.get(key) !== entry || this.armAgain(key, entry)) return undefined;
       this.entries.delete(key);
       return entry.operation;

@@ -1,6 +1,6 @@
 import type { Offset } from '../../base/int64.ts';
 
-/** Called once: without a code when the records are committed, with Kafka's error code when they will not be known to be. */
+/** Called once: without a code when the records are committed, or with Kafka's error code if that is not confirmed. */
 export type Completion = (code?: number) => void;
 
 interface DeferredEvent {
@@ -19,12 +19,12 @@ export class DeferredEvents {
     return this.head === this.events.length;
   }
 
-  /** `offset` is not below that of the event added before. */
+  /** `offset` must not be below that of the previous event. */
   add(offset: Offset, deadlineMs: number, complete: Completion): void {
     this.events.push({ offset, deadlineMs, complete });
   }
 
-  /** When the first event that still waits gives up; monotonic, ms. */
+  /** The deadline of the first event that still waits; monotonic, ms. */
   get nextDeadlineMs(): number | undefined {
     for (let i = this.head; i < this.events.length; i++) {
       const event = this.events[i]!;
@@ -33,13 +33,13 @@ export class DeferredEvents {
     return undefined;
   }
 
-  /** Completes all events up to and with `offset`. */
+  /** Completes all events up to and including `offset`. */
   completeUpTo(offset: Offset): void {
     while (this.head < this.events.length && this.events[this.head]!.offset <= offset) this.take()?.();
     this.compact();
   }
 
-  /** Ends the wait of events whose deadline has come. Their records stay, and may yet be committed. */
+  /** Fails the events whose deadline has passed. Their records stay in the log, and may still be committed. */
   expire(nowMs: number, code: number): void {
     for (let i = this.head; i < this.events.length; i++) {
       const event = this.events[i]!;

@@ -26,7 +26,7 @@ export class OperationTurns {
   private readonly runtime: Runtime;
   /** By shard, in the order in which the shards are served. */
   private readonly queues = new Map<object, Queue>();
-  /** The time of the tasks since the last pause, ms. It may span turns: that only makes a pause come early. */
+  /** The run time of tasks since the last pause, ms. It may span several turns, which only makes a pause come early. */
   private spentMs = 0;
   /** When the running task began, monotonic, ms; `undefined` while none runs. */
   private begunMs: number | undefined;
@@ -79,7 +79,7 @@ export class OperationTurns {
 
   private readonly nextTurn = (): void => {
     this.spentMs = 0;
-    // A shard that is put back into the map comes again at the end of this loop.
+    // A shard that is put back into the map is visited again at the end of this loop.
     for (const [shard, queue] of this.queues) {
       if (this.spentMs >= TURN_MS) {
         this.runtime.timers.soon(this.nextTurn);

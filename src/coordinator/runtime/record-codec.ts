@@ -10,7 +10,7 @@ import type { Infer, Input, Message } from '../../protocol/schema.ts';
  *     value: version int16 | fields
  */
 
-/** A key is always in the first version of its message; its type is the API key of that. */
+/** Keys are always encoded in version 0. The API key of the message is the record's type. */
 export function encodeKey<M extends Message>(message: M, fields: Input<M>): Buffer {
   return encode(message.apiKey!, message, 0, fields);
 }
@@ -19,11 +19,11 @@ export function encodeValue<M extends Message>(message: M, version: number, fiel
   return encode(version, message, version, fields);
 }
 
-/** For all keys and values: coordinators write many small ones. It is empty between two calls. */
+/** Reused for all keys and values, because coordinators write many small ones. It is empty between two calls. */
 const writer = new ByteWriter(8192);
 
 function encode<M extends Message>(head: number, message: M, version: number, fields: Input<M>): Buffer {
-  // An earlier one may have failed half-way.
+  // An earlier call may have thrown after writing some bytes.
   writer.clear();
   writer.int16(head);
   codecOf(message, version).encode(writer, fields);

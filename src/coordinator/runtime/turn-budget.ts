@@ -8,7 +8,7 @@ export class TurnBudget {
   private readonly runtime: Runtime;
   private readonly entriesPerTurn: number;
   private readonly waiting: { readonly entries: number; readonly resolve: () => void }[] = [];
-  /** The entries since the last pause. They may span turns: that only makes a pause come early. */
+  /** The entries admitted since the last pause. They may span several turns, which only makes a pause come early. */
   private entries = 0;
 
   constructor(runtime: Runtime, entriesPerTurn: number) {

@@ -1,10 +1,10 @@
 import type { CompressionType } from '../../compression/compression-type.ts';
 
-/** What the share coordinator takes from the broker's configuration, by the keys given. Times in ms. */
+/** The broker keys that the share coordinator uses. Times are in ms. */
 export interface ShareCoordinatorConfig {
-  /** `share.coordinator.state.topic.num.partitions`: of `__share_group_state` when it is created. */
+  /** `share.coordinator.state.topic.num.partitions`, used when `__share_group_state` is created. */
   readonly topicPartitions: number;
-  /** `share.coordinator.state.topic.compression.codec`: of the batches in `__share_group_state`. */
+  /** `share.coordinator.state.topic.compression.codec`. */
   readonly topicCompression: CompressionType;
   /** `share.coordinator.snapshot.update.records.per.snapshot`. */
   readonly updatesPerSnapshot: number;
@@ -12,7 +12,7 @@ export interface ShareCoordinatorConfig {
   readonly pruneIntervalMs: number;
   /** `share.coordinator.cold.partition.snapshot.interval.ms`. */
   readonly coldSnapshotIntervalMs: number;
-  /** `share.coordinator.write.timeout.ms`: of every write of the coordinator. */
+  /** `share.coordinator.write.timeout.ms`. */
   readonly writeTimeoutMs: number;
   /** `share.coordinator.append.linger.ms`. */
   readonly appendLingerMs: number;

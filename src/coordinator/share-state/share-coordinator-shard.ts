@@ -19,7 +19,7 @@ import { sharePartitionKey } from './share-state-apis.ts';
 import { ShareStateUpkeep } from './share-state-upkeep.ts';
 import { combineStateBatches, NO_START_OFFSET, type StateBatch } from './state-batches.ts';
 
-/** What an answer says of a partition besides its number: an error, or fields of its state. */
+/** A partition's entry in an answer, without its number: an error, or fields of its state. */
 export interface StateAnswer {
   readonly errorCode?: number;
   readonly errorMessage?: string;
@@ -30,7 +30,7 @@ export interface StateAnswer {
   readonly stateBatches?: readonly StateBatch[];
 }
 
-/** The first offset of a partition that a group has not done with. */
+/** A share partition with the offset of its first incomplete record. */
 export interface SharePartitionStart extends ShareSnapshotKey {
   readonly startOffset: Offset;
 }
@@ -47,7 +47,7 @@ export interface ShareShardOptions {
 }
 
 /**
- * What share groups have done with partitions, as one partition of `__share_group_state` has it.
+ * The delivery states in one partition of `__share_group_state`.
  *
  * | operation    | the record that it writes                                                                      |
  * |--------------|------------------------------------------------------------------------------------------------|
@@ -141,14 +141,15 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareRecord> {
     return { records: [], response: { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount } };
   }
 
-  /** There are topics less: their states go. */
+  /** Removes the states of deleted topics. */
   onTopicsDeleted(): void {
     this.upkeep.onTopicsDeleted();
   }
 
   /**
-   * The record for a change, which is a snapshot if that is due. Writes may overtake each other, so the start offset
-   * never goes back, and of the counts of completed deliveries that of the later start offset stays.
+   * Returns the record for a change: an update, or a snapshot if one is due. Writes can overtake each other, so the
+   * start offset never decreases, and the count of completed deliveries is taken from the write with the higher start
+   * offset.
    */
   private recordOf({ key, value, updates }: SharePartitionState, change: StateChange): ShareRecord {
     const { leaderEpoch } = change;
@@ -174,7 +175,7 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareRecord> {
     return { type: 'snapshot', key, value: snapshot };
   }
 
-  /** Where groups are, as of `committedOffset`; without those that have not read anything of a partition yet. */
+  /** The start offsets as of `committedOffset`. Partitions that their group has not read yet are left out. */
   startOffsets(committedOffset: Offset): SharePartitionStart[] {
     const starts: SharePartitionStart[] = [];
     for (const { key, value } of this.states.values(committedOffset)) {
@@ -206,7 +207,7 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareRecord> {
     else this.states.set(name, replaySnapshot(state, record.key, record.value, offset, updatesPerSnapshot));
   }
 
-  /** Nobody writes to `__share_group_state` in transactions. */
+  /** `__share_group_state` has no transactional records. */
   replayEndTransactionMarker(): void {}
 
   onLoaded(): void {
@@ -216,7 +217,7 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareRecord> {
   onUnloaded(): void {}
 }
 
-/** What a write, or the read of a new leader, changes. */
+/** The change that a write, or a new leader's read, makes to a state. */
 interface StateChange {
   readonly leaderEpoch: number;
   readonly startOffset: Offset;
@@ -224,9 +225,9 @@ interface StateChange {
   readonly stateBatches: readonly StateBatch[];
 }
 
-/** `deliveryCompleteCount` of those who do not know it. */
+/** The `deliveryCompleteCount` of requests and records that do not have the field. */
 const NO_COUNT = -1;
-/** More than the records of a partition that can be in delivery at a time, and than a record batch could hold. */
+/** The most state batches in a write. A partition has fewer records in flight, and a record batch holds fewer. */
 const STATE_BATCHES_MAX = 50_000;
 
 const NEGATIVE_PARTITION = refuse(Errors.INVALID_REQUEST, 'the partition is below 0');

@@ -6,25 +6,25 @@ import type {
 } from '../../protocol/records/share-records.ts';
 import { combineStateBatches, NO_START_OFFSET } from './state-batches.ts';
 
-/** Stands for a leader epoch that nobody has named yet. */
+/** The leader epoch of a state that no leader has read yet. */
 export const NO_LEADER_EPOCH = -1;
 
-/** What a share group has done with a partition. */
+/** The delivery state of one share group in one partition. */
 export interface SharePartitionState {
   readonly key: ShareSnapshotKey;
-  /** As a snapshot of the present state would say it; epoch and times are those of the last snapshot. */
+  /** The current state in the form of a snapshot. Its snapshot epoch and times are those of the last snapshot. */
   readonly value: ShareSnapshotValue;
-  /** The highest one that any record has had: older leaders are fenced. */
+  /** The highest leader epoch in any record. Older leaders are fenced. */
   readonly highestLeaderEpoch: number;
-  /** The highest one that any snapshot has had: what is older than that beginning of the group is fenced. */
+  /** The highest state epoch in any snapshot. Writes from before that initialization are fenced. */
   readonly highestStateEpoch: number;
-  /** The updates since the last snapshot that was due by their number. */
+  /** The number of updates since the last snapshot that reaching `updatesPerSnapshot` caused. */
   readonly updates: number;
-  /** Of the last snapshot: the records of the state before it are not needed any more. */
+  /** The log offset of the last snapshot. This state's earlier records are no longer needed. */
   readonly snapshotOffset: Offset;
 }
 
-/** The state after a snapshot, which stands at `offset`. */
+/** Returns the state after the snapshot at `offset`. */
 export function replaySnapshot(
   previous: SharePartitionState | undefined,
   key: ShareSnapshotKey,
@@ -44,8 +44,8 @@ export function replaySnapshot(
 }
 
 /**
- * The state after an update, which stands at `offset`. There may be no state before it: the snapshot that it belongs to
- * has been deleted, and a later one follows.
+ * Returns the state after the update at `offset`. There is no previous state if the update's snapshot has been pruned.
+ * A later snapshot then follows.
  */
 export function replayUpdate(
   previous: SharePartitionState | undefined,

@@ -16,7 +16,7 @@ export interface ShareSnapshotRecord {
   readonly value: ShareSnapshotValue | null;
 }
 
-/** A change of the state that the last snapshot, and the updates after it, have given. */
+/** A change to the state, which consists of the last snapshot and the updates after it. */
 export interface ShareUpdateRecord {
   readonly type: 'update';
   readonly key: ShareUpdateKey;
@@ -57,7 +57,7 @@ export const shareRecordSerde: CoordinatorRecordSerde<ShareRecord> = {
       }
       case ShareUpdateKey.apiKey: {
         const key = codecOf(ShareUpdateKey, 0).decode(reader);
-        // Nobody removes an update: the state goes with the snapshot.
+        // Updates have no tombstones: the snapshot's tombstone removes the state.
         return value === null
           ? undefined
           : { type: 'update', key, value: decodeValue(ShareUpdateValue, value) };

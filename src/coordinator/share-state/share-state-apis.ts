@@ -27,7 +27,7 @@ export type ShareStateApi = keyof ShareStatePersister;
 /** The answer of an API. */
 export type ShareStateAnswer<Api extends ShareStateApi> = Awaited<ReturnType<ShareStatePersister[Api]>>;
 
-/** The form that the requests of all these APIs have. */
+/** The fields that the requests of all these APIs have. */
 export interface ShareStateRequest<
   P extends { readonly partition: number } = { readonly partition: number },
 > {
@@ -35,14 +35,14 @@ export interface ShareStateRequest<
   readonly topics: readonly { readonly topicId: Uuid; readonly partitions: readonly P[] }[];
 }
 
-/** What the answers of all these APIs say of a partition. */
+/** The fields that all these APIs return for a partition. */
 export interface SharePartitionResult {
   readonly partition: number;
   readonly errorCode: number;
   readonly errorMessage: string | null;
 }
 
-/** The form that the answers of all these APIs have. */
+/** The fields that the answers of all these APIs have. */
 export interface ShareStateResponse<R extends SharePartitionResult = SharePartitionResult> {
   readonly results: { readonly topicId: Uuid; readonly partitions: R[] }[];
 }
@@ -55,7 +55,7 @@ export const SHARE_STATE_APIS = {
   readSummary: { request: ReadShareGroupStateSummaryRequest, response: ReadShareGroupStateSummaryResponse },
 } as const;
 
-/** What the result of a partition has besides its error, where there is no state to tell. */
+/** The other fields of a partition's result if there is no state to return. */
 const NO_STATE: Readonly<Record<ShareStateApi, object>> = {
   initialize: {},
   read: { stateEpoch: 0, startOffset: 0, stateBatches: [] },
@@ -90,7 +90,7 @@ export function failedAnswer<R extends SharePartitionResult>(
   return { results };
 }
 
-/** What a partition of `__share_group_state` is chosen by, and the key of FindCoordinator. */
+/** The key that selects the partition of `__share_group_state`. FindCoordinator uses it too. */
 export function sharePartitionKey(groupId: string, topicId: Uuid, partition: number): string {
   return `${groupId}:${topicId}:${partition}`;
 }

@@ -20,13 +20,13 @@ import type {
 } from '../../protocol/messages/87-read-share-group-state-summary.ts';
 
 /**
- * What share groups know of their partitions, wherever its coordinator is: which records are delivered, and how often.
+ * Access to the delivery state of share groups, on whichever broker its coordinator is.
  *
- * A call asks the coordinator of each partition, again if it moves, and answers for every partition that was asked for:
- * errors are in the answer, and none of the calls rejects.
+ * A call asks the coordinator of each partition, and asks again if the coordinator moves. It never rejects: the answer
+ * has a result or an error for every requested partition.
  */
 export interface ShareStatePersister {
-  /** A group begins with a partition at an offset; -1 leaves that to the partition's leader. */
+  /** Creates or resets the state with a start offset. With -1, the partition's leader chooses the offset. */
   initialize(request: InitializeShareGroupStateRequest): Promise<InitializeShareGroupStateResponse>;
   read(request: ReadShareGroupStateRequest): Promise<ReadShareGroupStateResponse>;
   write(request: WriteShareGroupStateRequest): Promise<WriteShareGroupStateResponse>;

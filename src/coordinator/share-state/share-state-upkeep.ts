@@ -15,17 +15,17 @@ export interface ShareStateUpkeepOptions {
   readonly deleteRecords: (offset: Offset) => void;
 }
 
-/** States that are looked at before other work gets its turn: a few ms. */
+/** The states that are visited in one turn of the event loop: a few ms of work. */
 const STATES_PER_TURN = 2_000;
 
 const PRUNE_KEY = 'prune';
 const COLD_KEY = 'snapshot-cold-partitions';
 
 /**
- * Keeps the partition of `__share_group_state` short, which is not compacted.
+ * Keeps a partition of `__share_group_state` short. The topic is not compacted.
  *
  * The records below the last snapshots of all states are deleted from time to time. A state that does not change would
- * hold that up for ever, so it gets a new snapshot once its last one is old. The states of deleted topics are removed.
+ * prevent that forever, so it gets a new snapshot once its last one is old. The states of deleted topics are removed.
  */
 export class ShareStateUpkeep {
   private readonly context: CoordinatorShardContext<ShareRecord>;
@@ -43,7 +43,7 @@ export class ShareStateUpkeep {
     this.options = options;
   }
 
-  /** Topics may have been deleted while nobody led the partition. */
+  /** Prunes at once, because topics may have been deleted while the partition had no leader. */
   onLoaded(): void {
     this.schedulePrune(0);
     this.scheduleSnapshots();
@@ -64,7 +64,7 @@ export class ShareStateUpkeep {
 
   private prune(): Result {
     const { topics } = this.options.metadata();
-    // All that is in the log by now is needed by some state, or by none.
+    // Start at the end of the log, and lower this to the oldest snapshot that a state still needs.
     let needed: Offset = this.context.registry.latest?.epoch ?? 0;
     const visit = ({ key, snapshotOffset }: SharePartitionState): ShareRecord | undefined => {
       if (topics.topicById(key.topicId) === undefined) return { type: 'snapshot', key, value: null };
@@ -89,7 +89,7 @@ export class ShareStateUpkeep {
     }
   }
 
-  /** Does nothing if all states have had such a snapshot, and no other since: there is nothing to gain then. */
+  /** Writes new snapshots for states whose last one is old. Does nothing if all last snapshots were written by this. */
   private snapshotColdPartitions(): Result {
     const nowMs = this.context.runtime.clock.wallMs();
     const { coldSnapshotIntervalMs } = this.options.config;
@@ -109,8 +109,8 @@ export class ShareStateUpkeep {
   }
 
   /**
-   * Looks at states, over as many turns of the event loop as that takes, and writes what `visit` returns. `onEnd` is
-   * called when all of it is committed.
+   * Visits `states` over as many turns of the event loop as needed, and writes the records that `visit` returns. Calls
+   * `onEnd` when all of them are committed.
    */
   private walk(
     timerKey: string,

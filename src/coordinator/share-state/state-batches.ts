@@ -1,6 +1,6 @@
 import { add64, compare64, max64, type Offset, sub64 } from '../../base/int64.ts';
 
-/** Consecutive records of a partition that a share group treats alike. */
+/** Consecutive records with the same delivery state and delivery count. */
 export interface StateBatch {
   readonly firstOffset: Offset;
   /** Inclusive. */
@@ -14,9 +14,9 @@ export interface StateBatch {
 export const NO_START_OFFSET = -1;
 
 /**
- * Makes one list of batches that may overlap: ascending, without overlaps, and neighbours that are alike joined. Of the
- * states of a record the one with the highest delivery count stays, then that with the highest delivery state. Records
- * below `startOffset` are left out, unless it is -1.
+ * Merges batches into an ascending list without overlaps, and joins equal neighbours. Where batches overlap, the
+ * highest delivery count wins, and then the highest delivery state. Records below `startOffset` are left out, unless it
+ * is -1.
  *
  *     1: |---available, count 1---|                |-available-|-acknowledged-|-available-|
  *     2:         |-acknowledged, count 1-|    =>
@@ -32,7 +32,7 @@ export function combineStateBatches(batches: readonly StateBatch[], startOffset:
     while (next < sorted.length && sorted[next]!.firstOffset <= position) open.add(sorted[next++]!);
     const top = open.topAt(position);
     if (top === undefined) continue;
-    // The next batch that begins may stand above this one.
+    // The next batch may have a higher priority, so end this part where it starts.
     const nextOffset = sorted[next]?.firstOffset;
     const isCut = nextOffset !== undefined && nextOffset <= top.lastOffset;
     const lastOffset = isCut ? sub64(nextOffset, 1) : top.lastOffset;
@@ -57,7 +57,7 @@ function append(combined: StateBatch[], batch: StateBatch): void {
   else combined.push(batch);
 }
 
-/** Above 0 if `a` stands above `b` where both speak of a record. */
+/** Positive if `a` wins over `b` where they overlap. */
 function priority(a: StateBatch, b: StateBatch): number {
   return a.deliveryCount - b.deliveryCount || a.deliveryState - b.deliveryState;
 }
@@ -82,7 +82,7 @@ class OpenBatches {
     heap[at] = batch;
   }
 
-  /** The batch that counts at `offset`. Those that end before are forgotten: offsets rise from call to call. */
+  /** The batch that wins at `offset`. Batches that end before it are dropped, so `offset` must never decrease. */
   topAt(offset: Offset): StateBatch | undefined {
     while (this.heap.length > 0 && this.heap[0]!.lastOffset < offset) this.removeTop();
     return this.heap[0];

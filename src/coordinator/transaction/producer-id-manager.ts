@@ -1,6 +1,6 @@
 import { add64, type ProducerId } from '../../base/int64.ts';
 
-/** A run of producer ids that the controller has given to this broker alone (T10). */
+/** A range of producer ids that the controller has given to this broker alone (T10). */
 export interface ProducerIdBlock {
   readonly firstProducerId: ProducerId;
   readonly size: number;
@@ -13,7 +13,7 @@ export class ProducerIdManager {
   private used = 0;
   private allocation: Promise<void> | undefined;
 
-  /** `allocateBlock` asks the controller; its rejection is that of those who wait for an id. */
+  /** `allocateBlock` asks the controller. If it rejects, all waiting calls of `next` reject with its error. */
   constructor(allocateBlock: () => Promise<ProducerIdBlock>) {
     this.allocateBlock = allocateBlock;
   }

@@ -13,21 +13,21 @@ import { isPrepared, TransactionState } from './transaction-state.ts';
 
 type Result = CoordinatorResult<void, TransactionRecord>;
 
-/** Before a decision that could not be carried out is taken up again, ms. */
+/** The pause before another attempt to complete a prepared transaction, ms. */
 const RETRY_MS = 500;
 
 /**
- * Carries out what is decided:
+ * Completes prepared transactions:
  *
  *     prepared record committed ──> markers in all partitions ──> record of completion
  *
- * Nothing but the loss of the shard ends this before its end; the next coordinator takes it up from the log.
+ * Only unloading the shard interrupts this. The next coordinator then resumes it from the log.
  */
 export class TransactionCompleter {
   private readonly context: CoordinatorShardContext<TransactionRecord>;
   private readonly transactions: TimelineMap<string, TransactionMetadata>;
   private readonly writer: TransactionMarkerWriter;
-  /** What is being carried out, by transactional id. */
+  /** The transactions that are being completed, by transactional id. */
   private readonly underWay = new Map<string, TransactionMetadata>();
   private isActive = false;
 
@@ -41,7 +41,7 @@ export class TransactionCompleter {
     this.writer = writer;
   }
 
-  /** Takes up what coordinators before this one have decided. The whole log is committed. */
+  /** Resumes the transactions that earlier coordinators have prepared. The whole log is committed by now. */
   onLoaded(): void {
     this.isActive = true;
     for (const [transactionalId, { state }] of this.transactions.entries())
@@ -54,8 +54,8 @@ export class TransactionCompleter {
   }
 
   /**
-   * The decision is committed; or, with a `code`, it is not known to be. An append that failed has taken it back, one
-   * that only takes long has not: what stands is waited for.
+   * Called when the prepared record is committed, or with a `code` if that is not confirmed. A failed append has
+   * reverted the record. After a timeout the record still exists, and completion starts once it is committed.
    */
   onPrepared(transactionalId: string, code: number | undefined): void {
     if (code === undefined) this.start(transactionalId);
@@ -64,7 +64,7 @@ export class TransactionCompleter {
 
   private startLater(transactionalId: string): void {
     this.context.timer.schedule(timerKey(transactionalId), RETRY_MS, () => ({
-      // Without records: this ends when all that the shard has written is committed.
+      // An operation without records completes when all earlier records of the shard are committed.
       ...emptyResult<TransactionRecord>(),
       onCompleted: code => {
         if (code === undefined) this.start(transactionalId);
@@ -92,7 +92,8 @@ export class TransactionCompleter {
       this.context.timer.run(timerKey(transactionalId), () => this.complete(transactionalId, prepared));
       return;
     }
-    // As long as this broker is the coordinator the transaction is its to end: with the leader epoch of then.
+    // While this broker is the coordinator, it must complete the transaction. The retry uses the leader epoch of that
+    // time.
     this.context.logger.warn('the markers of a transaction are not written', {
       partition: this.context.partition,
       transactionalId,
@@ -116,7 +117,7 @@ export class TransactionCompleter {
     return this.writer.write(markers, () => this.isCurrent(transactionalId, prepared));
   }
 
-  /** Tried again by the timer until it is committed. */
+  /** Writes the record of completion. The timer repeats this until the record is committed. */
   private complete(transactionalId: string, prepared: TransactionMetadata): Result {
     if (this.transactions.get(transactionalId) !== prepared) return emptyResult();
     const metadata = completed(prepared, this.context.runtime.clock.wallMs());

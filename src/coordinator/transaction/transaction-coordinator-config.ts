@@ -1,6 +1,6 @@
-/** What the transaction coordinator takes from the broker's configuration, by the keys given. Times in ms. */
+/** The broker keys that the transaction coordinator uses. Times are in ms. */
 export interface TransactionCoordinatorConfig {
-  /** `transaction.state.log.num.partitions`: of `__transaction_state` when it is created. */
+  /** `transaction.state.log.num.partitions`, used when `__transaction_state` is created. */
   readonly topicPartitions: number;
   /** `transaction.max.timeout.ms`. */
   readonly maxTimeoutMs: number;
@@ -12,7 +12,7 @@ export interface TransactionCoordinatorConfig {
   readonly removeExpiredIntervalMs: number;
   /** `transaction.two.phase.commit.enable`. */
   readonly twoPhaseCommitEnabled: boolean;
-  /** `request.timeout.ms`: of every write of the coordinator. */
+  /** `request.timeout.ms`. It applies to every write of the coordinator. */
   readonly writeTimeoutMs: number;
 }
 

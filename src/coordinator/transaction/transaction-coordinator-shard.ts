@@ -26,10 +26,10 @@ import type { TransactionRecord } from './transaction-records.ts';
 
 type Result<T = void> = CoordinatorResult<T, TransactionRecord>;
 
-/** What all shards of the coordinator share. */
+/** The options that all shards of the coordinator share. */
 export interface TransactionShardOptions {
   readonly config: TransactionCoordinatorConfig;
-  /** A producer id that nobody has had; asks the controller, if need be. */
+  /** Returns an unused producer id. Asks the controller if necessary. */
   readonly nextProducerId: () => Promise<ProducerId>;
   readonly markerWriter: TransactionMarkerWriter;
   /** The level of the feature `transaction.version`. */
@@ -76,7 +76,7 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
     return this.manager.describe(transactionalId, committedOffset);
   }
 
-  /** All ids, to go on with turn by turn. */
+  /** All transactional ids. The iterator can be continued in later turns. */
   transactionalIds(): Iterator<string> {
     return this.manager.transactions.keys();
   }
@@ -104,7 +104,7 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
     this.manager.replay(record);
   }
 
-  /** Nobody writes to `__transaction_state` in transactions. */
+  /** `__transaction_state` has no transactional records. */
   replayEndTransactionMarker(): void {}
 
   onLoaded(): void {

@@ -13,15 +13,15 @@ import { isIdle, TransactionState } from './transaction-state.ts';
 
 type Result = CoordinatorResult<void, TransactionRecord>;
 
-/** Transactions that are aborted before other work gets its turn. */
+/** The most transactions that are aborted in one turn of the event loop. */
 const ABORTS_PER_TURN = 500;
-/** Ids that are looked at before other work gets its turn: about 5 ms. */
+/** The ids that are checked in one turn of the event loop: about 5 ms of work. */
 const IDS_PER_TURN = 10_000;
 
 const ABORT_KEY = 'abort-timed-out';
 const EXPIRE_KEY = 'expire-ids';
 
-/** What time does to transactional ids: transactions past their timeout are aborted, ids that nobody uses forgotten. */
+/** Aborts transactions that are past their timeout, and removes unused transactional ids. */
 export class TransactionExpiry {
   private readonly context: CoordinatorShardContext<TransactionRecord>;
   private readonly transactions: TimelineMap<string, TransactionMetadata>;
@@ -29,10 +29,10 @@ export class TransactionExpiry {
   private readonly config: TransactionCoordinatorConfig;
   private readonly nextProducerId: () => Promise<ProducerId>;
   private isActive = false;
-  /** Ids that are left to look at; `undefined` between two checks. */
+  /** The ids that the current check has not visited yet; `undefined` between two checks. */
   private ids: Iterator<string> | undefined;
 
-  /** `nextProducerId` asks the controller, if need be. */
+  /** `nextProducerId` asks the controller if necessary. */
   constructor(
     context: CoordinatorShardContext<TransactionRecord>,
     manager: TransactionManager,
@@ -87,7 +87,7 @@ export class TransactionExpiry {
     };
   }
 
-  /** If the controller gives none, the next check asks again. */
+  /** If the controller returns no producer id, the next check tries again. */
   private async abortWithNewProducerId(transactionalId: string): Promise<void> {
     let producerId: ProducerId;
     try {

@@ -3,18 +3,18 @@ import { TransactionalIdPattern } from './transactional-id-pattern.ts';
 import type { TransactionMetadata } from './transaction-metadata.ts';
 import { type TransactionState, transactionStateOf } from './transaction-state.ts';
 
-/** As the fields of ListTransactions. */
+/** The filter fields of ListTransactions. */
 export interface TransactionFilters {
   readonly stateFilters: readonly string[];
   readonly producerIdFilters: readonly ProducerId[];
-  /** ms; below 0 for any. */
+  /** The minimum age of a transaction, ms. A negative value matches all. */
   readonly durationFilter: Int64;
   readonly transactionalIdPattern: string | null;
 }
 
-/** Which transactional ids are listed: those that all filters let through that were given. */
+/** Selects the transactional ids that match all given filters. */
 export class TransactionFilter {
-  /** Names that are of no state. */
+  /** The state filters that are not names of states. */
   readonly unknownStates: readonly string[];
   private readonly states: ReadonlySet<TransactionState> | undefined;
   private readonly producerIds: ReadonlySet<ProducerId> | undefined;
@@ -26,7 +26,7 @@ export class TransactionFilter {
   constructor(filters: TransactionFilters, nowMs: Timestamp) {
     const names = [...new Set(filters.stateFilters)];
     this.unknownStates = names.filter(name => transactionStateOf(name) === undefined);
-    // Names that are of no state let nothing through.
+    // An unknown state name matches nothing.
     this.states =
       names.length === 0 ? undefined : new Set(names.flatMap(name => transactionStateOf(name) ?? []));
     const { producerIdFilters, transactionalIdPattern } = filters;
@@ -39,7 +39,7 @@ export class TransactionFilter {
         : new TransactionalIdPattern(transactionalIdPattern);
   }
 
-  /** About how much work {@link matches} is, as a part of what a turn may do. */
+  /** Estimates the work of {@link matches}, as a fraction of one turn of the event loop. */
   cost(transactionalId: string): number {
     const matching = this.pattern?.steps(transactionalId) ?? 0;
     return COST_OF_ENTRY + matching / TransactionalIdPattern.STEPS_PER_TURN;
@@ -49,12 +49,12 @@ export class TransactionFilter {
   matches(transactionalId: string, metadata: TransactionMetadata): boolean {
     if (this.producerIds?.has(metadata.producerId) === false) return false;
     if (this.states?.has(metadata.state) === false) return false;
-    // As in Apache Kafka an id whose producer has begun nothing has been open since the beginning of time.
+    // As in Apache Kafka, an id without a transaction has the start time -1, and so matches any duration.
     if (this.durationMs >= 0 && diff64(this.nowMs, metadata.startTimestamp) <= Number(this.durationMs))
       return false;
     return this.pattern?.matches(transactionalId) ?? true;
   }
 }
 
-/** A turn looks at so many ids if there is no pattern. */
+/** Without a pattern, one turn checks 10,000 ids. */
 const COST_OF_ENTRY = 1 / 10_000;

@@ -28,31 +28,31 @@ import { isIdle, isPrepared, TRANSACTION_STATE_NAMES, TransactionState } from '.
 
 type Result<T> = CoordinatorResult<T, TransactionRecord>;
 
-/** Whose request it is. */
+/** The producer that sends a request. */
 export interface TransactionalProducer {
   readonly transactionalId: string;
   readonly producerId: ProducerId;
   readonly producerEpoch: number;
 }
 
-/** Checked by the coordinator. `producerId` and `producerEpoch` are those that the client had, or -1 both. */
+/** A validated InitProducerId. `producerId` and `producerEpoch` are the client's current ones, or both -1. */
 export interface InitProducerId extends TransactionalProducer {
   readonly transactionTimeoutMs: number;
 }
 
 export interface EndTransaction extends TransactionalProducer {
   readonly isCommit: boolean;
-  /** Of the client. */
+  /** The transaction version that the client uses. */
   readonly transactionVersion: number;
 }
 
 export interface AddPartitions extends TransactionalProducer {
   readonly partitions: readonly TopicPartition[];
-  /** Of the client. */
+  /** The transaction version that the client uses. */
   readonly transactionVersion: number;
 }
 
-/** What the producer is from now on; -1 both with an error, and where the client does not ask. */
+/** The producer's new id and epoch. Both are -1 after an error, and for request versions that do not return them. */
 export interface ProducerAnswer {
   readonly errorCode: number;
   readonly producerId: ProducerId;
@@ -70,21 +70,24 @@ export interface OpenTransaction {
 
 export type ListedTransaction = ListTransactionsResponse['transactionStates'][number];
 
-/** The operation has changed nothing: it is to be run again with a new producer id. */
+/** Returned by an operation that has changed nothing and must run again with a new producer id. */
 export const NEEDS_PRODUCER_ID = Symbol('needs a producer id');
 export type NeedsProducerId = typeof NEEDS_PRODUCER_ID;
 
 /**
  * The transactional ids of a shard and the requests of their producers.
  *
- * Every answer, an error too, leaves when the state that it goes by is committed: who is told to be fenced is.
+ * Every answer, even an error, is sent only when the state that it is based on is committed. So a producer that gets
+ * `PRODUCER_FENCED` stays fenced after a failover.
  */
 export class TransactionManager {
   readonly transactions: TimelineMap<string, TransactionMetadata>;
   private readonly context: CoordinatorShardContext<TransactionRecord>;
   private readonly transactionVersion: () => number;
   private readonly completer: TransactionCompleter;
-  /** Ids that have a transaction open, or had one: an append that fails may open it again. */
+  /**
+   * The ids that may have an open transaction. An ended one stays in the set, because a failed append can reopen it.
+   */
   private readonly mayBeOpen = new Set<string>();
 
   /** `transactionVersion` gives the level of the feature `transaction.version`. */
@@ -116,7 +119,7 @@ export class TransactionManager {
     if (metadata.state === TransactionState.ONGOING) {
       const fence = this.fence(transactionalId, metadata, newProducerId);
       if (fence === undefined) return unchanged(NEEDS_PRODUCER_ID);
-      // The client asks again, and is given an epoch when the transaction of the one before it has ended.
+      // The client retries, and gets its epoch once the previous producer's transaction has ended.
       return { ...fence, response: withoutProducer(Errors.CONCURRENT_TRANSACTIONS) };
     }
     const { producerEpoch } = metadata;
@@ -139,7 +142,7 @@ export class TransactionManager {
     const { transactionalId, producerId, producerEpoch } = producer;
     const metadata = this.transactions.get(transactionalId);
     if (metadata === undefined) return unchanged(Errors.INVALID_PRODUCER_ID_MAPPING);
-    // First: when a transaction ends, its producer may be given another id, and begin to use it while it ends.
+    // Checked first: at the end of a transaction the producer may get a new id, and use it before the end is complete.
     if (isPrepared(metadata.state)) return unchanged(Errors.CONCURRENT_TRANSACTIONS);
     if (metadata.producerId !== producerId) return unchanged(Errors.INVALID_PRODUCER_ID_MAPPING);
     if (metadata.producerEpoch !== producerEpoch) return unchanged(Errors.PRODUCER_FENCED);
@@ -176,7 +179,7 @@ export class TransactionManager {
   }
 
   /**
-   * The transaction of an older client. The epoch stays: a request that comes again cannot be told from the next one.
+   * EndTxn before transaction version 2. The epoch stays, so a retry looks the same as the next transaction's request.
    *
    * | state          | commit                  | abort                   |
    * |----------------|-------------------------|-------------------------|
@@ -202,7 +205,7 @@ export class TransactionManager {
   }
 
   /**
-   * The transaction of a client of version 2. Its epoch, e, says which transaction is meant (T8):
+   * EndTxn with transaction version 2. The request's epoch, e, identifies the transaction (T8):
    *
    * | state          | epoch of the id | commit                  | abort                   |
    * |----------------|-----------------|-------------------------|-------------------------|
@@ -215,9 +218,9 @@ export class TransactionManager {
    * | CompleteAbort  | e               | INVALID_TXN_STATE       | PrepareAbort            |
    * | any other epoch                  | PRODUCER_FENCED         | PRODUCER_FENCED         |
    *
-   * Where the last epoch was used up, epoch 0 of the producer id that followed stands for e + 1. Where an older client
-   * has ended the last transaction, e + 1 is its epoch, and e is any other one. The abort of a transaction in which
-   * nothing was written makes sure that what may still be on its way is not let in.
+   * If the epochs were used up, epoch 0 of the next producer id counts as e + 1. If an older client ended the last
+   * transaction, e + 1 is that client's epoch, and the request is fenced. Aborting an empty transaction raises the
+   * epoch, so that records still in transit are refused.
    */
   private endAndBumpEpoch(
     metadata: TransactionMetadata,
@@ -227,7 +230,7 @@ export class TransactionManager {
     const { transactionalId, isCommit, transactionVersion } = request;
     const { state, producerEpoch } = metadata;
     if (isPrepared(state)) return refused(Errors.CONCURRENT_TRANSACTIONS);
-    // An older client that has ended its transaction has the epoch that follows, and this one is fenced.
+    // If an older client ended the last transaction, the next epoch is that client's, and this request is not a retry.
     const wasBumpedByEnd = supportsEpochBump(metadata.clientTransactionVersion);
     const isRotated =
       wasBumpedByEnd &&
@@ -252,13 +255,13 @@ export class TransactionManager {
     const nextProducerId = needsProducerId ? newProducerId! : NO_PRODUCER_ID;
     const now = this.now();
     const next = prepared(metadata, { isCommit, transactionVersion, nextProducerId }, now);
-    // The client may begin its next transaction at once: it is told who it will be when this one is complete.
+    // The client may start its next transaction at once, so it gets the id and epoch that follow the completion.
     return { ...this.decided(transactionalId, next), response: producerOf(completed(next, now)) };
   }
 
   /**
-   * Ends an open transaction in place of its producer, who is fenced. `undefined` if a new producer id is needed for
-   * that and none is given.
+   * Aborts an open transaction and fences its producer. Returns `undefined` if that needs a new producer id and none is
+   * given.
    */
   fence(
     transactionalId: string,
@@ -294,7 +297,7 @@ export class TransactionManager {
   *openTransactions(): Iterable<string> {
     for (const transactionalId of this.mayBeOpen) {
       const metadata = this.transactions.get(transactionalId);
-      // What is complete was decided in a record that is committed: nothing opens it again.
+      // The decision of a complete transaction is committed, so no failed append can reopen it.
       if (metadata === undefined || isIdle(metadata.state)) this.mayBeOpen.delete(transactionalId);
       else yield transactionalId;
     }
@@ -320,8 +323,8 @@ export class TransactionManager {
   }
 
   /**
-   * Lists ids that `filter` lets through until a turn's work is done; `ids` goes on where it stands. Returns whether
-   * all have been looked at. Throws `INVALID_REGULAR_EXPRESSION`.
+   * Adds the ids that match `filter` to `listed`, until one turn's work is done. The next call continues `ids`. Returns
+   * whether all ids have been checked. Throws `INVALID_REGULAR_EXPRESSION`.
    */
   list(
     ids: Iterator<string>,
@@ -347,8 +350,9 @@ export class TransactionManager {
 }
 
 /**
- * Whether the producer that a client says it is may be initialized anew: the present one; any, if the id is new; the
- * one before it, if its epochs are used up: this may be the request again that was given another id for that.
+ * Whether the producer id in an InitProducerId is acceptable. That is the current id, or any id if the transactional id
+ * is new. The previous id is acceptable if its epochs are used up: the request may be a retry of the one that rotated
+ * it.
  */
 function isKnownProducer(
   metadata: TransactionMetadata,
@@ -374,7 +378,7 @@ function producerOf({ producerId, producerEpoch }: TransactionMetadata): Produce
   return { errorCode: Errors.NONE, producerId, producerEpoch };
 }
 
-/** With an error, or where the client does not ask. */
+/** An answer without producer id and epoch: an error, or for a request version that does not return them. */
 export function withoutProducer(errorCode: number): ProducerAnswer {
   return { errorCode, producerId: NO_PRODUCER_ID, producerEpoch: NO_PRODUCER_EPOCH };
 }

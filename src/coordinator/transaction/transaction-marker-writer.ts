@@ -1,7 +1,7 @@
 import type { ProducerId } from '../../base/int64.ts';
 import type { TopicPartition } from '../../log/topic-partition.ts';
 
-/** How a transaction has ended, for the partitions that it has written to. */
+/** The outcome of a transaction, to be written to its partitions. */
 export interface TransactionMarkers {
   readonly transactionalId: string;
   readonly producerId: ProducerId;
@@ -9,7 +9,7 @@ export interface TransactionMarkers {
   /** The leader epoch of the coordinator's partition: a partition refuses the markers of an earlier one. */
   readonly coordinatorEpoch: number;
   readonly isCommit: boolean;
-  /** Of the client: from 2 on the producer epoch is one more than that of the records. */
+  /** The client's transaction version. From 2 on, the marker's epoch is one higher than that of the records. */
   readonly transactionVersion: number;
   readonly partitions: readonly TopicPartition[];
 }
@@ -21,8 +21,8 @@ export interface TransactionMarkers {
  */
 export type MarkerOutcome = 'written' | 'fenced' | 'cancelled';
 
-/** The way of the coordinator to the partitions of a transaction, wherever they are led. */
+/** Writes the markers of a transaction to its partitions, on whichever brokers lead them. */
 export interface TransactionMarkerWriter {
-  /** Tries again by itself, for as long as `isWanted` says so. Never rejects. */
+  /** Retries while `isWanted` returns true. Never rejects. */
   write(markers: TransactionMarkers, isWanted: () => boolean): Promise<MarkerOutcome>;
 }

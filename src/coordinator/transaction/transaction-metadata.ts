@@ -8,42 +8,42 @@ import { checkTransition, isIdle, TransactionState } from './transaction-state.t
 export const NO_PRODUCER_ID = -1;
 export const NO_PRODUCER_EPOCH = -1;
 
-/** The largest epoch. No client has it: one is left over for the coordinator to fence with. */
+/** The largest epoch. No client gets it, so that the coordinator can always fence with it. */
 export const PRODUCER_EPOCH_MAX = 0x7fff;
 
 /** Transactions of this version and later end with a new epoch of their producer (KIP-890). */
 const EPOCH_BUMP_MIN_VERSION = 2;
 
-/** From this on a two-phase commit has no timeout of its own (KIP-939). */
+/** The timeout of a two-phase commit, which never times out (KIP-939). */
 export const NO_TRANSACTION_TIMEOUT_MS = 0x7fff_ffff;
 
-/** A transactional id: whose it is, and what its transaction does. Never changed in place. */
+/** The producer and the transaction of one transactional id. Immutable. */
 export interface TransactionMetadata {
   readonly producerId: ProducerId;
-  /** The one before, if the last InitProducerId or end of a transaction has changed it; else this one, or -1. */
+  /** The former producer id, if the last InitProducerId or EndTxn changed it. Otherwise the current one, or -1. */
   readonly previousProducerId: ProducerId;
   /** The producer id that follows when the prepared transaction is complete; -1 if this one stays. */
   readonly nextProducerId: ProducerId;
   /** -1 before the first InitProducerId is answered. */
   readonly producerEpoch: number;
   /**
-   * The epoch that the producer gave when it was given this one, so that its repeated request is known; -1 for none. It
-   * is not in the log: a coordinator that has loaded knows none.
+   * The epoch that the producer sent when it got the current one; -1 for none. It identifies a retry of that request.
+   * It is not stored in the log, so it is -1 after a load.
    */
   readonly lastProducerEpoch: number;
-  /** Of a transaction, ms. */
+  /** The timeout of each transaction, ms. */
   readonly transactionTimeoutMs: number;
   readonly state: TransactionState;
   /** Empty if the state is neither Ongoing nor a prepared one. */
   readonly partitions: TransactionPartitions;
-  /** When the first partition was added; -1 if none ever was since InitProducerId. */
+  /** When the transaction's first partition was added; -1 if there has been no transaction since InitProducerId. */
   readonly startTimestamp: Timestamp;
   readonly lastUpdateTimestamp: Timestamp;
-  /** Of the client that has brought the id into its state: 0 for the old protocol, 2 for that of KIP-890. */
+  /** The transaction version of the client that caused the current state: 0 for the old protocol, 2 for KIP-890. */
   readonly clientTransactionVersion: number;
 }
 
-/** Of an id that nobody has asked for before. */
+/** The metadata of a new transactional id. */
 export function newTransactionMetadata(
   producerId: ProducerId,
   transactionTimeoutMs: number,
@@ -74,8 +74,8 @@ export function supportsEpochBump(transactionVersion: number): boolean {
 }
 
 /**
- * For InitProducerId: the next epoch of the same producer id. `expectedEpoch` is the one that the client says it has;
- * if it is the last one, then this is the same request again, and the epoch it was given stays.
+ * For InitProducerId: the next epoch of the same producer id. `expectedEpoch` is the client's current epoch. If that is
+ * the previous epoch, the request is a retry and the epoch stays.
  *
  * Throws `PRODUCER_FENCED`.
  */
@@ -121,7 +121,7 @@ export function withNewProducerId(
   });
 }
 
-/** More partitions; the first ones begin a transaction. */
+/** Adds partitions. The first ones start a transaction. */
 export function withAddedPartitions(
   metadata: TransactionMetadata,
   added: readonly TopicPartition[],
@@ -139,13 +139,13 @@ export function withAddedPartitions(
 export interface EndOfTransaction {
   readonly isCommit: boolean;
   readonly transactionVersion: number;
-  /** Where the epoch rises to the last one: the producer id that follows; else -1. */
+  /** The next producer id, if this end uses up the epochs; otherwise -1. */
   readonly nextProducerId: ProducerId;
 }
 
 /**
- * The decision. From transaction version 2 on the epoch rises with it, so that nothing that the producer sent for this
- * transaction can touch its next one (T8).
+ * The prepared state of a commit or abort. From transaction version 2 on the epoch rises, so that late requests of this
+ * transaction cannot affect the next one (T8).
  */
 export function prepared(
   metadata: TransactionMetadata,
@@ -166,8 +166,8 @@ export function prepared(
 }
 
 /**
- * The abort of an open transaction whose producer is to be kept from going on with it. Its epoch rises in either
- * version; with version 0 nobody gets the new one.
+ * The prepared abort that fences the producer of an open transaction. The epoch rises in both transaction versions. In
+ * version 0, no producer gets the new epoch.
  */
 export function fenced(
   metadata: TransactionMetadata,
@@ -191,7 +191,7 @@ export function fenced(
   return prepared(base, end, nowMs);
 }
 
-/** All partitions have their marker. */
+/** The state after all partitions have their marker. */
 export function completed(metadata: TransactionMetadata, nowMs: Timestamp): TransactionMetadata {
   const state =
     metadata.state === TransactionState.PREPARE_COMMIT

@@ -7,7 +7,7 @@ import { NO_PRODUCER_EPOCH, NO_PRODUCER_ID, type TransactionMetadata } from './t
 import { NO_PARTITIONS, type TransactionPartitions } from './transaction-partitions.ts';
 import { TransactionState } from './transaction-state.ts';
 
-/** A transactional id as of now; without metadata it is forgotten. */
+/** The current state of a transactional id. Null metadata is a tombstone. */
 export interface TransactionRecord {
   readonly transactionalId: string;
   readonly metadata: TransactionMetadata | null;

@@ -13,7 +13,7 @@ export const TransactionState = {
 } as const;
 export type TransactionState = (typeof TransactionState)[keyof typeof TransactionState];
 
-/** As DescribeTransactions and ListTransactions spell them, by number. */
+/** The names that DescribeTransactions and ListTransactions use, by state number. */
 export const TRANSACTION_STATE_NAMES = [
   'Empty',
   'Ongoing',
@@ -39,8 +39,8 @@ export const TRANSACTION_STATE_NAMES = [
  * | PrepareEpochFence | Ongoing                                         | never stored                             |
  *
  * Nothing leads from PrepareCommit to an abort, nor from PrepareAbort to a commit (T9). Dead is the tombstone of the
- * id: no record holds the state. PrepareEpochFence is a step that Apache Kafka takes in memory on the way from
- * Ongoing to PrepareAbort when it fences; here that is one step, and the state is a name that a filter may ask for.
+ * id: no record holds the state. Apache Kafka passes through PrepareEpochFence in memory when it fences a producer.
+ * Here it is only a name that filters accept.
  */
 const PREVIOUS_STATES: readonly (readonly TransactionState[])[] = [
   [TransactionState.EMPTY, TransactionState.COMPLETE_COMMIT, TransactionState.COMPLETE_ABORT],
@@ -91,7 +91,7 @@ export function isIdle(state: TransactionState): boolean {
   );
 }
 
-/** `undefined` for a name that is none of them; upper and lower case count. */
+/** Returns `undefined` for an unknown name. Names are case-sensitive. */
 export function transactionStateOf(name: string): TransactionState | undefined {
   const index = (TRANSACTION_STATE_NAMES as readonly string[]).indexOf(name);
   return index < 0 ? undefined : (index as TransactionState);

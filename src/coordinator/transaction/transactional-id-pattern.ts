@@ -11,7 +11,7 @@ export class TransactionalIdPattern {
     this.pattern = new ClientPattern(pattern, OPTIONS);
   }
 
-  /** About how much work a match is, of the {@link TransactionalIdPattern.STEPS_PER_TURN} that a turn may do. */
+  /** Estimates the work of a match, in the unit of {@link TransactionalIdPattern.STEPS_PER_TURN}. */
   steps(transactionalId: string): number {
     return this.pattern.steps(transactionalId);
   }

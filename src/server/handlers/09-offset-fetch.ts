@@ -82,7 +82,7 @@ async function fetchGroup(
   }
 }
 
-/** Asks the coordinator for the topics that are known, by their ids, and that the client may see. */
+/** Asks the coordinator only for topics that exist (if named by id) and that the client may describe. */
 async function fetchSome(
   group: OffsetFetchGroup,
   topics: NonNullable<OffsetFetchGroup['topics']>,
@@ -116,7 +116,7 @@ async function fetchSome(
   };
 }
 
-/** The answer in versions that ask for one group. */
+/** The answer for versions before v8, which ask for one group. */
 function singleAnswer(
   group: OffsetFetchGroupAnswer,
   request: OffsetFetchRequest,

@@ -23,10 +23,10 @@ const NO_NODE = { nodeId: -1, host: '', port: -1 };
  * FindCoordinator, v0 to v6. v1 adds transactional ids, v3 is flexible, v4 asks for several keys at once, v5 lets
  * transactions end with TRANSACTION_ABORTABLE, v6 adds share groups.
  *
- * The coordinator of a group is the leader of its partition of `__consumer_offsets`, that of a transactional id the
- * leader of its partition of `__transaction_state`, that of a share partition (`groupId:topicId:partition`) the leader
- * of its partition of `__share_group_state`; the topics are created when somebody asks first. From v1 on, a client that
- * has to wait is told what for.
+ * The coordinator is the leader of the key's partition in an internal topic: `__consumer_offsets` for a group,
+ * `__transaction_state` for a transactional id, and `__share_group_state` for a share partition
+ * (`groupId:topicId:partition`). The first request creates the topic. From v1 on, the error message says why a client
+ * must wait.
  */
 export const findCoordinator = defineHandler({
   request: FindCoordinatorRequest,

@@ -3,8 +3,8 @@ import { DescribeGroupsRequest, DescribeGroupsResponse } from '../../protocol/me
 import { defineHandler } from './handler.ts';
 
 /**
- * DescribeGroups, v0 to v6. v1 adds the throttle time, v3 what the client may do, v4 static members, v5 is flexible,
- * v6 tells a group that is not there from one that is dead.
+ * DescribeGroups, v0 to v6. v1 adds the throttle time, v3 authorized operations, v4 static members, v5 is flexible, v6
+ * returns GROUP_ID_NOT_FOUND for a missing group.
  */
 export const describeGroups = defineHandler({
   request: DescribeGroupsRequest,

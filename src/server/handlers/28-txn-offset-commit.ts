@@ -12,8 +12,8 @@ const LOAD_IN_PROGRESS_MIN_VERSION = 2;
 const TOPIC_ID_MIN_VERSION = 6;
 
 /**
- * TxnOffsetCommit, v0 to v6: a producer commits the offsets of a group with its transaction. They count when that has
- * been committed; until then they are pending.
+ * TxnOffsetCommit, v0 to v6: a producer commits the offsets of a group with its transaction. They are pending until the
+ * transaction is committed.
  *
  * - v0-v2: without a member. v2: leader epochs, COORDINATOR_LOAD_IN_PROGRESS.
  * - v3: flexible; generation, member and instance, which fence members that have been replaced (KIP-447).

@@ -7,8 +7,8 @@ import { requireGroupProtocol } from './group-protocols.ts';
 import { defineHandler } from './handler.ts';
 
 /**
- * ConsumerGroupHeartbeat, v0 and v1 (KIP-848): members of consumer groups join, leave and are assigned by it. v1 adds
- * subscriptions by a pattern, and member ids that the client makes.
+ * ConsumerGroupHeartbeat, v0 and v1 (KIP-848): members of consumer groups join, leave and get their assignments. v1
+ * adds subscriptions by pattern, and member ids that the client generates.
  */
 export const consumerGroupHeartbeat = defineHandler({
   request: ConsumerGroupHeartbeatRequest,
@@ -24,7 +24,7 @@ export const consumerGroupHeartbeat = defineHandler({
       apiVersion,
       clientId: clientId ?? '',
       clientHost: `/${clientAddress}`,
-      // Topics that a pattern matches by chance are not logged as denials.
+      // The client did not name these topics, so denials are not logged.
       mayDescribe: mayDescribe && ((topic: string) => rights.allowsQuietly('Describe Topic', topic)),
     };
     return broker.groupCoordinator.consumerGroupHeartbeat(context, request);

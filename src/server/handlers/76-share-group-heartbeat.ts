@@ -6,7 +6,7 @@ import {
 import { defineHandler } from './handler.ts';
 import { requireShareGroups, validMemberId } from './share-groups.ts';
 
-/** ShareGroupHeartbeat, v0 and v1 (KIP-932): members of share groups join, leave and are assigned by it. */
+/** ShareGroupHeartbeat, v0 and v1 (KIP-932): members of share groups join, leave and get their assignments. */
 export const shareGroupHeartbeat = defineHandler({
   request: ShareGroupHeartbeatRequest,
   response: ShareGroupHeartbeatResponse,

@@ -28,7 +28,7 @@ export const shareGroupDescribe = defineHandler({
   }),
 });
 
-/** The topics whose partitions members have. */
+/** The topics that are assigned to members. */
 function topicsOf({ members }: DescribedShareGroup): string[] {
   return (members ?? []).flatMap(
     ({ assignment }) => assignment?.topicPartitions?.map(({ topicName }) => topicName ?? '') ?? [],

@@ -43,7 +43,7 @@ export const shareFetch = defineHandler({
     if (fetched === undefined) return undefined;
     const sizeInBytes = fetched.reduce((size, { records }) => size + bytesOf(records), 0);
     return {
-      // The records are acquired: the client gets them, and waits afterwards.
+      // The records are already acquired, so the client gets them and is throttled afterwards.
       throttleTimeMs: broker.quotas.fetch.isEnabled
         ? broker.quotas.fetch.recordAndGetThrottleMs(context, sizeInBytes)
         : 0,
@@ -66,8 +66,8 @@ function checkRenewal({ maxBytes, minBytes, maxRecords, maxWaitMs }: ShareFetchR
 }
 
 /**
- * The session of the member; `undefined` if the client has gone meanwhile. If there is no room for a session, the error
- * comes after the time that the fetch would have waited, so that the client does not ask again at once.
+ * Returns the member's session; `undefined` if the client has disconnected meanwhile. At the limit of sessions, the
+ * error is delayed by the fetch's wait time, so that the client does not retry at once.
  */
 async function openSession(
   context: RequestContext,
@@ -164,7 +164,7 @@ interface PartitionAnswer extends ShareFetchResult {
   readonly acknowledgeError?: KafkaError | undefined;
 }
 
-/** Joins what was fetched with what was acknowledged. A partition of which there is nothing to say is left out. */
+/** Merges the results of the fetch and of the acknowledgements. Partitions with neither are left out. */
 function withAcknowledgements(
   { topics }: ShareFetchRequest,
   fetched: Results,

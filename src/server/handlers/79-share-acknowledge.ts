@@ -7,8 +7,8 @@ import { defineHandler } from './handler.ts';
 import { acknowledgeAll, byTopic, LeaderHints, shareMember } from './share-acknowledgements.ts';
 
 /**
- * ShareAcknowledge, v1 and v2 (KIP-932): members of share groups say what has become of their records. v2 adds renewals
- * of acquisition locks (KIP-1222). Version 0 was for early access in Kafka 4.0 only.
+ * ShareAcknowledge, v1 and v2 (KIP-932): members of share groups accept, release or reject their records. v2 adds
+ * renewals of acquisition locks (KIP-1222). Version 0 was for early access in Kafka 4.0 only.
  */
 export const shareAcknowledge = defineHandler({
   request: ShareAcknowledgeRequest,

@@ -6,7 +6,7 @@ import {
 import { defineHandler } from './handler.ts';
 
 /**
- * InitializeShareGroupState, v0: a share group begins with partitions, or begins anew with them (KIP-932).
+ * InitializeShareGroupState, v0: creates or resets a share group's state for partitions (KIP-932).
  *
  * See {@link ShareCoordinator.initialize}.
  */

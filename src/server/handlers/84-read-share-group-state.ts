@@ -6,7 +6,7 @@ import {
 import { defineHandler } from './handler.ts';
 
 /**
- * ReadShareGroupState, v0: the leader of a partition takes over what share groups have done with it (KIP-932).
+ * ReadShareGroupState, v0: a partition's leader loads a share group's delivery state (KIP-932).
  *
  * See {@link ShareCoordinator.read}.
  */

@@ -6,8 +6,8 @@ import {
 import { defineHandler } from './handler.ts';
 
 /**
- * WriteShareGroupState, v0 and v1: the leader of a partition keeps what a share group has done with it (KIP-932). v1
- * has the number of records that need no more delivery (KIP-1226).
+ * WriteShareGroupState, v0 and v1: a partition's leader stores a share group's delivery state (KIP-932). v1 has the
+ * number of records that need no more delivery (KIP-1226).
  *
  * See {@link ShareCoordinator.write}.
  */

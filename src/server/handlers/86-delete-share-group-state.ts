@@ -6,7 +6,7 @@ import {
 import { defineHandler } from './handler.ts';
 
 /**
- * DeleteShareGroupState, v0: a share group gives partitions up (KIP-932).
+ * DeleteShareGroupState, v0: deletes a share group's state for partitions (KIP-932).
  *
  * See {@link ShareCoordinator.delete}.
  */

@@ -6,8 +6,8 @@ import {
 import { defineHandler } from './handler.ts';
 
 /**
- * ReadShareGroupStateSummary, v0 and v1: where share groups are in partitions (KIP-932). v1 has the number of records
- * that need no more delivery (KIP-1226).
+ * ReadShareGroupStateSummary, v0 and v1: a share group's start offsets and epochs (KIP-932). v1 has the number of
+ * records that need no more delivery (KIP-1226).
  *
  * See {@link ShareCoordinator.readSummary}.
  */

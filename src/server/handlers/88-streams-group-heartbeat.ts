@@ -21,8 +21,8 @@ const CREATE_TOPICS_VERSION = 7;
 
 /**
  * StreamsGroupHeartbeat, v0 and v1 (KIP-1071): the threads of Kafka Streams applications join, leave and get their
- * tasks by it. v1 adds the wish for a description of the topology. Internal topics that the application lacks are
- * created with the rights of its client.
+ * tasks. v1 can ask for a description of the topology. Internal topics that the application lacks are created with the
+ * rights of its client.
  */
 export const streamsGroupHeartbeat = defineHandler({
   request: StreamsGroupHeartbeatRequest,
@@ -72,7 +72,7 @@ function checkTopics(
     throw new KafkaError(Errors.TOPIC_AUTHORIZATION_FAILED);
 }
 
-/** Has the topics created in the background. Returns what is in the way, for the member to log. */
+/** Starts creating the topics in the background. Returns the reason why that fails, if known, for the member's log. */
 function createMissing(
   context: RequestContext,
   topics: readonly InternalTopic[],

@@ -9,7 +9,7 @@ import { defineHandler } from './handler.ts';
 import type { Rights } from './rights.ts';
 import { requireShareGroups } from './share-groups.ts';
 
-/** DescribeShareGroupOffsets, v0 and v1: where share groups are in each partition (KIP-932). v1 adds the lag. */
+/** DescribeShareGroupOffsets, v0 and v1: the start offsets of share groups (KIP-932). v1 adds the lag. */
 export const describeShareGroupOffsets = defineHandler({
   request: DescribeShareGroupOffsetsRequest,
   response: DescribeShareGroupOffsetsResponse,

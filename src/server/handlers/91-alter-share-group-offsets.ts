@@ -6,7 +6,7 @@ import {
 import { defineHandler } from './handler.ts';
 import { requireShareGroups } from './share-groups.ts';
 
-/** AlterShareGroupOffsets, v0: sets where a share group without members begins (KIP-932). */
+/** AlterShareGroupOffsets, v0: sets the start offsets of an empty share group (KIP-932). */
 export const alterShareGroupOffsets = defineHandler({
   request: AlterShareGroupOffsetsRequest,
   response: AlterShareGroupOffsetsResponse,

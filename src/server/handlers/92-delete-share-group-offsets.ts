@@ -6,7 +6,7 @@ import {
 import { defineHandler } from './handler.ts';
 import { requireShareGroups } from './share-groups.ts';
 
-/** DeleteShareGroupOffsets, v0: a share group without members forgets where it is in topics (KIP-932). */
+/** DeleteShareGroupOffsets, v0: deletes an empty share group's offsets for topics (KIP-932). */
 export const deleteShareGroupOffsets = defineHandler({
   request: DeleteShareGroupOffsetsRequest,
   response: DeleteShareGroupOffsetsResponse,

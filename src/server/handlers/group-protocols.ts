@@ -2,13 +2,13 @@ import { FeatureName } from '../../metadata/features.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import type { BrokerServices } from '../broker-services.ts';
 
-/** The protocols whose groups a cluster has only from some level of a feature on. */
+/** The feature that enables each group protocol. */
 const FEATURES = {
   consumer: FeatureName.GROUP_VERSION,
   streams: FeatureName.STREAMS_VERSION,
 } as const;
 
-/** Throws `UNSUPPORTED_VERSION` where the cluster or this broker is set to have no groups of the protocol. */
+/** Throws `UNSUPPORTED_VERSION` if the protocol is disabled for the cluster or for this broker. */
 export function requireGroupProtocol(
   protocol: keyof typeof FEATURES,
   { config, metadata }: Pick<BrokerServices, 'config' | 'metadata'>,

@@ -48,7 +48,7 @@ export function shareMember(
   return { groupId, memberId: validMemberId(memberId) };
 }
 
-/** Applies the acknowledgements of a request. The result has all partitions of the request that have any. */
+/** Applies the acknowledgements of a request. The result has an entry for each partition of the request. */
 export function acknowledgeAll(
   { apiVersion }: RequestContext,
   member: { readonly groupId: string; readonly memberId: string },
@@ -112,7 +112,7 @@ export function byTopic<Result extends { readonly topicId: Uuid }, Answer>(
   return Array.from(topics, ([topicId, partitions]) => ({ topicId, partitions }));
 }
 
-/** Where consumers find the partitions that this broker does not lead. */
+/** Collects the current leaders of partitions that this broker does not lead, for the answer. */
 export class LeaderHints {
   readonly nodes = new Map<number, { nodeId: number; host: string; port: number; rack: string | null }>();
   private readonly context: RequestContext;
@@ -123,7 +123,7 @@ export class LeaderHints {
     this.broker = broker;
   }
 
-  /** The field `currentLeader` for a partition with `error`; nothing if the error has another reason. */
+  /** Returns the field `currentLeader` if `error` says that the leader has changed, and otherwise no field. */
   for(topicId: Uuid, partition: number, error: KafkaError | undefined) {
     if (error?.code !== Errors.NOT_LEADER_OR_FOLLOWER && error?.code !== Errors.FENCED_LEADER_EPOCH)
       return {};

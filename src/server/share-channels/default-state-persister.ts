@@ -22,7 +22,7 @@ import type { DeleteShareGroupStateRequest } from '../../protocol/messages/86-de
 import type { ReadShareGroupStateSummaryRequest } from '../../protocol/messages/87-read-share-group-state-summary.ts';
 import type { Runtime, Timer } from '../../runtime/runtime.ts';
 
-/** The longest time from a call to its last attempt, in ms. Clients wait 30 s for what needs the state. */
+/** The longest time from a call to its last attempt, ms. Clients that depend on the call wait 30 s. */
 const ATTEMPTS_MS = 15_000;
 /** The longest time that one request to another broker takes, in ms. */
 const REQUEST_TIMEOUT_MS = 10_000;
@@ -37,7 +37,7 @@ const PARTITIONS_MAX = 1_000;
 /** The partitions that are asked for, and those that are answered, in one turn of the event loop: about 10 ms each. */
 const PARTITIONS_PER_TURN = 250;
 
-/** Errors that another attempt, perhaps at another coordinator, may not have. */
+/** Errors after which a call is tried again, possibly at another coordinator. */
 const PASSING: ReadonlySet<number> = new Set([
   Errors.NOT_COORDINATOR,
   Errors.COORDINATOR_NOT_AVAILABLE,
@@ -56,7 +56,7 @@ export interface DefaultStatePersisterOptions {
   readonly coordinatorOf: (key: string) => number | undefined;
   /** Returns the address of another broker's inter-broker listener; `undefined` if it is unknown. */
   readonly addressOf: (brokerId: number) => HostAndPort | undefined;
-  /** Whether this broker knows the partition. A coordinator that does not will know it soon. */
+  /** Whether this broker knows the partition. If so, a coordinator that does not know it is only behind. */
   readonly hasPartition: (topicId: Uuid, partition: number) => boolean;
   /** The connections to other brokers. They must not be used for anything else. */
   readonly client: NetworkClient;
@@ -64,12 +64,12 @@ export interface DefaultStatePersisterOptions {
   readonly coordinator: () => ShareStatePersister;
 }
 
-/** What is asked about one partition. */
+/** A call for one partition. */
 interface PartitionCall {
   readonly api: ShareStateApi;
   readonly groupId: string;
   readonly topicId: Uuid;
-  /** The partition as it stands in the request. */
+  /** The partition's entry in the request. */
   readonly data: { readonly partition: number };
   readonly key: string;
   /** Monotonic, ms. */
@@ -89,9 +89,9 @@ interface Destination {
 }
 
 /**
- * Asks share coordinators for the state of share groups, wherever they are. Calls of one turn of the event loop to the
- * same coordinator share requests, one for each API and group. A call is repeated while its coordinator is being
- * elected, loads or cannot be reached; each has the same effect when it is repeated.
+ * Sends requests about share group state to the right share coordinators, local or remote. Calls to the same
+ * coordinator in one turn of the event loop share a request for each API and group. A call is retried while its
+ * coordinator is being elected, is loading or cannot be reached. All calls are idempotent.
  */
 export class DefaultStatePersister implements ShareStatePersister {
   private readonly runtime: Runtime;
@@ -231,7 +231,7 @@ export class DefaultStatePersister implements ShareStatePersister {
       this.destinations.delete(destination.brokerId);
   }
 
-  /** Sends calls of one API and one group, and ends them or has them repeated. Never rejects. */
+  /** Sends calls of one API and one group, then completes or retries each. Never rejects. */
   private async request(brokerId: number, calls: readonly PartitionCall[]): Promise<void> {
     const { api, groupId } = calls[0]!;
     let results: ReadonlyMap<string, SharePartitionResult>;
@@ -257,7 +257,7 @@ export class DefaultStatePersister implements ShareStatePersister {
     request: ShareStateRequest,
   ): Promise<ShareStateResponse> {
     const { nodeId, addressOf, client, coordinator } = this.options;
-    // The calls have the partitions of their own API's request.
+    // Each call's `data` has the type that its API expects.
     if (brokerId === nodeId) return coordinator()[api](request as never);
     const address = addressOf(brokerId);
     if (address === undefined) return Promise.reject(new KafkaError(Errors.BROKER_NOT_AVAILABLE));
@@ -276,8 +276,8 @@ export class DefaultStatePersister implements ShareStatePersister {
 }
 
 /**
- * Takes the calls for the next request out of the queue, one for each partition at most: an answer has one result for
- * each.
+ * Takes the calls for the next request out of the queue. It takes at most one for each partition, because an answer has
+ * one result for each.
  */
 function takeCalls({ queue }: Destination): PartitionCall[] {
   const taken = new Map<string, PartitionCall>();

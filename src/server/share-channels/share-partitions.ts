@@ -15,7 +15,7 @@ import type { BrokerToControllerChannel } from '../broker/broker-to-controller-c
 import { DeadLetterChannel } from './dead-letter-channel.ts';
 import { ReplicaShareLogs } from './replica-share-logs.ts';
 
-/** The level of `share.version` from which on share groups have dead-letter topics (KIP-1191). */
+/** The first level of `share.version` with dead-letter topics (KIP-1191). */
 const DEAD_LETTERS_SINCE = 2;
 
 export interface SharePartitionsOptions {
@@ -65,7 +65,7 @@ export function createSharePartitions(
   });
 }
 
-/** The configuration of groups. It is made once for each change of a group, of the broker or of the features. */
+/** Returns a function for a group's configuration. Results are cached until a configuration or a feature changes. */
 function groupConfigs(
   dynamicConfig: DynamicBrokerConfig,
   metadata: () => MetadataImage,

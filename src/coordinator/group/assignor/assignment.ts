@@ -1,15 +1,17 @@
 import type { Uuid } from '../../../base/uuid.ts';
 
-/** Partitions by topic id. No topic is without a partition; partitions ascend. */
+/** Partitions by topic id, ascending. Every topic has at least one partition. */
 export type Assignment = ReadonlyMap<Uuid, readonly number[]>;
 
-/** The partitions of a member, each with the member epoch in which it got it: commits of earlier epochs are stale. */
+/**
+ * A member's partitions, each with the member epoch in which it was assigned. Commits from earlier epochs are stale.
+ */
 export type AssignmentWithEpochs = ReadonlyMap<Uuid, ReadonlyMap<number, number>>;
 
 export const NO_ASSIGNMENT: Assignment = new Map();
 export const NO_PARTITIONS: AssignmentWithEpochs = new Map();
 
-/** An assignment as it stands in requests, responses and records. */
+/** An assignment in the form of requests, responses and records. */
 export type TopicPartitions = readonly {
   readonly topicId: Uuid;
   readonly partitions: readonly number[];
@@ -65,7 +67,7 @@ export function partitionsOf(assigned: AssignmentWithEpochs): Assignment {
   return assignment;
 }
 
-/** All partitions with the same epoch. */
+/** Gives all partitions the same epoch. */
 export function withEpoch(assignment: Assignment, epoch: number): AssignmentWithEpochs {
   const assigned = new Map<Uuid, ReadonlyMap<number, number>>();
   for (const [topicId, partitions] of assignment) {

@@ -2,13 +2,13 @@ import type { Uuid } from '../../../base/uuid.ts';
 import type { Steps } from '../../runtime/coordinator-shard.ts';
 import type { Assignment } from './assignment.ts';
 
-/** What an assignor knows of a member. */
+/** A member as input for an assignor. */
 export interface AssignorMember {
   readonly memberId: string;
   readonly instanceId: string | null;
   /** Topics that exist, and to which the member subscribes. */
   readonly topicIds: ReadonlySet<Uuid>;
-  /** What the last target assignment gave it. */
+  /** The member's part of the last target assignment. */
   readonly assignment: Assignment;
 }
 
@@ -17,13 +17,13 @@ export interface AssignorInput {
   readonly members: readonly AssignorMember[];
   /** Whether all members subscribe to the same topics. */
   readonly isHomogeneous: boolean;
-  /** The partitions of each topic that a member subscribes to. */
+  /** The partition count of each topic that a member subscribes to. */
   readonly partitionCounts: ReadonlyMap<Uuid, number>;
-  /** Absent if no member has said its rack. */
+  /** Absent if no member has a rack. */
   readonly racks?: Racks | undefined;
 }
 
-/** Where members and replicas are (`client.rack`, `broker.rack`). */
+/** The racks of members (`client.rack`) and of replicas (`broker.rack`). */
 export interface Racks {
   /** By member id, for the members that have a rack. */
   readonly ofMembers: ReadonlyMap<string, string>;

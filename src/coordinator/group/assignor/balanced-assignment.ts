@@ -5,19 +5,19 @@ import type { AssignorInput } from './assignor.ts';
 import { compareUuids } from './hash-order.ts';
 import { LoadBalancer } from './load-balancer.ts';
 
-/** How often the topics are gone through to even out the load. Usually two times are enough. */
+/** The most passes over the topics to even out the load. Two are usually enough. */
 const ROUNDS_MAX = 16;
 
 const NOBODY = -1;
 
 /**
- * The uniform assignment of members that subscribe to different topics. Members keep what they have and still
- * subscribe to; what is free goes to the subscribers with the fewest partitions; then partitions move from those with
- * most to those with fewest, topic by topic, until no topic has subscribers that are more than one apart.
+ * The uniform assignment for members with different subscriptions. Members keep the partitions that they still
+ * subscribe to. Unassigned partitions go to the subscribers with the fewest partitions. Then, topic by topic,
+ * partitions move from the most loaded to the least loaded subscribers, until their loads differ by at most one.
  */
 export class BalancedAssignment {
   private readonly input: AssignorInput;
-  /** Topic -> its subscribers, as places in the list of members. */
+  /** Topic -> its subscribers, as indexes into the list of members. */
   private readonly subscribers = new Map<Uuid, number[]>();
   /** Topic -> the member that has each partition. */
   private readonly owners = new Map<Uuid, number[]>();
@@ -89,7 +89,7 @@ export class BalancedAssignment {
     const topicIds = [...this.owners.keys()]
       .filter(topicId => this.subscribers.get(topicId)!.length > 1)
       .sort((a, b) => this.compareTopics(a, b));
-    /** The last topic of which partitions have moved: one round after it there is nothing left to do. */
+    /** The last topic in which partitions moved. Balancing ends after a full round without another move. */
     let last = -1;
     for (let round = 0; round < ROUNDS_MAX; round++) {
       for (let i = 0; i < topicIds.length; i++) {
@@ -121,7 +121,7 @@ export class BalancedAssignment {
       if (from === undefined) break;
       const partition = partitions.get(from)!.pop()!;
       const to = balancer.nextLeastLoaded();
-      // It has come to the member that would give as much as the other has.
+      // The two loads have met, so the move would not improve the balance.
       if (balancer.isBalanced) break;
       this.give(topicId, partition, to);
       hasMoved = true;

@@ -10,8 +10,8 @@ const LOAD_FACTOR = 0.75;
 const CAPACITY_MIN = 16;
 
 /**
- * `keys` in the order of a `HashMap` that they were put into one by one, or with `isCopy` of a `HashSet` that was
- * made of a collection of them, which may have a larger table. `capacityMin`: of the empty table, a power of 2.
+ * Sorts `keys` as a `HashMap` iterates after they were inserted one by one. With `isCopy`, as a `HashSet` that was
+ * constructed from a collection, which may have a larger table. `capacityMin` is the empty table's size, a power of 2.
  */
 export function hashOrder<K>(
   keys: readonly K[],

@@ -1,6 +1,6 @@
 const LOAD_FACTOR = 0.75;
 const DEFAULT_CAPACITY = 16;
-/** A small table grows when more keys than this share one place; a larger one keeps them there. */
+/** A table below `SMALL_CAPACITY` grows when more keys than this share one bucket. */
 const PLACE_MAX = 8;
 const SMALL_CAPACITY = 64;
 
@@ -12,16 +12,15 @@ interface Entry<K, V> {
 }
 
 /**
- * A map that is walked in the order of a `java.util.HashMap` with the same history. Apache Kafka's assignor of share
- * groups takes partitions from the members that it meets first: to decide as it does, ours meets them in the same
- * order.
+ * A map with the iteration order of a `java.util.HashMap` after the same operations. Apache Kafka's share assignor
+ * depends on that order, and ours must give the same assignments.
  */
 export class HashTable<K, V> {
   private readonly hashOf: (key: K) => number;
   private readonly entries = new Map<K, Entry<K, V>>();
   private places: Entry<K, V>[][];
 
-  /** `capacity`: the least number of places, as the constructor of `HashMap` takes it. */
+  /** `capacity` is the minimum number of buckets, as in the constructor of `HashMap`. */
   constructor(hashOf: (key: K) => number, capacity = DEFAULT_CAPACITY) {
     this.hashOf = hashOf;
     let size = 1;
@@ -46,7 +45,7 @@ export class HashTable<K, V> {
     return this.entries.has(key);
   }
 
-  /** As `put` of a new key: it comes last in its place. */
+  /** As `put` of a new key, which comes last in its bucket. */
   add(key: K, value: V): void {
     if (this.entries.has(key)) return;
     const place = this.insert(key, value, 'last');
@@ -54,7 +53,7 @@ export class HashTable<K, V> {
     if (this.isFull) this.grow();
   }
 
-  /** As `computeIfAbsent`: a new key comes first in its place. */
+  /** As `computeIfAbsent`: a new key comes first in its bucket. */
   getOrAdd(key: K, make: () => V): V {
     if (this.isFull) this.grow();
     const known = this.entries.get(key);
@@ -73,7 +72,7 @@ export class HashTable<K, V> {
     place.splice(place.indexOf(entry), 1);
   }
 
-  /** The keys as they stand now: the table may change while they are gone through. */
+  /** A copy of the keys, so that the caller can change the table while it iterates. */
   keys(): K[] {
     return this.places.flatMap(place => place.map(({ key }) => key));
   }
@@ -96,7 +95,7 @@ export class HashTable<K, V> {
     return this.places[hash & (this.places.length - 1)]!;
   }
 
-  /** Keys that go on sharing a place keep their order there. */
+  /** Keys that still share a bucket keep their order. */
   private grow(): void {
     const former = this.places;
     this.places = Array.from({ length: former.length * 2 }, () => []);

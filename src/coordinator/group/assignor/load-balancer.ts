@@ -1,6 +1,6 @@
 /**
- * Gives out the members with the fewest and with the most partitions, in turn, while partitions move from these to
- * those. Members stand in the order of their loads, and two ranges of equal loads grow towards each other:
+ * Returns the least and the most loaded members in turn, while partitions move between them. Members are sorted by
+ * load, and two ranges of equal loads grow towards each other:
  *
  *      load |                 [##]
  *           |              ###[##]
@@ -17,12 +17,12 @@ export class LoadBalancer {
   private nextLeast = 0;
   /** Inclusive. */
   private mostStart: number;
-  /** Exclusive: behind it are members with nothing to give. */
+  /** Exclusive. The members after it have no partition to give. */
   private mostEnd: number;
   private mostLoad: number;
   private nextMost: number;
 
-  /** `members`: places in `loads`, which the caller keeps up to date. */
+  /** `members` are indexes into `loads`, which the caller keeps up to date. */
   constructor(members: readonly number[], loads: readonly number[]) {
     this.loads = loads;
     this.members = [...members].sort((a, b) => loads[a]! - loads[b]! || a - b);
@@ -32,7 +32,7 @@ export class LoadBalancer {
     this.nextMost = this.members.length - 1;
   }
 
-  /** Between the members with the most and the fewest partitions, before anything has moved. */
+  /** The difference between the highest and the lowest load, before any partition has moved. */
   get imbalance(): number {
     return this.mostLoad - 1 - (this.leastLoad + 1);
   }
@@ -55,7 +55,7 @@ export class LoadBalancer {
   /** The member that gives the next partition; `undefined` if nobody has any. */
   nextMostLoaded(): number | undefined {
     if (this.nextMost < this.mostStart) {
-      // All of the range have been left out: go on with the next lower load.
+      // If all members of the range were excluded, continue with the next lower load.
       if (this.mostEnd <= this.mostStart && this.mostStart > 0)
         this.mostLoad = this.loadAt(this.mostStart - 1);
       else this.mostLoad--;
@@ -65,7 +65,7 @@ export class LoadBalancer {
     return this.nextMost < 0 ? undefined : this.members[this.nextMost--];
   }
 
-  /** Leaves out the member that {@link nextMostLoaded} has just given: it has no partition to give. */
+  /** Excludes the member that {@link nextMostLoaded} has just returned, because it has no partition to give. */
   excludeMostLoaded(): void {
     const at = this.nextMost + 1;
     const last = this.mostEnd - 1;

@@ -8,13 +8,13 @@ type Assignments = ReadonlyMap<string, Assignment>;
 /** For each topic, the member id of the owner of each partition. */
 type Owners = ReadonlyMap<Uuid, readonly string[]>;
 
-/** The partition with one number of each of the topics. */
+/** The partitions with the same number in each of the topics. */
 interface PartitionLot extends Lot {
   readonly topicIds: readonly Uuid[];
   readonly partition: number;
 }
 
-/** For `uniform`: members trade single partitions; those of different topics only if all subscribe to the same. */
+/** For `uniform`: members trade single partitions. They trade across topics only if all have the same subscription. */
 export function* alignPartitions(
   assignments: Assignments,
   { racks, isHomogeneous }: AssignorInput,
@@ -26,7 +26,7 @@ export function* alignPartitions(
   return yield* traded(isHomogeneous ? [byTopic.flat()] : byTopic, racks);
 }
 
-/** For `range`: topics that are assigned alike stay so, because their partitions of one number are traded together. */
+/** For `range`: topics with equal assignments keep them equal, because partitions of one number are traded together. */
 export function* alignRanges(assignments: Assignments, { racks }: AssignorInput): Steps<Assignments> {
   if (racks === undefined) return assignments;
   const owners = ownersOf(assignments);

@@ -10,8 +10,8 @@ export interface Lot {
  * Changes the owners of lots so that as many as possible are *near*: in the rack of their owner. Each member keeps its
  * number of lots, and nothing moves if no trade would bring one more lot near.
  *
- * This is a maximum matching of lots to racks. The lots that are near are its start; each of the others leaves a free
- * place with its owner, and looks once for the shortest chain of moves that ends in a free place.
+ * This is a maximum matching of lots to racks, starting from the lots that are already near. Each other lot leaves a
+ * free place with its owner, and searches once for the shortest chain of moves that ends in a free place.
  */
 export function tradeLots(lots: readonly Lot[], memberRacks: ReadonlyMap<string, string>): void {
   const places = new Places(memberRacks);
@@ -22,7 +22,7 @@ export function tradeLots(lots: readonly Lot[], memberRacks: ReadonlyMap<string,
   for (const lot of ownerless) lot.owner = members.pop()!;
 }
 
-/** A lot would move into a rack; `makesRoomFor` is the move that then takes its place. */
+/** A planned move of a lot into a rack. `makesRoomFor` is the move that takes the place it leaves. */
 interface Move {
   readonly lot: Lot;
   readonly makesRoomFor: Move | undefined;

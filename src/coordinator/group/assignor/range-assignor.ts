@@ -5,9 +5,9 @@ import type { AssignorInput, AssignorMember } from './assignor.ts';
 import { alignRanges } from './rack-alignment.ts';
 
 /**
- * The assignor `range`: of every topic each subscriber gets a row of partitions, the first ones one more where they
- * do not come out even. Topics with as many partitions as each other are so assigned alike, as joins need it. Static
- * members come first, by their instance ids, and so keep their partitions when they restart.
+ * The assignor `range`: each subscriber gets consecutive partitions of every topic, and the first subscribers get the
+ * remainder. Topics with equal partition counts are thus assigned alike, as joins require. Static members come first,
+ * sorted by instance id, and so keep their partitions when they restart.
  */
 export function* assignRanges(input: AssignorInput): Steps<ReadonlyMap<string, Assignment>> {
   const { members, partitionCounts } = input;
@@ -16,7 +16,7 @@ export function* assignRanges(input: AssignorInput): Steps<ReadonlyMap<string, A
     for (const topicId of topicIds) subscribers.set(topicId, (subscribers.get(topicId) ?? 0) + 1);
     yield;
   }
-  /** Of each topic, how many members have had their row, and where the next one begins. */
+  /** For each topic: how many members have got their range, and where the next range starts. */
   const progress = new Map<Uuid, { served: number; next: number }>();
   const assignments = new Map<string, Assignment>();
   for (const { memberId, topicIds } of [...members].sort(compareMembers)) {

@@ -10,7 +10,7 @@ export interface ShareAssignorInput {
   readonly members: readonly Omit<AssignorMember, 'instanceId'>[];
   /** Whether all members subscribe to the same topics. */
   readonly isHomogeneous: boolean;
-  /** Of each topic that a member subscribes to, the partitions that may be assigned; a topic may have none. */
+  /** For each subscribed topic, the partitions that may be assigned. A topic may have none. */
   readonly partitions: Assignment;
 }
 
@@ -20,9 +20,9 @@ interface SharePartition {
 }
 
 /**
- * The assignor `simple` of share groups, as that of Apache Kafka 4.4: a partition may have several members. Members get as
- * many partitions as each other, or one more, and keep what they have as far as that allows. Where they subscribe to
- * different topics, this holds for each topic by itself.
+ * The assignor `simple` of share groups, as in Apache Kafka 4.4. A partition may have several members. The members'
+ * partition counts differ by at most one, and within that, members keep their partitions. With different subscriptions,
+ * this holds for each topic separately.
  */
 export function* assignSimply(input: ShareAssignorInput): Steps<ReadonlyMap<string, Assignment>> {
   const { members, isHomogeneous, partitions } = input;
@@ -35,7 +35,7 @@ export function* assignSimply(input: ShareAssignorInput): Steps<ReadonlyMap<stri
     const assignments = yield* share(input, numbers, topics, partitionHashCode);
     return new Map(members.map(({ memberId }, index) => [memberId, assignments[index]!]));
   }
-  // A topic that nobody subscribes to any more stays in the target; members do not get it from there.
+  // A topic without subscribers stays in the target. Reconciliation does not give it to members.
   const results = members.map(({ assignment }) => new Map(assignment));
   for (const topicId of partitions.keys()) {
     const subscribers = numbers.filter(index => members[index]!.topicIds.has(topicId));
@@ -58,8 +58,8 @@ function partitionHashCode({ topicId, partition }: SharePartition): number {
 const identity = (value: number): number => value;
 
 /**
- * Shares the partitions of `topics` out among `subscribers`, which are places in the list of members. Returns what each
- * member of the group gets of them.
+ * Divides the partitions of `topics` among `subscribers`, which are indexes into the list of members. Returns an
+ * assignment for each member of the group.
  */
 function* share(
   { members, partitions }: ShareAssignorInput,
@@ -126,8 +126,8 @@ function quotasOf(memberCount: number, subscribers: readonly number[], total: nu
 }
 
 /**
- * Goes through the partitions once, and meanwhile round and round through the members that lack some. If none of them
- * can take a partition, because they all have it, it stays with fewer members than it should have.
+ * Goes through the partitions once, and assigns them round-robin to the members below their quota. If all these members
+ * already have a partition, it stays with fewer members than it should have.
  */
 function assignRemaining(
   owners: HashTable<SharePartition, HashTable<number, true>>,

@@ -7,8 +7,8 @@ import { hashOrder, uuidHashCode } from './hash-order.ts';
 import { alignPartitions } from './rack-alignment.ts';
 
 /**
- * The assignor `uniform`: every member gets as many partitions as every other, or one more; within that, members keep
- * what they have. Where not all subscribe to the same topics it comes as near to that as their subscriptions let it.
+ * The assignor `uniform`: the members' partition counts differ by at most one, and within that, members keep their
+ * partitions. With different subscriptions, it is as even as the subscriptions allow.
  */
 export function* assignUniformly(input: AssignorInput): Steps<ReadonlyMap<string, Assignment>> {
   if (input.partitionCounts.size === 0) return new Map();
@@ -53,7 +53,7 @@ function* assignEvenly({ members, partitionCounts }: AssignorInput): Steps<Map<s
       for (const partition of inOrder.slice(room)) free.push({ topicId, partition });
       room -= Math.min(room, partitions.length);
     }
-    // Somebody behind this member may have the partition more already, and then keeps it.
+    // Leave the extra partition to a later member, which may already have it.
     if (room > 0 && hasExtra && members.length - index > extras) {
       room--;
       hasExtra = false;

@@ -34,13 +34,13 @@ export type HeartbeatAnswer = Input<typeof HeartbeatResponse>;
 
 /** Since JoinGroup v4 a new dynamic member first gets its id, and joins with it in a second request. */
 const KNOWN_MEMBER_ID_MIN_VERSION = 4;
-/** Since JoinGroup v9 the answer to a leader that comes back can say that the assignment stands. */
+/** From JoinGroup v9 on, a returning static leader can be told to skip the assignment. */
 const SKIP_ASSIGNMENT_MIN_VERSION = 9;
 
 /**
  * The classic group protocol: JoinGroup, SyncGroup, Heartbeat and LeaveGroup of members, static or not. Answers to
- * JoinGroup and SyncGroup go out through `respond`, at once or when the rebalance has come that far; the result of the
- * operation says what to write.
+ * JoinGroup and SyncGroup are sent through `respond`, at once or later in the rebalance. The result of the operation
+ * has the records to write.
  */
 export class ClassicGroupManager {
   private readonly context: CoordinatorShardContext<GroupRecord>;
@@ -61,7 +61,7 @@ export class ClassicGroupManager {
     this.topics = new TopicRebalancer(context, groups, this.rebalancer);
   }
 
-  /** The members of all groups get a full session timeout: the former coordinator's timers are lost. */
+  /** Gives all members a full session timeout, because the former coordinator's timers are lost. */
   onLoaded(): void {
     for (const group of this.groups.all()) {
       for (const member of group.members) this.rebalancer.rescheduleHeartbeat(group, member);
@@ -74,7 +74,7 @@ export class ClassicGroupManager {
     return this.config.groupMaxSize;
   }
 
-  /** A consumer group has become a classic one, which has its members. */
+  /** Takes over a consumer group that has been downgraded, with its members. */
   takeOver(groupId: string, rebalances: boolean): Result {
     const group = this.groups.find(groupId);
     if (group?.isInState('Stable') !== true) return emptyResult();
@@ -82,7 +82,7 @@ export class ClassicGroupManager {
     return rebalances ? this.rebalancer.prepareRebalance(group) : emptyResult();
   }
 
-  /** Clients have had the time to find `topics`, which are new or have new partitions. */
+  /** Rebalances groups that miss `topics`, which are new or have grown, after the grace period. */
   onTopicsDue(topics: PartitionCounts): Result {
     this.topics.onTopicsDue(topics);
     return emptyResult();
@@ -122,14 +122,14 @@ export class ClassicGroupManager {
       ? this.joinNewMember(context, request, group, respond)
       : this.joinExistingMember(context, request, group, respond);
     if (existing !== undefined || result.records.length > 0) return result;
-    // A new group is written down empty, so that everybody hears of it in the order of the log.
+    // Write the new group as an empty record, so that the log has its creation in the right order.
     return {
       records: [...replaced, group.toEmptyRecord()],
       response: undefined,
       replay: false,
       onCompleted: code => {
         if (code === undefined) return;
-        // The group is gone with the append: so are all who have joined it since.
+        // The failed append has removed the group, so all members that have joined since get the error.
         respond({ memberId: request.memberId, errorCode: code });
         group.completeAllJoins(code);
       },
@@ -143,7 +143,7 @@ export class ClassicGroupManager {
       case 'Dead':
         return true;
       case 'PreparingRebalance':
-        // Those who have not come back may never do so: only those who wait now take places.
+        // Members that have not rejoined may never do so. Only members with a waiting JoinGroup count.
         return group.member(memberId)?.awaitingJoin !== undefined || group.numAwaitingJoin < groupMaxSize;
       case 'CompletingRebalance':
       case 'Stable':
@@ -203,8 +203,8 @@ export class ClassicGroupManager {
     const member = group.member(memberId)!;
     const unchanged = member.matches(request.protocols);
     const isLeader = group.isLeader(memberId);
-    // A member that repeats itself has not got its answer. In a stable group a leader that joins wants a rebalance:
-    // something that it assigns has changed, though no member has.
+    // A member that joins again unchanged has missed its answer. But the leader of a stable group joins to start a
+    // rebalance, because something that it assigns has changed.
     if (group.isInState('CompletingRebalance') && unchanged) {
       respond(generationAnswer(group, memberId, isLeader));
       return emptyResult();
@@ -244,7 +244,7 @@ export class ClassicGroupManager {
     );
     if (group.isInState('PreparingRebalance') && group.previousState === 'Empty') group.newMemberAdded = true;
     group.add(member, respond);
-    // It cannot send heartbeats before it knows its id. If it is gone, its join must not wait for ever all the same.
+    // A new member cannot send heartbeats before it knows its id. This timer removes it if its client is gone.
     this.rebalancer.scheduleHeartbeat(group, memberId, this.config.newMemberJoinTimeoutMs);
     return this.rebalancer.maybePrepareRebalanceOrCompleteJoin(group);
   }
@@ -272,7 +272,7 @@ export class ClassicGroupManager {
     if (group.protocolName !== group.selectProtocol()) {
       return this.rebalancer.maybePrepareRebalanceOrCompleteJoin(group);
     }
-    // It takes up what its former self had: no rebalance, only the new member id is written down.
+    // The member keeps its assignment without a rebalance. Only the new member id is written.
     return {
       records: [group.toRecord()],
       response: undefined,
@@ -284,7 +284,8 @@ export class ClassicGroupManager {
           const leads = skips && group.isLeader(newMemberId);
           group.completeJoin(member, {
             ...generationAnswer(group, newMemberId, leads),
-            // An older client that sees itself as the leader would assign: it is told of its former self.
+            // An older client would assign if it saw itself as the leader, so it gets its former member id as the
+            // leader.
             leader: (skips ? group.leaderId : formerLeader) ?? '',
             skipAssignment: leads,
           });
@@ -331,7 +332,7 @@ export class ClassicGroupManager {
     }
   }
 
-  /** Writes down the leader's assignment; when that is committed, all members get theirs. */
+  /** Writes the leader's assignment. When that is committed, all members get their parts. */
   private assign(group: ClassicGroup, request: SyncGroupRequest): Result {
     const given = new Map(request.assignments.map(({ memberId, assignment }) => [memberId, assignment]));
     const assignments = new Map<string, Buffer>();
@@ -344,7 +345,7 @@ export class ClassicGroupManager {
       response: undefined,
       replay: false,
       onCompleted: code => {
-        // Members may have joined or left since: then there is another rebalance, and this assignment is void (G2).
+        // If members have joined or left meanwhile, another rebalance has started and this assignment is void (G2).
         if (!group.isInState('CompletingRebalance') || group.generationId !== generationId) return;
         if (code !== undefined) {
           for (const member of group.members) member.assignment = EMPTY_BYTES;
@@ -363,14 +364,14 @@ export class ClassicGroupManager {
   private answerSyncs(group: ClassicGroup, errorCode: number): void {
     for (const member of group.members) {
       const answer = errorCode === Errors.NONE ? assignmentAnswer(group, member.assignment) : { errorCode };
-      // While it waited nobody watched its heartbeats.
+      // The session timer was not enforced while the member waited, so it starts again.
       if (group.completeSync(member, answer)) this.rebalancer.rescheduleHeartbeat(group, member);
     }
   }
 
   // Heartbeat
 
-  /** Throws `KafkaError` for what the member must do. */
+  /** Throws a `KafkaError` whose code tells the member what to do. */
   heartbeat(request: HeartbeatRequest): Result<HeartbeatAnswer> {
     const group = this.groups.find(request.groupId);
     if (group === undefined) throw new KafkaError(Errors.UNKNOWN_MEMBER_ID);
@@ -415,7 +416,7 @@ export class ClassicGroupManager {
   private removeLeaving(group: ClassicGroup, memberId: string, groupInstanceId: string | null): number {
     let leaving = memberId;
     if (memberId === '') {
-      // An administrator removes a static member by the name he knows it by.
+      // An administrator removes a static member by its instance id alone.
       const current = groupInstanceId === null ? undefined : group.staticMemberId(groupInstanceId);
       if (current === undefined) return Errors.UNKNOWN_MEMBER_ID;
       leaving = current;

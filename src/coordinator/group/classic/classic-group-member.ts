@@ -8,10 +8,10 @@ export type JoinGroupAnswer = Input<typeof JoinGroupResponse>;
 export type SyncGroupAnswer = Input<typeof SyncGroupResponse>;
 export type Respond<Answer> = (answer: Answer) => void;
 
-/** One of the protocols (assignment strategies) that a member supports, with what it wants to tell the leader. */
+/** A protocol (assignment strategy) that a member supports, with its metadata for the leader. */
 export type MemberProtocol = JoinGroupRequest['protocols'][number];
 
-/** What a member is made of. Times in ms. */
+/** The fields of a member. Times are in ms. */
 export interface ClassicGroupMemberFields {
   readonly memberId: string;
   /** `null` for a dynamic member. */
@@ -21,7 +21,7 @@ export interface ClassicGroupMemberFields {
   readonly rebalanceTimeoutMs: number;
   readonly sessionTimeoutMs: number;
   readonly protocolType: string;
-  /** The one it likes best comes first. */
+  /** In the member's order of preference. */
   readonly protocols: readonly MemberProtocol[];
   readonly assignment?: Buffer;
 }
@@ -42,15 +42,17 @@ export class ClassicGroupMember {
   sessionTimeoutMs: number;
   protocols: readonly MemberProtocol[];
   assignment: Buffer;
-  /** It has never finished a join: nobody waits for its heartbeats yet, and its first join can expire. */
+  /** Whether the member has never finished a join. Its first join can expire even while it waits. */
   isNew = false;
   /** When it last sent a request; monotonic, ms. */
   heardAtMs = 0;
-  /** The timer that ends its session. Every heartbeat and commit puts it off, so it is made only once. */
+  /**
+   * The session timer's key and operation. They are created once, because every heartbeat and commit reschedules it.
+   */
   sessionTimer: { readonly key: string; readonly expire: TimerOperation<GroupRecord> } | undefined;
-  /** Its JoinGroup waits for the others. Set through `ClassicGroup` only, which counts them. */
+  /** Set while the member's JoinGroup waits. Only `ClassicGroup` may set it, because it counts the waiting members. */
   awaitingJoin: Respond<JoinGroupAnswer> | undefined;
-  /** Its SyncGroup waits for the leader's. */
+  /** Set while the member's SyncGroup waits for the leader's. */
   awaitingSync: Respond<SyncGroupAnswer> | undefined;
 
   constructor(fields: ClassicGroupMemberFields) {
@@ -69,12 +71,12 @@ export class ClassicGroupMember {
     return this.groupInstanceId !== null;
   }
 
-  /** Whether it needs no heartbeat now: it waits for an answer, which sends one as good as that. */
+  /** Whether the member needs no heartbeat now, because its JoinGroup or SyncGroup is waiting. */
   get hasSatisfiedHeartbeat(): boolean {
     return !this.isNew && (this.awaitingJoin !== undefined || this.awaitingSync !== undefined);
   }
 
-  /** Whether `protocols` are those it has, in the same order and with the same metadata. */
+  /** Whether `protocols` equal the member's, in the same order and with the same metadata. */
   matches(protocols: readonly MemberProtocol[]): boolean {
     return (
       protocols.length === this.protocols.length &&
@@ -90,7 +92,7 @@ export class ClassicGroupMember {
     return this.protocols.find(protocol => protocol.name === name)?.metadata ?? EMPTY_BYTES;
   }
 
-  /** The protocol among `candidates` that it likes best. */
+  /** The member's preferred protocol among `candidates`. */
   vote(candidates: ReadonlySet<string>): string | undefined {
     return this.protocols.find(protocol => candidates.has(protocol.name))?.name;
   }
@@ -100,7 +102,7 @@ export class ClassicGroupMember {
   }
 }
 
-/** Requests are views of the received frame, which a member would keep alive. */
+/** A request's buffers are views of the received frame. Without a copy, the member would keep the whole frame alive. */
 function copyProtocols(protocols: readonly MemberProtocol[]): MemberProtocol[] {
   return protocols.map(({ name, metadata }) => ({ name, metadata: Buffer.from(metadata) }));
 }

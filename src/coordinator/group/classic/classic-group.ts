@@ -41,7 +41,7 @@ const FROM: { readonly [to in ClassicGroupState]: readonly ClassicGroupState[] }
 /** The protocol type of groups whose members are consumers of topics. */
 const CONSUMER_PROTOCOL_TYPE = 'consumer';
 
-/** What a group starts from, when it is not new. */
+/** The fields of a group that is loaded or downgraded. */
 export interface ClassicGroupFields {
   readonly generationId: number;
   readonly protocolType: string | undefined;
@@ -52,8 +52,8 @@ export interface ClassicGroupFields {
 }
 
 /**
- * A group of the classic protocol (JoinGroup, SyncGroup, Heartbeat, LeaveGroup): who belongs to it, which generation
- * it is in, who waits for what. It decides nothing about time and writes nothing: `ClassicGroupManager` does.
+ * A group of the classic protocol (JoinGroup, SyncGroup, Heartbeat, LeaveGroup): its members, generation and waiting
+ * requests. `ClassicGroupManager` runs its timers and writes its records.
  */
 export class ClassicGroup {
   readonly type = 'classic';
@@ -71,14 +71,14 @@ export class ClassicGroup {
   private readonly memberMap = new Map<string, ClassicGroupMember>();
   /** Group instance id -> member id. */
   private readonly staticMembers = new Map<string, string>();
-  /** Member ids given out to clients that have not come back with them. */
+  /** Member ids that were handed out with `MEMBER_ID_REQUIRED` and have not joined yet. */
   private readonly pendingJoin = new Set<string>();
   /** Members that have been told the generation but have not sent SyncGroup. */
   private readonly pendingSync = new Set<string>();
   /** Protocol name -> how many members support it. */
   private readonly supporters = new Map<string, number>();
   private awaitingJoinCount = 0;
-  /** Somebody new came during the initial delay, which may be made longer. */
+  /** Whether a member joined during the initial rebalance delay. The delay is then extended. */
   newMemberAdded = false;
 
   constructor(groupId: string, nowMs: () => number, fields?: ClassicGroupFields) {
@@ -124,7 +124,10 @@ export class ClassicGroup {
     return this.leader;
   }
 
-  /** Of the generation; `undefined` if the members are not consumers, or their metadata cannot be read. */
+  /**
+   * The topics of the current generation; `undefined` if the members are not consumers, or their metadata is
+   * unreadable.
+   */
   get subscribedTopics(): ReadonlySet<string> | undefined {
     return this.topics;
   }
@@ -194,7 +197,7 @@ export class ClassicGroup {
     this.setAwaitingJoin(member, awaitingJoin);
   }
 
-  /** Removes a member, or one that had only been given its id. Requests of it that wait are answered. */
+  /** Removes a member or a pending member id. Its waiting requests get `UNKNOWN_MEMBER_ID`. */
   remove(memberId: string): void {
     const member = this.memberMap.get(memberId);
     this.pendingJoin.delete(memberId);
@@ -209,8 +212,8 @@ export class ClassicGroup {
   }
 
   /**
-   * A static member comes back: it goes on under `newMemberId`, with the assignment it has. Whoever still waits under
-   * the old id is fenced.
+   * Replaces a returning static member by one with `newMemberId` and the same assignment. Requests that still wait
+   * under the old id are fenced.
    */
   replaceStaticMember(groupInstanceId: string, oldMemberId: string, newMemberId: string): ClassicGroupMember {
     const old = this.memberMap.get(oldMemberId);
@@ -236,14 +239,14 @@ export class ClassicGroup {
     this.count(member.protocols, 1);
     member.rebalanceTimeoutMs = update.rebalanceTimeoutMs;
     member.sessionTimeoutMs = update.sessionTimeoutMs;
-    // Its former request comes from a connection that is gone, or from one that does not wait for answers.
+    // Answer an earlier JoinGroup of the member. Its connection is gone, or its client no longer waits for it.
     this.completeJoin(member, { memberId: member.memberId, errorCode: Errors.REBALANCE_IN_PROGRESS });
     this.setAwaitingJoin(member, awaitingJoin);
   }
 
   /**
-   * Throws `KafkaError`: `UNKNOWN_MEMBER_ID`, or `FENCED_INSTANCE_ID` if the static member goes on under another
-   * member id (G3).
+   * Throws `KafkaError`: `UNKNOWN_MEMBER_ID`, or `FENCED_INSTANCE_ID` if the static member now has another member id
+   * (G3).
    */
   validateMember(memberId: string, groupInstanceId: string | null): void {
     if (groupInstanceId !== null) {
@@ -277,7 +280,7 @@ export class ClassicGroup {
     return [...this.memberMap.values()].filter(member => member.awaitingJoin === undefined);
   }
 
-  /** The longest of its members'; ms. */
+  /** The longest rebalance timeout of all members, ms. */
   get rebalanceTimeoutMs(): number {
     let longest = 0;
     for (const member of this.memberMap.values()) longest = Math.max(longest, member.rebalanceTimeoutMs);
@@ -317,7 +320,7 @@ export class ClassicGroup {
     member.awaitingJoin = respond;
   }
 
-  /** Starts the generation of those who have joined. */
+  /** Starts the next generation with the members that have joined. */
   initNextGeneration(): void {
     invariant(this.generation < 0x7fff_ffff, 'G1', 'the generations of a group are used up');
     this.generation++;
@@ -371,7 +374,7 @@ export class ClassicGroup {
 
   // Protocols
 
-  /** Whether somebody with these protocols can be a member beside those who are. */
+  /** Whether a new member with these protocols is compatible with the current members. */
   supportsProtocols(protocolType: string, protocols: readonly MemberProtocol[]): boolean {
     if (this.currentState === 'Empty') return protocolType !== '' && protocols.length > 0;
     return (
@@ -380,7 +383,7 @@ export class ClassicGroup {
     );
   }
 
-  /** The protocol that most members like best among those that all support; of equals the one named first. */
+  /** The protocol that most members prefer, among those that all support. On a tie, the first one voted for wins. */
   selectProtocol(): string {
     const candidates = new Set<string>();
     for (const [name, count] of this.supporters) if (count === this.memberMap.size) candidates.add(name);
@@ -409,7 +412,7 @@ export class ClassicGroup {
     }
   }
 
-  /** Whether an offset of `topic` is in use: a member of the running generation reads it, or nobody can tell. */
+  /** Whether a member of the current generation reads `topic`. True for consumers with unreadable subscriptions. */
   isSubscribedToTopic(topic: string): boolean {
     return this.topics === undefined ? this.usesConsumerProtocol : this.topics.has(topic);
   }
@@ -425,11 +428,11 @@ export class ClassicGroup {
   // Offsets and deletion
 
   /**
-   * Whether an offset may be committed in the name of `memberId`. Throws `KafkaError`: `UNKNOWN_MEMBER_ID`,
-   * `FENCED_INSTANCE_ID`, `ILLEGAL_GENERATION` (G3), `REBALANCE_IN_PROGRESS`, `COORDINATOR_NOT_AVAILABLE`.
+   * Checks that `memberId` may commit offsets. Throws `KafkaError`: `UNKNOWN_MEMBER_ID`, `FENCED_INSTANCE_ID`,
+   * `ILLEGAL_GENERATION` (G3), `REBALANCE_IN_PROGRESS`, `COORDINATOR_NOT_AVAILABLE`.
    *
-   * In a transaction it may be committed without a member, too, and while members wait for their assignment: an old
-   * producer (TxnOffsetCommit v0-v2) knows neither.
+   * A transactional commit is also allowed without a member, and while members wait for their assignment. An old
+   * producer (TxnOffsetCommit v0-v2) knows neither member nor generation.
    */
   validateOffsetCommit(
     memberId: string,
@@ -446,7 +449,7 @@ export class ClassicGroup {
     } else if (!isTransactional) {
       throw new KafkaError(Errors.UNKNOWN_MEMBER_ID);
     }
-    // It has the generation but not its assignment: it must rejoin rather than commit what it no longer owns.
+    // The member has the new generation but no assignment yet, so it may no longer own these partitions.
     if (!isTransactional && this.currentState === 'CompletingRebalance')
       throw new KafkaError(Errors.REBALANCE_IN_PROGRESS);
   }
@@ -468,7 +471,7 @@ export class ClassicGroup {
 
   // The record
 
-  /** What removes the group. */
+  /** The records that remove the group. */
   tombstones(): GroupMetadataRecord[] {
     return [{ type: 'group-metadata', key: { group: this.groupId }, value: null }];
   }
@@ -499,7 +502,7 @@ export class ClassicGroup {
     };
   }
 
-  /** The group as one that has had no generation yet, whoever may be joining it. */
+  /** The record of the group with generation 0 and without members, even if members are joining. */
   toEmptyRecord(): GroupMetadataRecord {
     return {
       type: 'group-metadata',
@@ -515,7 +518,7 @@ export class ClassicGroup {
     };
   }
 
-  /** The opposite of {@link toRecord}. */
+  /** The inverse of {@link toRecord}. */
   static fromRecord(
     groupId: string,
     value: NonNullable<GroupMetadataRecord['value']>,

@@ -14,7 +14,7 @@ import type { ClassicGroups } from './classic-groups.ts';
 type Result = CoordinatorResult<void, GroupRecord>;
 
 /**
- * The rebalance of classic groups, and all that time does to them. Timers of a group:
+ * Runs the rebalances and the timers of classic groups:
  *
  * | timer                 | runs                                            | then                              |
  * |-----------------------|-------------------------------------------------|-----------------------------------|
@@ -84,7 +84,7 @@ export class ClassicRebalancer {
     return group.canRebalance ? this.prepareRebalance(group) : this.maybeCompleteJoinPhase(group);
   }
 
-  /** Awaits all members with JoinGroup. */
+  /** Starts a rebalance, in which all members must send JoinGroup. */
   prepareRebalance(group: ClassicGroup): Result {
     if (group.isInState('CompletingRebalance')) {
       for (const member of group.members) {
@@ -98,7 +98,7 @@ export class ClassicRebalancer {
     const isInitial = group.isInState('Empty');
     group.transitionTo('PreparingRebalance');
     if (!isInitial) return this.completeJoinOrWait(group);
-    // Others will come soon: a rebalance for each of them would be wasted.
+    // More members will probably join soon. The delay avoids a rebalance for each of them.
     const delayMs = this.config.initialRebalanceDelayMs;
     this.scheduleInitialJoin(group, delayMs, Math.max(group.rebalanceTimeoutMs - delayMs, 0));
     return emptyResult();
@@ -135,7 +135,7 @@ export class ClassicRebalancer {
     });
   }
 
-  /** Ends the wait for members if there is nobody left to wait for; the initial delay runs its full time. */
+  /** Ends the join phase if all members have joined. The initial rebalance delay always runs to its end. */
   maybeCompleteJoinPhase(group: ClassicGroup): Result {
     return group.previousState === 'Empty' ? emptyResult() : this.completeJoinIfAllJoined(group);
   }
@@ -146,7 +146,7 @@ export class ClassicRebalancer {
       : emptyResult();
   }
 
-  /** Starts the next generation, of those who have joined and of static members, who keep their place. */
+  /** Starts the next generation with the members that have joined. Static members stay even if they have not joined. */
   private completeJoin(group: ClassicGroup): Result {
     const { timer, logger } = this.context;
     timer.cancel(joinKey(group.groupId));
@@ -166,7 +166,7 @@ export class ClassicRebalancer {
       group.remove(member.memberId);
     }
     if (!group.maybeElectNewJoinedLeader() && group.size > 0) {
-      // Only static members that are away: they have until their sessions end.
+      // Only absent static members remain. Wait until they return or their sessions end.
       this.scheduleJoinTimeout(group);
       return emptyResult();
     }
@@ -235,7 +235,7 @@ export function generationAnswer(
   };
 }
 
-// The group id is the client's: its length in front keeps the keys of two groups apart.
+// The length of the group id keeps the keys of different groups apart, whatever characters the ids have.
 function heartbeatKey(groupId: string, memberId: string): string {
   return `heartbeat-${groupId.length}-${groupId}-${memberId}`;
 }

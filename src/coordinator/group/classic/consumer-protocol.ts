@@ -5,9 +5,9 @@ import { ConsumerProtocolAssignment, ConsumerProtocolSubscription } from '../../
 import type { Infer, Message } from '../../../protocol/schema.ts';
 
 /**
- * The topics that consumers subscribe to, out of the metadata of their JoinGroup (ConsumerProtocolSubscription, whose
- * versions all begin with `version int16 | topics []string`). `undefined` if one of them cannot be read: a client may
- * use the protocol type `consumer` with metadata of its own.
+ * Returns the topics in the JoinGroup metadata of consumers. All versions of ConsumerProtocolSubscription begin with
+ * `version int16 | topics []string`. Returns `undefined` if a subscription cannot be read: a client may use the
+ * protocol type `consumer` with its own format.
  */
 export function subscribedTopicsOf(subscriptions: readonly Buffer[]): ReadonlySet<string> | undefined {
   const topics = new Set<string>();
@@ -30,9 +30,9 @@ export function subscribedTopicsOf(subscriptions: readonly Buffer[]): ReadonlySe
 }
 
 /**
- * The partitions that consumers have, by topic, out of the assignments of their SyncGroup (ConsumerProtocolAssignment,
- * whose versions all begin with `version int16 | assigned partitions [](topic string, partitions []int32)`). A member
- * without an assignment may have no bytes at all. `undefined` if one of them cannot be read.
+ * Returns the partitions in the SyncGroup assignments of consumers, by topic. All versions of
+ * ConsumerProtocolAssignment begin with `version int16 | assigned partitions [](topic string, partitions []int32)`. An
+ * assignment may be empty. Returns `undefined` if one cannot be read.
  */
 export function assignedPartitionsOf(
   assignments: readonly Buffer[],
@@ -60,19 +60,19 @@ export function assignedPartitionsOf(
   return assigned;
 }
 
-/** What a consumer says in its JoinGroup. Throws `MalformedError`. */
+/** Decodes a consumer's JoinGroup metadata. Throws `MalformedError`. */
 export function decodeSubscription(metadata: Buffer): ConsumerProtocolSubscription {
   return decode(ConsumerProtocolSubscription, metadata);
 }
 
-/** What a consumer gets in the answer to its SyncGroup; no bytes are no partitions. Throws `MalformedError`. */
+/** Decodes a consumer's SyncGroup assignment. An empty buffer has no partitions. Throws `MalformedError`. */
 export function decodeAssignment(assignment: Buffer): ConsumerProtocolAssignment {
   return assignment.length === 0
     ? { assignedPartitions: [], userData: null }
     : decode(ConsumerProtocolAssignment, assignment);
 }
 
-/** In the version in which the consumer has sent its subscription. */
+/** Encodes an assignment in the version of the consumer's `subscription`. */
 export function encodeAssignment(
   assignedPartitions: ConsumerProtocolAssignment['assignedPartitions'],
   subscription: Buffer,
@@ -89,7 +89,7 @@ function decode<M extends Message>(message: M, bytes: Buffer): Infer<M> {
   return codecOf(message, versionOf(message, reader)).decode(reader);
 }
 
-/** A later version begins with the fields of the last one that is known. */
+/** Reads the version. A newer one is read as the latest known version, because it only appends fields. */
 function versionOf(message: Message, reader: ByteReader): number {
   const version = reader.int16();
   if (version < message.minVersion)

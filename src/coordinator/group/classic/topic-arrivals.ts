@@ -3,26 +3,26 @@ import type { Runtime, Timer } from '../../../runtime/runtime.ts';
 /** A topic that is new, or has more partitions than before. */
 export interface GrownTopic {
   readonly name: string;
-  /** How many it has now. */
+  /** The new number of partitions. */
   readonly partitions: number;
   readonly isNew: boolean;
 }
 
-/** Topic -> how many partitions it has. */
+/** Topic -> number of partitions. */
 export type PartitionCounts = ReadonlyMap<string, number>;
 
 /**
- * Most clients look at once for a topic that they miss, and rebalance by themselves when it is there. They have this
- * long, ms.
+ * How long clients get to find a new topic by themselves, ms. Most look for a missing topic at once, and rebalance when
+ * it appears.
  */
 export const NEW_TOPIC_GRACE_MS = 5_000;
 /**
- * New partitions of a topic that they know, clients find after `metadata.max.age.ms`, 5 minutes by default. A rebalance
- * before that would be in vain: their leader would assign the partitions that it knows.
+ * Clients find new partitions after `metadata.max.age.ms`, 5 minutes by default. An earlier rebalance would not help,
+ * because the leader assigns only the partitions that it knows.
  */
 export const NEW_PARTITIONS_GRACE_MS = 330_000;
 
-/** Tells of topics that have appeared or grown when clients have had the time to find out by themselves. */
+/** Reports new topics and new partitions after a grace period, in which clients can find them by themselves. */
 export class TopicArrivals {
   private readonly runtime: Runtime;
   private readonly onDue: (topics: PartitionCounts) => void;

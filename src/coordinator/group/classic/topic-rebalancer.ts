@@ -7,13 +7,13 @@ import type { ClassicRebalancer } from './classic-rebalancer.ts';
 import { assignedPartitionsOf } from './consumer-protocol.ts';
 import type { PartitionCounts } from './topic-arrivals.ts';
 
-/** Between two rebalances of a group that the coordinator starts because of topics, ms; doubled each time. */
+/** The minimum pause between two rebalances that new topics cause in a group, ms. It doubles each time. */
 const PAUSE_MIN_MS = 10_000;
 const PAUSE_MAX_MS = 300_000;
 /** A static member that has been silent for this long, ms, is probably being restarted. */
 const SILENCE_MS = 10_000;
 
-/** What a group has had of such rebalances. */
+/** The back-off between such rebalances of one group. */
 interface Pacing {
   readonly group: ClassicGroup;
   pauseMs: number;
@@ -24,12 +24,11 @@ interface Pacing {
 }
 
 /**
- * Rebalances groups of consumers that have subscribed to a topic before it was there, and whose clients do not notice
- * that it has appeared. The coordinator starts one rebalance for each time that a topic appears or grows: if the leader
- * leaves it out again, it does so on purpose.
+ * Rebalances classic consumer groups whose clients do not notice that a subscribed topic has appeared or grown. Each
+ * such change causes one rebalance. If the leader then leaves the topic out again, that is taken as intended.
  *
- * A group in which nobody names any topic is one of consumers that subscribe by a pattern which matches nothing yet.
- * Any new topic may match.
+ * If no member names any topic, the members subscribe by a pattern that matches nothing yet, and any new topic may
+ * match.
  */
 export class TopicRebalancer {
   private readonly context: CoordinatorShardContext<GroupRecord>;
@@ -47,7 +46,7 @@ export class TopicRebalancer {
     this.rebalancer = rebalancer;
   }
 
-  /** Looks at all groups: clients have had the time to find `topics` by themselves. */
+  /** Checks all groups, after the grace period for `topics`. */
   onTopicsDue(topics: PartitionCounts): void {
     this.forgetQuietGroups();
     for (const group of this.groups.all()) {
@@ -64,7 +63,7 @@ export class TopicRebalancer {
       pacing = { group, pauseMs: PAUSE_MIN_MS, allowedAtMs: now, waiting: new Map() };
       this.pacings.set(groupId, pacing);
     }
-    // All others would stand still until a static member is back.
+    // A rebalance would stop all other members until the static member is back.
     const waitMs = hasSilentStaticMember(group, now) ? SILENCE_MS : pacing.allowedAtMs - now;
     if (waitMs > 0) {
       for (const [topic, partitions] of missed) pacing.waiting.set(topic, partitions);
@@ -92,7 +91,7 @@ export class TopicRebalancer {
     });
   }
 
-  /** A group that has had no such rebalance for long begins anew with the shortest pause. */
+  /** Resets the back-off of groups that have had no such rebalance for a long time. */
   private forgetQuietGroups(): void {
     const now = this.context.runtime.clock.monotonicMs();
     for (const [groupId, { group, allowedAtMs, waiting }] of this.pacings) {
@@ -102,7 +101,7 @@ export class TopicRebalancer {
   }
 }
 
-/** Those of `topics` that the members of a stable group want, or may want, and do not have whole. */
+/** The entries of `topics` that a stable group subscribes to, or may subscribe to, and has not fully assigned. */
 function missedTopics(group: ClassicGroup, topics: PartitionCounts): (readonly [string, number])[] {
   const { subscribedTopics } = group;
   if (!group.isInState('Stable') || !group.usesConsumerProtocol || subscribedTopics === undefined) return [];

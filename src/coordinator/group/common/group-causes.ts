@@ -1,6 +1,6 @@
 import { logCause, type LogFields, type Logger, type LogLevel } from '../../../base/logger.ts';
 
-/** A member as logs and `odradek why group` name it. Both kinds of members have these fields. */
+/** The fields by which logs and `odradek why group` identify a member of any type of group. */
 interface NamedMember {
   readonly memberId: string;
   readonly clientId: string;

@@ -1,10 +1,10 @@
 import type { CompressionType } from '../../../compression/compression-type.ts';
 
-/** What the group coordinator takes from the broker's configuration, by the keys given. Times in ms, sizes in bytes. */
+/** The broker keys that the group coordinator uses. Times are in ms, sizes in bytes. */
 export interface GroupCoordinatorConfig {
-  /** `offsets.topic.num.partitions`: of `__consumer_offsets` when it is created. */
+  /** `offsets.topic.num.partitions`, used when `__consumer_offsets` is created. */
   readonly offsetsTopicPartitions: number;
-  /** `offsets.topic.compression.codec`: of the batches in `__consumer_offsets`. */
+  /** `offsets.topic.compression.codec`. */
   readonly offsetsTopicCompression: CompressionType;
   /** `offset.metadata.max.bytes`. */
   readonly offsetMetadataMaxBytes: number;
@@ -12,7 +12,7 @@ export interface GroupCoordinatorConfig {
   readonly offsetsRetentionMs: number;
   /** `offsets.retention.check.interval.ms`. */
   readonly offsetsRetentionCheckIntervalMs: number;
-  /** `offsets.commit.timeout.ms`: of every write of the coordinator. */
+  /** `offsets.commit.timeout.ms`. It applies to every write of the coordinator. */
   readonly offsetCommitTimeoutMs: number;
   /** `group.coordinator.append.linger.ms`. */
   readonly appendLingerMs: number;
@@ -22,9 +22,9 @@ export interface GroupCoordinatorConfig {
   readonly minSessionTimeoutMs: number;
   /** `group.max.session.timeout.ms`. */
   readonly maxSessionTimeoutMs: number;
-  /** `group.max.size`: members. */
+  /** `group.max.size`, in members. */
   readonly groupMaxSize: number;
-  /** How long a member that has not finished its first join may wait in it. */
+  /** How long a new member's first JoinGroup may wait. */
   readonly newMemberJoinTimeoutMs: number;
 }
 

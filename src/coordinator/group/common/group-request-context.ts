@@ -1,4 +1,4 @@
-/** What the coordinator knows of who sent a request. */
+/** The sender of a request. */
 export interface GroupRequestContext {
   readonly apiVersion: number;
   readonly clientId: string;

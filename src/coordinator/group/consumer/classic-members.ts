@@ -31,9 +31,9 @@ type Result<T = void> = CoordinatorResult<T, GroupRecord>;
 const KNOWN_MEMBER_ID_MIN_VERSION = 4;
 
 /**
- * Members of the classic protocol in a consumer group: while a group changes its protocol member by member, the
- * coordinator assigns to all of them. Their generation is their member epoch, and nobody is the leader: each finds its
- * partitions in the answer to its SyncGroup. A member that has a next step to take is told to join again.
+ * Serves members of the classic protocol in a consumer group, while the group migrates member by member. Their
+ * generation is their member epoch. There is no leader: the coordinator assigns, and each member gets its partitions
+ * from SyncGroup. A member whose assignment must change is told to join again.
  *
  * | timer | runs                                                  | then            |
  * |-------|-------------------------------------------------------|-----------------|
@@ -91,7 +91,7 @@ export class ClassicMembers {
       clientHost: context.clientHost,
       classic: {
         sessionTimeoutMs,
-        // The request is a view of the received frame.
+        // Copied, because the request's buffers are views of the received frame.
         supportedProtocols: protocols.map(({ name, metadata }) => ({
           name,
           metadata: Buffer.from(metadata),
@@ -110,7 +110,7 @@ export class ClassicMembers {
       atomic: downgrade !== undefined,
       response: undefined,
       onCompleted: code => {
-        // Otherwise the error of the write is the answer.
+        // On an error, the caller answers with the error of the write.
         if (code !== undefined) return;
         this.context.timer.cancel(joinKey(groupId, memberId));
         if (downgrade === undefined) {
@@ -128,7 +128,7 @@ export class ClassicMembers {
     };
   }
 
-  /** Throws `KafkaError` for what the member must do. */
+  /** Throws a `KafkaError` whose code tells the member what to do. */
   sync(group: ConsumerGroup, request: SyncGroupRequest, respond: Respond<SyncGroupAnswer>): Result {
     const { groupId } = group;
     const { protocolType, protocolName } = request;
@@ -138,7 +138,7 @@ export class ClassicMembers {
       (protocolType !== null && protocolType !== group.protocolType) ||
       (protocolName !== null && protocolName !== protocol.name);
     if (differs) throw new KafkaError(Errors.INCONSISTENT_GROUP_PROTOCOL);
-    // One that has partitions to give up has joined already, and joins again when it has done so.
+    // A member that is revoking partitions has joined already, and joins again after the revocation.
     if (group.assignmentEpoch > member.memberEpoch && member.state !== MemberState.UNREVOKED) {
       this.awaitJoin(groupId, member);
       throw new KafkaError(Errors.REBALANCE_IN_PROGRESS);
@@ -159,7 +159,7 @@ export class ClassicMembers {
 
   /**
    * Computes the target assignment if one is due: the group may have no member of the consumer protocol whose heartbeat
-   * does that. Throws `KafkaError` for what the member must do.
+   * does that. Throws a `KafkaError` whose code tells the member what to do.
    */
   *heartbeat(before: ConsumerGroup, request: HeartbeatRequest): Steps<Result<HeartbeatAnswer>> {
     const member = classicMember(before, request);
@@ -179,7 +179,7 @@ export class ClassicMembers {
     };
   }
 
-  /** Members of either protocol may be removed so. */
+  /** LeaveGroup can remove members of either protocol. */
   *leave(group: ConsumerGroup, request: LeaveGroupRequest): Steps<Result<LeaveGroupAnswer>> {
     const leaving = new Map<string, ConsumerMember>();
     const members = request.members.map(({ memberId, groupInstanceId }) => {
@@ -188,7 +188,7 @@ export class ClassicMembers {
         const member =
           groupInstanceId === null
             ? knownMember(group, memberId)
-            : // An administrator removes a static member by the name he knows it by.
+            : // An administrator removes a static member by its instance id alone.
               knownStaticMember(group, memberId === '' ? undefined : memberId, groupInstanceId);
         leaving.set(member.memberId, member);
       } catch (error) {
@@ -245,7 +245,7 @@ function classicMember(
   return member;
 }
 
-/** Whether all members of the classic protocol have one of the member's protocols. */
+/** Whether the joining member has a protocol that all classic members support. */
 function supportsProtocols(group: ConsumerGroup, { protocolType, protocols }: JoinGroupRequest): boolean {
   if (protocolType !== group.protocolType) return false;
   const others = Array.from(group.members).flatMap(({ classic }) => (classic === null ? [] : [classic]));
@@ -254,7 +254,7 @@ function supportsProtocols(group: ConsumerGroup, { protocolType, protocols }: Jo
   );
 }
 
-/** That of the first protocol: consumers send the same with all. */
+/** Decodes the subscription of the first protocol. Consumers send the same subscription for all protocols. */
 function subscriptionOf(protocols: JoinGroupRequest['protocols']) {
   try {
     return decodeSubscription(protocols[0]!.metadata);

@@ -10,13 +10,13 @@ import { CONSUMER_ASSIGNORS } from './consumer-target-assignment.ts';
 /** `group.consumer.migration.policy`: which groups may change their protocol while they have members. */
 export type MigrationPolicy = 'disabled' | 'downgrade' | 'upgrade' | 'bidirectional';
 
-/** What groups of the consumer protocol take from the broker's configuration: the keys `group.consumer.*`. */
+/** The broker keys `group.consumer.*`. */
 export interface ConsumerGroupConfig extends ModernGroupConfig {
   /** Names of assignors, the default first. */
   readonly assignors: readonly string[];
   readonly migrationPolicy: MigrationPolicy;
 
-  /** How long the topics that a pattern matched count as known. */
+  /** How long a resolved pattern is used before it is resolved again. */
   readonly patternRefreshIntervalMs: number;
 }
 
@@ -29,13 +29,15 @@ export const DEFAULT_CONSUMER_GROUP_CONFIG: ConsumerGroupConfig = {
   patternRefreshIntervalMs: 600_000,
 };
 
-/** The keys as they are in `current`, which changes while the broker runs. They are read once for each value of it. */
+/**
+ * Returns a function that gives the current values. The keys are read again only after the configuration has changed.
+ */
 export function currentConsumerGroupConfig(current: () => ConfigReader): () => ConsumerGroupConfig {
   return perConfiguration(current, consumerGroupConfigOf);
 }
 
 function consumerGroupConfigOf(config: ConfigReader): ConsumerGroupConfig {
-  // Names of Java classes: there are no others than ours here.
+  // Ignore the names of Java classes: only the built-in assignors exist.
   const assignors = config.list('group.consumer.assignors').filter(name => CONSUMER_ASSIGNORS.has(name));
   return {
     assignors: assignors.length === 0 ? DEFAULT_CONSUMER_GROUP_CONFIG.assignors : assignors,

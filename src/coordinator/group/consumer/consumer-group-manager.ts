@@ -54,34 +54,34 @@ import { resolvePatterns, topicPattern } from './topic-patterns.ts';
 type Result<T = void> = CoordinatorResult<T, GroupRecord>;
 export type ConsumerGroupHeartbeatAnswer = Input<typeof ConsumerGroupHeartbeatResponse>;
 
-/** What the coordinator knows of the sender of a heartbeat. */
+/** The sender of a heartbeat. */
 export interface ConsumerRequestContext extends GroupRequestContext {
-  /** Whether the client may know of a topic that its pattern matches. Absent if everybody may. */
+  /** Whether the client may describe a topic that its pattern matches. Absent if it may describe all topics. */
   readonly mayDescribe?: ((topic: string) => boolean) | undefined;
 }
 
-/** What becomes of a consumer group that is turned into a classic one. */
+/** The manager that takes over a consumer group when it is downgraded to a classic group. */
 export interface ClassicSuccessor {
-  /** The most members that it may have. */
+  /** The maximum number of members of a classic group. */
   readonly maxSize: number;
-  /** The group `groupId` is classic from now on. With `rebalances` its members do not have what they should have. */
+  /** Takes over the downgraded group. `rebalances` is true if its assignment is out of date. */
   takeOver(groupId: string, rebalances: boolean): Result;
 }
 
-/** What the groups of all shards look at besides their own state. */
+/** The metadata and configuration that these groups read. */
 export interface ConsumerGroupSurroundings {
   metadata(): MetadataImage;
   config(): ConsumerGroupConfig;
-  /** The version of the metadata in which the newest topic came; patterns resolved before it are looked up again. */
+  /** The metadata offset at which the newest topic was created. Patterns resolved before it are resolved again. */
   newestTopicVersion(): Offset;
 }
 
-/** The least time between two look-ups of the patterns of a group, ms. */
+/** The minimum time between two resolutions of a group's patterns, ms. */
 const PATTERN_PAUSE_MS = 10_000;
-/** Members and partitions that add a millisecond to the least time between two assignments of their group. */
+/** This many members and partitions add 1 ms to the minimum time between two assignments of a group. */
 const ASSIGNED_PER_MS = 50;
 
-/** What a member has just sent, of which something may have changed. */
+/** A member before and after its request, with the partitions that it reports as owned. */
 interface Subscriber {
   readonly former: ConsumerMember;
   readonly member: ConsumerMember;
@@ -104,7 +104,7 @@ export class ConsumerGroupManager {
   private readonly surroundings: ConsumerGroupSurroundings;
   private readonly successor: ClassicSuccessor;
   private readonly epochs = new GroupEpochs();
-  /** Groups whose patterns are being looked up. */
+  /** The groups whose patterns are being resolved. */
   private readonly resolving = new Set<string>();
   private isActive = true;
 
@@ -127,7 +127,7 @@ export class ConsumerGroupManager {
     });
   }
 
-  /** The members of all groups get a full session timeout: the former coordinator's timers are lost. */
+  /** Gives all members a full session timeout, because the former coordinator's timers are lost. */
   onLoaded(): void {
     for (const group of this.groups.all()) {
       for (const member of group.members) {
@@ -204,7 +204,7 @@ export class ConsumerGroupManager {
     };
   }
 
-  /** The members of a classic group go on in a consumer group: those who wait are sent there. */
+  /** After an upgrade: tells waiting classic members to join again, and starts their session timers. */
   private takeOver(classic: ClassicGroup): void {
     classic.completeAllJoins(Errors.REBALANCE_IN_PROGRESS);
     classic.completeAllSyncs(Errors.REBALANCE_IN_PROGRESS);
@@ -215,15 +215,15 @@ export class ConsumerGroupManager {
   }
 
   /**
-   * The records that make a classic group of a consumer group when `leaving` have left it, if that is due: only members of
-   * the classic protocol are left.
+   * Returns the records that downgrade the group to a classic one, if only classic members remain after `leaving` have
+   * left. Otherwise returns `undefined`.
    */
   downgrade(group: ConsumerGroup, leaving: ReadonlySet<string>): readonly GroupRecord[] | undefined {
     const { metadata, config } = this.surroundings;
     if (!isDowngradeDue(group, leaving, config(), this.successor.maxSize)) return undefined;
     const { groupId } = group;
     const rebalances = leaving.size > 0 || group.assignmentEpoch < group.epoch;
-    // When the records have been replayed, and the classic group is there.
+    // The timer fires after the records are replayed, when the classic group exists.
     this.context.timer.schedule(`consumer-downgrade\0${groupId}`, 0, () =>
       this.successor.takeOver(groupId, rebalances),
     );
@@ -240,7 +240,7 @@ export class ConsumerGroupManager {
     return upgradedGroup(classic, this.surroundings.config(), this.surroundings.metadata().topics);
   }
 
-  /** Takes all steps of a heartbeat but those that are particular to its protocol. Returns the member after them. */
+  /** Runs the steps of a heartbeat that are the same for both protocols. Returns the updated member. */
   *update(
     edit: GroupEdit<ConsumerGroup>,
     context: ConsumerRequestContext,
@@ -264,7 +264,7 @@ export class ConsumerGroupManager {
     if (known === undefined || !sameMetadata(known, member)) edit.write(memberRecord(groupId, member));
     if (patternDiffers) removeUnusedPatterns(edit, [former.subscribedPattern]);
     this.resolvePatterns(edit.group, context);
-    // A pattern that has not been resolved yet changes nothing for now: the epoch rises when it is.
+    // An unresolved pattern does not raise the epoch yet. That happens when it is resolved.
     const patternCounts =
       patternDiffers &&
       (member.subscribedPattern === '' || edit.group.resolvedPattern(member.subscribedPattern) !== undefined);
@@ -275,7 +275,7 @@ export class ConsumerGroupManager {
     return this.reconcile(edit, edit.group.member(member.memberId)!, namesDiffer || patternDiffers, owned);
   }
 
-  /** Brings the group epoch and the target assignment up to date. `isChanged`: the members want something else. */
+  /** Updates the group epoch and the target assignment. `isChanged`: a subscription or the assignor has changed. */
   *updateTarget(edit: GroupEdit<ConsumerGroup>, isChanged: boolean): Steps<void> {
     yield* this.raiseEpoch(edit, isChanged);
     yield* this.assign(edit);
@@ -288,7 +288,7 @@ export class ConsumerGroupManager {
       edit.write({ type: 'consumer-partitions', key: { groupId: edit.groupId }, value: null });
   }
 
-  /** Computes a target assignment for the epoch of the group, if there is none and the last one is old enough. */
+  /** Computes a target assignment if the group epoch has none and the assignment interval has passed. */
   private *assign(edit: GroupEdit<ConsumerGroup>): Steps<void> {
     const { group, groupId } = edit;
     if (group.assignmentEpoch >= group.epoch) return;
@@ -339,7 +339,7 @@ export class ConsumerGroupManager {
 
   // Patterns
 
-  /** Looks up the patterns of a group if one of them is new, there are new topics, or it was long ago. */
+  /** Resolves a group's patterns if one is new, if there are new topics, or if the refresh interval has passed. */
   private resolvePatterns(group: ConsumerGroup, context: ConsumerRequestContext): void {
     const { groupId, subscriptions, resolvedPatterns } = group;
     if (subscriptions.patterns.size === 0 || this.resolving.has(groupId)) return;
@@ -389,7 +389,7 @@ export class ConsumerGroupManager {
     const member = namedMember(group, memberId, instanceId);
     const response = { memberId, memberEpoch };
     if (instanceId !== null && memberEpoch === LEFT_FOR_A_WHILE) {
-      // It keeps its partitions until it is back, or its session ends.
+      // The static member keeps its partitions until it returns or its session ends.
       this.logLeaving(groupId, member, 'it may come back and keeps its partitions until its session ends');
       const away = {
         ...member,
@@ -408,7 +408,7 @@ export class ConsumerGroupManager {
     logGroupCause(this.context.logger, groupId, 'a member leaves its group', fields, 'debug');
   }
 
-  /** Removes members from a group, and with them what only they needed. */
+  /** Removes members from a group, with the patterns that no other member uses. */
   *remove(group: ConsumerGroup, members: readonly ConsumerMember[]): Steps<Result> {
     const { groupId } = group;
     const edit = new GroupEdit(group);
@@ -434,8 +434,8 @@ export class ConsumerGroupManager {
 }
 
 /**
- * Between two assignments of a group, whatever is configured, ms. If many members join a large group at once, an
- * assignment for each of them would hold up the event loop, and all but the last one would be in vain.
+ * The minimum time between two assignments of a group regardless of the configuration, ms. If many members join a large
+ * group at once, an assignment for each would hold up the event loop, and only the last one would be used.
  */
 function leastIntervalMs({ size, subscriptions }: ConsumerGroup, topics: MetadataImage['topics']): number {
   let total = size;
@@ -443,7 +443,7 @@ function leastIntervalMs({ size, subscriptions }: ConsumerGroup, topics: Metadat
   return Math.floor(total / ASSIGNED_PER_MS);
 }
 
-/** Removes those of `patterns` that no member subscribes to any more. */
+/** Writes tombstones for the `patterns` that no member subscribes to any more. */
 function removeUnusedPatterns(edit: GroupEdit<ConsumerGroup>, patterns: readonly string[]): void {
   for (const pattern of new Set(patterns)) {
     if (pattern !== '' && !edit.group.subscriptions.patterns.has(pattern))

@@ -26,10 +26,10 @@ import { PartitionOwners } from './partition-owners.ts';
  */
 export type ConsumerGroupState = 'Empty' | 'Assigning' | 'Reconciling' | 'Stable';
 
-/** The topics that a pattern matched when it was last looked for. */
+/** The topics that a pattern matched when it was last resolved. */
 export interface ResolvedPattern {
   readonly topics: readonly string[];
-  /** The offset of the metadata log. */
+  /** The metadata offset at which it was resolved. */
   readonly version: Int64;
   /** Wall clock, ms. */
   readonly timestampMs: Int64;
@@ -60,17 +60,17 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Assignment, Field
     });
   }
 
-  /** Of the topics that the group subscribes to, their partitions and racks, as of {@link epoch}. */
+  /** The hash of the subscribed topics with their partitions and racks, as of {@link epoch}. */
   get metadataHash(): Int64 {
     return this.fields.metadataHash;
   }
 
-  /** Whether Kafka 4.0 has written a record that later versions remove. */
+  /** Whether the group has a `consumer-partitions` record of Kafka 4.0, which later versions remove. */
   get hasPartitionMetadata(): boolean {
     return this.fields.hasPartitionMetadata;
   }
 
-  /** The member that has the partition, or has not yet given it up (G2). */
+  /** The member that owns the partition or is still revoking it (G2). */
   ownerOf(topicId: Uuid, partition: number): string | undefined {
     return this.fields.owners.of(topicId, partition);
   }
@@ -87,7 +87,7 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Assignment, Field
     return (this.knownState ??= this.isEmpty ? 'Empty' : reconciliationState(this));
   }
 
-  /** The names that the member has given, and what its pattern matches; ascending. */
+  /** The topics that the member names or that its pattern matches, sorted. */
   topicsOf(member: ConsumerMember): readonly string[] {
     const matched = this.fields.patterns.get(member.subscribedPattern)?.topics ?? [];
     if (matched.length === 0) return member.subscribedTopics;
@@ -103,7 +103,7 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Assignment, Field
     return this.subscriptions.has(topic);
   }
 
-  /** Whether a member waits for a partition that somebody else has not given up. */
+  /** Whether the member waits for a partition that another member has not revoked yet. */
   waitsForOthers(member: ConsumerMember): boolean {
     for (const [topicId, partitions] of this.target(member.memberId) ?? NO_ASSIGNMENT) {
       const assigned = member.assigned.get(topicId);
@@ -114,12 +114,12 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Assignment, Field
     return false;
   }
 
-  /** Which offsets may be deleted is decided for each topic. */
+  /** Never refuses the whole request: the caller decides for each topic. */
   validateOffsetDelete(): void {}
 
   // Records
 
-  /** The group after `record`, which is one of its own. */
+  /** Returns the group after `record`, which must have this group's id. */
   with(record: ConsumerGroupRecord): ConsumerGroup {
     switch (record.type) {
       case 'consumer-group':
@@ -186,7 +186,7 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Assignment, Field
   }
 }
 
-/** A member between the record that takes its partitions and the one that removes it. */
+/** A member's fields after the tombstone of its assignment, and before the tombstone of the member. */
 const GONE = {
   memberEpoch: LEFT,
   previousMemberEpoch: LEFT,

@@ -3,7 +3,7 @@ import type { ConsumerGroupHeartbeatRequest } from '../../../protocol/messages/6
 import { invalidRequest, refuseEmpty } from '../modern/heartbeat-validation.ts';
 import { LEFT, LEFT_FOR_A_WHILE } from '../modern/modern-member.ts';
 
-/** Since ConsumerGroupHeartbeat v1 a member makes its id itself. */
+/** From ConsumerGroupHeartbeat v1 on, the client generates its member id. */
 const OWN_MEMBER_ID_MIN_VERSION = 1;
 
 /** Throws `INVALID_REQUEST` for a heartbeat that no member may send, and `UNSUPPORTED_ASSIGNOR`. */

@@ -25,8 +25,8 @@ export function dynamicMember(
 }
 
 /**
- * The same with an instance id; a member that is away is replaced. Throws `FENCED_INSTANCE_ID` and
- * `UNRELEASED_INSTANCE_ID`, too.
+ * As {@link dynamicMember}, for a member with an instance id. It replaces a member that has left temporarily. Also
+ * throws `FENCED_INSTANCE_ID` and `UNRELEASED_INSTANCE_ID`.
  */
 export function staticMember(
   edit: GroupEdit<ConsumerGroup>,
@@ -42,14 +42,14 @@ export function staticMember(
   }
   const former = edit.group.staticMember(instanceId);
   if (former === undefined) return edit.group.member(memberId) ?? newMember(memberId);
-  // One of the classic protocol does not say that it leaves for a while.
+  // A classic member never announces a temporary leave, so it can always be replaced.
   if (former.classic === null && former.memberEpoch !== LEFT_FOR_A_WHILE) {
     throw unreleasedInstanceId(memberId, instanceId, former.memberId);
   }
   return replaceMember(edit, former, memberId);
 }
 
-/** Gives a member that comes back under another id what its former self had. */
+/** Moves the state of a returning static member to its new member id. */
 export function replaceMember(
   edit: GroupEdit<ConsumerGroup>,
   former: ConsumerMember,

@@ -7,10 +7,10 @@ import { MemberState, memberStateOf } from '../modern/modern-member.ts';
 import { sameStrings } from '../modern/subscriptions.ts';
 import type { ConsumerGroupRecord } from '../records/group-records.ts';
 
-/** What a member of the classic protocol in a consumer group has beside the others. */
+/** The extra fields of a classic-protocol member in a consumer group. */
 export type ClassicMemberMetadata = NonNullable<ConsumerGroupMemberMetadataValue['classicMemberMetadata']>;
 
-/** A member of a {@link ConsumerGroup}: a value that is replaced, never changed. */
+/** A member of a {@link ConsumerGroup}. Immutable. */
 export interface ConsumerMember {
   readonly memberId: string;
   /** Set for a static member. */
@@ -19,11 +19,11 @@ export interface ConsumerMember {
   readonly clientId: string;
   /** `/` and the IP address. */
   readonly clientHost: string;
-  /** Ascending, each once. */
+  /** Sorted, without duplicates. */
   readonly subscribedTopics: readonly string[];
-  /** A pattern of topics to which it has subscribed; empty without one. */
+  /** The topic pattern that the member subscribes to; empty if it has none. */
   readonly subscribedPattern: string;
-  /** How long it may take to give partitions up, ms. */
+  /** How long the member may take to revoke partitions, ms. */
   readonly rebalanceTimeoutMs: number;
   readonly serverAssignor: string | null;
   /** Set for a member that uses the classic protocol. */
@@ -33,7 +33,7 @@ export interface ConsumerMember {
   readonly previousMemberEpoch: number;
   readonly state: MemberState;
   readonly assigned: AssignmentWithEpochs;
-  /** Partitions that it has been told to give up, and has not given up yet. */
+  /** The partitions that the member has been told to revoke and still reports as owned. */
   readonly pendingRevocation: AssignmentWithEpochs;
 }
 
@@ -57,7 +57,7 @@ export function newMember(memberId: string): ConsumerMember {
   };
 }
 
-/** Whether the records of both would say the same about who the member is and what it wants. */
+/** Whether both would give the same {@link memberRecord}. */
 export function sameMetadata(a: ConsumerMember, b: ConsumerMember): boolean {
   return (
     a.instanceId === b.instanceId &&
@@ -84,7 +84,7 @@ function sameClassic(a: ClassicMemberMetadata | null, b: ClassicMemberMetadata |
   );
 }
 
-/** Whether the records of both would say the same about the epoch of the member and its partitions. */
+/** Whether both would give the same {@link progressRecord}. */
 export function sameProgress(a: ConsumerMember, b: ConsumerMember): boolean {
   return (
     a.memberEpoch === b.memberEpoch &&
@@ -115,7 +115,7 @@ export function memberRecord(groupId: string, member: ConsumerMember): ConsumerG
   };
 }
 
-/** `member` with what a record says, as the opposite of {@link memberRecord}. */
+/** Applies a record's value to `member`: the inverse of {@link memberRecord}. */
 export function withMetadata(
   member: ConsumerMember,
   value: ConsumerGroupMemberMetadataValue,
@@ -149,7 +149,7 @@ export function progressRecord(groupId: string, member: ConsumerMember): Consume
   };
 }
 
-/** The opposite of {@link progressRecord}. */
+/** The inverse of {@link progressRecord}. */
 export function withProgress(
   member: ConsumerMember,
   value: ConsumerGroupCurrentMemberAssignmentValue,
@@ -175,7 +175,7 @@ function withEpochsToRecord(assigned: AssignmentWithEpochs): RecordedPartitions 
   }));
 }
 
-/** Before Kafka 4.3 there was no epoch for each partition: that of the member counts. */
+/** Records from before Kafka 4.3 have no epoch for each partition. The member epoch is used instead. */
 function withEpochsFromRecord(topics: RecordedPartitions, memberEpoch: number): AssignmentWithEpochs {
   if (topics.length === 0) return NO_PARTITIONS;
   return new Map(

@@ -42,7 +42,7 @@ export function describeConsumerGroup(
   };
 }
 
-/** A member has the partitions, too, that it is about to give up. */
+/** Merges two assignments. A member still owns the partitions that it is revoking. */
 function joined(a: Assignment, b: Assignment): Assignment {
   if (b.size === 0) return a;
   const all = new Map(a);

@@ -13,10 +13,10 @@ import { ConsumerGroup } from './consumer-group.ts';
 import type { ConsumerGroupConfig } from './consumer-group-config.ts';
 import { type ConsumerMember, memberRecord, newMember, progressRecord } from './consumer-member.ts';
 
-/** Partitions by the names of their topics, as consumers of the classic protocol have them. */
+/** Partitions by topic name, as the classic protocol has them. */
 type NamedPartitions = readonly { readonly topic: string; readonly partitions: readonly number[] }[];
 
-/** The same by topic id; topics that are gone are left out. */
+/** Converts topic names to ids, leaving out deleted topics. */
 export function assignmentByIds(named: NamedPartitions, topics: TopicsImage): Assignment {
   const assignment = new Map<Uuid, readonly number[]>();
   for (const { topic, partitions } of named) {
@@ -30,7 +30,7 @@ export function assignmentByIds(named: NamedPartitions, topics: TopicsImage): As
   return assignment;
 }
 
-/** The assignment as a member of the classic protocol reads it. `subscription`: what that member has sent. */
+/** Encodes an assignment for a classic member, in the version of its `subscription`. */
 export function classicAssignment(assignment: Assignment, subscription: Buffer, topics: TopicsImage): Buffer {
   const named = Array.from(assignment).flatMap(([topicId, partitions]) => {
     const topic = topics.topicById(topicId)?.name;
@@ -40,8 +40,8 @@ export function classicAssignment(assignment: Assignment, subscription: Buffer, 
 }
 
 /**
- * Makes a consumer group of a classic one that has members: they go on with the classic protocol, and keep their
- * partitions. Throws `GROUP_ID_NOT_FOUND` if that may or can not be.
+ * Upgrades a classic group with members to a consumer group. The members keep the classic protocol and their
+ * partitions. Throws `GROUP_ID_NOT_FOUND` if the upgrade is not allowed or not possible.
  */
 export function upgradedGroup(
   group: ClassicGroup,
@@ -111,9 +111,7 @@ function memberOfClassic(classic: ClassicGroupMember, protocolName: string | und
   };
 }
 
-/**
- * Whether a consumer group becomes a classic one when `leaving` have left it: all the others use the classic protocol.
- */
+/** Whether a consumer group becomes a classic group when `leaving` have left: only classic members would remain. */
 export function isDowngradeDue(
   group: ConsumerGroup,
   leaving: ReadonlySet<string>,
@@ -129,7 +127,7 @@ export function isDowngradeDue(
   return true;
 }
 
-/** What replaces a consumer group by a classic one of its members without `leaving`, who keep their partitions. */
+/** The records that replace a consumer group by a classic one without `leaving`. Members keep their partitions. */
 export function downgradeRecords(
   group: ConsumerGroup,
   leaving: ReadonlySet<string>,

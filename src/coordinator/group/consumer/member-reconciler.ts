@@ -10,22 +10,23 @@ import { MemberState } from '../modern/modern-member.ts';
 import type { ConsumerGroup } from './consumer-group.ts';
 import type { ConsumerMember } from './consumer-member.ts';
 
-/** What a heartbeat brings along for the next step of a member. */
+/** The input for a member's next step towards the target assignment. */
 export interface ReconcileInput {
-  /** The epoch of the target assignment, and the part of the member in it. */
+  /** The epoch of the target assignment, and the member's part of it. */
   readonly targetEpoch: number;
   readonly target: Assignment;
-  /** Whether the member has just changed its subscription: topics that it no longer wants are taken from it at once. */
+  /** Whether the member has just changed its subscription. Unsubscribed topics are then revoked at once. */
   readonly hasSubscriptionChanged: boolean;
   /** The ids of the topics to which the member subscribes. */
   readonly subscribedTopicIds: ReadonlySet<Uuid>;
-  /** What the member says it has; null if it does not say. */
+  /** The partitions that the member reports as owned; null if the request does not report them. */
   readonly owned: TopicPartitions | null;
 }
 
 /**
- * The member after its next step towards the target assignment; the same value if there is none to take. It gets a
- * partition only when nobody else has it (G2), and the target's epoch only when it has given up what it must.
+ * Returns the member after its next step towards the target assignment, or the same object if nothing changes. A member
+ * gets a partition only when no other member owns it (G2). It gets the target's epoch only after it has revoked its
+ * other partitions.
  */
 export function reconcile(
   group: ConsumerGroup,
@@ -53,7 +54,7 @@ export function reconcile(
   }
 }
 
-/** Whether the member still has one of `partitions`, or does not say. */
+/** Whether the member still owns one of `partitions`. True if it has not reported its partitions. */
 function owns(owned: TopicPartitions | null, partitions: AssignmentWithEpochs): boolean {
   if (owned === null) return true;
   return owned.some(topic => {
@@ -62,7 +63,7 @@ function owns(owned: TopicPartitions | null, partitions: AssignmentWithEpochs): 
   });
 }
 
-/** Takes topics from the member that it has just unsubscribed from, without waiting for another target. */
+/** Revokes the topics that the member has just unsubscribed from, without waiting for a new target. */
 function withoutUnsubscribed(member: ConsumerMember, input: ReconcileInput): ConsumerMember {
   const { subscribedTopicIds, owned } = input;
   const assigned = new Map(member.assigned);

@@ -11,7 +11,7 @@ type Page = (string | undefined)[];
 const pageKey = (topicId: Uuid, partition: number): string => `${topicId}:${partition >> PAGE_BITS}`;
 
 /**
- * For each partition, the member that has it or has not yet given it up: a value. A change copies only the pages that
+ * For each partition, the member that owns it or is still revoking it. Immutable: a change copies only the pages that
  * it touches.
  */
 export class PartitionOwners {
@@ -31,7 +31,7 @@ export class PartitionOwners {
     if (old?.assigned === member?.assigned && old?.pendingRevocation === member?.pendingRevocation)
       return this;
     const copies = new Map<string, Page>();
-    // In a compacted log the next owner may stand before the record that gave the partition up.
+    // In a compacted log, the new owner's record can come before the record in which the old owner revokes.
     if (old !== undefined) this.change(copies, old, owner => (owner === old.memberId ? undefined : owner));
     if (member !== undefined) this.change(copies, member, () => member.memberId);
     const pages = this.pages.mutate(draft => {

@@ -13,8 +13,8 @@ export function topicPattern(pattern: string): ClientPattern {
 }
 
 /**
- * The topics of `image` that each pattern matches, without those that the client may not describe. Looks through them
- * in turns of the event loop.
+ * Returns the topics of `image` that each pattern matches and that the client may describe. Spreads the work over turns
+ * of the event loop.
  */
 export async function resolvePatterns(
   runtime: Runtime,
@@ -44,7 +44,7 @@ export async function resolvePatterns(
   return resolved;
 }
 
-/** One that Apache Kafka has accepted and we do not: it matches nothing. */
+/** A stored pattern that Apache Kafka accepted can exceed our limits. It then matches nothing. */
 function compiledOrNothing(pattern: string, logger: Logger): ClientPattern | undefined {
   try {
     return topicPattern(pattern);

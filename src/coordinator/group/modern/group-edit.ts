@@ -1,7 +1,7 @@
 import type { Steps } from '../../runtime/coordinator-shard.ts';
 import type { GroupRecord } from '../records/group-records.ts';
 
-/** A group that is a value: it changes by records of its type only. */
+/** An immutable group, which changes only through records of its type. */
 interface ValueGroup {
   readonly groupId: string;
   with(record: never): unknown;
@@ -16,7 +16,7 @@ export class GroupEdit<G extends ValueGroup> {
   readonly records: GroupRecord[];
   private present: G;
 
-  /** `records`: what must be written before, as the removal of a group of another type. */
+  /** `records` are written first, for example the tombstones of a group that this one replaces. */
   constructor(group: G, records: readonly GroupRecord[] = []) {
     this.groupId = group.groupId;
     this.before = group;

@@ -2,7 +2,7 @@ import { Errors, KafkaError } from '../../../protocol/errors.ts';
 import type { ModernMember } from './modern-member.ts';
 import type { ModernGroupType } from './modern-records.ts';
 
-/** A group whose members heartbeat with an epoch, of whatever type. */
+/** A consumer, share or streams group. */
 interface GroupOf<Member> {
   readonly groupId: string;
   member(memberId: string): Member | undefined;
@@ -19,7 +19,7 @@ export function knownMember<Member>(group: GroupOf<Member>, memberId: string): M
   );
 }
 
-/** `memberId`: left out if the instance id is enough. Throws `UNKNOWN_MEMBER_ID`, `FENCED_INSTANCE_ID`. */
+/** Without `memberId`, any member with the instance id matches. Throws `UNKNOWN_MEMBER_ID`, `FENCED_INSTANCE_ID`. */
 export function knownStaticMember<Member extends { readonly memberId: string }>(
   group: GroupOf<Member>,
   memberId: string | undefined,
@@ -45,8 +45,8 @@ export function namedMember<Member extends ModernMember>(
 }
 
 /**
- * A member may be one epoch behind if it has nothing that it should not have: then the answer with the new epoch was
- * lost. Epoch 0 is that of a member that joins anew. Throws `FENCED_MEMBER_EPOCH`.
+ * Throws `FENCED_MEMBER_EPOCH` unless `memberEpoch` is the member's epoch, or 0 for a rejoin. The previous epoch is
+ * accepted too if the member owns only what it is assigned: the answer with the new epoch was then lost.
  */
 export function fenceMember(
   groupType: ModernGroupType,

@@ -1,6 +1,6 @@
 import type { ConfigValues } from '../common/group-coordinator-config.ts';
 
-/** A timing of groups in ms, with the bounds of what a group may set for itself. */
+/** A broker's value for groups, with the bounds for a group's own value. Timings are in ms. */
 export interface GroupTiming {
   readonly value: number;
   readonly min: number;
@@ -37,12 +37,12 @@ export interface ConfigReader extends ConfigValues {
   list(key: string): readonly string[];
 }
 
-/** Reads a timing from the three keys that make it up. */
+/** Reads a timing from the keys for its value, minimum and maximum. */
 export function readTiming(config: ConfigReader, value: string, min: string, max: string): GroupTiming {
   return { value: config.int(value), min: config.int(min), max: config.int(max) };
 }
 
-/** What `read` makes of the current configuration, made once for each value of it. */
+/** Returns a function that applies `read` to the current configuration, and caches the result until that changes. */
 export function perConfiguration<T>(current: () => ConfigReader, read: (config: ConfigReader) => T): () => T {
   let last: { readonly config: ConfigReader; readonly result: T } | undefined;
   return () => {
@@ -52,7 +52,7 @@ export function perConfiguration<T>(current: () => ConfigReader, read: (config: 
   };
 }
 
-/** The timing of a group that has set `own` for itself, as text; outside of the bounds the nearest bound counts. */
+/** Returns the group's `own` value, limited to the broker's bounds, or the broker's value if the group has none. */
 export function timingOf({ value, min, max }: GroupTiming, own: string | undefined): number {
   return own === undefined ? value : Math.min(Math.max(Number(own), min), max);
 }

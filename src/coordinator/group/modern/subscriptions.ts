@@ -17,14 +17,14 @@ interface TopicList {
 interface Fields {
   /** By the hash of their topics. */
   readonly lists: PersistentMap<number, readonly TopicList[]>;
-  /** Topic name -> the number of lists and resolved patterns that have it. */
+  /** Topic name -> the number of lists and resolved patterns that contain it. */
   readonly names: PersistentMap<string, number>;
   readonly patterns: PersistentMap<string, number>;
   /** The last result of {@link Subscriptions.topicsIn}, shared by all versions with the same names. */
   readonly found: { image?: TopicsImage; topics?: readonly TopicImage[] };
 }
 
-/** A memo of a pure function, so brokers of one process may share it. */
+/** Caches a pure function, so the brokers of one process can share it. */
 const hashes = new WeakMap<readonly string[], number>();
 
 function hashOf(topics: readonly string[]): number {

@@ -7,7 +7,7 @@ import type { ModernGroup } from './modern-group.ts';
 import type { ModernMember } from './modern-member.ts';
 import { memberTargetRecord } from './modern-records.ts';
 
-/** The ids of those of `names` that exist. */
+/** The ids of the named topics that exist. */
 export function topicIdsOf(names: Iterable<string>, topics: TopicsImage): Set<Uuid> {
   const ids = new Set<Uuid>();
   for (const name of names) {

@@ -6,12 +6,12 @@ import type { MetadataImage } from '../../../metadata/metadata-image.ts';
 import type { TopicImage } from '../../../metadata/topics-image.ts';
 import type { Steps } from '../../runtime/coordinator-shard.ts';
 
-/** The form of the bytes, so that a later one gives other hashes. */
+/** The version of the hashed layout. A new version gives different hashes. */
 const FORM = 0;
 
 /**
  * Hashes of the topics that groups subscribe to, as Apache Kafka 4.1 and later keep them in the records of a group: a
- * group is assigned anew when the hash changes. The hash of a topic is computed once for each of its versions.
+ * group gets a new assignment when the hash changes. The hash of a topic is computed once for each of its versions.
  *
  *     topic: 0 int8 | id | name | partitions int32 | for each partition: its number int32, its racks
  *     rack:  length int32 | name
@@ -31,7 +31,7 @@ export class TopicsHash {
     return combined(found.map(topic => this.ofTopic(topic, cluster)));
   }
 
-  /** The hash of topics that ascend by name, in steps. It is computed once for each array. */
+  /** As {@link of}, in steps, for topics that are sorted by name. The result is cached for each array. */
   *ofList(topics: readonly TopicImage[], cluster: ClusterImage): Steps<Int64> {
     this.follow(cluster);
     const known = this.hashesOfLists.get(topics);

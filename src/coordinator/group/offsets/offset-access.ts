@@ -21,19 +21,19 @@ export interface CommittedPartition {
   readonly partition: number;
 }
 
-/** What decides over the commits of a member, whatever the type of its group. */
+/** The state of a consumer or streams member that decides whether its commit is valid. */
 interface CommittingMember {
   readonly memberEpoch: number;
   readonly isClassic: boolean;
-  /** The epoch in which the member got the partition; `undefined` if it has it not. */
+  /** The epoch in which the member got the partition; `undefined` if it does not own it. */
   since(partition: CommittedPartition): number | undefined;
 }
 
 /**
- * Decides whether a member may commit offsets (G3). It may with its present epoch; with an earlier one only for
- * partitions that it has had since then, so that a commit does not fail because a rebalance overtook it. Throws
- * `KafkaError`: `UNKNOWN_MEMBER_ID`, `UNSUPPORTED_VERSION`, and `STALE_MEMBER_EPOCH` or, for members of the classic
- * protocol, `ILLEGAL_GENERATION`.
+ * Decides whether a member may commit offsets (G3). Its current epoch is always valid. An earlier epoch is valid for
+ * partitions that the member has owned since then, so that a commit does not fail because a rebalance overtook it.
+ * Throws `KafkaError`: `UNKNOWN_MEMBER_ID`, `UNSUPPORTED_VERSION`, and `STALE_MEMBER_EPOCH` or, for members of the
+ * classic protocol, `ILLEGAL_GENERATION`.
  */
 export function validateCommit(
   group: ConsumerGroup | StreamsGroup,
@@ -44,7 +44,7 @@ export function validateCommit(
   const { memberId, groupInstanceId, generationIdOrMemberEpoch: epoch } = committer;
   // An admin client, or a consumer that assigns partitions to itself.
   if (epoch < 0 && group.isEmpty) return;
-  // A producer that does not say for whom it consumes.
+  // A producer that sends no group metadata.
   if (isTransactional && epoch === -1 && memberId === '' && groupInstanceId === null) return;
   const member = memberOf(group, memberId);
   if (!isTransactional && !member.isClassic && apiVersion < MEMBER_EPOCH_MIN_VERSION) {
@@ -61,9 +61,7 @@ export function validateCommit(
   }
 }
 
-/**
- * Decides whether offsets may be read. Throws as {@link validateCommit}. `memberId` is null for whoever is no member.
- */
+/** Checks the member of an OffsetFetch. `memberId` is null for a non-member. Throws as {@link validateCommit}. */
 export function validateFetch(
   group: ConsumerGroup | StreamsGroup,
   memberId: string | null,

@@ -6,16 +6,18 @@ import type { OffsetCommitRecord } from '../records/group-records.ts';
 export interface OffsetAndMetadata {
   /** The next offset that the group will read. */
   readonly committedOffset: Offset;
-  /** Of the record before it; -1 if it is not known. */
+  /** The leader epoch of the last record that was read; -1 if it is not known. */
   readonly leaderEpoch: LeaderEpoch;
   readonly metadata: string;
   /** Wall clock, ms. */
   readonly commitTimestampMs: Timestamp;
-  /** When it goes, wall clock, ms; `undefined` to go by the broker's retention. Only clients of v2-v4 ask for one. */
+  /**
+   * When the offset expires, wall clock, ms; `undefined` for the broker's retention. Only OffsetCommit v2-v4 sets it.
+   */
   readonly expireTimestampMs: Timestamp | undefined;
   /** `ZERO_UUID` if it is not known. */
   readonly topicId: Uuid;
-  /** Where its record stands in the log of the coordinator; -1 before it has a place. */
+  /** The offset of this commit's record in the coordinator's log; -1 until it is appended. */
   readonly recordOffset: Offset;
 }
 
@@ -43,7 +45,7 @@ export function offsetCommitTombstone(group: string, topic: string, partition: n
   return { type: 'offset-commit', key: { group, topic, partition }, value: null };
 }
 
-/** The opposite of {@link offsetCommitRecord}. */
+/** The inverse of {@link offsetCommitRecord}. */
 export function offsetOfRecord(
   value: NonNullable<OffsetCommitRecord['value']>,
   recordOffset: Offset,

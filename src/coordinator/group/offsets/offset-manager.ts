@@ -53,7 +53,7 @@ import { PendingTransactions } from './pending-transactions.ts';
 export type OffsetCommitAnswer = Input<typeof OffsetCommitResponse>;
 export type TxnOffsetCommitAnswer = Input<typeof TxnOffsetCommitResponse>;
 export type OffsetDeleteAnswer = Input<typeof OffsetDeleteResponse>;
-/** One group of an OffsetFetch request, as v8 and later have it. */
+/** One group of an OffsetFetch request, in the form of v8 and later. */
 export type OffsetFetchGroup = OffsetFetchRequest['groups'][number] & {
   /**
    * Set if all offsets are asked for by topic id: returns the present id of a topic. Offsets of deleted topics, and of
@@ -65,24 +65,23 @@ export type OffsetFetchGroupAnswer = NonNullable<Input<typeof OffsetFetchRespons
 type FetchedTopic = NonNullable<OffsetFetchGroupAnswer['topics']>[number];
 type FetchedPartition = NonNullable<FetchedTopic['partitions']>[number];
 
-/** What a group has committed for a partition. */
+/** A group's committed offset for one partition. */
 export interface CommittedOffset extends TopicPartition {
   readonly committedOffset: Offset;
 }
 
-/** A topic that is gone. */
 export interface DeletedTopic {
   readonly name: string;
   readonly topicId: Uuid;
 }
 
 const INVALID_OFFSET = -1;
-/** A commit that goes by the broker's retention. */
+/** The retention time of a commit that uses the broker's retention. */
 const NO_RETENTION_TIME = -1;
 const NO_LEADER_EPOCH = -1;
-/** Since OffsetCommit v9 a group that is not there is told from a generation that has passed. */
+/** From OffsetCommit v9 on, a missing group is `GROUP_ID_NOT_FOUND` instead of `ILLEGAL_GENERATION`. */
 const GROUP_ID_NOT_FOUND_MIN_VERSION = 9;
-/** The same for TxnOffsetCommit, and a stale member epoch. */
+/** From TxnOffsetCommit v6 on, clients know `GROUP_ID_NOT_FOUND` and `STALE_MEMBER_EPOCH`. */
 const TXN_GROUP_ID_NOT_FOUND_MIN_VERSION = 6;
 
 /** The committed offsets of a shard's groups: commit, fetch, delete, expire. */
@@ -158,8 +157,8 @@ export class OffsetManager {
   }
 
   /**
-   * The group that offsets are committed for. A client that commits without a generation has no group before its first
-   * offset. Throws `ILLEGAL_GENERATION`, and `GROUP_ID_NOT_FOUND` for a share group.
+   * Returns the group of a commit. A commit without a generation creates a missing group. Throws `ILLEGAL_GENERATION`,
+   * and `GROUP_ID_NOT_FOUND` for a share group.
    */
   private groupOfCommit(groupId: string, generationId: number): Exclude<AnyGroup, ShareGroup> {
     const group = this.groups.find(groupId);
@@ -198,9 +197,9 @@ export class OffsetManager {
     return this.commitTopics(request, NO_RETENTION_TIME);
   }
 
-  // Both
+  // OffsetCommit and TxnOffsetCommit
 
-  /** The records of all partitions whose metadata is not too large, and the answer. */
+  /** Returns the answer, and a record for each partition whose metadata is not too large. */
   private commitTopics(
     request: OffsetCommitRequest | TxnOffsetCommitRequest,
     retentionTimeMs: Int64,
@@ -236,9 +235,9 @@ export class OffsetManager {
   // OffsetFetch
 
   /**
-   * The offsets of the topics asked for; all of the group for null. With `requireStable` the state is read as it is
-   * and partitions that an open transaction has written say so; without, as of `committedOffset`. Throws
-   * `UNKNOWN_MEMBER_ID` and `STALE_MEMBER_EPOCH` for a member of a consumer group that is no longer what it says.
+   * Returns the offsets of the requested topics, or of all topics if they are null. With `requireStable`, it reads the
+   * latest state and reports partitions with pending offsets as unstable. Otherwise it reads as of `committedOffset`.
+   * Throws `UNKNOWN_MEMBER_ID` or `STALE_MEMBER_EPOCH` if the request's member id or epoch is not current.
    */
   fetch(request: OffsetFetchGroup, requireStable: boolean, committedOffset: Offset): OffsetFetchGroupAnswer {
     const { groupId } = request;
@@ -255,7 +254,7 @@ export class OffsetManager {
         if (requireStable && this.pending.hasPending(groupId, name, partitionIndex))
           return unstable(partitionIndex);
         const offset = known ? this.offsets.get(groupId, name, partitionIndex, epoch) : undefined;
-        // One of a topic that has been deleted, and created again under its name.
+        // Leave out the offset of a deleted topic that had the same name.
         return fetched(partitionIndex, offset && isOfTopic(offset, topicId) ? offset : undefined);
       }),
     }));
@@ -263,8 +262,8 @@ export class OffsetManager {
   }
 
   /**
-   * Stable offsets at a time when the latest records cannot be committed: a partition that one of them has changed is
-   * `UNSTABLE_OFFSET_COMMIT`, the others have their offset.
+   * Returns stable offsets while the latest records cannot be committed. A partition that an uncommitted record changes
+   * gets `UNSTABLE_OFFSET_COMMIT`.
    */
   fetchSettled(request: OffsetFetchGroup, committedOffset: Offset): OffsetFetchGroupAnswer {
     const { groupId } = request;
@@ -343,7 +342,7 @@ export class OffsetManager {
     );
   }
 
-  /** Adds what deletes all offsets of a group to `records`, those of open transactions too. */
+  /** Adds tombstones for all offsets of a group to `records`, including pending offsets. */
   deleteAll(groupId: string, records: GroupRecord[]): void {
     for (const [topic, partitions] of this.offsets.ofGroup(groupId)?.entries() ?? []) {
       for (const partition of partitions.keys())
@@ -357,8 +356,8 @@ export class OffsetManager {
   }
 
   /**
-   * What removes the offsets of topics that are gone, those of open transactions too. An offset that names another
-   * topic id belongs to a topic that has been created again under the name.
+   * Returns tombstones for the offsets of deleted topics, including pending offsets. An offset with another topic id
+   * stays: it belongs to a new topic of the same name.
    */
   deleteTopics(topics: readonly DeletedTopic[]): GroupRecord[] {
     const records: GroupRecord[] = [];
@@ -383,9 +382,9 @@ export class OffsetManager {
   // Expiry (G6)
 
   /**
-   * Adds what removes expired offsets of a group to `records`. Returns whether the group has no others.
+   * Adds tombstones for a group's expired offsets to `records`. Returns whether no offsets remain.
    *
-   * | group                                     | its offsets go                                                  |
+   * | group                                     | its offsets expire                                              |
    * |-------------------------------------------|-----------------------------------------------------------------|
    * | never had members                         | a retention time after their commit                             |
    * | Empty                                     | a retention time after the group became empty                   |
@@ -393,7 +392,8 @@ export class OffsetManager {
    * | rebalancing, or not of consumers          | never                                                           |
    * | of the consumer or the streams protocol   | a retention time after their commit, if nobody reads their topic|
    *
-   * An offset with an expiry of its own goes by that instead. One that an open transaction writes stays.
+   * An offset with its own expiry time uses that instead. An offset with a pending transactional commit does not
+   * expire.
    */
   cleanupExpired(groupId: string, records: GroupRecord[]): boolean {
     const byTopic = this.offsets.ofGroup(groupId);
@@ -438,7 +438,7 @@ export class OffsetManager {
       this.pending.deletePartition(group, topic, partition);
       return;
     }
-    // A consumer that only commits has no group until its first offset.
+    // For a consumer that only commits, the first offset creates the group.
     this.groups.getOrCreate(group);
     const committed = offsetOfRecord(value, offset);
     if (producerId === -1) {
@@ -449,7 +449,7 @@ export class OffsetManager {
     }
   }
 
-  /** T7: what a transaction has written counts from its marker on, unless somebody has committed after that. */
+  /** A transaction's offsets take effect with its commit marker, unless a later commit has replaced them (T7). */
   replayEndTransactionMarker(producerId: ProducerId, committed: boolean): void {
     const written = this.pending.end(producerId);
     if (written === undefined || !committed) return;
@@ -466,12 +466,12 @@ export class OffsetManager {
   }
 }
 
-/** Whether an offset is of the topic `topicId`, as far as both are known by id. */
+/** Whether an offset belongs to the topic `topicId`. True if either id is unknown. */
 function isOfTopic(offset: OffsetAndMetadata, topicId: Uuid): boolean {
   return offset.topicId === ZERO_UUID || topicId === ZERO_UUID || offset.topicId === topicId;
 }
 
-/** When an offset with a retention time of its own goes; -1 asks for none. */
+/** The expiry time of an offset with its own retention time; `undefined` for a retention time of -1. */
 function expiryOf(commitTimestampMs: number, retentionTimeMs: Int64): Timestamp | undefined {
   if (retentionTimeMs === NO_RETENTION_TIME) return undefined;
   return retentionTimeMs > sub64(INT64_MAX, commitTimestampMs)
@@ -479,7 +479,10 @@ function expiryOf(commitTimestampMs: number, retentionTimeMs: Int64): Timestamp 
     : add64(commitTimestampMs, retentionTimeMs);
 }
 
-/** From when the retention of a group's offsets counts; `undefined` while they do not expire. */
+/**
+ * Returns a function for the time from which an offset's retention counts; `undefined` if the offsets do not expire
+ * now.
+ */
 function expiryBase(
   group: ClassicGroup | ConsumerGroup | StreamsGroup,
 ): ((offset: OffsetAndMetadata) => Timestamp) | undefined {

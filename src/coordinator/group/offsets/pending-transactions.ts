@@ -7,7 +7,7 @@ import { Offsets } from './offsets.ts';
 type ProducersByPartition = TimelineMap<number, TimelineMap<ProducerId, true>>;
 type ProducersByTopic = TimelineMap<string, ProducersByPartition>;
 
-/** Offsets that open transactions have written, by producer, and which group's partitions they touch (T7). */
+/** The offsets in open transactions (T7), indexed by producer and by group, topic and partition. */
 export class PendingTransactions {
   private readonly registry: SnapshotRegistry;
   private readonly offsetsOf: TimelineMap<ProducerId, Offsets>;
@@ -36,7 +36,7 @@ export class PendingTransactions {
     producers.set(producerId, true);
   }
 
-  /** Ends the transaction of `producerId` and returns what it had written. */
+  /** Ends the transaction of `producerId` and returns its offsets. */
   end(producerId: ProducerId): Offsets | undefined {
     const offsets = this.offsetsOf.get(producerId);
     if (offsets === undefined) return undefined;
@@ -49,7 +49,7 @@ export class PendingTransactions {
     return offsets;
   }
 
-  /** A committed offset of the partition is gone for good: so is what open transactions would put in its place. */
+  /** Drops the pending offsets of a partition whose committed offset is deleted. */
   deletePartition(group: string, topic: string, partition: number): void {
     const producers = this.producersOf.get(group)?.get(topic)?.get(partition);
     if (producers === undefined) return;
@@ -67,14 +67,14 @@ export class PendingTransactions {
     return this.producersOf.has(group);
   }
 
-  /** The partitions of a group that an open transaction has written. */
+  /** The partitions of a group that have pending offsets. */
   *partitionsOf(group: string): IterableIterator<{ topic: string; partition: number }> {
     for (const [topic, partitions] of this.producersOf.get(group)?.entries() ?? []) {
       for (const partition of partitions.keys()) yield { topic, partition };
     }
   }
 
-  /** The partitions of a topic that open transactions have written, of all groups, with what each would commit. */
+  /** The pending offsets of a topic, for each group and partition. */
   *writesTo(
     topic: string,
   ): IterableIterator<{ group: string; partition: number; offsets: readonly OffsetAndMetadata[] }> {

@@ -44,7 +44,7 @@ export interface GroupMetadataRecord {
   readonly value: GroupMetadataValue | null;
 }
 
-/** A record of one kind; a null value removes what it says. */
+/** A record of one type. A null value is a tombstone. */
 interface RecordOf<Type extends string, Key, Value> {
   readonly type: Type;
   readonly key: Key;
@@ -76,7 +76,7 @@ export type ConsumerGroupRecord =
 /** The records of `__consumer_offsets` that the group coordinator keeps. */
 export type GroupRecord = OffsetCommitRecord | GroupMetadataRecord | ValueGroupRecord;
 
-/** The records of groups that are values: all but the classic ones. */
+/** The records of consumer, share and streams groups, which are immutable values in memory. */
 export type ValueGroupRecord = ConsumerGroupRecord | ShareGroupRecord | StreamsGroupRecord;
 
 /**
@@ -127,7 +127,7 @@ const GROUP_METADATA_VALUE_VERSION = 3;
 const OFFSET_COMMIT_VALUE_VERSION = 4;
 /** For clusters in which a broker may not know version 4. It has no topic id. */
 const INFLEXIBLE_OFFSET_COMMIT_VALUE_VERSION = 3;
-/** The only version that has an expiry of its own: a client of OffsetCommit v2-v4 asked for a retention time. */
+/** The only version with an expiry time. It is used if an OffsetCommit v2-v4 asks for a retention time. */
 const EXPIRING_OFFSET_COMMIT_VALUE_VERSION = 1;
 
 /**

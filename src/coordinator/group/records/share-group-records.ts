@@ -14,7 +14,7 @@ import {
 } from '../../../protocol/records/group-records.ts';
 import type { Message } from '../../../protocol/schema.ts';
 
-/** A record of one kind; a null value removes its content. */
+/** A record of one type. A null value is a tombstone. */
 interface RecordOf<Type extends string, Key, Value> {
   readonly type: Type;
   readonly key: Key;

@@ -14,7 +14,7 @@ import {
   StreamsGroupTopologyValue,
 } from '../../../protocol/records/group-records.ts';
 
-/** A record of one kind; a null value removes what it says. */
+/** A record of one type. A null value is a tombstone. */
 interface RecordOf<Type extends string, Key, Value> {
   readonly type: Type;
   readonly key: Key;

@@ -75,15 +75,15 @@ export class GroupManager {
   private replayValue(record: ValueGroupRecord): void {
     const { groupId } = record.key;
     const known = this.groups.get(groupId);
-    // `consumer-group` is the record of a group of consumers itself, `consumer-member` that of a member.
+    // A record's type starts with the group type, as in `consumer-group` and `consumer-member`.
     const [type] = record.type.split('-');
-    // What removes something of a group that is gone says nothing new.
+    // Ignore a tombstone for a group that no longer exists.
     if (record.value === null && known?.type !== type) return;
     if (record.value === null && record.type === `${type}-group`) {
       this.groups.delete(groupId);
       return;
     }
-    // A classic group that is there was made for an offset that stands before this record.
+    // An earlier offset record may have created a classic group with this id. It is replaced.
     const group = isOfStreams(record)
       ? (known?.type === 'streams' ? known : StreamsGroup.create(groupId)).with(record)
       : isOfShare(record)
@@ -92,20 +92,20 @@ export class GroupManager {
     this.groups.set(groupId, group);
   }
 
-  /** Adds what deletes `groupId` to `records`, if it is there and empty. */
+  /** Adds the group's tombstones to `records`, if it exists and is empty. */
   maybeDelete(groupId: string, records: GroupRecord[]): void {
     const group = this.groups.get(groupId);
     if (group?.isEmpty === true) records.push(...group.tombstones());
   }
 
-  /** What removes a group. Throws `GROUP_ID_NOT_FOUND`, `NON_EMPTY_GROUP`. */
+  /** Returns the tombstones of a group. Throws `GROUP_ID_NOT_FOUND`, `NON_EMPTY_GROUP`. */
   removal(groupId: string): readonly GroupRecord[] {
     const group = this.group(groupId);
     group.validateDeleteGroup();
     return group.tombstones();
   }
 
-  /** A group that is not there, or is not classic, counts as dead; v6 and later say why. */
+  /** A missing group, or one that is not classic, is described as Dead. From v6 on, an error gives the reason. */
   describe(groupId: string, apiVersion: number, committedOffset: Offset): DescribedGroup {
     const group = this.groups.get(groupId, committedOffset);
     if (group?.type !== 'classic') {
@@ -126,7 +126,7 @@ export class GroupManager {
     };
   }
 
-  /** `states` and `types` are names in any case; an empty set lets all through. */
+  /** `states` and `types` are names in lower case. An empty set matches all. */
   list(states: ReadonlySet<string>, types: ReadonlySet<string>, committedOffset: Offset): ListedGroup[] {
     const listed: ListedGroup[] = [];
     for (const group of this.groups.values(committedOffset)) {
@@ -142,7 +142,7 @@ export class GroupManager {
     return listed;
   }
 
-  /** The groups go with their coordinator: those who wait in them are sent to look for the next one. */
+  /** Answers the waiting JoinGroup and SyncGroup requests with `NOT_COORDINATOR`. */
   onUnloaded(): void {
     for (const group of this.classic.all()) {
       group.transitionTo('Dead');

@@ -6,9 +6,9 @@ import {
   readTiming,
 } from '../modern/modern-group-config.ts';
 
-/** The configuration of share groups that comes from the broker: the keys `group.share.*` about members. */
+/** The broker keys `group.share.*` that concern membership. */
 export interface ShareGroupConfig extends ModernGroupConfig {
-  /** How long the initialization of partitions may take before it is begun again. */
+  /** How long the initialization of partitions may take before it is started again. */
   readonly initializeRetryIntervalMs: number;
 }
 
@@ -19,7 +19,9 @@ export const DEFAULT_SHARE_GROUP_CONFIG: ShareGroupConfig = {
   initializeRetryIntervalMs: 30_000,
 };
 
-/** The keys as they are in `current`, which changes while the broker runs. */
+/**
+ * Returns a function that gives the current values. The keys are read again only after the configuration has changed.
+ */
 export function currentShareGroupConfig(current: () => ConfigReader): () => ShareGroupConfig {
   return perConfiguration(current, config => {
     return {

@@ -48,17 +48,17 @@ export type ShareGroupHeartbeatAnswer = Input<typeof ShareGroupHeartbeatResponse
 
 export interface ShareHeartbeatResult {
   readonly answer: ShareGroupHeartbeatAnswer;
-  /** Partitions that the group needs a state for. The answer of the persister goes to `completeInitialization`. */
+  /** The request for partitions that have no state yet. Its answer goes to `completeInitialization`. */
   readonly initialization?: InitializeShareGroupStateRequest | undefined;
 }
 
-/** What share groups depend on besides their own state. */
+/** The metadata and configuration that share groups read. */
 export interface ShareGroupSurroundings {
   metadata(): MetadataImage;
   shareConfig(): ShareGroupConfig;
 }
 
-/** The start offset of a partition that begins where `share.auto.offset.reset` says. */
+/** The start offset that lets the partition's leader apply `share.auto.offset.reset`. */
 const BY_CONFIGURATION = -1;
 
 /**
@@ -77,9 +77,9 @@ export class ShareGroupManager {
   private readonly surroundings: ShareGroupSurroundings;
   private readonly membership: Membership<ShareGroup, ShareMember>;
   private readonly epochs = new GroupEpochs();
-  /** For the partitions of a group: the epoch of a target assignment that is known to have all initialized ones. */
+  /** For each set of initialized partitions, the epoch of a target assignment that is known to contain all of them. */
   private readonly settled = new WeakMap<ShareStateTopics, number>();
-  /** Groups whose partitions are being initialized, with the time when that began: monotonic, ms. */
+  /** The groups whose partitions are being initialized, with the start time: monotonic, ms. */
   private readonly initializing = new Map<string, number>();
 
   constructor(
@@ -97,7 +97,7 @@ export class ShareGroupManager {
     });
   }
 
-  /** The members of all groups get a full session timeout: the former coordinator's timers are lost. */
+  /** Gives all members a full session timeout, because the former coordinator's timers are lost. */
   onLoaded(): void {
     for (const group of this.groups.all()) {
       for (const member of group.members) this.membership.scheduleSession(group.groupId, member);
@@ -167,7 +167,7 @@ export class ShareGroupManager {
     return false;
   }
 
-  /** Computes a target assignment for the epoch of the group, if there is none and the last one is old enough. */
+  /** Computes a target assignment if the group epoch has none and the assignment interval has passed. */
   private *assign(edit: ShareGroupEdit): Steps<void> {
     const { group, groupId } = edit;
     if (group.assignmentEpoch >= group.epoch) return;
@@ -198,7 +198,7 @@ export class ShareGroupManager {
 
   // The state of partitions
 
-  /** The request that makes a state for the partitions that members subscribe to and that have none yet. */
+  /** Returns the request that initializes the subscribed partitions without a state, if there are any. */
   private initialization(edit: ShareGroupEdit): InitializeShareGroupStateRequest | undefined {
     const { group, groupId } = edit;
     const nowMs = this.context.runtime.clock.monotonicMs();
@@ -237,7 +237,7 @@ export class ShareGroupManager {
   }
 
   private onInitializingWritten(groupId: string, errorCode: number | undefined): void {
-    // The group does not know of the initialization, so the next heartbeat begins it again.
+    // The record was not written, so the next heartbeat must start the initialization again.
     if (errorCode !== undefined) this.initializing.delete(groupId);
   }
 
@@ -247,7 +247,7 @@ export class ShareGroupManager {
     return this.initialized(groupId, answer);
   }
 
-  /** Partitions have a state now, or could not get one: those are tried again with the next heartbeat. */
+  /** Records which partitions now have a state. Failed ones are tried again with the next heartbeat. */
   initialized(groupId: string, { results }: InitializeShareGroupStateResponse): Result {
     const group = this.groups.find(groupId);
     if (group === undefined) return emptyResult();
@@ -295,8 +295,8 @@ export class ShareGroupManager {
 }
 
 /**
- * The member that sends a heartbeat; a new one if it joins. It may have missed the answer that gave it its present
- * epoch. Throws `UNKNOWN_MEMBER_ID`, `FENCED_MEMBER_EPOCH`.
+ * Returns the sender of a heartbeat, or a new member if it joins. The previous epoch is accepted, because the answer
+ * with the current one may have been lost. Throws `UNKNOWN_MEMBER_ID`, `FENCED_MEMBER_EPOCH`.
  */
 function memberOf(group: ShareGroup, memberId: string, memberEpoch: number): ShareMember {
   if (memberEpoch === 0) return group.member(memberId) ?? newShareMember(memberId);

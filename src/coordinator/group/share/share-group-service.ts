@@ -52,7 +52,7 @@ export interface ShareGroupShard {
 export interface ShareGroupServiceOptions {
   readonly metadata: () => MetadataImage;
   readonly persister: ShareStatePersister;
-  /** Asks the leaders of partitions for their ends; in the order of `partitions`. Never rejects. */
+  /** Returns the end offsets from the partitions' leaders, in the order of `partitions`. Never rejects. */
   readonly endOffsets: (partitions: readonly TopicPartition[]) => Promise<readonly EndOffset[]>;
   /** Runs an operation in the shard of a group. */
   readonly write: <T>(
@@ -63,13 +63,13 @@ export interface ShareGroupServiceOptions {
   readonly read: (groupId: string) => ShareGroup | undefined;
 }
 
-/** A partition that no share group has consumed yet. */
+/** The start offset of a partition that the group has not consumed yet. */
 const NO_OFFSET = -1;
 const NO_LAG = -1;
 
 /**
- * The requests about share groups: the group coordinator decides on them, and the persister makes, deletes and reads
- * the state of partitions that the share coordinator keeps.
+ * Serves the requests about share groups. The group coordinator decides on them. The persister creates, reads and
+ * deletes the partitions' state in the share coordinator.
  */
 export class ShareGroupService {
   private readonly logger: Logger;
@@ -81,7 +81,7 @@ export class ShareGroupService {
   }
 
   /**
-   * The heartbeat of a member, by which it joins and leaves, too. Rejects with `INVALID_REQUEST`, `GROUP_ID_NOT_FOUND`,
+   * ShareGroupHeartbeat, which also joins and leaves the group. Rejects with `INVALID_REQUEST`, `GROUP_ID_NOT_FOUND`,
    * `UNKNOWN_MEMBER_ID`, `FENCED_MEMBER_EPOCH`, `GROUP_MAX_SIZE_REACHED`.
    */
   async heartbeat(
@@ -111,7 +111,7 @@ export class ShareGroupService {
     await this.options
       .write(groupId, shard => shard.shareGroups.completeInitialization(groupId, answer))
       .catch(error => {
-        // The next heartbeat begins again.
+        // The next heartbeat starts the initialization again.
         this.logger.warn('could not keep that partitions of a share group are initialized', {
           groupId,
           errorCode: errorCodeOf(error),
@@ -183,8 +183,8 @@ export class ShareGroupService {
   }
 
   /**
-   * Deletes the state of those groups in one shard that are share groups, before the groups themselves are deleted.
-   * `begin` marks the partitions. Returns an error code for each group that must stay.
+   * Deletes the state of the share groups among `groupIds`, which are all in one shard, before the groups themselves
+   * are deleted. `begin` runs an operation in that shard. Returns an error code for each group that must stay.
    */
   async deleteStates(
     begin: (
@@ -209,7 +209,7 @@ export class ShareGroupService {
     return failures;
   }
 
-  /** The start offset and the lag of partitions: of those asked for, or of all that the group has initialized. */
+  /** Returns start offset and lag of the requested partitions, or of all that the group has initialized. */
   async describeOffsets({ groupId, topics }: OffsetsGroup): Promise<DescribedOffsetsGroup> {
     const image = this.options.metadata().topics;
     const wanted = new Map<Uuid, { name: string; partitions: readonly number[] }>();
@@ -247,7 +247,7 @@ export class ShareGroupService {
     return { groupId, topics: [...described, ...unknown] };
   }
 
-  /** The lag of each partition whose start offset is known, or the error of its leader. */
+  /** Returns the end offset, or the leader's error, for each partition whose start offset is known. */
   private async lagsOf(
     results: ReadShareGroupStateSummaryResponse['results'],
     nameOf: (topicId: Uuid) => string,
@@ -271,7 +271,7 @@ export class ShareGroupService {
 
 function describedPartition(partition: PartitionSummary, end: EndOffset | undefined): DescribedPartition {
   const { partition: partitionIndex, errorCode, startOffset, leaderEpoch, deliveryCompleteCount } = partition;
-  // Without a state there is nothing to tell, which is no error: OffsetFetch says the same of a consumer group.
+  // A missing state is not an error, just as a missing offset is not one in OffsetFetch.
   if (errorCode !== Errors.NONE)
     return { partitionIndex, startOffset: NO_OFFSET, leaderEpoch: 0, lag: NO_LAG };
   if (end === undefined) return { partitionIndex, startOffset, leaderEpoch, lag: NO_LAG };

@@ -65,7 +65,7 @@ export class ShareGroup extends ModernGroup<ShareMember, Assignment, Fields> {
 
   // Records
 
-  /** The group after `record`, which is one of its own. */
+  /** Returns the group after `record`, which must have this group's id. */
   with(record: ShareGroupRecord): ShareGroup {
     switch (record.type) {
       case 'share-group':
@@ -117,5 +117,5 @@ export class ShareGroup extends ModernGroup<ShareMember, Assignment, Fields> {
   }
 }
 
-/** A member between the record that takes its partitions and the one that removes it. */
+/** A member's fields after the tombstone of its assignment, and before the tombstone of the member. */
 const GONE = { memberEpoch: LEFT, previousMemberEpoch: LEFT, assigned: NO_ASSIGNMENT } as const;

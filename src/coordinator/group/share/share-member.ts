@@ -13,14 +13,14 @@ import { MemberState } from '../modern/modern-member.ts';
 import { sameStrings } from '../modern/subscriptions.ts';
 import type { ShareGroupRecord } from '../records/share-group-records.ts';
 
-/** A member of a `ShareGroup`: a value that is replaced, never changed. */
+/** A member of a `ShareGroup`. Immutable. */
 export interface ShareMember {
   readonly memberId: string;
   readonly rackId: string | null;
   readonly clientId: string;
   /** `/` and the IP address. */
   readonly clientHost: string;
-  /** Ascending, each once. */
+  /** Sorted, without duplicates. */
   readonly subscribedTopics: readonly string[];
   readonly memberEpoch: number;
   readonly previousMemberEpoch: number;
@@ -40,7 +40,7 @@ export function newShareMember(memberId: string): ShareMember {
   };
 }
 
-/** Whether the records of both would say the same about who the member is and what it subscribes to. */
+/** Whether both would give the same {@link shareMemberRecord}. */
 export function sameShareMetadata(a: ShareMember, b: ShareMember): boolean {
   return (
     a.rackId === b.rackId &&
@@ -50,7 +50,7 @@ export function sameShareMetadata(a: ShareMember, b: ShareMember): boolean {
   );
 }
 
-/** Whether the records of both would say the same about the epoch of the member and its partitions. */
+/** Whether both would give the same {@link shareProgressRecord}. */
 export function sameShareProgress(a: ShareMember, b: ShareMember): boolean {
   return (
     a.memberEpoch === b.memberEpoch &&
@@ -86,7 +86,7 @@ export function shareProgressRecord(groupId: string, member: ShareMember): Share
     value: {
       memberEpoch,
       previousMemberEpoch,
-      // Members of share groups have no other state: they give partitions up at once.
+      // Share members are always stable, because they need not revoke partitions.
       state: MemberState.STABLE,
       assignedPartitions: topicPartitionsOf(assigned),
     },

@@ -31,22 +31,22 @@ export type DeletedOffsetsTopic = NonNullable<
   Input<typeof DeleteShareGroupOffsetsResponse>['responses']
 >[number];
 
-/** What becomes of an AlterShareGroupOffsets request: the persister is asked, and its errors join the topics. */
+/** The first phase of AlterShareGroupOffsets: the answer so far, and the request for the persister. */
 export interface OffsetsAlteration {
   readonly topics: readonly AlteredTopic[];
   readonly initialization: InitializeShareGroupStateRequest;
 }
 
-/** What becomes of a DeleteShareGroupOffsets request. */
+/** The first phase of DeleteShareGroupOffsets: the answer so far, and the request for the persister. */
 export interface OffsetsDeletion {
-  /** The topics of the request; those that `deletion` has get its result. */
+  /** The answer for each topic of the request. The topics in `deletion` still get the persister's result. */
   readonly topics: readonly DeletedOffsetsTopic[];
   readonly deletion: DeleteShareGroupStateRequest;
 }
 
 /**
- * The start offsets of share groups, which the share coordinator keeps. They can be changed only while a group is
- * empty. Every change has two halves here, and the persister is called between them.
+ * Sets and deletes the start offsets of share groups, which the share coordinator stores. The group must be empty. Each
+ * change has two phases here, and the persister is called between them.
  */
 export class ShareOffsetsManager {
   private readonly groups: GroupsOfType<ShareGroup>;
@@ -75,7 +75,7 @@ export class ShareOffsetsManager {
       this.groups.getUnlessFree(groupId) ?? ShareGroup.create(groupId),
     );
     edit.group.validateDeleteGroup();
-    // The last member that left has raised the epoch: leaders that still keep a state of its time cannot store it.
+    // The last member's leave raised the epoch, so leaders that still cache the older state cannot store it.
     const stateEpoch = edit.group.epoch;
     const initializing = new Map<Uuid, StateTopic>();
     const offsets = new Map<Uuid, Map<number, Offset>>();
@@ -117,7 +117,7 @@ export class ShareOffsetsManager {
         return { topicName, ...refusal(Errors.UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_PARTITION) };
       const partitions =
         stateTopics.initialized.get(topic.id)?.partitions ??
-        // An earlier deletion has not come to its end.
+        // An earlier deletion did not finish.
         (stateTopics.deleting.has(topic.id) ? [...topic.partitions.keys()] : undefined);
       if (partitions === undefined)
         return {
@@ -134,7 +134,7 @@ export class ShareOffsetsManager {
     };
   }
 
-  /** The second half of {@link delete}: the share coordinator has no state of these topics any more. */
+  /** The second phase of {@link delete}, after the share coordinator has deleted the state. */
   completeDeletion(groupId: string, { results }: DeleteShareGroupStateResponse): Result {
     const group = this.groups.find(groupId);
     const done = results.filter(({ partitions }) =>
@@ -146,8 +146,8 @@ export class ShareOffsetsManager {
   }
 
   /**
-   * The first half of deleting share groups: their partitions are marked. Returns the request for the persister, or an
-   * error code, for each of `groupIds` that is a share group with partitions.
+   * The first phase of deleting share groups: marks their partitions as deleting. Returns the request for the
+   * persister, or an error code, for each of `groupIds` that is a share group with partitions.
    */
   beginGroupDeletion(
     groupIds: readonly string[],
@@ -176,7 +176,9 @@ export class ShareOffsetsManager {
     return { records, response, atomic: false };
   }
 
-  /** Topics are gone, and with them the state of their partitions: the share coordinator deletes it by itself. */
+  /**
+   * Returns the records that drop deleted topics from all groups. The share coordinator deletes their state by itself.
+   */
   onTopicsDeleted(topicIds: ReadonlySet<Uuid>): GroupRecord[] {
     const records: GroupRecord[] = [];
     for (const group of this.groups.all()) {

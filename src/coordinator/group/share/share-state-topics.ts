@@ -21,8 +21,8 @@ type StateTopics = ReadonlyMap<Uuid, StateTopic>;
  * | initialized    | then                                                  | its offsets, group or topic are gone  |
  * | deleting       | the offsets of its topic or the group are deleted      | the share coordinator has deleted it |
  *
- * A partition whose offset is set again is initialized and initializing at the same time. This is a value: every change
- * makes another one, which {@link record} writes.
+ * A partition whose offset is set again is initialized and initializing at the same time. Instances are immutable;
+ * {@link record} gives the record for one.
  */
 export class ShareStateTopics {
   static readonly EMPTY = new ShareStateTopics(new Map(), new Map(), new Map());
@@ -88,14 +88,14 @@ export class ShareStateTopics {
     return joined(this.initialized, this.initializing);
   }
 
-  /** Partitions are being initialized. A topic that was being deleted is not any more. */
+  /** Marks partitions as initializing. Their topics are no longer marked as deleting. */
   initialize(topics: StateTopics): ShareStateTopics {
     const deleting = new Map(this.deleting);
     for (const topicId of topics.keys()) deleting.delete(topicId);
     return new ShareStateTopics(joined(this.initializing, topics), this.initialized, deleting);
   }
 
-  /** The initialization of `done` has succeeded, that of `failed` has not. */
+  /** Ends the initialization of partitions: `done` become initialized, and `failed` do not. */
   complete(done: StateTopics, failed: Assignment): ShareStateTopics {
     const isOver = (topicId: Uuid, partition: number): boolean =>
       done.get(topicId)?.partitions.includes(partition) === true ||
@@ -108,7 +108,7 @@ export class ShareStateTopics {
     return new ShareStateTopics(initializing, joined(this.initialized, done), this.deleting);
   }
 
-  /** The state of initialized topics is being deleted. */
+  /** Marks initialized topics as deleting. */
   delete(topicIds: Iterable<Uuid>): ShareStateTopics {
     const initialized = new Map(this.initialized);
     const deleting = new Map(this.deleting);
@@ -121,18 +121,18 @@ export class ShareStateTopics {
     return new ShareStateTopics(this.initializing, initialized, deleting);
   }
 
-  /** The state of all topics is being deleted: of those given, by their names. */
+  /** Marks `topics` as deleting, and drops all other entries. */
   deleteAll(topics: StateTopics): ShareStateTopics {
     const deleting = new Map(Array.from(topics, ([topicId, { name }]) => [topicId, name]));
     return new ShareStateTopics(new Map(), new Map(), deleting);
   }
 
-  /** The state of topics has been deleted. */
+  /** Drops topics whose state has been deleted. */
   forgetDeleted(topicIds: ReadonlySet<Uuid>): ShareStateTopics {
     return new ShareStateTopics(this.initializing, this.initialized, without(this.deleting, topicIds));
   }
 
-  /** Topics are gone. Returns the same value if it has none of them. */
+  /** Drops deleted topics. Returns the same object if it has none of them. */
   forget(topicIds: ReadonlySet<Uuid>): ShareStateTopics {
     const has = (topics: ReadonlyMap<Uuid, unknown>): boolean =>
       [...topics.keys()].some(topicId => topicIds.has(topicId));

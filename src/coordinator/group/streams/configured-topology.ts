@@ -18,7 +18,7 @@ export const HeartbeatStatus = {
 } as const;
 export type HeartbeatStatus = (typeof HeartbeatStatus)[keyof typeof HeartbeatStatus];
 
-/** Something that a member is told in its heartbeats. */
+/** A status entry in the answer to a heartbeat. */
 export interface StatusEntry {
   readonly statusCode: HeartbeatStatus;
   readonly statusDetail: string;
@@ -28,7 +28,7 @@ export interface StatusEntry {
 export interface InternalTopic {
   readonly name: string;
   readonly partitions: number;
-  /** 0: as the broker's default. */
+  /** 0 means the broker's default. */
   readonly replicationFactor: number;
   readonly configs: ReadonlyMap<string, string>;
 }
@@ -36,22 +36,22 @@ export interface InternalTopic {
 /** A subtopology whose topics all have a known number of partitions. */
 export interface ConfiguredSubtopology {
   readonly subtopology: Subtopology;
-  /** How many tasks it has: as many as the largest of the topics that it reads has partitions. */
+  /** The number of tasks: the partition count of the largest topic that the subtopology reads. */
   readonly tasks: number;
   readonly isStateful: boolean;
   readonly repartitionSourceTopics: readonly InternalTopic[];
   readonly stateChangelogTopics: readonly InternalTopic[];
 }
 
-/** A topology as the topics of the cluster allow it to run. */
+/** A topology, checked against the topics of the cluster. */
 export interface ConfiguredTopology {
   readonly epoch: number;
-  /** Of the topics that it needs, their partitions and racks. */
+  /** The hash of the required topics with their partitions and racks. */
   readonly metadataHash: Int64;
-  /** By id, ascending; `undefined` while the topics do not allow it. */
+  /** Sorted by id; `undefined` while source topics are missing or partition counts are wrong. */
   readonly subtopologies: ReadonlyMap<string, ConfiguredSubtopology> | undefined;
   readonly topicsToCreate: readonly InternalTopic[];
-  /** Why no tasks can be given out. */
+  /** The reason why no tasks can be assigned. */
   readonly problem: StatusEntry | undefined;
 }
 
@@ -76,9 +76,9 @@ export function requiredTopics({ subtopologies }: StreamsGroupTopologyValue): Se
 }
 
 /**
- * Checks the topics of a topology, and decides how many partitions its internal topics have. In this order: source
- * topics must be there; a repartition topic has as many partitions as the largest topic that the subtopologies writing
- * to it read; copartitioned topics have equally many; a changelog topic has as many as its subtopology has tasks.
+ * Checks the topics of a topology, and decides the partition counts of its internal topics, in this order. Source
+ * topics must exist. A repartition topic gets the count of the largest topic that its writers read. Copartitioned
+ * topics must have equal counts. A changelog topic gets one partition for each task of its subtopology.
  *
  * Throws `STREAMS_INVALID_TOPOLOGY` for a topology that no topics can satisfy.
  */
@@ -114,7 +114,7 @@ export function configureTopology(
 class PartitionCounts {
   private readonly subtopologies: readonly Subtopology[];
   private readonly topics: TopicsImage;
-  /** Of internal topics, as the topology wants them. */
+  /** The partition counts that the topology requires for its internal topics. */
   private readonly decided = new Map<string, number>();
 
   constructor(subtopologies: readonly Subtopology[], topics: TopicsImage) {
@@ -142,7 +142,7 @@ class PartitionCounts {
     };
   }
 
-  /** Of a topic that is there what it has, of others what has been decided. */
+  /** The actual partition count of an existing topic, or else the decided one. */
   private of(topic: string): number | undefined {
     return this.topics.topic(topic)?.partitions.length ?? this.decided.get(topic);
   }
@@ -171,7 +171,7 @@ class PartitionCounts {
       for (const { name, partitions } of repartitionSourceTopics)
         if (partitions !== 0) counts.set(name, partitions);
     }
-    // One subtopology may write to the next: each round decides those whose sources are known by now.
+    // Repartition topics can form chains. Each round decides the topics whose sources have known counts.
     for (let isDone = false; !isDone; ) {
       isDone = true;
       let hasDecided = false;
@@ -206,7 +206,7 @@ class PartitionCounts {
     }
   }
 
-  /** Topics that are joined have equally many partitions, so that equal keys meet in one task. */
+  /** Joined topics need equal partition counts, so that equal keys meet in one task. */
   private enforceCopartitioning(): void {
     const repartition = new Map(
       this.subtopologies.flatMap(({ repartitionSourceTopics }) =>
@@ -264,7 +264,7 @@ class PartitionCounts {
   }
 }
 
-/** The internal topics that are not there. Throws `TopologyProblem` for one that has another number of partitions. */
+/** Returns the missing internal topics. Throws `TopologyProblem` if an existing one has a wrong partition count. */
 function missingTopics(
   subtopologies: ReadonlyMap<string, ConfiguredSubtopology>,
   topics: TopicsImage,

@@ -69,7 +69,7 @@ function describeTasks({ active, standby, warmup }: MemberTasks): NonNullable<De
   return { activeTasks: sorted(active), standbyTasks: sorted(standby), warmupTasks: sorted(warmup) };
 }
 
-/** With the numbers of partitions that the internal topics have, once all topics are right. */
+/** Includes the partition counts of the internal topics, once all topics are valid. */
 function describeTopology(topology: StreamsGroupTopologyValue, topics: TopicsImage): DescribedTopology {
   const { problem, subtopologies } = configureTopology(topology, 0, topics);
   const described = [...topology.subtopologies]

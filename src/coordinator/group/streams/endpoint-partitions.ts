@@ -18,7 +18,7 @@ type MemberPartitions = Required<Omit<EndpointPartitions, 'userEndpoint'>>;
 export class EndpointLists {
   private readonly known = new WeakMap<ConfiguredTopology, WeakMap<MemberTasks, MemberPartitions>>();
 
-  /** A topology is configured anew when its topics change. */
+  /** The cache is kept per `configured`, which is a new object whenever its topics change. */
   of(
     members: Iterable<StreamsMember>,
     configured: ConfiguredTopology,

@@ -9,16 +9,16 @@ import { type MemberTasks, NO_TASKS, taskKey, tasksOfKeys } from './tasks.ts';
 export interface TaskAssignorMember {
   readonly memberId: string;
   readonly processId: string;
-  /** What it has now. */
+  /** The member's current tasks. */
   readonly assigned: MemberTasks;
-  /** How far it has the state of tasks, as it has reported: the sum of the offsets of their changelogs, by task key. */
+  /** The member's reported progress with each task's state: the sum of its changelog offsets, by task key. */
   readonly taskOffsets: ReadonlyMap<string, Int64>;
 }
 
 export interface TaskAssignorSubtopology {
   readonly id: string;
   readonly tasks: number;
-  /** Whether its tasks have state, and so standby tasks. */
+  /** Whether its tasks have state. Only such tasks get standby replicas. */
   readonly isStateful: boolean;
 }
 
@@ -26,7 +26,7 @@ export interface TaskAssignorInput {
   readonly members: readonly TaskAssignorMember[];
   /** By id, ascending. */
   readonly subtopologies: readonly TaskAssignorSubtopology[];
-  /** For each task with state. */
+  /** The number of standby replicas for each stateful task. */
   readonly standbyReplicas: number;
 }
 
@@ -36,7 +36,7 @@ interface Task {
   readonly partition: number;
 }
 
-/** The threads of one process, and what they have been given so far. */
+/** The threads of one process, and the tasks assigned to them so far. */
 class Process {
   readonly id: string;
   /** Member id -> how many tasks it has. */
@@ -49,7 +49,7 @@ class Process {
     this.id = id;
   }
 
-  /** Tasks for each member. */
+  /** The average number of tasks per member. */
   get load(): number {
     return this.taskCount / this.counts.size;
   }
@@ -58,13 +58,13 @@ class Process {
     return this.tasks.has(key);
   }
 
-  /** Returns how many tasks the member has with it. */
+  /** Returns the member's new number of tasks. */
   give(memberId: string, task: Task): number {
     this.byLoad = undefined;
     return this.put(memberId, task);
   }
 
-  /** Gives the task to the member that has the fewest. Returns that member, and how many it has with it. */
+  /** Gives the task to the member with the fewest tasks. Returns that member and its new number of tasks. */
   giveToLeastLoaded(task: Task): { readonly memberId: string; readonly count: number } {
     if (this.counts.size === 1) {
       const [memberId] = this.counts.keys();
@@ -90,7 +90,7 @@ class Process {
   }
 }
 
-/** How many tasks each member should have at most; it falls when members that have as many drop out. */
+/** The maximum number of tasks per member. It is computed again for the others whenever a member reaches it. */
 class Quota {
   perMember: number;
   private tasks: number;
@@ -181,7 +181,7 @@ class StickyAssignment {
     return { memberId, process: this.processes.get(processId)! };
   }
 
-  /** Finds the members that have the state of each task: standby tasks before leftovers, then the furthest first. */
+  /** Ranks the members that have each task's state: standby replicas before leftover state, then by highest offset. */
   private *rankStandbyHolders(): Steps<void> {
     const candidates = new Map<string, { holder: Holder; isStandby: boolean; offset: Int64 }[]>();
     for (const member of this.input.members) {
@@ -285,7 +285,7 @@ class StickyAssignment {
     const byLoad = this.processesByLoad();
     for (const { task, replicas } of left.sort((a, b) => bySubtopology(b.task, a.task))) {
       for (let i = 0; i < replicas; i++) {
-        // Where every process has the task there are fewer replicas than wanted.
+        // If every process already has the task, it gets fewer replicas than configured.
         if (!this.giveToLeastLoadedProcess(byLoad, task)) break;
       }
       yield;
@@ -323,7 +323,10 @@ function keysOf(tasks: MemberTasks, role: 'active' | 'standby'): string[] {
   );
 }
 
-/** The first of `holders` that no later one undercuts in both loads. `task`: processes that have it are left out. */
+/**
+ * Picks the least loaded holder as Kafka does: a later one wins only if both its process and its member have less load.
+ * With `task`, processes that already have that task are skipped.
+ */
 function leastLoaded(holders: readonly Holder[], task?: Task): Holder | undefined {
   let found: Holder | undefined;
   let processLoad = Infinity;

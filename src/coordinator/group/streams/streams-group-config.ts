@@ -8,19 +8,19 @@ import {
   timingOf,
 } from '../modern/modern-group-config.ts';
 
-/** What groups of the streams protocol take from the broker's configuration: the keys `group.streams.*`. */
+/** The broker keys `group.streams.*`. */
 export interface StreamsGroupConfig extends ModernGroupConfig {
-  /** How long a new group waits for more members before it gives tasks out. */
+  /** How long a new group waits for more members before it assigns tasks. */
   readonly initialRebalanceDelayMs: GroupTiming;
   /** Standby tasks for each active task that has state. */
   readonly standbyReplicas: GroupTiming;
-  /** Tasks of a group whose state is copied to their next owners at a time. 0: tasks move without a warm-up. */
+  /** The most warm-up tasks of a group at a time. With 0, tasks move without a warm-up. */
   readonly warmupReplicas: GroupTiming;
   /** How many records a warm-up task may be behind its changelogs to become active. */
   readonly acceptableRecoveryLag: GroupTiming;
   /** Keys of client tags that members should have. */
   readonly rackAwareTags: readonly string[];
-  /** Whether descriptions of topologies are asked for and kept, in memory. */
+  /** Whether members are asked for topology descriptions, which are then kept in memory. */
   readonly keepsDescriptions: boolean;
 }
 
@@ -38,7 +38,9 @@ export const DEFAULT_STREAMS_GROUP_CONFIG: StreamsGroupConfig = {
   keepsDescriptions: false,
 };
 
-/** The keys as they are in `current`, which changes while the broker runs. */
+/**
+ * Returns a function that gives the current values. The keys are read again only after the configuration has changed.
+ */
 export function currentStreamsGroupConfig(current: () => ConfigReader): () => StreamsGroupConfig {
   return perConfiguration(current, config => {
     return {
@@ -87,7 +89,7 @@ export function currentStreamsGroupConfig(current: () => ConfigReader): () => St
   });
 }
 
-/** The keys by which a group sets these values for itself. */
+/** The group keys that override the broker's values. */
 const GROUP_KEYS = {
   initialRebalanceDelayMs: 'streams.initial.rebalance.delay.ms',
   standbyReplicas: 'streams.num.standby.replicas',
@@ -95,7 +97,7 @@ const GROUP_KEYS = {
   acceptableRecoveryLag: 'streams.acceptable.recovery.lag',
 } as const;
 
-/** One of the values for a group whose own configuration is `own`. */
+/** Returns a value for a group whose own configuration is `own`. */
 export function streamsGroupValue(
   config: StreamsGroupConfig,
   name: keyof typeof GROUP_KEYS,
@@ -104,13 +106,13 @@ export function streamsGroupValue(
   return timingOf(config[name], own.get(GROUP_KEYS[name]));
 }
 
-/** What an assignment depends on besides members and topics. A change of it leads to another one. */
+/** The configuration that an assignment depends on. A change causes a new assignment. */
 export interface AssignmentConfigs {
   readonly standbyReplicas: number;
   readonly warmupReplicas: number;
   readonly acceptableRecoveryLag: number;
   readonly tags: readonly string[];
-  /** As the record of the group keeps it, by key. */
+  /** The entries that are stored in the group's record, sorted by key. */
   readonly entries: readonly { readonly key: string; readonly value: string }[];
 }
 

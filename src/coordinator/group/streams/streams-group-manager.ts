@@ -58,14 +58,14 @@ import { sameTopology, topologyOf } from './topology-record.ts';
 type Result<T = void> = CoordinatorResult<T, GroupRecord>;
 export type StreamsGroupHeartbeatAnswer = Input<typeof StreamsGroupHeartbeatResponse>;
 
-/** The answer to a heartbeat, and what the broker has to do for the group. */
+/** The answer to a heartbeat, and the topics that the broker must create. */
 export interface StreamsHeartbeatResult {
   readonly answer: StreamsGroupHeartbeatAnswer;
   /** Internal topics of the application that are missing: to be created with the rights of the member's client. */
   readonly topicsToCreate: readonly InternalTopic[];
 }
 
-/** What the groups of all shards look at besides their own state. */
+/** The metadata and configuration that these groups read. */
 export interface StreamsGroupSurroundings {
   metadata(): MetadataImage;
   streamsConfig(): StreamsGroupConfig;
@@ -75,14 +75,14 @@ export interface StreamsGroupSurroundings {
 const TASK_OFFSET_INTERVAL_MS = 60_000;
 /** The first version whose clients report those offsets. */
 const OFFSETS_MIN_VERSION = 1;
-/** The first version that tells of missing client tags. */
+/** The first version that reports missing client tags. */
 const TAGS_MIN_VERSION = 1;
 /** The first version that asks for a description of the topology. */
 const DESCRIPTIONS_MIN_VERSION = 1;
-/** How long the member that was asked for it has to send the description, ms. */
+/** How long a member has to send the description before another one is asked, ms. */
 const DESCRIPTION_PAUSE_MS = 30_000;
 
-/** One heartbeat on its way through the steps. */
+/** The state that the steps of one heartbeat share. */
 interface Beat {
   readonly context: GroupRequestContext;
   readonly request: StreamsGroupHeartbeatRequest;
@@ -126,7 +126,7 @@ export class StreamsGroupManager {
     });
   }
 
-  /** The members of all groups get a full session timeout: the former coordinator's timers are lost. */
+  /** Gives all members a full session timeout, because the former coordinator's timers are lost. */
   onLoaded(): void {
     for (const group of this.groups.all()) {
       for (const member of group.members) {
@@ -152,7 +152,7 @@ export class StreamsGroupManager {
     const edit = this.open(groupId, isJoining);
     if (isJoining) this.membership.refuseIfFull(edit.group, memberId, instanceId);
     const owned = ownedTasksOf(request);
-    // What a member says before the group is written is not kept, so that only groups that exist have notes.
+    // Use temporary notes until the group is written, so that only existing groups have notes.
     const notes = this.groups.find(groupId) !== undefined ? this.notes.of(groupId) : new GroupNotes();
     const beat = { context, request, edit, owned, notes, statuses: [] };
     const formerId = instanceId === null ? undefined : edit.group.staticMember(instanceId)?.memberId;
@@ -184,7 +184,7 @@ export class StreamsGroupManager {
     return new GroupEdit(this.groups.get(groupId));
   }
 
-  /** Writes what the member says of itself. Returns whether that calls for another assignment. */
+  /** Writes the member's metadata if it has changed. Returns whether that needs a new assignment. */
   private updateMember({ edit, request, context, statuses }: Beat, former: StreamsMember): boolean {
     const { rebalanceTimeoutMs, clientTags, userEndpoint, topology } = request;
     const member: StreamsMember = {
@@ -209,11 +209,11 @@ export class StreamsGroupManager {
     }
     if (edit.group.member(member.memberId) !== undefined && sameStreamsMetadata(former, member)) return false;
     edit.write(streamsMemberRecord(edit.groupId, member));
-    // A static member that comes back from another address goes on with its tasks.
+    // A static member that returns from another address keeps its tasks.
     return request.instanceId === null || !hasSameTasksToDo(former, member);
   }
 
-  /** The topology of the group, of which the first member has told, as the topics allow it to run. */
+  /** Stores the topology that the first member sends. Returns the topology, checked against the cluster's topics. */
   private updateTopology({ context, edit, request, owned, notes }: Beat): ConfiguredTopology {
     const { groupId, group } = edit;
     const sent = request.topology && topologyOf(request.topology);
@@ -259,7 +259,7 @@ export class StreamsGroupManager {
     });
   }
 
-  /** Computes a target assignment for the epoch of the group, if there is none and the last one is old enough. */
+  /** Computes a target assignment if the group epoch has none and the assignment interval has passed. */
   private *assign(
     { edit, notes, statuses }: Beat,
     configured: ConfiguredTopology,
@@ -290,7 +290,7 @@ export class StreamsGroupManager {
     yield* edit.writeInSteps(yield* streamsTargetRecords(group, configured, configs, notes, nowMs));
   }
 
-  /** The initial rebalance delay is over. */
+  /** Computes the first target assignment, after the initial rebalance delay. */
   private *assignFirst(groupId: string): Steps<Result> {
     const group = this.groups.find(groupId);
     if (group === undefined || group.isEmpty || group.epoch <= group.assignmentEpoch) return emptyResult();
@@ -307,7 +307,7 @@ export class StreamsGroupManager {
 
   private reconcile({ edit, owned }: Beat, member: StreamsMember): StreamsMember {
     const { group, groupId } = edit;
-    // During the first delay there is no target yet, and nobody has anything.
+    // During the initial rebalance delay, no member gets tasks.
     const target = this.context.timer.isScheduled(firstKey(groupId))
       ? NO_TASKS
       : (group.target(member.memberId) ?? NO_TASKS);
@@ -412,7 +412,7 @@ export class StreamsGroupManager {
     return true;
   }
 
-  /** Forgets what was noted of groups that are gone. */
+  /** Drops the notes of deleted groups. */
   cleanup(): void {
     this.notes.prune(groupId => this.groups.find(groupId) !== undefined);
   }
@@ -463,7 +463,7 @@ export class StreamsGroupManager {
   }
 }
 
-/** Null if the member does not say; it says all or nothing. */
+/** The tasks that the member reports as owned, or null. A request has either all three lists or none. */
 function ownedTasksOf({
   activeTasks,
   standbyTasks,
@@ -483,7 +483,7 @@ function hasWarmedUp(
   return [...taskKeysOf(warmup)].some(task => notes.isReady(memberId, task, acceptableRecoveryLag));
 }
 
-/** Whether nothing has changed by which tasks are assigned. */
+/** Whether the member's fields that affect the assignment are unchanged. */
 function hasSameTasksToDo(former: StreamsMember, member: StreamsMember): boolean {
   const { clientId, clientHost, instanceId, rebalanceTimeoutMs, userEndpoint } = member;
   const same = { ...former, clientId, clientHost, instanceId, rebalanceTimeoutMs, userEndpoint };

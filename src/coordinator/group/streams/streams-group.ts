@@ -33,13 +33,13 @@ import { type MemberTasks, NO_TASKS, TASK_ROLES, taskKeysOf, type TaskRole, task
  */
 export type StreamsGroupState = 'Empty' | 'NotReady' | 'Assigning' | 'Reconciling' | 'Stable';
 
-/** What the record of a group says besides its epoch. */
+/** The fields of the group's record besides its epoch. */
 export type StreamsGroupMetadata = Omit<StreamsGroupMetadataValue, 'epoch'>;
 
 interface Fields extends ModernGroupFields<StreamsMember, MemberTasks> {
   readonly metadata: StreamsGroupMetadata;
   readonly topology: StreamsGroupTopologyValue | undefined;
-  /** Key of a task -> the member that processes it, or has not yet given it up. */
+  /** Task key -> the member that runs the task or is still revoking it. */
   readonly owners: PersistentMap<string, string>;
   /** Role, process and key of a task -> how many members of the process have it in this role. */
   readonly processes: PersistentMap<string, number>;
@@ -82,12 +82,12 @@ export class StreamsGroup extends ModernGroup<StreamsMember, MemberTasks, Fields
     return this.fields.topology;
   }
 
-  /** The member that processes the task, or has not yet given it up. `task`: as of `taskKey`. */
+  /** The member that runs the task or is still revoking it. `task` is a `taskKey`. */
   ownerOf(task: string): string | undefined {
     return this.fields.owners.get(task);
   }
 
-  /** Whether a member of the process has the task in this role. `task`: as of `taskKey`. */
+  /** Whether a member of the process has the task in this role. `task` is a `taskKey`. */
   isInProcess(role: TaskRole, task: string, processId: string): boolean {
     return this.fields.processes.has(processKey(role, task, processId));
   }
@@ -103,7 +103,7 @@ export class StreamsGroup extends ModernGroup<StreamsMember, MemberTasks, Fields
     return reconciliationState(this);
   }
 
-  /** Which offsets may be deleted is decided for each topic. */
+  /** Never refuses the whole request: the caller decides for each topic. */
   validateOffsetDelete(): void {}
 
   /** Whether the application reads the topic, so that its offsets are kept. */
@@ -121,7 +121,7 @@ export class StreamsGroup extends ModernGroup<StreamsMember, MemberTasks, Fields
 
   // Records
 
-  /** The group after `record`, which is one of its own. */
+  /** Returns the group after `record`, which must have this group's id. */
   with(record: StreamsGroupRecord): StreamsGroup {
     switch (record.type) {
       case 'streams-group': {
@@ -174,7 +174,7 @@ export class StreamsGroup extends ModernGroup<StreamsMember, MemberTasks, Fields
       ...changed,
       owners: owners.mutate(draft => {
         for (const key of old === undefined ? [] : ownedKeys(old)) {
-          // In a compacted log the next owner may stand before the record that gave the task up.
+          // In a compacted log, the new owner's record can come before the record in which the old owner revokes.
           if (draft.get(key) === old!.memberId) draft.delete(key);
         }
         for (const key of member === undefined ? [] : ownedKeys(member)) draft.set(key, member!.memberId);
@@ -196,7 +196,7 @@ export class StreamsGroup extends ModernGroup<StreamsMember, MemberTasks, Fields
   }
 }
 
-/** A member between the record that takes its tasks and the one that removes it. */
+/** A member's fields after the tombstone of its assignment, and before the tombstone of the member. */
 const GONE = {
   memberEpoch: LEFT,
   previousMemberEpoch: LEFT,

@@ -44,7 +44,7 @@ function hasAll(assigned: MemberTasks, owned: MemberTasks): boolean {
   });
 }
 
-/** Gives a member that comes back under another id what its former self had. */
+/** Moves the state of a returning static member to its new member id. */
 function replaceStreamsMember(
   edit: GroupEdit<StreamsGroup>,
   former: StreamsMember,
@@ -62,7 +62,7 @@ function replaceStreamsMember(
   return member;
 }
 
-/** A static member that leaves and will be back within its session timeout: it keeps its tasks, not their epochs. */
+/** The state of a static member that has left temporarily. It keeps its tasks, with their epochs reset to 0. */
 export function awayMember(member: StreamsMember): StreamsMember {
   return {
     ...member,

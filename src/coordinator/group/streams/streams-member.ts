@@ -21,7 +21,7 @@ export interface UserEndpoint {
   readonly port: number;
 }
 
-/** A member of a streams group, which is one thread of an application: a value that is replaced, never changed. */
+/** A member of a streams group: one thread of an application. Immutable. */
 export interface StreamsMember {
   readonly memberId: string;
   readonly instanceId: string | null;
@@ -29,7 +29,7 @@ export interface StreamsMember {
   readonly clientId: string;
   /** `/` and the IP address. */
   readonly clientHost: string;
-  /** How long it may take to give tasks up, ms. */
+  /** How long the member may take to revoke tasks, ms. */
   readonly rebalanceTimeoutMs: number;
   readonly topologyEpoch: number;
   /** The process that the thread belongs to: all its threads share one state directory. */
@@ -38,14 +38,14 @@ export interface StreamsMember {
   readonly clientTags: ReadonlyMap<string, string>;
   readonly memberEpoch: number;
   readonly previousMemberEpoch: number;
-  /** As that of consumers, with tasks in the place of partitions. */
+  /** As for consumers, with tasks instead of partitions. */
   readonly state: MemberState;
   readonly assigned: MemberTasks;
-  /** The active ones of {@link assigned}, each with the member epoch since which the member has it. */
+  /** The active tasks of {@link assigned}, each with the member epoch in which it was assigned. */
   readonly activeEpochs: TasksWithEpochs;
-  /** Tasks that it has been told to give up, and has not given up yet. */
+  /** The tasks that the member has been told to revoke and still reports as owned. */
   readonly pendingRevocation: MemberTasks;
-  /** The active ones of {@link pendingRevocation}. */
+  /** The active tasks of {@link pendingRevocation}, with their epochs. */
   readonly revokedEpochs: TasksWithEpochs;
 }
 
@@ -71,7 +71,7 @@ export function newStreamsMember(memberId: string): StreamsMember {
   };
 }
 
-/** Whether the records of both would say the same about who the member is. */
+/** Whether both would give the same {@link streamsMemberRecord}. */
 export function sameStreamsMetadata(a: StreamsMember, b: StreamsMember): boolean {
   return (
     a.instanceId === b.instanceId &&
@@ -88,7 +88,7 @@ export function sameStreamsMetadata(a: StreamsMember, b: StreamsMember): boolean
   );
 }
 
-/** Whether the records of both would say the same about the epoch of the member and its tasks. */
+/** Whether both would give the same {@link streamsProgressRecord}. */
 export function sameStreamsProgress(a: StreamsMember, b: StreamsMember): boolean {
   return (
     a.memberEpoch === b.memberEpoch &&
@@ -121,7 +121,7 @@ export function streamsMemberRecord(groupId: string, member: StreamsMember): Str
   };
 }
 
-/** `member` with what a record says, as the opposite of {@link streamsMemberRecord}. */
+/** Applies a record's value to `member`: the inverse of {@link streamsMemberRecord}. */
 export function withStreamsMetadata(
   member: StreamsMember,
   value: StreamsGroupMemberMetadataValue,
@@ -149,7 +149,7 @@ export function streamsProgressRecord(groupId: string, member: StreamsMember): S
   };
 }
 
-/** The opposite of {@link streamsProgressRecord}. */
+/** The inverse of {@link streamsProgressRecord}. */
 export function withStreamsProgress(
   member: StreamsMember,
   value: StreamsGroupCurrentMemberAssignmentValue,
@@ -195,7 +195,7 @@ function withEpochsToRecord(tasks: TasksWithEpochs): RecordedTasks {
   }));
 }
 
-/** Older versions of Kafka write no epoch for each task: that of the member counts. */
+/** Older versions of Kafka write no epoch for each task. The member epoch is used instead. */
 function withEpochsFromRecord(taskIds: RecordedTasks, memberEpoch: number): TasksWithEpochs {
   if (taskIds.length === 0) return NO_PARTITIONS;
   return new Map(

@@ -7,24 +7,26 @@ import type { TopologyDescription } from './topology-description.ts';
 
 type ReportedOffsets = StreamsGroupHeartbeatRequest['taskOffsets'];
 
-/** What a coordinator knows of a group besides its records: it is lost with the coordinator, and told again. */
+/** The state of a streams group that is only in memory. Members report it again to the next coordinator. */
 export class GroupNotes {
-  /** The member that has asked for the end of the whole application. */
+  /** The member that has requested the shutdown of the whole application. */
   shutdownRequestedBy: string | undefined;
   /** Rises when the tasks of a member with an endpoint for interactive queries change. */
   endpointEpoch = -1;
-  /** How far members have the state of tasks, by member id and task key. */
+  /** The changelog offsets that members have reported for their tasks, by member id and task key. */
   readonly taskOffsets = new Map<string, ReadonlyMap<string, Int64>>();
-  /** The ends of the changelogs, as members have seen them. */
+  /** The end offsets of the changelogs, as members have reported them. */
   readonly taskEndOffsets = new Map<string, ReadonlyMap<string, Int64>>();
   /** Members whose clients are too old to report offsets. */
   readonly withoutOffsets = new Set<string>();
-  /** What the application looks like, as a member has described it; and the epoch of that topology. */
+  /** A member's description of the topology, with the epoch of that topology. */
   description: { readonly epoch: number; readonly topology: TopologyDescription } | undefined;
-  /** When members may be asked for the description again, wall clock, ms. */
+  /** When a member may be asked for the description again; monotonic, ms. */
   askAgainMs = 0;
 
-  /** Takes what a member reports; null says nothing new. Throws `INVALID_REQUEST` for a task that is there twice. */
+  /**
+   * Stores a member's reported offsets. Null keeps the previous ones. Throws `INVALID_REQUEST` for a duplicate task.
+   */
   takeOffsets(
     memberId: string,
     offsets: ReportedOffsets,
@@ -35,10 +37,10 @@ export class GroupNotes {
     if (endOffsets !== null) this.taskEndOffsets.set(memberId, byTask(endOffsets, configured));
   }
 
-  /** Whether the member is at most `lag` records behind with the state of a task, or will never tell. */
+  /** Whether the member's state of a task is at most `lag` records behind. True if its client reports no offsets. */
   isReady(memberId: string, task: string, lag: number): boolean {
     if (this.withoutOffsets.has(memberId)) return true;
-    // Clients report the largest number for what they do not know.
+    // Clients report the largest int64 for an unknown offset.
     const offset = this.taskOffsets.get(memberId)?.get(task) ?? 0;
     const end = this.taskEndOffsets.get(memberId)?.get(task) ?? INT64_MAX;
     return offset < INT64_MAX && end < INT64_MAX && Number(end) - Number(offset) <= lag;
@@ -51,7 +53,7 @@ export class GroupNotes {
   }
 }
 
-/** Only of tasks that there are, so that a member cannot fill the memory. */
+/** Keeps only tasks that exist, so that a member cannot fill the broker's memory. */
 function byTask(
   offsets: NonNullable<ReportedOffsets>,
   { subtopologies }: ConfiguredTopology,
@@ -70,7 +72,7 @@ function byTask(
   return known;
 }
 
-/** The notes of all groups that have members, and of others that have a description. */
+/** The notes of all groups that have members or a topology description. */
 export class StreamsNotes {
   private readonly groups = new Map<string, GroupNotes>();
 

@@ -17,22 +17,22 @@ import {
   type TasksWithEpochs,
 } from './tasks.ts';
 
-/** What a heartbeat brings along for the next step of a member. */
+/** The input for a member's next step towards the target assignment. */
 export interface TaskReconcileInput {
-  /** The epoch of the target assignment, and the part of the member in it. */
+  /** The epoch of the target assignment, and the member's part of it. */
   readonly targetEpoch: number;
   readonly target: MemberTasks;
-  /** What the member says it has; null if it does not say. */
+  /** The tasks that the member reports as owned; null if the request does not report them. */
   readonly owned: MemberTasks | null;
 }
 
 /**
- * The member after its next step towards the target assignment; the same value if there is none to take. The states are
- * those of consumers, and a task moves by these rules:
+ * Returns the member after its next step towards the target assignment, or the same object if nothing changes. The
+ * states are those of consumers, and a task moves by these rules:
  *
- * - An active task is given out when no member has it any more.
- * - No member gets a task that another one of its process still has, in whatever role: the state directory of a process
- *   has room for one.
+ * - An active task is assigned only when no other member owns it.
+ * - No member gets a task that another member of its process still has in any role: a process's state directory
+ *   holds each task only once.
  * - A member that has the state of a task keeps it when only the role changes. A standby task that becomes active stays
  *   a standby task until the former owner has given the active one up.
  */
@@ -63,13 +63,13 @@ export function reconcileTasks(
   }
 }
 
-/** Whether the member still has one of `revoked`, or does not say. */
+/** Whether the member still owns one of `revoked`. True if it has not reported its tasks. */
 function hasNotReleased(owned: MemberTasks | null, revoked: TaskSets): boolean {
   if (owned === null) return true;
   return TASK_ROLES.some(role => [...taskKeysOf(owned[role])].some(task => revoked[role].has(task)));
 }
 
-/** `revokingEpoch`: the epoch of the member while it has tasks to give up. */
+/** `revokingEpoch` is the member's epoch while it has tasks to revoke. */
 function nextTasks(
   group: StreamsGroup,
   member: StreamsMember,
@@ -137,7 +137,7 @@ function nextTasks(
   };
 }
 
-/** The tasks that the member wants, does not have, and may get now; and whether there are others that it waits for. */
+/** Returns the missing tasks that the member can get now, and whether it must wait for others. */
 function freeTasks(
   group: StreamsGroup,
   { processId }: StreamsMember,

@@ -5,7 +5,7 @@ import {
   sameAssignment,
 } from '../assignor/assignment.ts';
 
-/** Tasks: their partitions by subtopology, ascending. No subtopology is without a partition. */
+/** The partitions of tasks by subtopology, ascending. Every subtopology has at least one partition. */
 export type Tasks = Assignment;
 /** Active tasks, each with the member epoch in which the member got it. */
 export type TasksWithEpochs = AssignmentWithEpochs;
@@ -13,12 +13,12 @@ export type TasksWithEpochs = AssignmentWithEpochs;
 export const TASK_ROLES = ['active', 'standby', 'warmup'] as const;
 export type TaskRole = (typeof TASK_ROLES)[number];
 
-/** The tasks of a member: those it processes, and those whose state it keeps for others or for later. */
+/** A member's tasks by role. It runs the active ones, and keeps the state of standby and warm-up tasks. */
 export type MemberTasks = Readonly<Record<TaskRole, Tasks>>;
 
 export const NO_TASKS: MemberTasks = { active: NO_ASSIGNMENT, standby: NO_ASSIGNMENT, warmup: NO_ASSIGNMENT };
 
-/** Tasks as they stand in requests, responses and records. */
+/** Tasks in the form of requests, responses and records. */
 export type TaskIds = readonly { readonly subtopologyId: string; readonly partitions: readonly number[] }[];
 
 export function tasksOf(taskIds: TaskIds): Tasks {
@@ -55,7 +55,7 @@ export function taskKeysOf(tasks: Tasks): Set<string> {
   return keys;
 }
 
-/** The opposite of {@link taskKeysOf}. */
+/** The inverse of {@link taskKeysOf}. */
 export function tasksOfKeys(keys: Iterable<string>): Tasks {
   const bySubtopology = new Map<string, number[]>();
   for (const key of keys) {
@@ -82,7 +82,7 @@ export function hasTasks(tasks: MemberTasks): boolean {
   return TASK_ROLES.some(role => tasks[role].size > 0);
 }
 
-/** All of `a` and `b`. */
+/** The union of `a` and `b`. */
 export function joinTasks(a: Tasks, b: Tasks): Tasks {
   if (b.size === 0) return a;
   return a.size === 0 ? b : tasksOf([...taskIdsOf(a), ...taskIdsOf(b)]);

@@ -8,7 +8,7 @@ interface Check {
   readonly configured: ConfiguredTopology;
 }
 
-/** Checks topologies against the topics of the cluster, again only when those have changed. */
+/** Checks topologies against the cluster's topics. It caches each result until the topics change. */
 export class TopologyChecker {
   private readonly hash = new TopicsHash();
   private readonly last = new WeakMap<StreamsGroupTopologyValue, Check>();

@@ -10,7 +10,7 @@ export const DescriptionStatus = { NOT_REQUESTED: 0, NOT_STORED: 1, AVAILABLE: 3
 
 const NodeType = { SOURCE: 1, PROCESSOR: 2, SINK: 3 } as const;
 const NODE_TYPES: readonly number[] = Object.values(NodeType);
-/** Of a description that is kept, as JSON. */
+/** The maximum size of a description, in characters of JSON. */
 const CHARACTERS_MAX = 1_000_000;
 
 /** Throws `INVALID_REQUEST`, and `STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED` for one that is too large to be kept. */

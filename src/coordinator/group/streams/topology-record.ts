@@ -31,7 +31,7 @@ export function invalidTopology(message: string): KafkaError {
   return new KafkaError(Errors.STREAMS_INVALID_TOPOLOGY, message);
 }
 
-/** Whether both are the same application. The order of the subtopologies means nothing. */
+/** Whether both topologies are equal, ignoring the order of their subtopologies. */
 export function sameTopology(a: StreamsGroupTopologyValue, b: StreamsGroupTopologyValue): boolean {
   if (a.epoch !== b.epoch || a.subtopologies.length !== b.subtopologies.length) return false;
   const others = new Map(b.subtopologies.map(subtopology => [subtopology.subtopologyId, subtopology]));

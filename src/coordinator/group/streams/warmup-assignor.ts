@@ -13,7 +13,7 @@ import {
 export interface WarmupInput extends TaskAssignorInput {
   /** How many tasks of the group may have their state copied at a time. 0: tasks move at once. */
   readonly warmupReplicas: number;
-  /** Whether the member can take the task over without a warm-up. `task`: as of `taskKey`. */
+  /** Whether the member can take over the task without a warm-up. `task` is a `taskKey`. */
   isReady(memberId: string, task: string): boolean;
 }
 
@@ -22,7 +22,7 @@ interface Member extends TaskAssignorMember {
   readonly gets: TaskSets;
 }
 
-/** A task with state that is to go to a process that is not ready for it. */
+/** A stateful task that must move to a process that does not have its state yet. */
 interface Move {
   readonly task: string;
   readonly from: Member;
@@ -101,12 +101,14 @@ function movesOf(members: readonly Member[], { subtopologies, isReady }: WarmupI
   return moves;
 }
 
-/** Whether the next owner reads the changelogs already: that goes on whatever the limit is. */
+/** Whether the next owner already reads the changelogs. It then continues, regardless of the warm-up limit. */
 function isCopying({ task, to }: Move): boolean {
   return to.has.warmup.has(task) || to.has.standby.has(task);
 }
 
-/** The process of the owner cannot have the standby task yet: that stays where it is, too. */
+/**
+ * While the owner keeps the active task, its process cannot get the standby task. That stays with its current holder.
+ */
 function keepStandby({ task, from }: Move, members: readonly Member[]): void {
   const early = members.find(({ processId, gets }) => processId === from.processId && gets.standby.has(task));
   if (early === undefined) return;
