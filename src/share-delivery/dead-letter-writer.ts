@@ -50,7 +50,7 @@ interface Pending extends StateBatch {
 
 /**
  * Writes the dead letters of one share partition (KIP-1191), one batch at a time: one record for each offset, in the
- * partition with the number of the source partition modulo the number of partitions.
+ * partition whose number is the source partition modulo the topic's partition count.
  *
  * | failure                                             | result                                               |
  * |-----------------------------------------------------|------------------------------------------------------|

@@ -1,6 +1,6 @@
 import { Errors, KafkaError } from '../../../protocol/errors.ts';
 import type { ConsumerGroupHeartbeatRequest } from '../../../protocol/messages/68-consumer-group-heartbeat.ts';
-import { invalidRequest, refuseEmpty } from '../modern/heartbeat-validation.ts';
+import { invalidRequest, refuseEmpty, refuseEmptyIds } from '../modern/heartbeat-validation.ts';
 import { LEFT, LEFT_FOR_A_WHILE } from '../modern/modern-member.ts';
 
 /** From ConsumerGroupHeartbeat v1 on, the client generates its member id. */
@@ -15,9 +15,7 @@ export function validateHeartbeat(
   const { memberEpoch, serverAssignor, topicPartitions } = request;
   if (apiVersion >= OWN_MEMBER_ID_MIN_VERSION || memberEpoch > 0 || memberEpoch === LEFT)
     refuseEmpty(request.memberId, 'MemberId');
-  refuseEmpty(request.groupId, 'GroupId');
-  refuseEmpty(request.instanceId, 'InstanceId');
-  refuseEmpty(request.rackId, 'RackId');
+  refuseEmptyIds(request);
   if (memberEpoch === 0) {
     if (request.rebalanceTimeoutMs === -1)
       throw invalidRequest('RebalanceTimeoutMs must be provided in first request.');

@@ -8,3 +8,14 @@ export function refuseEmpty(value: string | null, name: string): void {
 export function invalidRequest(message: string): KafkaError {
   return new KafkaError(Errors.INVALID_REQUEST, message);
 }
+
+/** Throws `INVALID_REQUEST` if the group id, instance id or rack id of a heartbeat is blank. */
+export function refuseEmptyIds(request: {
+  readonly groupId: string;
+  readonly instanceId?: string | null;
+  readonly rackId: string | null;
+}): void {
+  refuseEmpty(request.groupId, 'GroupId');
+  refuseEmpty(request.instanceId ?? null, 'InstanceId');
+  refuseEmpty(request.rackId, 'RackId');
+}

@@ -29,6 +29,7 @@ import type { CoordinatorRecordSerde, SerializedRecord } from '../../runtime/coo
 import { decodeValue, encodeKey, encodeValue } from '../../runtime/record-codec.ts';
 import { SHARE_GROUP_MESSAGES, type ShareGroupRecord } from './share-group-records.ts';
 import { STREAMS_GROUP_MESSAGES, type StreamsGroupRecord } from './streams-group-records.ts';
+import type { RecordOf } from './record-of.ts';
 
 /** A committed offset; a null value removes it. */
 export interface OffsetCommitRecord {
@@ -42,13 +43,6 @@ export interface GroupMetadataRecord {
   readonly type: 'group-metadata';
   readonly key: GroupMetadataKey;
   readonly value: GroupMetadataValue | null;
-}
-
-/** A record of one type. A null value is a tombstone. */
-interface RecordOf<Type extends string, Key, Value> {
-  readonly type: Type;
-  readonly key: Key;
-  readonly value: Value | null;
 }
 
 /** The records of groups of the consumer protocol (KIP-848). */

@@ -13,13 +13,7 @@ import {
   ShareGroupTargetAssignmentMetadataValue,
 } from '../../../protocol/records/group-records.ts';
 import type { Message } from '../../../protocol/schema.ts';
-
-/** A record of one type. A null value is a tombstone. */
-interface RecordOf<Type extends string, Key, Value> {
-  readonly type: Type;
-  readonly key: Key;
-  readonly value: Value | null;
-}
+import type { RecordOf } from './record-of.ts';
 
 /** The records of share groups (KIP-932). */
 export type ShareGroupRecord =

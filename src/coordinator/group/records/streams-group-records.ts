@@ -13,13 +13,7 @@ import {
   StreamsGroupTopologyKey,
   StreamsGroupTopologyValue,
 } from '../../../protocol/records/group-records.ts';
-
-/** A record of one type. A null value is a tombstone. */
-interface RecordOf<Type extends string, Key, Value> {
-  readonly type: Type;
-  readonly key: Key;
-  readonly value: Value | null;
-}
+import type { RecordOf } from './record-of.ts';
 
 /** The records of groups of the streams protocol (KIP-1071). */
 export type StreamsGroupRecord =

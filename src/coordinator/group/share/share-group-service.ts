@@ -16,7 +16,7 @@ import type { Input } from '../../../protocol/schema.ts';
 import type { OperationOutcome } from '../../runtime/coordinator-shard.ts';
 import type { ShareStatePersister } from '../../share-state/share-state-persister.ts';
 import type { GroupRequestContext } from '../common/group-request-context.ts';
-import { invalidRequest, refuseEmpty } from '../modern/heartbeat-validation.ts';
+import { invalidRequest, refuseEmpty, refuseEmptyIds } from '../modern/heartbeat-validation.ts';
 import { LEFT } from '../modern/modern-member.ts';
 import type { GroupRecord } from '../records/group-records.ts';
 import type { ShareGroup } from './share-group.ts';
@@ -307,8 +307,7 @@ function refusalsOf(
 function validateHeartbeat(request: ShareGroupHeartbeatRequest): void {
   const { memberEpoch, subscribedTopicNames } = request;
   refuseEmpty(request.memberId, 'MemberId');
-  refuseEmpty(request.groupId, 'GroupId');
-  refuseEmpty(request.rackId, 'RackId');
+  refuseEmptyIds(request);
   if (memberEpoch === 0 && (subscribedTopicNames === null || subscribedTopicNames.length === 0))
     throw invalidRequest('SubscribedTopicNames must be set in first request.');
   if (memberEpoch < LEFT) throw invalidRequest('MemberEpoch is invalid.');

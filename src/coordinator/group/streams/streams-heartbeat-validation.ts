@@ -1,5 +1,5 @@
 import type { StreamsGroupHeartbeatRequest } from '../../../protocol/messages/88-streams-group-heartbeat.ts';
-import { invalidRequest, refuseEmpty } from '../modern/heartbeat-validation.ts';
+import { invalidRequest, refuseEmpty, refuseEmptyIds } from '../modern/heartbeat-validation.ts';
 import { LEFT_FOR_A_WHILE } from '../modern/modern-member.ts';
 import { invalidTopology } from './topology-record.ts';
 
@@ -9,9 +9,7 @@ export function validateStreamsHeartbeat(request: StreamsGroupHeartbeatRequest):
   if (topology?.subtopologies.some(({ sourceTopicRegex }) => sourceTopicRegex.length > 0) === true)
     throw invalidRequest('Regular expressions for source topics are not supported yet.');
   refuseEmpty(request.memberId, 'MemberId');
-  refuseEmpty(request.groupId, 'GroupId');
-  refuseEmpty(request.instanceId, 'InstanceId');
-  refuseEmpty(request.rackId, 'RackId');
+  refuseEmptyIds(request);
   if (memberEpoch === 0) {
     if (request.rebalanceTimeoutMs === -1)
       throw invalidRequest('RebalanceTimeoutMs must be provided in first request.');
