@@ -1,7 +1,7 @@
 import type { Timers } from '../runtime/runtime.ts';
 
-/** The share partitions of one request that are handled in one turn of the event loop: about 10 ms of work. */
-const PARTITIONS_PER_TURN = 250;
+/** The share partitions of one request that are handled in one turn of the event loop: a few ms of work. */
+const PARTITIONS_PER_TURN = 100;
 
 /** Whether a loop over partitions must wait for {@link nextTurn} before it handles the partition at `index`. */
 export function startsTurn(index: number): boolean {

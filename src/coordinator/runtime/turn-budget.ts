@@ -1,8 +1,8 @@
 import type { Runtime } from '../../runtime/runtime.ts';
 
 /**
- * Spreads work that becomes ready at one moment over turns of the event loop, in the order of its arrival. An example is
- * the encoding of all answers that wait for the same records.
+ * Spreads work that becomes ready at one moment over turns of the event loop, in the order of its arrival. An example
+ * is the encoding of all answers that wait for the same records.
  */
 export class TurnBudget {
   private readonly runtime: Runtime;

@@ -34,8 +34,8 @@ const IN_FLIGHT_MAX = 5;
 /** The most partitions in one request. */
 const PARTITIONS_MAX = 1_000;
 
-/** The partitions that are asked for, and those that are answered, in one turn of the event loop: about 10 ms each. */
-const PARTITIONS_PER_TURN = 250;
+/** The partitions that are asked for, and those that are answered, in one turn of the event loop: a few ms each. */
+const PARTITIONS_PER_TURN = 100;
 
 /** Errors after which a call is tried again, possibly at another coordinator. */
 const PASSING: ReadonlySet<number> = new Set([
