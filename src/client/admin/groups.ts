@@ -9,7 +9,7 @@ import {
   ConsumerGroupDescribeResponse,
 } from '../../protocol/messages/69-consumer-group-describe.ts';
 import { type ClusterClient, hasCode, topLevel } from '../cluster/cluster-client.ts';
-import { LATEST, listOffsets } from '../cluster/list-offsets.ts';
+import { LATEST, listOffsets, REPORT_WAIT_MS } from '../cluster/list-offsets.ts';
 import { askCoordinator } from '../cluster/coordinator.ts';
 import { byTopic, comparePartitions, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 import { committedOffsets } from '../cluster/group-offsets.ts';
@@ -209,6 +209,7 @@ export async function groupPositions(
   const ends = await listOffsets(
     client,
     partitions.map(([, { topic, partition }]) => ({ topic, partition, timestamp: LATEST })),
+    { waitMs: REPORT_WAIT_MS },
   );
   const positions = partitions.map(([key, { topic, partition }]): GroupPosition => {
     const { offset, leaderEpoch: epoch = -1 } = committed.get(key) ?? {};

@@ -17,7 +17,7 @@ import {
   DeleteShareGroupOffsetsResponse,
 } from '../../protocol/messages/92-delete-share-group-offsets.ts';
 import { type ClusterClient, failOn, type Failure, hasCode, topLevel } from '../cluster/cluster-client.ts';
-import { LATEST, listOffsets, type Position } from '../cluster/list-offsets.ts';
+import { LATEST, listOffsets, REPORT_WAIT_MS, type Position } from '../cluster/list-offsets.ts';
 import { askCoordinator } from '../cluster/coordinator.ts';
 import { byTopic, comparePartitions, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 import type { GroupPosition, ListedGroup } from './groups.ts';
@@ -130,6 +130,7 @@ export async function sharePositions(
   const ends = await listOffsets(
     client,
     offsets.map(({ topic, partition }) => ({ topic, partition, timestamp: LATEST })),
+    { waitMs: REPORT_WAIT_MS },
   );
   return offsets.map(({ topic, partition, offset, lag }) => {
     const found = ends.get(partitionKey(topic, partition));
@@ -166,7 +167,7 @@ export async function setShareOffsets(
         })),
       })),
     },
-    response => topLevel(response) ?? firstFailure(response),
+    response => (response.errorCode === Errors.NONE ? firstFailure(response) : response),
   );
 }
 

@@ -28,21 +28,23 @@ export interface FoundOffset {
 }
 
 const RETRY_TIMEOUT_MS = 15_000;
+/** The `waitMs` for a report. A partition without a leader is part of the report, and must not hold it up. */
+export const REPORT_WAIT_MS = 1_000;
 const RETRY_MS = 250;
 const READ_UNCOMMITTED = 0;
 const READ_COMMITTED = 1;
 
 /**
- * Looks up offsets at the partitions' leaders, and waits for leader elections. The result has an offset or a
- * `KafkaError` for each query, by {@link partitionKey}.
+ * Looks up offsets at the partitions' leaders, and waits up to `waitMs` for leader elections. The result has an offset
+ * or a `KafkaError` for each query, by {@link partitionKey}.
  */
 export async function listOffsets(
   client: ClusterClient,
   queries: readonly OffsetQuery[],
-  { onlyCommitted = false } = {},
+  { onlyCommitted = false, waitMs = RETRY_TIMEOUT_MS } = {},
 ): Promise<Map<string, FoundOffset | KafkaError>> {
   const found = new Map<string, FoundOffset | KafkaError>();
-  const retry = new RetryTimer(client.runtime, RETRY_TIMEOUT_MS, RETRY_MS);
+  const retry = new RetryTimer(client.runtime, waitMs, RETRY_MS);
   const leaders = new TopicLeaders(client, [...new Set(queries.map(({ topic }) => topic))]);
   let open = queries;
   for (;;) {

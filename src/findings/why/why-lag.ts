@@ -7,7 +7,7 @@ import {
   type GroupPosition,
   groupPositions,
 } from '../../client/admin/groups.ts';
-import { LATEST, listOffsets } from '../../client/cluster/list-offsets.ts';
+import { LATEST, listOffsets, REPORT_WAIT_MS } from '../../client/cluster/list-offsets.ts';
 import { partitionKey } from '../../client/cluster/topic-partition.ts';
 import type { Suggest } from '../suggest.ts';
 import { historyOf } from './causes.ts';
@@ -42,7 +42,7 @@ export async function whyLag(
   const stable = await listOffsets(
     client,
     behind.map(({ topic, partition }) => ({ topic, partition, timestamp: LATEST })),
-    { onlyCommitted: true },
+    { onlyCommitted: true, waitMs: REPORT_WAIT_MS },
   );
   const throttled = await throttledClients(client, group);
   const reasons = behind.map(position => {

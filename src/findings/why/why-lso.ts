@@ -1,7 +1,7 @@
 import { sub64 } from '../../base/int64.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
-import { LATEST, listOffsets } from '../../client/cluster/list-offsets.ts';
+import { LATEST, listOffsets, REPORT_WAIT_MS } from '../../client/cluster/list-offsets.ts';
 import { partitionKey, type TopicPartition } from '../../client/cluster/topic-partition.ts';
 import type { Suggest } from '../suggest.ts';
 import { durationText, timeText } from '../../base/time-text.ts';
@@ -18,7 +18,7 @@ export async function whyLso(
   const queries = [{ ...place, timestamp: LATEST }];
   const [committed, all] = await Promise.all(
     [true, false].map(async onlyCommitted => {
-      const found = (await listOffsets(client, queries, { onlyCommitted })).get(name);
+      const found = (await listOffsets(client, queries, { onlyCommitted, waitMs: REPORT_WAIT_MS })).get(name);
       if (found === undefined || found instanceof KafkaError)
         throw found ?? new Error(`no offset of ${name}`);
       return found.offset;

@@ -3,6 +3,11 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { silentLogger } from '../../../../src/base/logger.ts';
 import { type Cluster, type ClusterOptions, createCluster } from '../../../../src/cluster/create-cluster.ts';
 import { MetadataRequest, MetadataResponse } from '../../../../src/protocol/messages/03-metadata.ts';
+import {
+  ConsumerGroupHeartbeatRequest,
+  ConsumerGroupHeartbeatResponse,
+} from '../../../../src/protocol/messages/68-consumer-group-heartbeat.ts';
+import { askCoordinator } from '../../../../src/client/cluster/coordinator.ts';
 import { NodeRuntime } from '../../../../src/runtime/node/node-runtime.ts';
 import { CLIENT_ID, ClusterClient, topLevel } from '../../../../src/client/cluster/cluster-client.ts';
 import { GroupMember } from '../../../../src/client/consumer/group-member.ts';
@@ -26,6 +31,8 @@ beforeAll(async () => {
       'transaction.partition.verification.enable': false,
       'transaction.abort.timed.out.transaction.cleanup.interval.ms': 100,
       'group.min.session.timeout.ms': 100,
+      'group.consumer.min.session.timeout.ms': 100,
+      'group.consumer.min.heartbeat.interval.ms': 50,
     },
   });
   client = new ClusterClient(new NodeRuntime(), silentLogger, cluster.brokers);
@@ -135,7 +142,30 @@ async function join(group: string, topic: string, options = {}): Promise<GroupMe
   return member;
 }
 
+/** Joins with the consumer protocol, and sends no further heartbeat. `pollIntervalMs` is the client's max.poll.interval.ms. */
+function joinSilently(groupId: string, memberId: string, topic: string, pollIntervalMs: number) {
+  const member = { groupId, memberId, memberEpoch: 0, rebalanceTimeoutMs: pollIntervalMs };
+  return heartbeat({ ...member, subscribedTopicNames: [topic], topicPartitions: [] });
+}
+
+function heartbeat(
+  body: { groupId: string; memberId: string; memberEpoch: number } & Partial<ConsumerGroupHeartbeatRequest>,
+) {
+  const api = { request: ConsumerGroupHeartbeatRequest, response: ConsumerGroupHeartbeatResponse };
+  return askCoordinator(client, body.groupId, 'send a heartbeat', api, body, topLevel);
+}
+
 describe('why lag', () => {
+  test('a partition without a leader leads to why isr', async () => {
+    const own = await ownCluster({ controllers: 1, topics: { lone: { replicationFactor: 1 } } });
+    await odradek('produce lone a b', own);
+    await odradek('consume lone -g stranded -n 1', own);
+    const leader = await own.leaderOf('lone');
+    await leader.stop();
+    const { advice } = await why('lag stranded --watch 0.1', own);
+    expect(await follow(advice[0])).toContain(`Start broker ${leader.id}.`);
+  });
+
   test('a consumer that is started ends the lag', async () => {
     await odradek('produce jobs a b');
     await odradek('consume jobs -g idle -n 1');
@@ -209,6 +239,44 @@ describe('why group', () => {
     await join('pausing', 'paused');
     await client.pause(600);
     expect((await why('group pausing')).answers[0]).toContain('stable and has 1 member');
+  });
+
+  test('so does a longer session of the group, with the consumer protocol', async () => {
+    await odradek('topic create napping');
+    await odradek('config set group naps consumer.heartbeat.interval.ms=50 consumer.session.timeout.ms=300');
+    await joinSilently('naps', 'first', 'napping', 600_000);
+    await expect
+      .poll(async () => (await why('group naps')).advice[0])
+      .toContain('consumer.session.timeout.ms');
+    await odradek('config set group naps consumer.session.timeout.ms=60000');
+    await joinSilently('naps', 'second', 'napping', 600_000);
+    await client.pause(600);
+    expect((await why('group naps')).answers[0]).toContain('has 1 member');
+  });
+
+  test('a longer max.poll.interval.ms keeps a consumer that gives its partitions up late', async () => {
+    await odradek('topic create chewed -p 2');
+    const beAskedToGiveUp = async (groupId: string, pollIntervalMs: number): Promise<void> => {
+      await odradek(`config set group ${groupId} consumer.assignment.interval.ms=0`);
+      const { memberEpoch, assignment } = await joinSilently(groupId, 'slow', 'chewed', pollIntervalMs);
+      await joinSilently(groupId, 'other', 'chewed', 600_000);
+      await heartbeat({
+        groupId,
+        memberId: 'slow',
+        memberEpoch,
+        topicPartitions: assignment!.topicPartitions,
+      });
+    };
+    await beAskedToGiveUp('hasty', 200);
+    await expect
+      .poll(async () => (await why('group hasty')).advice[0])
+      .toContain('raise max.poll.interval.ms');
+    await beAskedToGiveUp('patient', 600_000);
+    await client.pause(600);
+    expect(await why('group patient')).toMatchObject({
+      answers: [expect.stringContaining('has 2 members')],
+      advice: [],
+    });
   });
 
   test('a static member restarts without a rebalance', async () => {
