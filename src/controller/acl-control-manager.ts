@@ -21,17 +21,17 @@ import { atomicResult, type ControllerResult } from './controller-result.ts';
 
 /** How many ACLs one request may create or delete. */
 const MAX_RECORDS = 10_000;
-/** An ACL is answered for each filter that matches it: a short request could ask for a very long answer. */
+/** Limits the response: it repeats an ACL for each matching filter, so a short request could get a huge response. */
 const MATCHES_MAX = 10 * MAX_RECORDS;
 
-/** What became of one ACL of a request, or of one filter. */
+/** The result for one ACL or one filter of a request. */
 export interface AclResult {
   readonly error: KafkaError | undefined;
-  /** Those that are new, or gone. */
+  /** The ACLs that were created or deleted. */
   readonly changed: readonly Acl[];
 }
 
-/** Creates and deletes ACLs. Those of one request succeed or fail one by one. */
+/** Creates and deletes ACLs. The ACLs of one request succeed or fail independently. */
 export class AclControlManager {
   private readonly random: Random;
 
@@ -40,9 +40,9 @@ export class AclControlManager {
   }
 
   /**
-   * One result for each of `acls`. One that is there already is created too, without a record. Errors of an ACL:
-   * INVALID_REQUEST for what cannot be, UNSUPPORTED_VERSION for a range of addresses before metadata.version 32. Of all
-   * of them: POLICY_VIOLATION for more than {@link MAX_RECORDS}.
+   * Returns one result for each of `acls`. An existing ACL succeeds without a record. Errors per ACL: INVALID_REQUEST
+   * for an invalid ACL, UNSUPPORTED_VERSION for an address range before metadata.version 32. For the whole request:
+   * POLICY_VIOLATION for more than {@link MAX_RECORDS} ACLs.
    */
   createAcls(image: MetadataImage, acls: readonly Acl[]): ControllerResult<AclResult[]> {
     const records: MetadataRecord[] = [];
@@ -67,8 +67,8 @@ export class AclControlManager {
   }
 
   /**
-   * One result for each of `filters`, with all ACLs that it matches. Error of a filter, and of all of them for more than
-   * {@link MAX_RECORDS} ACLs: INVALID_REQUEST.
+   * Returns one result for each of `filters`, with all ACLs that it matches. INVALID_REQUEST for an invalid filter, and
+   * for the whole request if it deletes more than {@link MAX_RECORDS} ACLs.
    */
   deleteAcls({ acls }: MetadataImage, filters: readonly AclFilter[]): ControllerResult<AclResult[]> {
     const errors = filters.map(filterProblem);
@@ -84,12 +84,12 @@ export class AclControlManager {
 }
 
 /**
- * For each filter the ACLs that it matches. All ACLs are gone through once at most, and filters that name a resource
- * are held against its ACLs only.
+ * Returns the matching ACLs of each filter. It scans the ACLs at most once, and compares a filter that names a resource
+ * only with that resource's ACLs.
  */
 function matchesOf(acls: AclsImage, filters: readonly AclFilter[]): AccessControlEntry[][] {
   const matches = filters.map((): AccessControlEntry[] => []);
-  /** Indexes of filters by the resource name that they ask for; null for those that have to see every ACL. */
+  /** Filter indexes by resource name; null for the filters that must see every ACL. */
   const byName = new Map<string | null, number[]>();
   for (const [index, filter] of filters.entries()) {
     const only = onlyMatchOf(filter);
@@ -159,7 +159,7 @@ function hostProblem(host: string, takesRanges: boolean): KafkaError | undefined
   }
 }
 
-/** What is wrong with a filter: a number that stands for nothing. */
+/** Returns an error if the filter has an unknown resource type, pattern type, operation or permission. */
 export function filterProblem(filter: AclFilter): KafkaError | undefined {
   const { resourceTypeFilter, patternTypeFilter, operation, permissionType } = filter;
   const isKnown =

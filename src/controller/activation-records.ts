@@ -8,16 +8,16 @@ export interface ActivationState {
   readonly image: MetadataImage;
   /** Whether the log ends in a transaction that its leader did not finish. */
   readonly inTransaction: boolean;
-  /** Reads what formatting left for an empty log. */
+  /** Reads the bootstrap records that formatting wrote, for an empty log. */
   readonly bootstrapRecords: () => readonly MetadataRecord[];
-  /** `min.insync.replicas` as it is in the file of this node. */
+  /** `min.insync.replicas` from this node's static configuration. */
   readonly minInsyncReplicas: number;
 }
 
 /**
- * What a controller writes when it becomes active, as one batch: it ends a transaction that was left open by aborting
- * it, and gives an empty log its first records. With eligible leader replicas the controllers decide by
- * `min.insync.replicas`, so its value becomes a record that all of them see.
+ * The batch that a controller writes when it becomes active. It aborts an open transaction and gives an empty log its
+ * bootstrap records. With eligible leader replicas it also records `min.insync.replicas`, because all controllers must
+ * use the same value.
  */
 export function activationRecords(state: ActivationState): MetadataRecord[] {
   const records: MetadataRecord[] = [];

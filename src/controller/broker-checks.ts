@@ -4,7 +4,7 @@ import type { MetadataImage } from '../metadata/metadata-image.ts';
 import { metadataVersionSupports } from '../metadata/metadata-version.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 
-/** The registration, if the broker is in the life that it says. STALE_BROKER_EPOCH, also if there is no such broker. */
+/** Returns the broker's registration. Throws STALE_BROKER_EPOCH if the epoch differs or the broker is unknown. */
 export function checkBrokerEpoch(
   image: MetadataImage,
   brokerId: number,

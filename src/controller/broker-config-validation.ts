@@ -13,20 +13,20 @@ import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { KeyDefinition } from '../config/key-definition.ts';
 import { valueProblem } from './value-problem.ts';
 
-/** A change to what is set for one broker, or with the name '' for all. */
+/** A change to the dynamic configuration of one broker, or of all brokers if the name is ''. */
 export interface BrokerConfigChange {
   readonly brokerName: string;
-  /** All that will be set. */
+  /** All dynamic values after the change. */
   readonly values: ReadonlyMap<string, string>;
   readonly changed: ReadonlySet<string>;
-  /** The whole configuration of the broker, of the controller's own for all, without and with the change. */
+  /** The broker's whole configuration before and after the change. For a cluster-wide change, the controller's. */
   readonly before: KafkaConfig;
   readonly after: KafkaConfig;
-  /** Whether {@link before} is that of a broker in this process: what the file of another one has is not known. */
+  /** Whether {@link before} belongs to a broker in this process. The static configuration of others is unknown. */
   readonly isLocalBroker: boolean;
 }
 
-/** Keys that Kafka changes in a running broker for each listener by itself only. */
+/** Keys that Kafka changes in a running broker only with a listener prefix. */
 const LISTENER_ONLY: ReadonlySet<string> = new Set([
   'ssl.key.password',
   'ssl.keystore.certificate.chain',
@@ -40,14 +40,14 @@ const LISTENER_ONLY: ReadonlySet<string> = new Set([
   'ssl.truststore.type',
 ]);
 
-/** What one listener may have for all brokers at once. */
+/** Listener-prefixed keys that may be set cluster-wide. */
 const CLUSTER_WIDE_OF_LISTENERS: ReadonlySet<string> = new Set([
   'max.connection.creation.rate',
   'max.connections',
   'num.network.threads',
 ]);
 
-/** Kafka changes the number of its threads by half or to double at most, and so is it with these here. */
+/** Thread counts. As in Kafka, one change may at most halve or double them. */
 const THREADS: readonly string[] = [
   'background.threads',
   'log.cleaner.threads',
@@ -61,14 +61,14 @@ const THREADS: readonly string[] = [
   'remote.log.reader.threads',
 ];
 
-/** Numbers that a file may give as 0, and a request may not. */
+/** Keys that may be 0 in a file, but not in a request. */
 const NOT_ZERO: ReadonlySet<string> = new Set([
   'log.cleaner.threads',
   'max.connection.creation.rate',
   'max.connections',
 ]);
 
-/** Why the change cannot be made, as a sentence for the client; `undefined` if it can. To delete is never wrong. */
+/** Returns the reason to refuse the change, as a sentence for the client, or `undefined`. Deletions are allowed. */
 export function brokerConfigProblem(change: BrokerConfigChange): string | undefined {
   for (const name of change.changed) {
     const value = change.values.get(name);
@@ -168,7 +168,7 @@ function threadsProblem({ before, after, isLocalBroker, changed }: BrokerConfigC
   return undefined;
 }
 
-/** Tiered storage keeps a part of a log in the broker: -2 stands for all of it. */
+/** Checks that local retention (tiered storage) does not exceed total retention. -2 means the same as the total. */
 function localRetentionProblem(config: KafkaConfig): string | undefined {
   const limits: [string, number, string][] = [
     ['log.local.retention.ms', config.effectiveNumber('log.retention.ms'), 'log.retention.ms'],

@@ -4,19 +4,19 @@ interface BrokerHeartbeat {
   readonly epoch: BrokerEpoch;
   /** On the monotonic clock, ms. */
   lastContactMs: number;
-  /** Whether this controller itself has heard of it, rather than given it a session on the word of the image. */
+  /** Whether this controller has heard from the broker. False for a session that was started from the image. */
   heard: boolean;
-  /** Its process has ended, as far as can be seen: its session ends with it. */
+  /** The broker's process appears to have exited, which ends its session. */
   crashed: boolean;
   /** How far the broker has read the metadata log; -1 if it has not said. */
   metadataOffset: Offset;
-  /** Other brokers must have read up to here before this one may stop; undefined while it does not want to. */
+  /** The offset that other brokers must reach before this one may stop; undefined unless it is shutting down. */
   controlledShutdownOffset: Offset | undefined;
 }
 
 /**
- * When brokers were last heard of. It is the one thing the active controller keeps that is not in the image: a new
- * controller begins with the brokers of the image and gives each a whole session.
+ * Tracks broker sessions by their last heartbeat. This is the only state of the active controller that is not in the
+ * image: a new controller gives each broker of the image a full session.
  */
 export class BrokerHeartbeatManager {
   private readonly sessionTimeoutMs: number;
@@ -30,7 +30,7 @@ export class BrokerHeartbeatManager {
     this.heartbeats.clear();
   }
 
-  /** The broker was heard of in this life of it. */
+  /** Records contact with the broker in this broker epoch. */
   touch(brokerId: number, epoch: BrokerEpoch, nowMs: number, metadataOffset: Offset = -1): void {
     const heartbeat = this.sessionOf(brokerId, epoch, nowMs);
     heartbeat.heard = true;
@@ -39,17 +39,17 @@ export class BrokerHeartbeatManager {
     heartbeat.metadataOffset = max64(heartbeat.metadataOffset, metadataOffset);
   }
 
-  /** The image says that the broker is up: it has a session to be heard of in. */
+  /** Starts a session for a broker that the image shows as up, before its first heartbeat. */
   expect(brokerId: number, epoch: BrokerEpoch, nowMs: number): void {
     this.sessionOf(brokerId, epoch, nowMs);
   }
 
-  /** This process stood still for so long and could hear nobody: it counts against no session. */
+  /** Extends all sessions by `pauseMs`, during which this process was paused and could receive no heartbeats. */
   excuse(pauseMs: number): void {
     for (const heartbeat of this.heartbeats.values()) heartbeat.lastContactMs += pauseMs;
   }
 
-  /** Whether this controller has heard of the broker in that life of it. */
+  /** Whether this controller has heard from the broker in this broker epoch. */
   wasHeard(brokerId: number, epoch: BrokerEpoch): boolean {
     const heartbeat = this.heartbeats.get(brokerId);
     return heartbeat?.epoch === epoch && heartbeat.heard;
@@ -64,7 +64,7 @@ export class BrokerHeartbeatManager {
     return heartbeat?.epoch === epoch && this.isInSession(heartbeat, nowMs);
   }
 
-  /** The broker wants to stop, others must know of everything below `offset` first. Later calls move it on. */
+  /** Sets the offset that other brokers must reach before this broker may stop. Later calls advance it. */
   maintainControlledShutdown(brokerId: number, offset: Offset): void {
     const heartbeat = this.heartbeats.get(brokerId);
     if (heartbeat !== undefined) {
@@ -72,15 +72,15 @@ export class BrokerHeartbeatManager {
     }
   }
 
-  /** Whether it is known what others must read before the broker may stop. */
+  /** Whether the broker has a controlled shutdown offset. */
   isShuttingDown(brokerId: number): boolean {
     return this.heartbeats.get(brokerId)?.controlledShutdownOffset !== undefined;
   }
 
-  /** Whether the others have read so far that this one may stop. */
+  /** Whether the other brokers have reached this broker's controlled shutdown offset. */
   mayShutDown(brokerId: number, others: Iterable<number>): boolean {
     const offset = this.heartbeats.get(brokerId)?.controlledShutdownOffset;
-    // Asked of a controller before this one: what the others must have read is not known here.
+    // The shutdown began under an earlier controller, so the offset is unknown here.
     if (offset === undefined) return false;
     for (const other of others) {
       if (other === brokerId) continue;
@@ -90,7 +90,7 @@ export class BrokerHeartbeatManager {
     return true;
   }
 
-  /** Those of `brokerIds` whose session has ended. */
+  /** Yields the ids in `brokerIds` with an expired session. */
   *stale(brokerIds: Iterable<number>, nowMs: number): Iterable<number> {
     for (const id of brokerIds) {
       const heartbeat = this.heartbeats.get(id);
@@ -98,14 +98,14 @@ export class BrokerHeartbeatManager {
     }
   }
 
-  /** Whether nothing was heard of that life of the broker for `silenceMs`, though it has a session. */
+  /** Whether the broker has a session in this epoch but has been silent for `silenceMs`. */
   isSilent(brokerId: number, epoch: BrokerEpoch, silenceMs: number, nowMs: number): boolean {
     const heartbeat = this.heartbeats.get(brokerId);
     if (heartbeat?.epoch !== epoch || heartbeat.crashed) return false;
     return nowMs - heartbeat.lastContactMs >= silenceMs;
   }
 
-  /** Ends the session of that life of the broker, until it is heard of again. */
+  /** Ends the broker's session in this epoch, until it makes contact again. */
   markCrashed(brokerId: number, epoch: BrokerEpoch): void {
     const heartbeat = this.heartbeats.get(brokerId);
     if (heartbeat?.epoch === epoch) heartbeat.crashed = true;

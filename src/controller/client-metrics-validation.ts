@@ -3,7 +3,7 @@ import { Errors, KafkaError } from '../protocol/errors.ts';
 import { CLIENT_METRICS_KEYS } from './resource-keys.ts';
 import { valueProblem } from './value-problem.ts';
 
-/** What a pattern of `match` may be about (KIP-714). */
+/** The client attributes that a `match` pattern may name (KIP-714). */
 const ATTRIBUTES: ReadonlySet<string> = new Set([
   'client_id',
   'client_instance_id',
@@ -13,12 +13,12 @@ const ATTRIBUTES: ReadonlySet<string> = new Set([
   'client_source_port',
 ]);
 
-/** All patterns together. To compile as much takes some 30 ms, in which nobody else has a turn. */
+/** The total length of all patterns. Compiling that much blocks the event loop for about 30 ms. */
 const MATCH_MAX_LENGTH = 2000;
 
 /**
- * Throws unless a subscription to the metrics of clients may have `values`: INVALID_REQUEST for an unknown key and a
- * number out of range, INVALID_CONFIG for what is no number and for patterns that are none, as Kafka does.
+ * Validates a client metrics subscription. As Kafka does, it throws INVALID_REQUEST for an unknown key or a number out
+ * of range, and INVALID_CONFIG for an invalid number or pattern.
  */
 export function validateClientMetrics(values: ReadonlyMap<string, string>): void {
   for (const [name, value] of values) {
@@ -48,7 +48,7 @@ function checkPattern(text: string): void {
     );
   }
   try {
-    // Loaded when somebody has a pattern: few have, and it costs every start time and memory.
+    // Loaded on demand: patterns are rare, and the module would cost time and memory at every start.
     requiredModule<typeof import('re2js')>('re2js').RE2JS.compile(pattern.trim());
   } catch (error) {
     throw new KafkaError(

@@ -26,13 +26,13 @@ const MAX_RECORDS = 10_000;
 type AlterEntry = AlterClientQuotasRequest['entries'][number];
 export type AlterQuotasResult = AlterClientQuotasResponse['entries'][number];
 
-/** Sets and removes quotas of clients. Entities of one request succeed or fail one by one. */
+/** Sets and removes client quotas. The entities of one request succeed or fail independently. */
 export class ClientQuotaControlManager {
   /**
-   * One answer for each entity. Errors of an entity, all INVALID_REQUEST: it is empty, of types that do not go together
-   * or are not known, or has an empty name; a key is not one of its kind, or in the request twice; a value is not
-   * possible. An entity that the request names again is refused from then on; what came first stays, as in Kafka.
-   * Of all of them: POLICY_VIOLATION for more than {@link MAX_RECORDS} changes.
+   * Returns one result for each entity. An entity gets INVALID_REQUEST if it is empty, has unknown or incompatible
+   * types or an empty name, has a wrong or duplicate key, or has an invalid value. As in Kafka, a repeated entity is
+   * refused but its first entry applies. For the whole request: POLICY_VIOLATION for more than {@link MAX_RECORDS}
+   * changes.
    */
   alterClientQuotas(
     image: MetadataImage,
@@ -70,7 +70,7 @@ function entityOf({ entity }: AlterEntry): ClientQuotaEntity {
   return sortedEntity([...names].map(([entityType, entityName]) => ({ entityType, entityName })));
 }
 
-/** The records for what is not as asked yet. */
+/** The records for the quotas that differ from the request. */
 function changesOf(image: MetadataImage, entity: ClientQuotaEntity, { ops }: AlterEntry): MetadataRecord[] {
   const wanted = new Map<string, number | undefined>();
   for (const { key, value, remove } of ops) {
@@ -83,7 +83,7 @@ function changesOf(image: MetadataImage, entity: ClientQuotaEntity, { ops }: Alt
   for (const [key, value] of wanted) {
     if (value === present?.get(key)) continue;
     const type = keys.get(key);
-    // What is removed need not be one of today's quotas.
+    // A removal may name a quota key that this version does not know.
     if (value !== undefined) {
       if (type === undefined) throw invalid(`there is no quota ${key} for ${describe(entity)}`);
       const problem = quotaValueProblem(type, value);
@@ -117,7 +117,7 @@ function keysOf(entity: ClientQuotaEntity): typeof IP_QUOTA_KEYS {
   return IP_QUOTA_KEYS;
 }
 
-/** Names of hosts are not looked up: what they stand for may be another address tomorrow. */
+/** Host names are not resolved, because their addresses may change. */
 function checkAddress({ entityName }: ClientQuotaEntityPart): void {
   if (entityName === null) return;
   try {

@@ -18,7 +18,7 @@ import {
 import { TOPIC_KEYS } from '../config/topic-keys.ts';
 import { CLIENT_METRICS_KEYS, GROUP_RESOURCE_KEYS } from './resource-keys.ts';
 
-/** Kafka's numbers for where a value comes from. */
+/** Kafka's codes for the source of a config value. */
 export const ConfigSourceCode = {
   UNKNOWN: 0,
   DYNAMIC_TOPIC_CONFIG: 1,
@@ -55,16 +55,16 @@ export interface DescribedSynonym {
 /** One key of a resource as DescribeConfigs shows it. */
 export interface DescribedConfig {
   readonly name: string;
-  /** Null for a value that is sensitive, or that there is none of. */
+  /** Null if the value is sensitive or absent. */
   readonly value: string | null;
   /** One of {@link ConfigSourceCode}. */
   readonly source: number;
   readonly readOnly: boolean;
   readonly isSensitive: boolean;
-  /** The number of its type, 0 if it is not known. */
+  /** The code of the value's type; 0 if unknown. */
   readonly type: number;
   readonly documentation: string | null;
-  /** Every place that has a value, the strongest first. */
+  /** Every source that has a value, highest precedence first. */
   readonly synonyms: readonly DescribedSynonym[];
 }
 
@@ -131,7 +131,7 @@ export function describeBrokerConfigs(config: KafkaConfig): DescribedConfig[] {
   return withNotes(described, notes);
 }
 
-/** What was set for all brokers, and nothing else. */
+/** Describes only the cluster-wide dynamic values. */
 export function describeDefaultBrokerConfigs(values: ReadonlyMap<string, string>): DescribedConfig[] {
   return [...values].map(([name, value]) => {
     const synonyms = [{ name, value, source: ConfigSourceCode.DYNAMIC_DEFAULT_BROKER_CONFIG }];
@@ -170,9 +170,9 @@ export function describeClientMetricsConfigs(own: ReadonlyMap<string, string>): 
 }
 
 /**
- * Every value of a broker's key and of those that stand in for it (`log.retention.hours` for `log.retention.ms`,
- * `max.connections` for that of a listener), the strongest first. As in Kafka, the others are listed only behind a value
- * of the key itself.
+ * Every value of a broker key and of its fallback keys (`log.retention.hours` for `log.retention.ms`, `max.connections`
+ * for a listener's), highest precedence first. As in Kafka, fallback keys are listed only after a value of the key
+ * itself.
  */
 function brokerSynonyms(broker: KafkaConfig, name: string): DescribedSynonym[] {
   const ofAll = LISTENER_KEY.exec(name)?.[1];
@@ -193,8 +193,8 @@ function brokerSynonyms(broker: KafkaConfig, name: string): DescribedSynonym[] {
 }
 
 /**
- * The value of a broker's key. As in Kafka, a key that the file gives has its default while another one that stands for
- * the same thing is set in the running broker: `log.retention.hours`, beside `log.retention.ms`.
+ * The value shown for a broker key. As in Kafka, a statically set key shows its default while a synonym is set
+ * dynamically: `log.retention.hours` while `log.retention.ms` is set, for example.
  */
 function shownText(config: KafkaConfig, name: string): string | null {
   if (name === 'broker.id') return String(config.nodeId);
@@ -227,7 +227,7 @@ function entry(
   };
 }
 
-/** A key for a class that this broker does not have. Nobody can say whether it is a secret. */
+/** Describes a key of a plugin class that this broker lacks. Its value may be a secret. */
 function unknownEntry(
   name: string,
   value: string | null,

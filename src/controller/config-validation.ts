@@ -70,8 +70,8 @@ export function validateBrokerConfigs(change: BrokerConfigChange): void {
 }
 
 /**
- * Throws unless the resource, which is no broker, may have `values`: INVALID_CONFIG for topics and groups,
- * what {@link validateClientMetrics} throws for client metrics. `stored` are the values that it has now.
+ * Validates `values` for a resource other than a broker. Throws INVALID_CONFIG for topics and groups, and the errors of
+ * {@link validateClientMetrics} for client metrics. `stored` holds the current values.
  */
 export function validateConfigs(
   resource: ConfigResource,
@@ -98,7 +98,7 @@ function fail(code: number, problem: string | undefined): void {
   if (problem !== undefined) throw new KafkaError(code, problem);
 }
 
-/** The broker sets limits to what groups may ask for: `group.consumer.min.session.timeout.ms` and the like. */
+/** Checks group values against the broker's limits, such as `group.consumer.min.session.timeout.ms`. */
 function groupLimitProblem(values: ReadonlyMap<string, string>, config: KafkaConfig): string | undefined {
   for (const [name, value] of values) {
     const brokerKey = GROUP_RESOURCE_KEYS.get(name)?.brokerKey;

@@ -17,7 +17,7 @@ import { atomicResult, type ControllerResult } from './controller-result.ts';
 import type { TopicElectionConfigs } from './partition-changes.ts';
 import type { PolicyChecks } from './policies.ts';
 
-/** Bytes. The limit of a string in the record formats of old. */
+/** In bytes. The string limit of the old record formats. */
 const CONFIG_VALUE_MAX_BYTES = 32767;
 
 export const ConfigOperation = { SET: 0, DELETE: 1, APPEND: 2, SUBTRACT: 3 } as const;
@@ -27,7 +27,7 @@ export interface ConfigAlteration {
   /** One of {@link ConfigOperation}. */
   readonly operation: number;
   readonly value: string | null;
-  /** The old form of a request removes what it does not name; policies are not asked about that, as in Kafka. */
+  /** A removal that legacy AlterConfigs implies by omitting the key. As in Kafka, policies do not see it. */
   readonly implied?: boolean;
 }
 
@@ -53,9 +53,9 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
     this.nodeId = staticConfig.nodeId;
   }
 
-  /** The configuration of this node with what was set for it while the cluster runs. */
+  /** This node's configuration with its dynamic values. */
   brokerConfig(image: MetadataImage): KafkaConfig {
-    // A memo of a pure function: a configurations image is made for each change only.
+    // Cached by identity: a new configurations image is created only when a value changes.
     if (this.cached?.image !== image.configs) {
       const config = this.staticConfig.withDynamic(
         image.configs.defaultBroker(),
@@ -66,7 +66,7 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
     return this.cached.config;
   }
 
-  /** Of topics without values of their own. Each change of a partition asks for it. */
+  /** The log configuration of topics without overrides. Every partition change reads it. */
   private defaultsOfTopics(image: MetadataImage): LogConfig {
     const config = this.brokerConfig(image);
     const cached = this.cached!;
@@ -87,9 +87,9 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
   }
 
   /**
-   * The records that turn the configuration of `resource` into what the alterations say; none for a value that is
-   * there already, unless it is a broker's. Throws `KafkaError` as {@link checkResource} and {@link validateConfigs} do, INVALID_REQUEST for
-   * alterations that contradict each other, INVALID_CONFIG for lists that are none, and POLICY_VIOLATION.
+   * Returns the records that apply the alterations to `resource`. An unchanged value gets no record, unless the
+   * resource is a broker. Throws the errors of {@link checkResource} and {@link validateConfigs}, INVALID_REQUEST for
+   * contradictory alterations, INVALID_CONFIG for a list operation on a non-list key, and POLICY_VIOLATION.
    */
   alter(
     image: MetadataImage,
@@ -109,7 +109,8 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
     const changed = new Set(alterations.map(alteration => alteration.name));
     if (resource.type === ConfigResourceType.BROKER) {
       if (this.concernsOwnBroker(image, resource.name)) {
-        // AlterConfigs repeats all values, also those of Apache Kafka 3. A reference may lead elsewhere now.
+        // AlterConfigs resends all values, even ones that Apache Kafka 3 stored. A reference may resolve differently
+        // now.
         const isNew = (name: string) =>
           values.get(name) !== old.get(name) || hasReference(values.get(name) ?? '');
         this.validateBroker(image, resource.name, values, new Set([...changed].filter(isNew)));
@@ -118,7 +119,7 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
     } else {
       validateConfigs(resource, values, this.brokerConfig(image), old);
     }
-    // A topic that is created without configurations is no change of any, as in Kafka.
+    // As in Kafka, creating a topic without configs does not invoke the alter-config policy.
     if (alterations.length > 0 || !isNewTopic(resource.name)) {
       this.policies.checkAlterConfig(resource, askedOf(resource, alterations, values, old));
     }
@@ -126,7 +127,7 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
     for (const name of changed) {
       const value = values.get(name) ?? null;
       const isSame = value === (old.get(name) ?? null);
-      // A broker reads a keystore again when its path is set again, so that a record must reach it.
+      // An unchanged broker value still gets a record: setting a keystore path again reloads the keystore.
       if (isSame && (value === null || resource.type !== ConfigResourceType.BROKER)) continue;
       records.push(
         metadataRecord('ConfigRecord', {
@@ -141,8 +142,8 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
   }
 
   /**
-   * Whether a broker of this program gets what is set for `brokerName`, or for all with ''. A broker of Apache Kafka
-   * checks what is set for it before it passes the request on, and its controllers do not look at it again.
+   * Whether a change for `brokerName` ('' for all brokers) affects an Odradek broker. An Apache Kafka broker validates
+   * its own changes before it forwards the request, and Kafka's controllers do not check them again.
    */
   private concernsOwnBroker({ cluster }: MetadataImage, brokerName: string): boolean {
     const { staticConfig, nodeId } = this;
@@ -193,7 +194,7 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
     );
   }
 
-  /** The old form: what the request does not name is removed. */
+  /** Legacy AlterConfigs: keys that the request omits are removed. */
   legacyAlterConfigs(image: MetadataImage, request: AlterConfigsRequest): ControllerResult<ResourceResult[]> {
     return this.alterAll(image, request.validateOnly, request.resources, resource => {
       const named = new Set(resource.configs.map(config => config.name));
@@ -274,7 +275,7 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
     return next;
   }
 
-  /** What a list is before anything was set for it. */
+  /** The value that a list has before it is first set. */
   private defaultText(image: MetadataImage, resource: ConfigResource, name: string): string | null {
     if (resource.type === ConfigResourceType.TOPIC) {
       const key = TOPIC_KEYS.get(name);
@@ -307,7 +308,7 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
 
 const NO_VALUES: ReadonlyMap<string, string> = new Map();
 
-/** What a policy is asked about, as in Kafka: the keys that change, and of a broker all that the request names. */
+/** The configs passed to the policy, as in Kafka: the changed keys, and for a broker all keys in the request. */
 function askedOf(
   resource: ConfigResource,
   alterations: readonly ConfigAlteration[],
@@ -344,10 +345,7 @@ function elements(text: string | null): string[] {
         .filter(each => each !== '');
 }
 
-/**
- * The keys that `records` change, each with the topics that it changes for; '' stands for all topics, whose defaults are
- * in the configuration of brokers.
- */
+/** Maps each key that `records` change to the affected topics. '' means all topics: a broker default has changed. */
 export function changedConfigs(records: readonly MetadataRecord[]): ReadonlyMap<string, ReadonlySet<string>> {
   const changed = new Map<string, Set<string>>();
   for (const record of records) {

@@ -15,24 +15,24 @@ import type { ControllerDecision } from './controller-result.ts';
 import { DeferredResponses } from './deferred-responses.ts';
 import type { PartitionIndex } from './partition-index.ts';
 
-/** Records of one batch, where an operation need not be atomic. */
+/** The records per batch for an operation that need not be atomic. */
 const RECORDS_PER_BATCH = 5_000;
 
-/** What the controller uses of the quorum. */
+/** The part of the Raft client that the controller uses. */
 export type ControllerLog = Pick<RaftClient, 'nodeId' | 'logEndOffset' | 'scheduleAppend' | 'resign'>;
 
-/** What the controller uses of the loader, which it is a publisher of. */
+/** The part of the metadata loader that the controller uses. The controller is one of its publishers. */
 export interface CommittedMetadata {
   image(): MetadataImage;
   readonly inTransaction: boolean;
 }
 
-/** Of an active controller, for as long as it leads in one epoch. */
+/** The state of an active controller during one leader epoch. */
 export interface ActiveState {
   readonly epoch: LeaderEpoch;
-  /** With everything that was appended, committed or not. */
+  /** The image with all appended records, committed or not. */
   readonly image: MetadataImage;
-  /** Of the next record. */
+  /** The offset of the next record. */
   readonly nextOffset: Offset;
   readonly lastWriteMs: number;
 }
@@ -40,16 +40,16 @@ export interface ActiveState {
 type MutableState = { -readonly [K in keyof ActiveState]: ActiveState[K] };
 
 /**
- * Writes what the active controller decides into the log, and keeps the image with it.
+ * Appends the active controller's records to the metadata log, and maintains the uncommitted image.
  *
- * An operation runs at once on the newest image, committed or not, and gives records; the image with them is the next
- * operation's. Its answer waits until the records are committed and published to this node, so whoever gets it finds
- * the effect in the broker's image too. An operation without records waits for those before it, on which its answer may
- * rest. What concerns very many partitions, and need not take effect at once, is decided in steps, each on the newest
- * image, between which others have their turn. When leadership is lost, everything uncommitted is forgotten and its
- * answers are NOT_CONTROLLER, which does not say that it did not happen.
+ * An operation runs at once on the newest image, committed or not, and returns records. The next operation sees those
+ * records applied. The response waits until the records are committed and published on this node, so the caller finds
+ * the effect in the broker's image too. An operation without records waits for the earlier ones, since its response may
+ * depend on them. A non-atomic operation on very many partitions runs in steps, each on the newest image, and other
+ * operations run in between. On loss of leadership the uncommitted state is dropped and pending operations fail with
+ * NOT_CONTROLLER, although their records may still be committed.
  *
- * The committed image is the loader's: here is none beside it, only the uncommitted one, and that only while it differs.
+ * The loader owns the committed image. This class holds a separate image only while records are uncommitted.
  */
 export class ControllerLogWriter {
   private readonly runtime: Runtime;
@@ -84,7 +84,7 @@ export class ControllerLogWriter {
     return this.state;
   }
 
-  /** This node leads in `epoch`: from now on it writes, on the image that is committed. */
+  /** Becomes the active controller in `epoch`, starting from the committed image. */
   claim(epoch: LeaderEpoch): void {
     const state = {
       epoch,
@@ -103,7 +103,7 @@ export class ControllerLogWriter {
     this.index.at(state.image.topics);
   }
 
-  /** This node leads no more, or not in that epoch. */
+  /** Stops being the active controller: this node has lost leadership, or leads in another epoch. */
   renounce(): void {
     const { state } = this;
     if (state === undefined) return;
@@ -118,7 +118,7 @@ export class ControllerLogWriter {
   onCommitted(image: MetadataImage): void {
     const { state } = this;
     if (state === undefined) return;
-    // With nothing uncommitted left, both images say the same: keeping one halves the memory.
+    // With nothing uncommitted, both images are equal. Keeping only one halves the memory.
     if (image.highestOffset >= sub64(state.nextOffset, 1)) {
       this.index.rebase(state.image.topics, image.topics);
       state.image = image;
@@ -127,8 +127,8 @@ export class ControllerLogWriter {
   }
 
   /**
-   * Runs one operation and gives its answer when it is committed. `timeoutMs` is the client's patience: after it the
-   * answer is REQUEST_TIMED_OUT, whatever becomes of the records. Without any (0 or less) nothing is done, as in Kafka.
+   * Runs one operation and resolves when its records are committed. After `timeoutMs` it fails with REQUEST_TIMED_OUT,
+   * although the records may still be committed. As in Kafka, nothing runs if `timeoutMs` is 0 or less.
    */
   write<T>(
     name: string,
@@ -199,7 +199,7 @@ export class ControllerLogWriter {
     }
   }
 
-  /** Appends the records of what no request asks for, and so nobody waits for. NOT_CONTROLLER. */
+  /** Appends the records of a background task, without waiting for the commit. Throws NOT_CONTROLLER. */
   append(records: readonly MetadataRecord[], atomic: boolean): void {
     this.appendTo(this.mustBeActive(), records, atomic);
   }
@@ -227,7 +227,7 @@ export class ControllerLogWriter {
       }
       const lastOffset = this.schedule(state, batch.map(encodeMetadataRecord));
       invariant(lastOffset >= expected, 'M6', () => `records ended at ${lastOffset}, before ${expected}`);
-      // A record of the quorum's own may wait to be written between the controller's last one and these.
+      // A Raft control record may have been queued between the controller's last record and these.
       if (lastOffset !== expected) image = imageUpTo(lastOffset);
       if (delta.topics !== undefined) this.index.advance(delta.topics, image.topics);
       state.image = image;
@@ -261,7 +261,7 @@ export class ControllerLogWriter {
     try {
       return this.log.scheduleAppend(state.epoch, values);
     } catch (error) {
-      // The quorum knows before the controller hears of it.
+      // The Raft client can lose leadership before the controller is notified.
       if (error instanceof KafkaError && error.code === Errors.NOT_LEADER_OR_FOLLOWER) {
         this.renounce();
         throw notController();
@@ -269,7 +269,7 @@ export class ControllerLogWriter {
       throw error;
     }
   }
-  /** Does at once what no request asks for, and so nobody waits for. Not if this node is not the active controller. */
+  /** Runs a background operation at once, without waiting for the commit. Does nothing on an inactive controller. */
   unasked(name: string, operation: (active: ActiveState) => void): void {
     const { active } = this;
     if (active === undefined) return;
@@ -280,7 +280,7 @@ export class ControllerLogWriter {
     }
   }
 
-  /** Leadership was lost on the way: the next controller looks for itself. What is no such error is a bug. */
+  /** Abandons a task after a loss of leadership; the next controller redoes it. Rethrows errors that are bugs. */
   giveUp(name: string, error: unknown): void {
     if (!(error instanceof KafkaError)) throw error;
     if (error.code === Errors.NOT_CONTROLLER) return;

@@ -10,10 +10,10 @@ export interface ControllerResult<T> {
   readonly atomic: boolean;
 }
 
-/** A part of what a control manager decides, where it need not take effect together and is too much for one turn. */
+/** One step of a non-atomic operation that is too large for one event loop turn. */
 export interface ControllerStep<T> {
   readonly records: readonly MetadataRecord[];
-  /** Decides the rest when others have had their turn, on the newest image; `nextOffset` is of the next record. */
+  /** Computes the next step later, on the newest image. `nextOffset` is the offset of the next record. */
   readonly rest: (image: MetadataImage, nextOffset: Offset) => ControllerDecision<T>;
 }
 
@@ -30,7 +30,7 @@ export function splittableResult<T>(records: readonly MetadataRecord[], response
   return { records, response, atomic: false };
 }
 
-/** Decides on `items`, which partitions are one of each, in steps. `response` is complete when the last is done. */
+/** Processes `items`, one per partition, in steps. `response` is complete after the last step. */
 export function inSteps<I, T>(
   image: MetadataImage,
   items: readonly I[],

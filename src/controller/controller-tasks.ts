@@ -10,9 +10,9 @@ import { CrashedBrokerDetector } from './crashed-broker-detector.ts';
 import type { DelegationTokenControlManager } from './delegation-token-control-manager.ts';
 import type { ElectionControlManager, ElectionRound } from './election-control-manager.ts';
 
-/** In the time of a session it is looked so often whether some have ended. */
+/** How many times per session timeout the controller checks for expired sessions. */
 const SESSION_CHECKS = 32;
-/** This share of a session is the shortest pause that does not count: less is the lateness of a machine at work. */
+/** A pause longer than 1/8 of the session timeout extends all sessions. Shorter delays are normal under load. */
 const PAUSE_SHARE = 8;
 
 export interface ControllerManagers {
@@ -22,7 +22,7 @@ export interface ControllerManagers {
   readonly tokens: DelegationTokenControlManager;
 }
 
-/** What the active controller does by itself, now and again: nobody asks for it, so nobody waits for its answer. */
+/** The periodic background tasks of the active controller. */
 export class ControllerTasks {
   private readonly runtime: Runtime;
   private readonly logger: Logger;
@@ -34,7 +34,7 @@ export class ControllerTasks {
   private readonly elections: ElectionControlManager;
   private readonly tokens: DelegationTokenControlManager;
   private readonly timers: Timer[] = [];
-  /** The next step of fencing a broker waits for its turn. */
+  /** The next step of fencing a broker is scheduled. */
   private isFencing = false;
 
   constructor(
@@ -56,14 +56,14 @@ export class ControllerTasks {
     this.tokens = managers.tokens;
   }
 
-  /** Begins with this node's being active. */
+  /** Starts the tasks when this node becomes the active controller. */
   start(): void {
     const { config } = this;
     const sessionMs = config.int('broker.session.timeout.ms');
     const checkMs = Math.max(1, Math.floor(sessionMs / SESSION_CHECKS));
     let checkedMs = this.nowMs();
     this.every(checkMs, () => {
-      // A timer that comes much too late means that this process stood still, and so could hear of nobody.
+      // A very late timer means that this process was paused and could receive no heartbeats.
       const pauseMs = this.nowMs() - checkedMs - checkMs;
       if (pauseMs > sessionMs / PAUSE_SHARE) this.heartbeats.excuse(pauseMs);
       checkedMs = this.nowMs();
@@ -111,7 +111,7 @@ export class ControllerTasks {
     );
   }
 
-  /** Partitions that nobody leads get a leader; where their topic allows it, one that may lack records. */
+  /** Elects leaders for leaderless partitions, uncleanly if the topic allows it. */
   electLeaderless(): void {
     if (this.writer.active === undefined || !this.elections.areSomeLeaderless(this.writer.active.image))
       return;
@@ -123,7 +123,7 @@ export class ControllerTasks {
     );
   }
 
-  /** One round of elections that nobody asked for. Resolves to whether another one should follow. */
+  /** Runs one round of automatic elections. Resolves to whether another round should follow. */
   private async elect(
     what: string,
     operation: (state: ActiveState) => ControllerResult<ElectionRound>,
@@ -153,7 +153,7 @@ export class ControllerTasks {
       if (step === undefined) return;
       this.writer.append(records, atomic);
       if (step.isDone) this.logger.warn('fenced a broker that was not heard of', { brokerId: step.brokerId });
-      // One step a turn, however often it is looked for stale brokers meanwhile.
+      // One step per event loop turn, however often the stale broker check runs meanwhile.
       this.isFencing = true;
       this.runtime.timers.soon(() => {
         this.isFencing = false;
@@ -164,7 +164,8 @@ export class ControllerTasks {
 
   /**
    * Kafka's controller writes an empty record every 500 ms while nothing else happens, so that other nodes can tell an
-   * idle quorum from a lost one. A node that is alone has nobody to tell, and would fsync its disk awake for nothing.
+   * idle quorum from a lost one. A single node skips this: no other node reads it, and the fsyncs would keep the disk
+   * awake.
    */
   private writeNoOp(idleMs: number): void {
     const { active } = this.writer;

@@ -3,21 +3,21 @@ import { isConnectionRefused } from '../runtime/connection-refused.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { BrokerHeartbeatManager } from './broker-heartbeat-manager.ts';
 
-/** A broker that has missed so many heartbeats is looked after. */
+/** A broker is probed after missing this many heartbeats. */
 const HEARTBEATS_MISSED = 2;
 
 /**
- * Finds brokers whose process has ended without a word (kill -9, out of memory), long before their session does: they
- * have missed heartbeats, and the host of each of their listeners says that nobody listens there. Both must be so. A
- * controller may stand where the addresses that a broker advertises lead nowhere, and a broker that is busy or stopped
- * in its tracks still has its listeners: either keeps its whole session, and so does one whose host is down.
+ * Detects crashed brokers (kill -9, out of memory) long before their session expires. A broker counts as crashed only
+ * if it has missed heartbeats and all its listeners refuse connections. Both are needed: the advertised addresses may
+ * be wrong from the controller's network, and a busy or paused broker still has open listeners. In both cases, and when
+ * its host is down, the broker keeps its full session.
  */
 export class CrashedBrokerDetector {
   private readonly runtime: Runtime;
   private readonly heartbeats: BrokerHeartbeatManager;
   private readonly silenceMs: number;
   private readonly onCrashed: (broker: BrokerRegistration) => void;
-  /** Brokers that are being looked after. */
+  /** Brokers with a probe in progress. */
   private readonly pending = new Set<number>();
 
   /** `onCrashed` is called when the session of a broker was ended. */
@@ -33,7 +33,7 @@ export class CrashedBrokerDetector {
     this.onCrashed = onCrashed;
   }
 
-  /** Looks after those of `brokers` that should have been heard of. */
+  /** Probes the `brokers` that have missed heartbeats. */
   check(brokers: Iterable<BrokerRegistration>): void {
     for (const broker of brokers) {
       if (broker.fenced || this.pending.has(broker.id) || !this.isSilent(broker)) continue;
@@ -49,7 +49,7 @@ export class CrashedBrokerDetector {
   private async lookAfter(broker: BrokerRegistration): Promise<void> {
     const refusals = await Promise.all(Array.from(broker.listeners.values(), at => this.isRefused(at)));
     this.pending.delete(broker.id);
-    // It may have been heard of meanwhile, and a controller that leads no more has no sessions.
+    // Check again: a heartbeat may have arrived, or this controller may have lost leadership and its sessions.
     if (refusals.length === 0 || refusals.includes(false) || !this.isSilent(broker)) return;
     this.heartbeats.markCrashed(broker.id, broker.epoch);
     this.onCrashed(broker);

@@ -22,7 +22,7 @@ export interface TokenCreation {
   readonly owner: string;
   readonly requester: string;
   readonly renewers: readonly string[];
-  /** In ms; 0 or less for the longest life that the configuration allows. */
+  /** In ms; 0 or less for the maximum lifetime that the configuration allows. */
   readonly maxLifetimeMs: Int64;
 }
 
@@ -32,11 +32,11 @@ export interface CreatedToken {
 }
 
 /**
- * Creates, renews and removes delegation tokens (KIP-48). Clients name a token by its HMAC. No metadata record has it:
- * it follows from the id of the token and the secret of the cluster.
+ * Creates, renews and removes delegation tokens (KIP-48). Clients name a token by its HMAC. The HMAC is in no metadata
+ * record: it is derived from the token id and the cluster's secret.
  *
  * All operations throw DELEGATION_TOKEN_AUTH_DISABLED without `delegation.token.secret.key`, and UNSUPPORTED_VERSION if
- * `metadata.version` is too low. To renew and to expire a token also throw DELEGATION_TOKEN_NOT_FOUND,
+ * `metadata.version` is too low. Renewing and expiring also throw DELEGATION_TOKEN_NOT_FOUND,
  * DELEGATION_TOKEN_OWNER_MISMATCH for everybody but its owner and its renewers, and DELEGATION_TOKEN_EXPIRED.
  */
 export class DelegationTokenControlManager {
@@ -93,8 +93,8 @@ export class DelegationTokenControlManager {
   }
 
   /**
-   * Prolongs a token from now by `renewPeriodMs`, or by `delegation.token.expiry.time.ms` if that is shorter or the
-   * period is 0 or less, but not past the end of its life. Returns the new end, ms since the epoch.
+   * Renews a token for `renewPeriodMs` from now, or for `delegation.token.expiry.time.ms` if that is shorter or the
+   * period is 0 or less, up to its maximum lifetime. Returns the new expiry time, in ms since the epoch.
    */
   renewToken(
     image: MetadataImage,
@@ -110,8 +110,8 @@ export class DelegationTokenControlManager {
   }
 
   /**
-   * Lets a token end after `expiryPeriodMs`, but not past the end of its life. A negative period removes the token at
-   * once, also if it has expired. Returns the new end, ms since the epoch.
+   * Makes a token expire after `expiryPeriodMs`, up to its maximum lifetime. A negative period removes the token at
+   * once, even if it has expired. Returns the new expiry time, in ms since the epoch.
    */
   expireToken(
     image: MetadataImage,
@@ -165,7 +165,7 @@ export class DelegationTokenControlManager {
   }
 }
 
-/** A hash, so that the time of a look-up says nothing of the HMACs that there are. */
+/** Hashes the HMAC, so that lookup timing reveals nothing about the stored HMACs. */
 function fingerprint(hmac: Buffer): string {
   return createHash('sha256').update(hmac).digest('base64');
 }
@@ -174,7 +174,7 @@ function limited(limitMs: number, askedMs: Int64): Int64 {
   return askedMs > 0 ? min64(limitMs, askedMs) : limitMs;
 }
 
-/** `now` and `durationMs`, or the last timestamp there is. */
+/** `now + durationMs`, capped at the largest Int64. */
 function later(now: number, durationMs: Int64): Int64 {
   return durationMs >= sub64(INT64_MAX, now) ? INT64_MAX : add64(now, durationMs);
 }

@@ -15,19 +15,19 @@ import { isImbalanced, type PartitionIndex } from './partition-index.ts';
 
 const ElectionType = { PREFERRED: 0, UNCLEAN: 1 } as const;
 
-/** How many leaders one round of balancing, or of unclean elections, changes: others get their turn in between. */
+/** The most leader changes in one round of balancing or unclean elections. Other operations run between rounds. */
 export const MAX_ELECTIONS_PER_ROUND = 1_000;
 
 type TopicResult = ElectLeadersResponse['replicaElectionResults'][number];
 
-/** What one round of elections by the controller itself did. */
+/** The result of one round of automatic elections. */
 export interface ElectionRound {
   readonly elected: number;
   /** Whether it stopped at {@link MAX_ELECTIONS_PER_ROUND}. */
   readonly isFull: boolean;
 }
 
-/** Elects leaders because somebody asks for it, or because the controller keeps order by itself. */
+/** Runs leader elections, both requested (ElectLeaders) and automatic. */
 export class ElectionControlManager {
   private readonly configs: TopicElectionConfigs;
   private readonly index: PartitionIndex;
@@ -38,10 +38,10 @@ export class ElectionControlManager {
   }
 
   /**
-   * INVALID_REQUEST for a kind of election that does not exist. Of a partition: UNKNOWN_TOPIC_OR_PARTITION,
-   * ELECTION_NOT_NEEDED if it is led by its preferred leader (or, for an unclean election, at all),
-   * PREFERRED_LEADER_NOT_AVAILABLE, ELIGIBLE_LEADERS_NOT_AVAILABLE. Where all partitions are asked for, those that need
-   * no election are left out of the answer.
+   * Throws INVALID_REQUEST for an unknown election type. Errors per partition: UNKNOWN_TOPIC_OR_PARTITION,
+   * ELECTION_NOT_NEEDED if the preferred leader leads (for an unclean election: any leader),
+   * PREFERRED_LEADER_NOT_AVAILABLE, ELIGIBLE_LEADERS_NOT_AVAILABLE. A request for all partitions gets no entry for
+   * partitions that need no election.
    */
   electLeaders(
     image: MetadataImage,
@@ -88,7 +88,7 @@ export class ElectionControlManager {
         if (changes.records.length >= MAX_ELECTIONS_PER_ROUND) return round(changes.records);
         if (!isImbalanced(partition)) continue;
         const preferred = partition.replicas[0]!;
-        // A partition whose preferred leader is still away stays as it is: it is looked at again in the next round.
+        // Skip a partition while its preferred leader is unavailable. The next round checks it again.
         if (!partition.isr.includes(preferred) || !image.cluster.isActive(preferred)) continue;
         changes.change(topic, id, partition);
       }
@@ -97,8 +97,8 @@ export class ElectionControlManager {
   }
 
   /**
-   * Elects leaders where there are none: from those that have all records, as a controller may have come only half way
-   * when a broker came back; where nobody of them is up and the topic's configuration allows it, from all.
+   * Elects leaders for leaderless partitions. It prefers replicas with all records, since an earlier controller may
+   * have handled a returning broker only partly. If none is up and the topic allows it, the election is unclean.
    */
   electLeaderless(image: MetadataImage): ControllerResult<ElectionRound> {
     const changes = new PartitionChanges(image, this.configs);

@@ -7,7 +7,7 @@ interface SupportedFeature {
   readonly maxSupportedVersion: number;
 }
 
-/** Throws UNSUPPORTED_VERSION if a node that supports only `supported` cannot live with the levels of the cluster. */
+/** Throws UNSUPPORTED_VERSION if the `supported` ranges of a node exclude a finalized feature level. */
 export function checkFeatures(
   image: FeaturesImage,
   supported: readonly SupportedFeature[],

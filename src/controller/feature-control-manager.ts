@@ -17,28 +17,28 @@ import { atomicResult, type ControllerResult } from './controller-result.ts';
 
 const UpgradeType = { UPGRADE: 1, SAFE_DOWNGRADE: 2, UNSAFE_DOWNGRADE: 3 } as const;
 
-/** The level of `kraft.version`, which is a matter of the quorum's own log and not of its records. */
+/** Access to `kraft.version`, which the Raft layer stores instead of the metadata records. */
 export interface KRaftVersionAccessor {
   finalized(): number;
-  /** Throws `KafkaError` if the quorum cannot go to `level`. With `validateOnly` it does not go. */
+  /** Upgrades the quorum to `level`, or only checks with `validateOnly`. Throws `KafkaError` if it cannot. */
   upgrade(level: number, validateOnly: boolean): void;
 }
 
 export interface FeatureControlOptions {
   readonly nodeId: number;
-  /** `min.insync.replicas` as it is in the file of this node. */
+  /** `min.insync.replicas` from this node's static configuration. */
   readonly minInsyncReplicas: number;
   readonly kraftVersion: KRaftVersionAccessor | undefined;
   /** The voters of the quorum. */
   readonly voterIds: () => readonly number[];
-  /** The nodes that follow the quorum now, voters or not; without it every registered controller counts as one. */
+  /** The nodes that currently replicate the metadata log, voters or not. Default: all registered controllers. */
   readonly replicaIds?: (() => readonly number[]) | undefined;
 }
 
 type FeatureUpdate = UpdateFeaturesRequest['featureUpdates'][number];
 type FeatureResults = Pick<UpdateFeaturesResponse, 'errorCode' | 'errorMessage' | 'results'>;
 
-/** The levels that the cluster agrees on. */
+/** Updates the finalized feature levels of the cluster. */
 export class FeatureControlManager {
   private readonly options: FeatureControlOptions;
 
@@ -47,10 +47,10 @@ export class FeatureControlManager {
   }
 
   /**
-   * Changes all levels that the request names, or none. INVALID_UPDATE_VERSION for a level that some registered node
-   * does not support, that goes down without leave or up with it, that another feature's level forbids, or from which
-   * metadata would be lost; INVALID_REQUEST for a feature that is in the request twice. Before version 2 of the API the
-   * code is that of each feature as well.
+   * Updates all requested levels, or none. INVALID_UPDATE_VERSION for a level that a registered node does not support,
+   * a downgrade without the downgrade flag or an upgrade with it, a level that another feature forbids, or a downgrade
+   * that would lose metadata. INVALID_REQUEST for a duplicate feature. Before API version 2, each feature carries the
+   * error code too.
    */
   updateFeatures(
     image: MetadataImage,
@@ -115,11 +115,11 @@ export class FeatureControlManager {
     }
   }
 
-  /** Every registered node that is not gone must be able to live with the level, and every voter be registered. */
+  /** Every registered node that is still in the cluster must support the level, and every voter must be registered. */
   private checkSupported(image: MetadataImage, feature: string, level: number): void {
     const check = (node: string, range: { readonly min: number; readonly max: number } | undefined): void => {
       const { min, max } = range ?? { min: 0, max: 0 };
-      // Level 0 means that a feature is not in use, which nobody need support.
+      // Level 0 disables a feature, so a node need not know the feature.
       if ((level === 0 && range === undefined) || (level >= min && level <= max)) return;
       const text =
         range === undefined || max === 0 ? `${node} does not know it` : `${node} supports ${min} to ${max}`;
@@ -132,7 +132,7 @@ export class FeatureControlManager {
     const ranges = (node: BrokerRegistration | ControllerRegistration) => node.supportedFeatures.get(feature);
     for (const broker of image.cluster.brokers.values()) check(`broker ${broker.id}`, ranges(broker));
     if (!metadataVersionSupports.controllerRegistration(image.features.metadataVersion)) return;
-    // The registration of a controller outlives it, and must not hold the cluster at its old levels for ever.
+    // A removed controller stays registered. Ignore it, or it would block upgrades forever.
     const members = replicaIds === undefined ? undefined : new Set([...voterIds(), ...replicaIds()]);
     for (const controller of image.cluster.controllers.values()) {
       const isGone = members?.has(controller.id) === false;
@@ -157,7 +157,7 @@ export class FeatureControlManager {
     if (feature !== FeatureName.ELIGIBLE_LEADER_REPLICAS_VERSION) return records;
     if (level > 0) return [...records, ...this.minInsyncReplicasRecords(image)];
     if (image.features.level(feature) === 0) return records;
-    // What is eligible now would not be kept up to date, and would mislead should the feature be used again.
+    // Clear the ELRs: they would go stale and be wrong if the feature is enabled again.
     return [metadataRecord('ClearElrRecord', { topicName: '' }), ...records];
   }
 
@@ -193,7 +193,7 @@ function upgradeTypeOf(update: FeatureUpdate, apiVersion: number): number {
   return update.allowDowngrade ? UpgradeType.SAFE_DOWNGRADE : UpgradeType.UPGRADE;
 }
 
-/** A downgrade may not pass a level whose records the one below cannot say. */
+/** A downgrade must not cross a level that changed the metadata records. */
 function checkMetadataVersion(present: number, level: number): void {
   if (metadataVersionOf(level) === undefined) throw invalid(`there is no metadata.version ${level}`);
   const lossy = METADATA_VERSIONS.findLast(
@@ -204,7 +204,7 @@ function checkMetadataVersion(present: number, level: number): void {
   }
 }
 
-/** What stays must also stay possible, when metadata.version goes down. */
+/** Checks that every feature level is still allowed by the proposed metadata.version. */
 function checkDependencies(proposed: ReadonlyMap<string, number>): void {
   const metadataVersion = proposed.get(FeatureName.METADATA_VERSION);
   if (metadataVersion === undefined) return;

@@ -40,8 +40,8 @@ export function internalReplicationFactor(
 }
 
 /**
- * How Kafka's own topics are made in a cluster with `brokerCount` brokers; `undefined` for any other name.
- * `min.insync.replicas` needs no such care: a partition never asks for more replicas than it has.
+ * The settings of an internal topic in a cluster with `brokerCount` brokers; `undefined` for any other topic.
+ * `min.insync.replicas` needs no adjustment: a partition caps it at its replica count.
  */
 export function internalTopic(
   name: string,

@@ -16,9 +16,9 @@ import { recordVersionAt } from '../metadata/record-levels.ts';
 import { completedReassignment } from './partition-reassignment.ts';
 
 /**
- * How far an election may go. `ONLINE`: keep the leader if it can stay, else anybody who has all that was acknowledged.
- * `PREFERRED`: the first replica if it may lead, else as before. `UNCLEAN`: as `ONLINE`, and if that finds nobody, any
- * replica that is up.
+ * The election type. `ONLINE`: keep the leader if possible, else elect a replica with all acknowledged records.
+ * `PREFERRED`: elect the first replica if it may lead, else as `ONLINE`. `UNCLEAN`: as `ONLINE`, falling back to any
+ * live replica.
  */
 export type Election = 'ONLINE' | 'PREFERRED' | 'UNCLEAN';
 
@@ -50,9 +50,9 @@ export interface PartitionChangeOptions {
  * else nobody                  leader -1
  * ```
  *
- * A replica that leaves an ISR which goes below `min.insync.replicas` becomes eligible, for nothing is acknowledged from
+ * A replica that leaves an ISR which goes below `min.insync.replicas` becomes eligible, as nothing is acknowledged from
  * then on. Without the feature the last member of an ISR never leaves it. A reassignment whose new replicas are in the
- * ISR is completed by whatever change comes next. The leader epoch grows with each election, and when a replica is
+ * ISR is completed by the next partition change. The leader epoch grows with each election, and when a replica is
  * taken away from the partition, so that it is fenced.
  */
 export class PartitionChangeBuilder {
@@ -104,7 +104,7 @@ export class PartitionChangeBuilder {
     return this;
   }
 
-  /** Replicas, and which of them come and go. */
+  /** Sets the replicas, and which of them are being added and removed. */
   withReplicas(replicas: readonly number[], adding: readonly number[], removing: readonly number[]): this {
     this.targetReplicas = replicas;
     this.targetAdding = adding;
@@ -118,19 +118,19 @@ export class PartitionChangeBuilder {
     return this;
   }
 
-  /** These brokers stopped without flushing: what they had may be lost, so they are not eligible either. */
+  /** Marks brokers that stopped without flushing. They may have lost records, so they are not eligible either. */
   withUncleanShutdown(brokerIds: Iterable<number>): this {
     this.uncleanShutdown = new Set(brokerIds);
     return this;
   }
 
-  /** The replica begins anew, without a record: it has nothing to lead with, unless it is the only one. */
+  /** Marks a replica that restarts empty. It must not lead, unless it is the only replica. */
   withEmptyReplica(brokerId: number): this {
     this.emptyReplica = brokerId;
     return this.withUncleanShutdown([brokerId]);
   }
 
-  /** Where the replica is after the change; `undefined` for a broker that has had none so far. */
+  /** The replica's directory after the change; `undefined` for a broker that had no replica before. */
   directoryOf(brokerId: number): Uuid | undefined {
     const { partition, movedDirectories } = this;
     return movedDirectories.get(brokerId) ?? partition.directories[partition.replicas.indexOf(brokerId)];
@@ -188,7 +188,7 @@ export class PartitionChangeBuilder {
     this.targetIsr = completed.isr;
   }
 
-  /** Who leaves an ISR that is or becomes too small stays eligible. */
+  /** Replicas that leave the ISR stay eligible while the ISR is below `min.insync.replicas`. */
   private populateElr(): void {
     const { partition } = this;
     if (!this.options.eligibleLeaderReplicas) {
@@ -239,7 +239,7 @@ export class PartitionChangeBuilder {
     return { leader: NO_LEADER, unclean: false };
   }
 
-  /** Whether the replica has all that was acknowledged, and may lead. */
+  /** Whether the replica has all acknowledged records and may lead. */
   private mayLead(id: number): boolean {
     const { targetIsr } = this;
     const complete = targetIsr.length > 0 ? targetIsr.includes(id) : this.targetElr.includes(id);
@@ -258,7 +258,7 @@ export class PartitionChangeBuilder {
     return { leader, unclean: false };
   }
 
-  /** The leader may lack records that others have: the ISR begins anew with it. */
+  /** Resets the ISR to the new leader alone, since that leader may lack records that others have. */
   private electedUncleanly(leader: number): { leader: number; unclean: true } {
     this.targetIsr = [leader];
     this.targetElr = [];
@@ -266,8 +266,8 @@ export class PartitionChangeBuilder {
   }
 
   /**
-   * Whether brokers must not go on replicating as they did. A replica that is taken away is fenced by a new leader
-   * epoch; before metadata.version 12 brokers counted on one with each smaller ISR, too.
+   * Whether the change needs a new leader epoch. The new epoch fences a removed replica. Before metadata.version 12,
+   * brokers also relied on a new epoch for each ISR shrink.
    */
   private mustFenceReplicas(): boolean {
     const { partition } = this;
@@ -276,7 +276,7 @@ export class PartitionChangeBuilder {
     return shrinks && metadataVersionSupports.leaderEpochBumpOnIsrShrink(this.options.metadataVersion);
   }
 
-  /** Whom to ask when ISR and ELR are empty. It is kept from the moment the ISR is, until there is a leader again. */
+  /** The fallback leader for when ISR and ELR are empty. It is kept from when the ISR empties until the next leader. */
   private lastKnownLeader(newLeader: number): readonly number[] {
     const { partition } = this;
     if (newLeader !== NO_LEADER || !this.options.eligibleLeaderReplicas) return [];

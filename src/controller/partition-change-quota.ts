@@ -1,6 +1,6 @@
 /**
- * Told of partitions that are about to be created or deleted for a client. Throws THROTTLING_QUOTA_EXCEEDED if the
- * client has to wait; the topic at hand is then refused.
+ * Charges a client for partitions that are about to be created or deleted. Throws THROTTLING_QUOTA_EXCEEDED if the
+ * client has to wait; the current topic is then refused.
  */
 export type PartitionChangeQuota = (partitions: number) => void;
 

@@ -13,17 +13,17 @@ import {
 } from './partition-change-builder.ts';
 import { defaultDirectory } from './replica-placer.ts';
 
-/** What the election needs of a topic's configuration. */
+/** The topic configs that an election depends on. */
 export interface TopicElectionConfigs {
-  /** `topic` is a name; the answer counts the defaults of the cluster. */
+  /** `topic` is a name. The result takes the cluster's defaults into account. */
   minInsyncReplicas(image: MetadataImage, topic: string): number;
   uncleanLeaderElection(image: MetadataImage, topic: string): boolean;
 }
 
 export interface ChangeOptions {
-  /** As the configuration of the topic allows, if left out: `UNCLEAN` or `ONLINE`. */
+  /** Default: `UNCLEAN` if the topic's configuration allows it, else `ONLINE`. */
   readonly election?: Election;
-  /** Whether a broker is up; as the image says, if left out. The state of its directory is looked at in any case. */
+  /** Whether a broker is up. Default: its state in the image. The replica's directory is checked in any case. */
   readonly isActive?: (brokerId: number) => boolean;
 }
 
@@ -32,13 +32,13 @@ type Change = MetadataRecordData<'PartitionChangeRecord'>;
 interface TopicChanges {
   readonly options: PartitionChangeOptions;
   readonly allowsUncleanElection: boolean;
-  /** The last change of each partition, and what it is a change of. */
+  /** The last change of each partition, with the state that it applies to. */
   readonly changes: Map<number, readonly [PartitionRegistration, Change]>;
 }
 
 /**
- * The changes of partitions that one operation makes on top of an image. A partition that is changed twice is changed
- * the second time as the first change left it.
+ * The changes of partitions that one operation makes on top of an image. A second change of a partition builds on the
+ * first.
  */
 export class PartitionChanges {
   readonly image: MetadataImage;
@@ -56,13 +56,13 @@ export class PartitionChanges {
     this.isActive = options.isActive ?? (brokerId => image.cluster.isActive(brokerId));
   }
 
-  /** With the changes so far; `undefined` for an id that the topic does not have. */
+  /** The partition with the changes so far; `undefined` if the topic has no such partition. */
   partition(topic: TopicImage, id: number): PartitionRegistration | undefined {
     const change = this.topics.get(topic.id)?.changes.get(id);
     return change === undefined ? topic.partitions[id] : mergePartition(...change);
   }
 
-  /** Whether its configuration lets a replica lead that may lack records. */
+  /** Whether the topic's configuration allows unclean leader election. */
   allowsUncleanElection(topic: TopicImage): boolean {
     return this.of(topic).allowsUncleanElection;
   }

@@ -22,7 +22,7 @@ class TopicCounts {
   }
 }
 
-/** The replicas of one broker: by topic the ids of the partitions, in order. Most topics have one there or none. */
+/** The replicas of one broker: sorted partition ids by topic. Most topics have at most one on a broker. */
 class BrokerReplicas {
   private readonly partitions = new Map<Uuid, number | number[]>();
 
@@ -62,9 +62,9 @@ function placeOf(ids: readonly number[], id: number): number {
   return low;
 }
 
-/** What can be said of all partitions without looking at each of them. */
+/** Queries over all partitions that need no full scan. */
 export interface PartitionLookup {
-  /** The partitions with a replica on the broker: by topic their ids, in order. */
+  /** The partitions with a replica on the broker: sorted partition ids by topic. */
   partitionsOnBroker(brokerId: number): Iterable<[Uuid, readonly number[]]>;
   /** How many partitions the broker leads. */
   leaderships(brokerId: number): number;
@@ -79,9 +79,8 @@ export interface PartitionLookup {
 }
 
 /**
- * Finds the partitions that a change of a broker concerns (Kafka's BrokersToIsrs). It follows from the image alone: it
- * is counted once, and from then on moved along with each delta, so that neither a heartbeat nor the loss of a broker
- * looks at every partition of the cluster.
+ * Finds the partitions that a broker change affects (Kafka's BrokersToIsrs). The index is built once from the image and
+ * then updated with each delta, so neither a heartbeat nor the loss of a broker scans all partitions.
  */
 export class PartitionIndex implements PartitionLookup {
   private topics = TopicsImage.EMPTY;
@@ -91,7 +90,7 @@ export class PartitionIndex implements PartitionLookup {
   private imbalanced = new TopicCounts();
   private reassigning = new TopicCounts();
 
-  /** The index of `topics`: the present one if it is of them, else counted anew. */
+  /** Returns the index for `topics`, rebuilding it if it was built for another image. */
   at(topics: TopicsImage): PartitionLookup {
     if (topics !== this.topics) {
       this.clear();
@@ -101,7 +100,7 @@ export class PartitionIndex implements PartitionLookup {
     return this;
   }
 
-  /** `delta` led from the image that this index is of to `next`. */
+  /** Updates the index with `delta`, which leads to the image `next`. */
   advance(delta: TopicsDelta, next: TopicsImage): void {
     this.at(delta.image);
     for (const topic of delta.deletedTopics.values()) this.count(topic.id, topic.partitions, -1);
@@ -115,7 +114,7 @@ export class PartitionIndex implements PartitionLookup {
     this.topics = next;
   }
 
-  /** `to` says the same as `from`, in another object. */
+  /** Switches the index from `from` to the equal image `to`. */
   rebase(from: TopicsImage, to: TopicsImage): void {
     if (this.topics === from) this.topics = to;
   }
@@ -158,7 +157,7 @@ export class PartitionIndex implements PartitionLookup {
   }
 
   private count(topicId: Uuid, partitions: readonly PartitionRegistration[], change: 1 | -1): void {
-    // The last one first: so the ids of a topic that goes are taken from the end of their lists.
+    // Last partition first, so that a deleted topic's ids are removed from the end of their lists.
     for (let id = partitions.length - 1; change < 0 && id >= 0; id--)
       this.dropReplicas(topicId, id, partitions[id]!);
     for (const [id, partition] of partitions.entries()) {
@@ -173,7 +172,7 @@ export class PartitionIndex implements PartitionLookup {
     old: PartitionRegistration | undefined,
     next: PartitionRegistration,
   ): void {
-    // Most changes leave the replicas alone, and then also the object that holds them.
+    // Most changes keep the same `replicas` array.
     if (old?.replicas !== next.replicas) {
       if (old !== undefined) this.dropReplicas(topicId, id, old);
       this.addReplicas(topicId, id, next);

@@ -1,7 +1,7 @@
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { PartitionRegistration } from '../metadata/partition-registration.ts';
 
-/** Replicas on their way: `replicas` has the targets in order, then those that go when all targets are in sync. */
+/** A reassignment in progress. `replicas` lists the targets in order, then the replicas to be removed. */
 export interface Reassignment {
   readonly replicas: readonly number[];
   readonly adding: readonly number[];
@@ -9,9 +9,9 @@ export interface Reassignment {
 }
 
 /**
- * From the present replicas to `target`, which has no broker twice. Where a reassignment is under way already, this one
- * takes its place: what counts as added is still seen from the replicas before the first, so that a cancellation goes
- * back to those. A replica that the earlier one was adding, and nobody wants now, goes at once unless it is in sync.
+ * Plans the move from the current replicas to `target`, which has no duplicates. It replaces a reassignment in
+ * progress, but added replicas are still relative to the original ones, so a cancellation restores the originals. A
+ * replica that only the replaced reassignment wanted is dropped at once, unless it is in sync.
  */
 export function reassignmentTo(partition: PartitionRegistration, target: readonly number[]): Reassignment {
   const { replicas, addingReplicas, isr, elr } = partition;
@@ -25,9 +25,9 @@ export function reassignmentTo(partition: PartitionRegistration, target: readonl
 }
 
 /**
- * The partition after its reassignment; `undefined` while the reassignment must wait, and where there is none. It waits
- * until the ISR has all replicas that are added. A target that was a replica before and is down does not hold it up,
- * unless the partition gets fewer replicas: then all targets must be in the ISR.
+ * The partition after its reassignment; `undefined` if there is none or it must wait. It waits until all added replicas
+ * are in the ISR. A target that was already a replica and is down does not block it, unless the replication factor
+ * shrinks: then all targets must be in the ISR.
  */
 export function completedReassignment(
   state: Reassignment & { readonly isr: readonly number[] },
@@ -43,8 +43,8 @@ export function completedReassignment(
 }
 
 /**
- * How a partition is without the replicas that its reassignment was adding. `unclean` if none of the others is in sync,
- * so that the ISR begins anew with the first of them. INVALID_REPLICA_ASSIGNMENT if there are no others.
+ * The partition without the replicas that its reassignment was adding. `unclean` is true if no original replica is in
+ * sync; the first one then becomes the ISR. Throws INVALID_REPLICA_ASSIGNMENT if no original replica is left.
  */
 export function revertedReassignment(partition: PartitionRegistration): {
   readonly replicas: readonly number[];

@@ -5,27 +5,27 @@ import type { Clock } from '../runtime/runtime.ts';
 
 /* Policies: a user's own rules for which topics may be created and which configurations may be set. */
 
-/** A topic that somebody wants to create, as far as the broker finds nothing wrong with it. */
+/** A topic creation request that has passed the broker's own validation. */
 export interface CreateTopicRequestMetadata {
   readonly topic: string;
   /** With the broker's default, if the request gives none; `null` if replicas are assigned by hand. */
   readonly numPartitions: number | null;
-  /** The same. */
+  /** With the broker's default, if the request gives none; `null` if replicas are assigned by hand. */
   readonly replicationFactor: number | null;
   /** Broker ids by partition, where the request assigns them by hand; else `null`. */
   readonly replicasAssignments: ReadonlyMap<number, readonly number[]> | null;
-  /** What the request gives, without defaults. */
+  /** The configs in the request, without defaults. */
   readonly configs: ReadonlyMap<string, string>;
 }
 
-/** A change of a configuration that somebody wants to make, as far as the broker finds nothing wrong with it. */
+/** A configuration change that has passed the broker's own validation. */
 export interface AlterConfigRequestMetadata {
   readonly resource: {
     readonly type: 'TOPIC' | 'BROKER' | 'GROUP' | 'CLIENT_METRICS';
-    /** Of a broker its id; empty for the default of all brokers. */
+    /** For a broker, its id; empty for the cluster-wide default. */
     readonly name: string;
   };
-  /** The keys that change, with what they will be; `null` for one that is removed. */
+  /** The changed keys with their new values; `null` for a removed key. */
   readonly configs: ReadonlyMap<string, string | null>;
 }
 
@@ -45,8 +45,8 @@ export interface AlterConfigRequestMetadata {
  */
 export interface CreateTopicPolicy {
   /**
-   * Returns if the topic may be created, and throws if not: whoever asked gets POLICY_VIOLATION with the message. It is
-   * synchronous, and is broken off if it takes too long.
+   * Returns if the topic may be created, and throws if not: the client gets POLICY_VIOLATION with the message. It must
+   * be synchronous, and is aborted if it takes too long.
    */
   validate(metadata: CreateTopicRequestMetadata): void;
 }
@@ -56,7 +56,7 @@ export interface AlterConfigPolicy {
   validate(metadata: AlterConfigRequestMetadata): void;
 }
 
-/** Runs code that may never end; `false` if it was broken off after `limitMs`. */
+/** Runs code that may never end. Returns `false` if it was aborted after `limitMs`. */
 export type RunWithin = (limitMs: number, run: () => void) => boolean;
 
 export interface Policies {
@@ -66,22 +66,22 @@ export interface Policies {
 }
 
 /**
- * A policy that compares names and numbers takes a few millionths of a second. This is time on the wall, though, and a
- * busy machine may let the process wait in the middle of one.
+ * The time limit of a policy call. A simple policy takes microseconds, but this is wall-clock time, and a busy machine
+ * may suspend the process during a call.
  */
 const CALL_MAX_MS = 500;
-/** What policies may take of the event loop, which the controller needs for others. */
+/** The event loop time that policies may use per window. The controller needs the rest. */
 const WINDOW_MS = 5000;
 const WINDOW_BUDGET_MS = 1000;
-/** Together they have the time of one that hangs. */
+/** This many policy calls share one {@link CALL_MAX_MS} limit. */
 const QUESTIONS_AT_ONCE = 100;
-/** Messages are in answers whose strings have 15 bits for their length in bytes, at up to 3 bytes a unit. */
+/** Keeps a message within a response string: 15 bits of byte length, at up to 3 bytes per UTF-16 unit. */
 const MESSAGE_MAX = 2000;
 
 /**
- * Asks the policies of this node's user. Their code is not the broker's: what it throws refuses, what it gives back is
- * a refusal too (nobody should take `return false` for one that was not heard), and the time that it may take has a
- * bound, after which everything is refused for some seconds.
+ * Runs the user's policies, which are untrusted code. A throw refuses the request. So does any returned value, so that
+ * `return false` is not silently ignored. Policies have a time budget; when it is used up, all requests are refused for
+ * some seconds.
  */
 export class PolicyChecks {
   private readonly clock: Clock;
@@ -96,7 +96,7 @@ export class PolicyChecks {
     this.policies = policies;
   }
 
-  /** Of each topic why it may not be created (POLICY_VIOLATION), or `undefined`. */
+  /** Returns for each topic a POLICY_VIOLATION, or `undefined` if it may be created. */
   checkCreateTopics(topics: readonly CreateTopicRequestMetadata[]): (KafkaError | undefined)[] {
     const policy = this.policies?.createTopic;
     if (policy === undefined) return [];
@@ -113,7 +113,7 @@ export class PolicyChecks {
     if (refusal !== undefined) throw refusal;
   }
 
-  /** The watch over a policy costs more than most policies: it is for many questions at a time. */
+  /** Runs the policy calls in batches, because starting the timeout watchdog costs more than most policies. */
   private ask(key: string, questions: readonly (() => unknown)[]): (KafkaError | undefined)[] {
     const answers: Answer[] = [];
     while (answers.length < questions.length) {
@@ -130,7 +130,7 @@ export class PolicyChecks {
       this.spentMs = WINDOW_BUDGET_MS;
       answers.push({ refusal: `${key} was broken off after ${CALL_MAX_MS} ms`, isMistake: true });
     }
-    // The watch may have broken off the last one when it had just been answered.
+    // The watchdog may have fired just after the last answer, which adds an extra entry.
     return answers.slice(0, questions.length).map(({ refusal, isMistake }) => {
       if (isMistake) this.logger.error(key, 'a policy does not work as it should', { key, problem: refusal });
       return refusal === undefined ? undefined : violation(refusal);
@@ -146,12 +146,12 @@ export class PolicyChecks {
     return this.spentMs < WINDOW_BUDGET_MS;
   }
 
-  /** Runs in the time that is watched, and may not come back. */
+  /** Calls the policy under the watchdog, which may abort this method at any point. */
   private answer(key: string, question: () => unknown): Answer {
     const startMs = this.clock.monotonicMs();
     try {
       const given = question();
-      // A rejection that nobody waits for would end the process.
+      // An unhandled rejection would end the process.
       if (given instanceof Promise) given.catch(() => {});
       if (given === undefined) return ALLOWED;
       const refusal = `${key} gave back a value: it must throw to refuse, and else give back nothing`;
@@ -166,7 +166,7 @@ export class PolicyChecks {
 
 interface Answer {
   readonly refusal: string | undefined;
-  /** Of the policy, more likely than a decision. */
+  /** The refusal is probably a bug in the policy, not a decision. */
   readonly isMistake: boolean;
 }
 
@@ -176,12 +176,12 @@ function violation(text: string): KafkaError {
   return new KafkaError(Errors.POLICY_VIOLATION, text);
 }
 
-/** These come of a mistake in the policy more likely than of a decision: they refuse too, and are logged. */
+/** Whether the error is probably a bug in the policy. Such errors also refuse the request, and are logged. */
 function isMistake(error: unknown): boolean {
   return error instanceof TypeError || error instanceof ReferenceError;
 }
 
-/** Of whatever was thrown, some of which throws when it is printed. */
+/** The message of any thrown value, even one that throws when converted to a string. */
 function messageOf(error: unknown): string {
   try {
     const text = error instanceof Error ? String(error.message) : String(error);

@@ -8,7 +8,7 @@ import { atomicResult, type ControllerResult } from './controller-result.ts';
 /** How many ids a broker gets at once. */
 const PRODUCER_IDS_PER_BLOCK = 1000;
 
-/** Ids for one broker to give away: nobody else ever gets them (T10). */
+/** A block of producer ids for one broker. No other broker ever gets the same ids (T10). */
 export interface ProducerIdsBlock {
   readonly firstProducerId: ProducerId;
   readonly size: number;

@@ -82,24 +82,23 @@ import {
 export interface QuorumControllerOptions {
   readonly config: KafkaConfig;
   readonly clusterId: Uuid;
-  /** Reads what formatting left. Called when this controller is active and there is no metadata yet. */
+  /** Reads the bootstrap records. Called when this controller becomes active and there is no metadata yet. */
   readonly bootstrapRecords: () => readonly MetadataRecord[];
   /** Left out where the level of `kraft.version` cannot change while the quorum runs. */
   readonly kraftVersion?: KRaftVersionAccessor;
   /** The voters of the quorum: a feature goes up only when all of them have registered. */
   readonly voterIds?: () => readonly number[];
-  /** The nodes that follow the quorum now, voters or not: a registered controller among the others is gone. */
+  /** The nodes that currently replicate the metadata log. Any other registered controller counts as removed. */
   readonly replicaIds?: () => readonly number[];
-  /** Of the user of this node. */
+  /** The user's policies for this node. */
   readonly policies?: Policies | undefined;
 }
 
 const POLICY_LOG_PERIOD_MS = 10_000;
 
 /**
- * Decides what becomes of the metadata while this node leads the quorum: the operations that others ask for, each of
- * which is a control manager's, written by a {@link ControllerLogWriter}. What nobody asks for is in
- * {@link ControllerTasks}.
+ * The controller: it changes the metadata while this node leads the quorum. A control manager decides each requested
+ * operation, and a {@link ControllerLogWriter} writes the records. Background work is in {@link ControllerTasks}.
  */
 export class QuorumController implements MetadataPublisher {
   readonly name = 'quorum-controller';
@@ -196,7 +195,7 @@ export class QuorumController implements MetadataPublisher {
     return this.writer.active?.image ?? this.committed.image();
   }
 
-  // Operations. Each throws (as a rejection) NOT_CONTROLLER, and what its control manager says.
+  // Operations. Each rejects with NOT_CONTROLLER or with the errors of its control manager.
 
   /** All topics of the request with an answer each; see {@link TopicControlManager.createTopics}. */
   createTopics(
@@ -254,14 +253,14 @@ export class QuorumController implements MetadataPublisher {
     );
   }
 
-  /** The new end of the token, ms since the epoch. */
+  /** Resolves to the token's new expiry time, in ms since the epoch. */
   renewDelegationToken(hmac: Buffer, renewPeriodMs: Int64, principal: string): Promise<Int64> {
     return this.writer.write('renewDelegationToken', undefined, ({ image }) =>
       this.tokens.renewToken(image, hmac, renewPeriodMs, principal),
     );
   }
 
-  /** The new end of the token, ms since the epoch. */
+  /** Resolves to the token's new expiry time, in ms since the epoch. */
   expireDelegationToken(hmac: Buffer, expiryPeriodMs: Int64, principal: string): Promise<Int64> {
     return this.writer.write('expireDelegationToken', undefined, ({ image }) =>
       this.tokens.expireToken(image, hmac, expiryPeriodMs, principal),
@@ -281,7 +280,7 @@ export class QuorumController implements MetadataPublisher {
     return this.writer.write('deleteAcls', undefined, ({ image }) => this.acls.deleteAcls(image, filters));
   }
 
-  /** The broker's epoch in this life of it. */
+  /** Resolves to the new broker epoch. */
   registerBroker(request: BrokerRegistrationRequest): Promise<BrokerEpoch> {
     return this.writer.write('registerBroker', undefined, ({ image, nextOffset }) =>
       this.cluster.registerBroker(image, request, nextOffset, this.nowMs()),
@@ -405,7 +404,7 @@ export class QuorumController implements MetadataPublisher {
       bootstrapRecords: this.options.bootstrapRecords,
       minInsyncReplicas: this.options.config.int('min.insync.replicas'),
     });
-    // The quorum may have gone on to another leader already: then this one has ended before it began.
+    // The quorum may already have another leader. The activation is then abandoned.
     this.writer.unasked('activate', active => {
       this.writer.activate(records);
       this.brokerStates.startSessions(active.image, this.nowMs());
@@ -413,7 +412,7 @@ export class QuorumController implements MetadataPublisher {
     });
   }
 
-  /** Configurations decide what replicas are eligible and which may be elected: both are looked at again at once. */
+  /** Alters configs, then rechecks the ELRs and leaderless partitions at once, since both depend on configs. */
   private alterConfigs<T>(name: string, alter: (image: MetadataImage) => ControllerResult<T>): Promise<T> {
     let mayElect = false;
     const response = this.writer.write(name, undefined, ({ image }) => {

@@ -31,10 +31,10 @@ interface AlterationResults {
  * Moves replicas (KIP-455):
  *
  * ```
- * asked for     replicas = targets + those that must go; adding, removing; the replicas to come fetch from the leader
- * in the ISR    when all that were added are: replicas = targets, and whoever must go leaves the ISR. Whatever change
+ * asked for     replicas = targets + replicas to remove; adding, removing; the replicas to come fetch from the leader
+ * in the ISR    when all that were added are: replicas = targets, and the others leave the ISR. Whatever change
  *               of the partition comes next does that, most often the leader's that takes the last one into the ISR
- * cancelled     replicas = those before
+ * cancelled     replicas = the original replicas
  * ```
  */
 export class ReassignmentControlManager {
@@ -47,9 +47,9 @@ export class ReassignmentControlManager {
   }
 
   /**
-   * Begins reassignments, or cancels those without replicas. Of a partition: UNKNOWN_TOPIC_OR_PARTITION,
-   * INVALID_REPLICA_ASSIGNMENT, INVALID_REPLICATION_FACTOR where the request forbids another one,
-   * NO_REASSIGNMENT_IN_PROGRESS for one that cannot be cancelled.
+   * Starts reassignments; an entry without replicas cancels one. Errors per partition: UNKNOWN_TOPIC_OR_PARTITION,
+   * INVALID_REPLICA_ASSIGNMENT, INVALID_REPLICATION_FACTOR if the request forbids changing the factor,
+   * NO_REASSIGNMENT_IN_PROGRESS if there is nothing to cancel.
    */
   alterPartitionReassignments(
     image: MetadataImage,
@@ -81,7 +81,7 @@ export class ReassignmentControlManager {
     return atomicResult(changes.records, results);
   }
 
-  /** Those under way; what is not there, or not moving, is left out. */
+  /** Lists the reassignments in progress. Unknown partitions and partitions that are not moving are omitted. */
   listPartitionReassignments(
     image: MetadataImage,
     request: ListPartitionReassignmentsRequest,
@@ -160,7 +160,7 @@ function cancel(
   });
 }
 
-/** Of a reassignment under way, its target counts. */
+/** Checks that the replication factor stays the same. During a reassignment, its target's factor counts. */
 function checkFactor(partition: PartitionRegistration, targets: readonly number[]): void {
   const { replicas, addingReplicas, removingReplicas } = partition;
   const factor = isReassigning(partition)

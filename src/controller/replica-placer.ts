@@ -4,13 +4,13 @@ import type { BrokerRegistration } from '../metadata/broker-registration.ts';
 import type { Random } from '../runtime/runtime.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 
-/** What the choice of brokers needs to know of one. */
+/** The broker fields that placement needs. */
 export type PlaceableBroker = Pick<
   BrokerRegistration,
   'id' | 'rack' | 'listeners' | 'fenced' | 'inControlledShutdown' | 'directories' | 'cordonedDirectories'
 >;
 
-/** An array or a map of them. */
+/** An array or a map of brokers. */
 export interface PlaceableBrokers {
   values(): Iterable<PlaceableBroker>;
 }
@@ -47,8 +47,8 @@ export class ReplicaPlacer {
   }
 
   /**
-   * `brokers` does not change: others come in another object. Throws `KafkaError` INVALID_REPLICATION_FACTOR where
-   * there are too few of them.
+   * Places the partitions of a topic. `brokers` must be immutable: pass a new object when they change. Throws
+   * `KafkaError` INVALID_REPLICATION_FACTOR if there are too few brokers.
    */
   place(brokers: PlaceableBrokers, spec: PlacementSpec): PartitionAssignment[] {
     const { partitionCount, replicationFactor } = spec;
@@ -96,13 +96,13 @@ export class ReplicaPlacer {
   private ring(places: Place[]): Ring {
     const byHost = new Map<string | undefined, Place[]>();
     for (const place of this.shuffle(places.sort((a, b) => a.id - b.id))) {
-      // A broker whose host is not known has one of its own.
+      // A broker with an unknown host counts as being alone on its host.
       const host = place.host ?? `broker ${place.id}`;
       const onHost = byHost.get(host);
       if (onHost === undefined) byHost.set(host, [place]);
       else onHost.push(place);
     }
-    // One of each host in turn, so that a place and the next one are on different hosts as long as there are any.
+    // Interleave the hosts, so that neighbouring brokers are on different hosts where possible.
     const hosts = [...byHost.values()].sort((a, b) => b.length - a.length);
     const rounds = Array.from({ length: hosts[0]?.length ?? 0 }, (_, round) =>
       hosts.flatMap(onHost => onHost.slice(round, round + 1)),
@@ -126,7 +126,7 @@ interface PlacementRound {
   readonly racks: readonly Rack[];
   /** The rack that the next partition begins with. */
   start: number;
-  /** To be placed before there are new orders. */
+  /** How many partitions to place before the next shuffle. */
   partitionsLeft: number;
 }
 
@@ -135,7 +135,7 @@ interface Place {
   readonly host: string | undefined;
 }
 
-/** Brokers in a circle, with where the next partition begins: one that is led from this rack, or one that is not. */
+/** A circular list of brokers, with the next start position for a partition led from this rack, and for others. */
 interface Ring {
   readonly places: readonly Place[];
   leads: number;
@@ -151,11 +151,11 @@ interface Rack {
 class PartitionPlacement {
   /** In the order in which this partition walks them. */
   private readonly racks: readonly Rack[];
-  /** By ring: where this partition begins in it. */
+  /** This partition's start position in each ring. */
   private readonly starts = new Map<Ring, number>();
   private readonly replicas: number[] = [];
   private readonly hosts = new Set<string>();
-  /** The rack whose turn it is. */
+  /** The index of the next rack. */
   private at = 0;
 
   constructor(racks: readonly Rack[], start: number) {
@@ -165,7 +165,7 @@ class PartitionPlacement {
   place(replicationFactor: number): number[] {
     this.walk(({ unfenced }) => this.leader(unfenced));
     while (this.replicas.length < replicationFactor) {
-      // Where each rack has one, another host counts more than the turn of a rack.
+      // Once every rack has a replica, an unused host matters more than the rack order.
       const isFound =
         this.replicas.length >= this.racks.length &&
         this.walk(({ unfenced }) => this.next(unfenced, { onNewHost: true }));
@@ -174,7 +174,7 @@ class PartitionPlacement {
     return this.replicas;
   }
 
-  /** Takes what `choose` finds in the first rack, from the one whose turn it is, that has something. */
+  /** Tries the racks in order, starting at the next one, and takes the first broker that `choose` returns. */
   private walk(choose: (rack: Rack) => Place | undefined): boolean {
     for (let i = 0; i < this.racks.length; i++) {
       const place = choose(this.racks[this.at]!);
@@ -240,7 +240,7 @@ export function hasUncordonedDirectory({
   return directories.length === 0 || directories.some(id => !cordonedDirectories?.includes(id));
 }
 
-/** The directory of a replica that nobody has placed yet: the only one there is, or the broker's to choose. */
+/** The directory for a new replica: the broker's only directory, or a reserved id that lets the broker choose. */
 export function defaultDirectory(broker: PlaceableBroker): Uuid {
   if (broker.directories.length === 0) return DirectoryId.MIGRATING;
   return broker.directories.length === 1 ? broker.directories[0]! : DirectoryId.UNASSIGNED;

@@ -32,24 +32,24 @@ import type { PartitionIndex } from './partition-index.ts';
 type AlteredPartition = AlterPartitionResponse['topics'][number]['partitions'][number];
 type PartitionAlteration = AlterPartitionRequest['topics'][number]['partitions'][number];
 
-/** What happened to a broker, the id of which is given once. */
+/** A state change of one broker. One of the id fields is set. */
 export interface BrokerStateChange {
-  /** Gone from every ISR: fenced, or about to stop. */
+  /** This broker leaves every ISR: it is fenced or shutting down. */
   readonly brokerToRemove?: number;
-  /** May lead from now on, though the image does not say so yet. */
+  /** This broker may lead from now on, although the image does not show that yet. */
   readonly brokerToAdd?: number;
-  /** It stopped without a flush, or is gone for good: neither in sync nor eligible. */
+  /** This broker stopped without flushing, or was unregistered: it leaves every ISR and ELR. */
   readonly uncleanShutdown?: number;
-  /** Replicas of `brokerToRemove` only in these directories. */
+  /** Limits `brokerToRemove` to its replicas in these directories. */
   readonly directories?: ReadonlySet<Uuid>;
 }
 
-/** How far a change that is made in steps has come: of each topic it has looked at, the partition to go on with. */
+/** The progress of a stepwise change: for each visited topic, the next partition to process. */
 export type ChangeProgress = Map<Uuid, number>;
 
 /**
- * Moves leaders and in-sync replicas when brokers come and go, and when leaders ask for another ISR. All of it follows
- * from the image it is given; the index only finds what to look at.
+ * Moves leaders and in-sync replicas when brokers come and go, and when leaders ask for another ISR. Decisions depend
+ * only on the given image; the index just finds the affected partitions.
  */
 export class ReplicationControlManager {
   private readonly configs: TopicElectionConfigs;
@@ -66,16 +66,16 @@ export class ReplicationControlManager {
   }
 
   /**
-   * One record for each partition that `change` concerns: those that `brokerToRemove` is in the ISR of, those that
-   * `uncleanShutdown` is in the ISR or the ELR of, and those without a leader that `brokerToAdd` replicates.
+   * Returns one record for each affected partition: `brokerToRemove` is in its ISR, or `uncleanShutdown` is in its ISR
+   * or ELR, or it is leaderless and has a replica on `brokerToAdd`.
    */
   leaderAndIsrUpdates(image: MetadataImage, change: BrokerStateChange): MetadataRecord[] {
     return this.updates(image, change, new Map(), Number.POSITIVE_INFINITY);
   }
 
   /**
-   * The same in steps of {@link PARTITIONS_PER_STEP}, each on the image with those before. Every partition is looked at
-   * once; with `isLast` come also those that others have changed back meanwhile.
+   * {@link leaderAndIsrUpdates} in steps of {@link PARTITIONS_PER_STEP}, each on an image that includes the earlier
+   * steps. Each partition is visited once; the last step also covers partitions that were changed back meanwhile.
    */
   nextLeaderAndIsrUpdates(
     image: MetadataImage,
@@ -122,8 +122,8 @@ export class ReplicationControlManager {
   }
 
   /**
-   * What a new `min.insync.replicas` means for eligible leader replicas, once it is in `image`: where the ISR is large
-   * enough now, its members acknowledge records again, which those outside need not have.
+   * Updates the ELRs after a change of `min.insync.replicas` in `image`. An ISR that is now large enough acknowledges
+   * records again, and replicas outside it may lack them.
    */
   minInsyncReplicasUpdates(image: MetadataImage, topics: Iterable<TopicImage>): MetadataRecord[] {
     if (!usesEligibleLeaderReplicas(image)) return [];
@@ -137,16 +137,16 @@ export class ReplicationControlManager {
   }
 
   /**
-   * Gives leaders the ISR that they ask for. STALE_BROKER_EPOCH for all; of a partition:
+   * Gives leaders the ISR that they ask for. Throws STALE_BROKER_EPOCH. Errors per partition:
    *
    * ```
    * UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION   it is not there
    * NOT_CONTROLLER          the leader has seen a later epoch than this controller: another one leads by now
    * FENCED_LEADER_EPOCH     the leader epoch is an earlier one
-   * INVALID_REQUEST         the sender does not lead; the ISR is empty, has strangers in it or lacks the leader; it has
+   * INVALID_REQUEST         the sender does not lead; the ISR is empty, has non-replicas or lacks the leader; it has
    *                         others in it while the leader recovers; the leader would recover again
    * INVALID_UPDATE_VERSION  the partition has changed since the leader looked
-   * INELIGIBLE_REPLICA      a broker of the ISR is fenced, stops, is not there, or not in the life that the leader saw
+   * INELIGIBLE_REPLICA      a broker of the ISR is fenced, shutting down, unknown, or has another broker epoch
    * NEW_LEADER_ELECTED      done, and that ended a reassignment and with it this leadership
    * ```
    *
@@ -188,8 +188,8 @@ export class ReplicationControlManager {
   }
 
   /**
-   * Notes in which directories a broker has its replicas. UNSUPPORTED_VERSION and STALE_BROKER_EPOCH for
-   * all; UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION and NOT_LEADER_OR_FOLLOWER of a partition.
+   * Records the log directories of a broker's replicas. Throws UNSUPPORTED_VERSION and STALE_BROKER_EPOCH. Errors per
+   * partition: UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER.
    */
   assignReplicasToDirs(
     image: MetadataImage,
@@ -245,7 +245,7 @@ function assignOne(
   if (index < 0) return Errors.NOT_LEADER_OR_FOLLOWER;
   const isOnline = isDirectoryOnline(broker, directory);
   const before = partition.directories[index];
-  // A replica that was in a directory which is no longer there begins anew. One in sync has fetched it all since.
+  // A replica from a lost directory restarts empty, unless it is in the ISR: then it has already caught up.
   const isEmpty =
     before !== undefined &&
     before !== directory &&

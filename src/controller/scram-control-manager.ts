@@ -19,10 +19,10 @@ type Deletion = AlterUserScramCredentialsRequest['deletions'][number];
 type Upsertion = AlterUserScramCredentialsRequest['upsertions'][number];
 export type AlterScramResult = AlterUserScramCredentialsResponse['results'][number];
 
-/** Sets and deletes the SCRAM credentials of users. Users of one request succeed or fail one by one. */
+/** Sets and deletes the SCRAM credentials of users. Users of one request succeed or fail independently. */
 export class ScramControlManager {
   /**
-   * One answer for each user. DUPLICATE_RESOURCE: the request has two changes of the user, be they of different
+   * One answer for each user. DUPLICATE_RESOURCE: the request has two changes for the user, even for different
    * mechanisms. UNSUPPORTED_VERSION: `metadata.version` is too low. UNACCEPTABLE_CREDENTIAL: no name, or too few or too
    * many iterations. UNSUPPORTED_SASL_MECHANISM. RESOURCE_NOT_FOUND: there is no such credential to delete.
    */

@@ -43,14 +43,14 @@ export interface TopicControlOptions {
   readonly deleteEnabled: boolean;
 }
 
-/** A topic that can be created, if nobody minds. */
+/** A validated topic that still has to pass the policy and the quota. */
 interface TopicPlan {
   readonly topic: CreatableTopic;
   readonly configRecords: readonly MetadataRecord[];
   readonly assignments: readonly PartitionAssignment[];
 }
 
-/** Creates and deletes topics and adds partitions. Topics of one request succeed or fail one by one. */
+/** Creates and deletes topics and adds partitions. Topics of one request succeed or fail independently. */
 export class TopicControlManager {
   private readonly random: Random;
   private readonly options: TopicControlOptions;
@@ -72,10 +72,10 @@ export class TopicControlManager {
   }
 
   /**
-   * Errors of a topic: INVALID_REQUEST (in the request twice, or assignments beside counts), INVALID_TOPIC_EXCEPTION,
+   * Errors per topic: INVALID_REQUEST (in the request twice, or assignments beside counts), INVALID_TOPIC_EXCEPTION,
    * TOPIC_ALREADY_EXISTS, INVALID_CONFIG, INVALID_PARTITIONS, INVALID_REPLICATION_FACTOR, INVALID_REPLICA_ASSIGNMENT,
-   * POLICY_VIOLATION, and what `quota` throws; of all of them: POLICY_VIOLATION for more than
-   * {@link MAX_PARTITIONS_PER_REQUEST} partitions.
+   * POLICY_VIOLATION, and the errors of `quota`. For the whole request: POLICY_VIOLATION for more than {@link
+   * MAX_PARTITIONS_PER_REQUEST} partitions.
    */
   createTopics(
     image: MetadataImage,
@@ -121,8 +121,8 @@ export class TopicControlManager {
   }
 
   /**
-   * Errors of a topic: INVALID_REQUEST, UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, TOPIC_DELETION_DISABLED, and what
-   * `quota` throws.
+   * Errors per topic: INVALID_REQUEST, UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, TOPIC_DELETION_DISABLED, and the
+   * errors of `quota`.
    */
   deleteTopics(
     image: MetadataImage,
@@ -163,8 +163,8 @@ export class TopicControlManager {
   }
 
   /**
-   * Errors of a topic: INVALID_REQUEST, UNKNOWN_TOPIC_OR_PARTITION, INVALID_PARTITIONS, INVALID_REPLICA_ASSIGNMENT, and
-   * what `quota` throws. Throws POLICY_VIOLATION for more than {@link MAX_PARTITIONS_PER_REQUEST} new partitions.
+   * Errors per topic: INVALID_REQUEST, UNKNOWN_TOPIC_OR_PARTITION, INVALID_PARTITIONS, INVALID_REPLICA_ASSIGNMENT, and
+   * the errors of `quota`. Throws POLICY_VIOLATION for more than {@link MAX_PARTITIONS_PER_REQUEST} new partitions.
    */
   createPartitions(
     image: MetadataImage,
@@ -345,7 +345,7 @@ export class TopicControlManager {
   }
 }
 
-/** As in Kafka, the policy is told of replicas only where they are assigned by hand, and else of their numbers. */
+/** As in Kafka, the policy gets either the manual assignment, or the partition count and replication factor. */
 function policyMetadata({ topic, assignments }: TopicPlan): CreateTopicRequestMetadata {
   const byHand = topic.assignments.length > 0;
   return {
@@ -368,7 +368,7 @@ function checkNewName(image: MetadataImage, name: string): void {
   if (image.topics.topic(name) !== undefined) {
     throw new KafkaError(Errors.TOPIC_ALREADY_EXISTS, `there is a topic '${name}' already`);
   }
-  // As in Kafka, only topics that are there count: two of one request may collide.
+  // As in Kafka, only existing topics are checked: two topics of one request may collide.
   const unified = unifiedName(name);
   const other = unified === undefined ? undefined : image.topics.collidingNames.get(unified)?.[0];
   if (other === undefined) return;
@@ -486,7 +486,7 @@ function countBy<K>(keys: readonly K[]): Map<K, number> {
   return counts;
 }
 
-/** The partition of a group or a transactional id follows from their number: with more, what is stored is not found. */
+/** Group and transactional ids map to partitions by the partition count, so adding partitions would lose state. */
 function fixedPartitions(name: string): KafkaError {
   const text =
     `the number of partitions of '${name}' is fixed once it is there: with more, brokers would look for groups, their ` +

@@ -1,7 +1,7 @@
 import { parseConfigValue } from '../config/config-value.ts';
 import type { KeyDefinition } from '../config/key-definition.ts';
 
-/** What is wrong with `value`, as a sentence that does not show it if it is a secret. `name`: as the client wrote it. */
+/** Describes why `value` is invalid, without showing a secret. `name` is the key as the client wrote it. */
 export function valueProblem(key: KeyDefinition, value: string, name = key.name): string | undefined {
   const parsed = parseConfigValue(key, value);
   if (parsed.ok) return undefined;
