@@ -57,7 +57,7 @@ export const LISTENER_TLS_KEYS: readonly string[] = [
   'ssl.truststore.type',
 ];
 
-/** The keys that a listener may have values of its own for. */
+/** The keys that can be overridden per listener. */
 const KEYS_OF_LISTENERS: ReadonlySet<string> = new Set([
   'connections.max.reauth.ms',
   'max.connection.creation.rate',
@@ -68,8 +68,8 @@ const KEYS_OF_LISTENERS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * The keys of OAUTHBEARER. They have their place in the file: who may alter configurations could otherwise have a
- * broker ask addresses of his choice, or take the tokens of others.
+ * The OAUTHBEARER keys. They are static only: otherwise a user who may alter configs could make a broker call any
+ * address, or steal other users' tokens.
  */
 export const OAUTHBEARER_KEYS: ReadonlySet<string> = new Set(
   SECURITY_KEYS.filter(
@@ -78,23 +78,23 @@ export const OAUTHBEARER_KEYS: ReadonlySet<string> = new Set(
   ).map(({ name }) => name),
 );
 
-/** The keys that a SASL mechanism of a listener may have values of its own for. */
+/** The keys that can be overridden per SASL mechanism of a listener. */
 const KEYS_OF_MECHANISMS: ReadonlySet<string> = new Set([
   'connections.max.reauth.ms',
   'sasl.jaas.config',
   ...OAUTHBEARER_KEYS,
 ]);
 
-/** What a key of a file is. */
+/** The classification of a key in a configuration file. */
 export type RecognizedKey =
   | { readonly kind: 'known'; readonly definition: KeyDefinition }
-  /** Of one listener; the definition is that of the key for all. */
+  /** A listener-prefixed key. `definition` is that of the unprefixed key. */
   | { readonly kind: 'listener'; readonly definition: KeyDefinition }
-  /** `definition`: the key for all listeners, if this one is for one listener and has the same status. */
+  /** `definition` is the unprefixed key, if this key has a listener prefix and the same status. */
   | { readonly kind: 'other'; readonly status: KeyStatus; readonly definition?: KeyDefinition }
   | { readonly kind: 'unknown'; readonly nearest: string | undefined };
 
-/** Finds out what the key of that name is, for files, overrides and requests alike. */
+/** Classifies a key name, for files, overrides and requests alike. */
 export function recognizeBrokerKey(name: string): RecognizedKey {
   const definition = BROKER_KEYS.get(name);
   if (definition !== undefined) return { kind: 'known', definition };
@@ -122,7 +122,7 @@ function recognizeListenerKey(rest: string, name: string): RecognizedKey {
   return { kind: 'other', status: noEffect(`${plain.name} is read only without the name of a listener`) };
 }
 
-/** Where the value of a key comes from when it has none of its own, with the factor between the units. */
+/** A key that supplies the value of an unset key, with the factor between their units. */
 export interface Fallback {
   readonly key: string;
   readonly factor: number;
@@ -131,7 +131,7 @@ export interface Fallback {
 const HOUR_MS = 3_600_000;
 const MINUTE_MS = 60_000;
 
-/** Keys that stand for one thing, the strongest first. A negative value means "no limit" and is not multiplied. */
+/** Groups of synonyms, highest precedence first. A negative value means "no limit" and is not multiplied. */
 const FALLBACKS: ReadonlyMap<string, readonly Fallback[]> = new Map([
   [
     'log.retention.ms',
@@ -164,12 +164,12 @@ const FALLBACKS: ReadonlyMap<string, readonly Fallback[]> = new Map([
   ],
 ]);
 
-/** The keys that give the value of `name`, the strongest first; for most keys only itself. */
+/** The keys that can supply the value of `name`, highest precedence first. For most keys, only the key itself. */
 export function brokerKeyFallbacks(name: string): readonly Fallback[] {
   return FALLBACKS.get(name) ?? [{ key: name, factor: 1 }];
 }
 
-/** The other keys that stand for the same as `name`, weaker or stronger. */
+/** The synonyms of `name`, of higher or lower precedence. */
 export function brokerKeysOfOneThing(name: string): readonly string[] {
   for (const fallbacks of FALLBACKS.values()) {
     const names = fallbacks.map(({ key }) => key);
@@ -178,7 +178,7 @@ export function brokerKeysOfOneThing(name: string): readonly string[] {
   return [];
 }
 
-/** Whether the value must never be shown. A key that nobody knows may be a secret of a class. */
+/** Whether the value must never be shown. An unknown key may hold a plugin's secret. */
 export function isSensitiveBrokerKey(name: string): boolean {
   const definition =
     BROKER_KEYS.get(name) ??

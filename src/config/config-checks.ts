@@ -6,7 +6,7 @@ import { checkSaslListener, checkSaslLogin } from './sasl-config.ts';
 /** A check of values against each other. */
 type Check = (config: KafkaConfig, report: (key: string, message: string) => void) => void;
 
-/** What is wrong with a configuration whose keys are each right by themselves. */
+/** Checks the keys against each other. Each key must already be valid by itself. */
 export function checkKafkaConfig(config: KafkaConfig): ConfigMessage[] {
   const problems: ConfigMessage[] = [];
   const report = (key: string, message: string): void => {
@@ -206,7 +206,7 @@ const checkDirectories: Check = (config, report) => {
   if (problem !== undefined) report('cordoned.log.dirs', problem);
 };
 
-/** What is wrong with `cordoned.log.dirs`, as the rest of a sentence. Only the broker knows the directories it has. */
+/** Describes a problem with `cordoned.log.dirs`, as the rest of a sentence. Only the broker knows its directories. */
 export function cordonedProblem(config: KafkaConfig): string | undefined {
   const cordoned = config.list('cordoned.log.dirs');
   if (cordoned.includes('*')) {

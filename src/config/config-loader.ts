@@ -22,19 +22,19 @@ import { unreadListenerKeys } from './unread-listener-keys.ts';
 import { valueHabit } from './value-habits.ts';
 import { linesForZookeeperFile } from './zookeeper-file.ts';
 
-/** What configures a node: its file, and what the command line says on top of it. */
+/** The inputs of a node's configuration: its file and the command-line overrides. */
 export interface ConfigInput extends ConfigSurroundings {
   readonly file: PropertiesFile | undefined;
   /** In the order of the command line; the last one of a key counts. */
   readonly overrides: readonly (readonly [key: string, value: string])[];
-  /** Where references of values lead to. Without it they are not followed. */
+  /** Resolves the references in values. Without it they stay unresolved. */
   readonly machine?: ConfigMachine;
 }
 
 export interface ConfigReport {
-  /** Only if there are no problems. */
+  /** Set only if there are no problems. */
   readonly config: KafkaConfig | undefined;
-  /** What keeps the node from starting. */
+  /** Errors that prevent the node from starting. */
   readonly problems: readonly ConfigMessage[];
   /** Keys that have no effect, given twice, and the like. */
   readonly warnings: readonly ConfigMessage[];
@@ -42,7 +42,7 @@ export interface ConfigReport {
   readonly entries: ReadonlyMap<string, ConfigEntry>;
 }
 
-/** The configuration is not one to start with. The message has a line for each problem. */
+/** An invalid configuration. The message has one line for each problem. */
 export class ConfigError extends Error {
   readonly problems: readonly ConfigMessage[];
 
@@ -53,7 +53,7 @@ export class ConfigError extends Error {
   }
 }
 
-/** Reads a configuration, or throws {@link ConfigError} with all that is wrong with it. */
+/** Reads a configuration, or throws a {@link ConfigError} with all its problems. */
 export function loadKafkaConfig(input: ConfigInput): {
   config: KafkaConfig;
   warnings: readonly ConfigMessage[];
@@ -63,7 +63,7 @@ export function loadKafkaConfig(input: ConfigInput): {
   return { config, warnings };
 }
 
-/** Reads a configuration and says all that there is to say about it. */
+/** Reads a configuration and reports all its problems and warnings. */
 export function inspectKafkaConfig(input: ConfigInput): ConfigReport {
   const problems: ConfigMessage[] = [];
   const warnings: ConfigMessage[] = [];
@@ -98,7 +98,7 @@ export function inspectKafkaConfig(input: ConfigInput): ConfigReport {
   }
   checkForms(entries, problems);
   const jaasFile = input.machine && readJaasFile(input.machine, input.workingDirectory);
-  // Relations between keys are only worth looking at when each of them is right.
+  // Check relations between keys only if each key is valid by itself.
   const config = problems.length === 0 ? new KafkaConfig(entries, { ...input, jaasFile }) : undefined;
   if (config !== undefined) {
     problems.push(...checkKafkaConfig(config));
@@ -142,7 +142,7 @@ function isStrayText({ key, value, lacksEqualsSign }: PropertyEntry): boolean {
   return recognized.kind === 'unknown' && misspeltKeyOf(key) === undefined;
 }
 
-/** The strongest value given for each key. */
+/** Collects the highest-precedence value of each key. */
 function gather(
   input: ConfigInput,
   problems: ConfigMessage[],
@@ -179,7 +179,7 @@ function gather(
   return given;
 }
 
-/** Puts what references of values lead to in their place. */
+/** Replaces the references in values with their targets. */
 function followReferences(
   { machine, workingDirectory }: ConfigInput,
   given: Map<string, Given>,
@@ -193,7 +193,7 @@ function followReferences(
     if (!resolved.ok) {
       if (recognizeBrokerKey(key).kind === 'unknown' || isKeyWithoutEffect(key)) continue;
       problems.push({ key, source, message: resolved.problem });
-      // One problem is enough: the reference itself is no value to judge.
+      // Report one problem only: do not also validate the unresolved reference as a value.
       given.delete(key);
       continue;
     }
@@ -306,7 +306,7 @@ function isMissing(
   );
 }
 
-/** Checks the values that have a form of their own, before anything is derived from them. */
+/** Checks the values with a special syntax, before anything is derived from them. */
 function checkForms(entries: ReadonlyMap<string, ConfigEntry>, problems: ConfigMessage[]): void {
   const check = <T>(
     name: string,

@@ -1,6 +1,6 @@
 import type { ConfigSource } from './kafka-config.ts';
 
-/** Something about one key, or about a place of the file if `key` is empty. */
+/** A message about one key, or about a place in the file if `key` is empty. */
 export interface ConfigMessage {
   readonly key: string;
   readonly source: ConfigSource;

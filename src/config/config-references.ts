@@ -40,13 +40,13 @@ export function hasReference(text: string): boolean {
 }
 
 /**
- * Replaces references to values that stand elsewhere, as Apache Kafka's config providers do: `${env:NAME}`,
- * `${file:PATH:KEY}` for a key of a properties file, `${directory:PATH:FILE}` for the content of a file. These three
- * need no `config.providers`; others may be named there, with one of Apache Kafka's classes. `${file:PATH}` is the
- * content of the file.
+ * Replaces references to external values, as Apache Kafka's config providers do: `${env:NAME}`, `${file:PATH:KEY}` for
+ * a key of a properties file, `${directory:PATH:FILE}` for the content of a file. These three need no
+ * `config.providers`; others may be named there, with one of Apache Kafka's classes. `${file:PATH}` is the content of
+ * the file.
  *
- * Values that are set while the cluster runs come from clients. They may use only the providers that `config.providers`
- * names in the node's file: the right to alter configurations is no right to read every file of the machine.
+ * Dynamic values come from clients. They may use only the providers that `config.providers` names in the node's file:
+ * the right to alter configurations is no right to read every file of the machine.
  */
 export class ConfigReferences {
   private readonly machine: ConfigMachine;

@@ -12,7 +12,9 @@ export type ParsedValue =
   | { readonly ok: true; readonly value: ConfigValue }
   | { readonly ok: false; readonly problem: string };
 
-/** Parses and checks `text` as a value of the key. A problem is the rest of a sentence that names key and value. */
+/**
+ * Parses and checks `text` as a value of the key. A problem text continues a sentence that names the key and the value.
+ */
 export function parseConfigValue(key: KeyDefinition, text: string | null): ParsedValue {
   if (text === null) return { ok: true, value: null };
   const parsed = parseType(key, text.trim());
@@ -54,7 +56,7 @@ function parseInteger(type: keyof typeof INTEGER_BOUNDS, text: string): ParsedVa
   }
   const { min, max } = INTEGER_BOUNDS[type];
   const digits = text.replace(/^\+/, '');
-  // Longer numbers are out of every range; they are not made into one.
+  // A longer number is out of every range, so it is not parsed.
   const value = digits.length > 21 ? max + 1n : BigInt(digits);
   if (value < min || value > max)
     return { ok: false, problem: `must be between ${min} and ${max} (${type})` };

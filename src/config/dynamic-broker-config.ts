@@ -7,25 +7,24 @@ import type { LogConfig } from './log-config.ts';
 import { withoutSecrets } from './secret-text.ts';
 import { logConfigOf } from './topic-config.ts';
 
-/** One key whose value is another now. Values that must not be shown are null. */
+/** A key with a changed value. Sensitive values are null. */
 export interface ChangedKey {
   readonly name: string;
   readonly from: string | null;
   readonly to: string | null;
 }
 
-/** What is done when the configuration has changed. `before` is undefined for the first call. */
+/** Called when the configuration changes. `before` is undefined for the first call. */
 export type ConfigListener = (config: KafkaConfig, before: KafkaConfig | undefined) => void;
 
 /**
- * The configuration of a node as it is now: that of its file, with what was set while the cluster runs, for all brokers
- * and, stronger, for this one. Whatever reads a value when it needs it asks {@link current}; whatever holds on to one
- * subscribes.
+ * A node's current configuration: the static values, overridden by the cluster-wide and then the per-broker dynamic
+ * values. Code that reads a value on each use calls {@link current}; code that caches a value subscribes.
  */
 export class DynamicBrokerConfig {
   readonly staticConfig: KafkaConfig;
   private config: KafkaConfig;
-  /** Of topics that have no values of their own: mostly all of them. */
+  /** The log configuration of topics without overrides, which is most topics. */
   private logDefaults: LogConfig | undefined;
   /** The arguments of the last {@link update}. */
   private stored: readonly ReadonlyMap<string, string>[] = [];
@@ -72,7 +71,7 @@ export class DynamicBrokerConfig {
   }
 }
 
-/** Returns `file` with as many of `values` as do not contradict it or each other. */
+/** Returns `file` with the `values` that contradict neither it nor each other. */
 function withConsistentValues(file: KafkaConfig, values: readonly DynamicValue[]): KafkaConfig {
   const all = file.withValues(values);
   if (values.length === 0 || newProblem(file, all) === undefined) return all;
@@ -92,11 +91,11 @@ function withConsistentValues(file: KafkaConfig, values: readonly DynamicValue[]
   return file.withValues(values.map(value => ({ ...value, problem: value.problem ?? rest.get(value) })));
 }
 
-/** What is wrong in `after` that is not in `before`: values that are each right, and contradict each other. */
+/** Returns a conflict between values that `after` has and `before` does not. */
 export function newProblem(before: KafkaConfig, after: KafkaConfig): string | undefined {
   const problemsOf = (config: KafkaConfig): string[] =>
     checkKafkaConfig(config)
-      // Of another broker's directories nothing is known here; those that are none are passed over.
+      // Another broker's directories are unknown here, and entries that name no log directory are ignored.
       .filter(({ key }) => key !== 'cordoned.log.dirs')
       .map(({ key, message }) => `${key} ${message}`);
   const known = new Set(problemsOf(before));

@@ -3,10 +3,7 @@ import { BROKER_KEYS, OAUTHBEARER_KEYS, recognizeBrokerKey } from './broker-keys
 import { type KeyDefinition, long } from './key-definition.ts';
 import { atLeast } from './validators.ts';
 
-/**
- * Keys of brokers that exist only while the cluster runs: no file has them. How many bytes a second may go into moving
- * replicas, of one broker or of each.
- */
+/** Dynamic-only broker keys, which no file may set: the byte rate limits for moving replicas. */
 export const DYNAMIC_BROKER_KEYS: ReadonlyMap<string, KeyDefinition> = new Map(
   [
     ['leader.replication.throttled.rate', 'Bytes/s that a leader sends to throttled replicas at most.'],
@@ -24,15 +21,15 @@ export const DYNAMIC_BROKER_KEYS: ReadonlyMap<string, KeyDefinition> = new Map(
   }),
 );
 
-/** The key of a broker that `name` stands for, whether files may have it or not. */
+/** The definition of the broker key `name`, static or dynamic-only. */
 export function brokerKey(name: string): KeyDefinition | undefined {
   return BROKER_KEYS.get(name) ?? DYNAMIC_BROKER_KEYS.get(name);
 }
 
-/** The keys that say which listeners a broker has. Each is read with the other. */
+/** The keys that define a broker's listeners. They must be parsed together. */
 export const LISTENER_SET_KEYS: readonly string[] = ['listeners', 'listener.security.protocol.map'];
 
-/** Keys that Kafka changes in a running broker, and that are read here when the broker starts. */
+/** Keys that are dynamic in Kafka, but that this broker reads only at startup. */
 export const READ_AT_START: ReadonlySet<string> = new Set([
   'sasl.login.refresh.buffer.seconds',
   'sasl.login.refresh.min.period.seconds',
@@ -42,8 +39,7 @@ export const READ_AT_START: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * The key of a running broker that `name` stands for, a key of one listener among them; `undefined` where a value has
- * its place in the file, or nowhere.
+ * The definition of the dynamic key `name`, which may have a listener prefix; `undefined` if it is static or unknown.
  */
 export function runningBrokerKey(name: string): KeyDefinition | undefined {
   const key = brokerKey(name);
@@ -56,7 +52,7 @@ export function runningBrokerKey(name: string): KeyDefinition | undefined {
   return recognized.definition;
 }
 
-/** Whether it is a key for a part that this version does not have: such a value is kept and shown, and that is all. */
+/** Whether the key belongs to a feature that this version lacks. Its value is only stored and shown. */
 export function isKeyWithoutEffect(name: string): boolean {
   const recognized = recognizeBrokerKey(name);
   return recognized.kind === 'other' && recognized.status.kind === 'no-effect';

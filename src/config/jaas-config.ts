@@ -16,7 +16,7 @@ type Token =
 
 const CONTROL_FLAGS: ReadonlySet<string> = new Set(['required', 'requisite', 'sufficient', 'optional']);
 
-/** A mistake in the text. It is told by its position only: any piece of the text may be a password. */
+/** A syntax error. It reports only the position, because any part of the text may be a password. */
 class JaasSyntaxError extends Error {
   /** The index of the character; `undefined` for the end of the text. */
   readonly at: number | undefined;
@@ -155,7 +155,7 @@ function tokenReader(text: string, signs: string): () => Token {
   return () => tokens[index++] ?? { kind: 'end', at };
 }
 
-/** One slash is enough for a comment that ends with its line. */
+/** A single slash starts a line comment. */
 function endOfComment(text: string, at: number): number {
   const isBlock = text[at + 1] === '*';
   const end = isBlock ? text.indexOf('*/', at + 2) : text.slice(at).search(/[\r\n]/) + at;
@@ -173,7 +173,7 @@ const ESCAPES: ReadonlyMap<string, string> = new Map([
   ['v', '\v'],
 ]);
 
-/** The text in the quotes that open at `at`, and where it goes on behind them; `undefined` if they do not close. */
+/** Returns the text in the quotes that open at `at`, and the position after them; `undefined` if they do not close. */
 function readQuoted(text: string, at: number): { text: string; end: number } | undefined {
   const quote = text[at];
   let result = '';

@@ -24,12 +24,12 @@ export type ConfigSource =
   | { readonly kind: 'file'; readonly file: string; readonly line: number }
   /** `--override key=value` on the command line. */
   | { readonly kind: 'override' }
-  /** Set while the cluster runs: for this broker, or for all. */
+  /** A dynamic value: per broker, or cluster-wide. */
   | { readonly kind: 'dynamic-broker' }
   | { readonly kind: 'dynamic-default' };
 
 export interface ConfigEntry {
-  /** As it was given, without blanks at its ends. */
+  /** The value as given, trimmed. */
   readonly text: string | null;
   readonly value: ConfigValue;
   readonly source: ConfigSource;
@@ -37,24 +37,24 @@ export interface ConfigEntry {
   readonly reference?: string | undefined;
   /** The text of the file or command line, if it contains a reference. */
   readonly unresolved?: string | undefined;
-  /** The weaker one that it hides. */
+  /** The lower-precedence entry that this one overrides. */
   readonly below?: ConfigEntry | undefined;
 }
 
-/** What the machine adds to a configuration. */
+/** The facts about the machine that a configuration depends on. */
 export interface ConfigSurroundings {
-  /** Relative directories are relative to it. Absolute. */
+  /** The absolute path that relative directories are resolved against. */
   readonly workingDirectory: string;
   /** Advertised where a listener has no host. */
   readonly hostName: string;
-  /** The files and variables that references in values lead to. Without it they are not followed. */
+  /** Resolves references to files and variables. Without it they stay unresolved. */
   readonly machine?: ConfigMachine;
   readonly jaasFile?: JaasFile | undefined;
 }
 
 /**
- * The configuration of a node, all keys parsed and checked ({@link loadKafkaConfig} makes one). A key is asked by name
- * with the getter of its type; a value that may be missing has a getter that says so.
+ * The configuration of a node, all keys parsed and checked ({@link loadKafkaConfig} makes one). Read a key by name with
+ * the getter for its type. Keys that may be unset have `optional` getters.
  */
 export class KafkaConfig {
   private readonly entries: ReadonlyMap<string, ConfigEntry>;
@@ -62,36 +62,36 @@ export class KafkaConfig {
 
   readonly nodeId: number;
   readonly processRoles: ReadonlySet<'broker' | 'controller'>;
-  /** All listeners, those for controllers among them. */
+  /** All listeners, including the controller listeners. */
   readonly listeners: readonly EndPoint[];
   readonly controllerListenerNames: readonly string[];
   readonly controllerListeners: readonly EndPoint[];
   readonly brokerListeners: readonly EndPoint[];
-  /** What clients are told: one for each of {@link brokerListeners}. Port 0 stands for the port in use. */
+  /** The addresses advertised to clients, one for each of {@link brokerListeners}. Port 0 means the bound port. */
   readonly advertisedListeners: readonly EndPoint[];
   /**
-   * `advertised.listeners=auto`: each client is told the address that it dialled. {@link advertisedListeners} then holds
-   * what is told to those who have dialled none: other brokers, by way of the metadata.
+   * `advertised.listeners=auto`: each client is told the address that it dialled. {@link advertisedListeners} then
+   * holds the addresses that other brokers get through the metadata.
    */
   readonly advertisesDialledAddress: boolean;
-  /** Further addresses of {@link brokerListeners}, which other brokers of this machine may have too. */
+  /** Extra addresses for {@link brokerListeners}, which other brokers on this machine may share. */
   readonly bootstrapListeners: readonly EndPoint[];
-  /** What the quorum is told about the listeners of this controller. */
+  /** The controller listeners as advertised to the quorum. */
   readonly advertisedControllerListeners: readonly EndPoint[];
   readonly interBrokerListenerName: string;
   /** Absolute. */
   readonly logDirs: readonly string[];
-  /** Those of {@link logDirs} that get no new partitions. */
+  /** The {@link logDirs} that get no new partitions. */
   readonly cordonedLogDirs: readonly string[];
   /** The directory that holds `__cluster_metadata-0`. Absolute. */
   readonly metadataLogDir: string;
   readonly quorumVoters: readonly QuorumVoter[];
   readonly quorumBootstrapServers: readonly HostAndPort[];
-  /** Where metrics are published; undefined for nowhere. */
+  /** The address of the metrics endpoint; undefined if it is off. */
   readonly metricsListener: HostAndPort | undefined;
-  /** Limits by address that stand in for `max.connections.per.ip`. */
+  /** Per-address overrides of `max.connections.per.ip`. */
   readonly maxConnectionsPerIpOverrides: ReadonlyMap<string, number>;
-  /** The keys whose strongest dynamic value cannot be used, each with the reason. They have their next weaker value. */
+  /** The keys with an unusable dynamic value, each with the reason. They fall back to their next value. */
   readonly unreadable: ReadonlyMap<string, string>;
 
   /** `entries` holds every known key that has a default or a value. Throws if derived values do not parse. */
@@ -162,7 +162,7 @@ export class KafkaConfig {
     return this.surroundings.jaasFile;
   }
 
-  /** Of a listener that this node need not have itself; `undefined` if none is given for the name. */
+  /** The protocol of a listener name, which may belong to another node; `undefined` if the name is not mapped. */
   protocolOf(listenerName: string): SecurityProtocol | undefined {
     return protocolsOf(this).get(listenerName.toUpperCase());
   }
@@ -211,8 +211,8 @@ export class KafkaConfig {
   }
 
   /**
-   * A number of ms that several keys can give (`log.retention.ms`, `.minutes`, `.hours`; `log.roll.ms`, ...): from the
-   * strongest of them that has a value. Ask with the name of the strongest.
+   * A duration in ms that several keys can set (`log.retention.ms`, `.minutes`, `.hours`; `log.roll.ms`, ...). The
+   * highest-precedence key with a value wins. Pass the name of the highest-precedence key.
    */
   effectiveNumber(name: string): number {
     for (const { key, factor } of brokerKeyFallbacks(name)) {
@@ -233,7 +233,7 @@ export class KafkaConfig {
     return resolve(this.surroundings.workingDirectory, path);
   }
 
-  /** As the text of a file; `null` for none. For keys that are not known too, if they were given. */
+  /** The value as text; `null` if unset. Also works for unknown keys that were given. */
   text(name: string): string | null {
     return this.entries.get(name)?.text ?? null;
   }
@@ -263,7 +263,7 @@ export class KafkaConfig {
     return entry !== undefined && entry.source.kind !== 'default';
   }
 
-  /** What was given for the key and its default, the strongest first. */
+  /** All values of the key, including its default, highest precedence first. */
   layers(name: string): ConfigEntry[] {
     const layers: ConfigEntry[] = [];
     for (let entry = this.entries.get(name); entry !== undefined; entry = entry.below) layers.push(entry);
@@ -276,14 +276,14 @@ export class KafkaConfig {
   }
 
   /**
-   * This configuration of a file with the values that were set while the cluster runs: `forAll` brokers, and stronger
-   * `forThis`. The values are not checked against each other.
+   * This static configuration with dynamic values: `forThis` broker overrides `forAll` brokers. The values are not
+   * checked against each other.
    */
   withDynamic(forAll: ReadonlyMap<string, string>, forThis: ReadonlyMap<string, string>): KafkaConfig {
     return this.withValues(this.readDynamic(forAll, forThis));
   }
 
-  /** Resolves and parses dynamic values, with the providers that this configuration of a file allows. Weakest first. */
+  /** Resolves and parses dynamic values with the providers that this static configuration allows. Weakest first. */
   readDynamic(forAll: ReadonlyMap<string, string>, forThis: ReadonlyMap<string, string>): DynamicValue[] {
     const { machine } = this.surroundings;
     const references = machine && this.references(machine, 'dynamic');

@@ -16,7 +16,7 @@ export type Importance = 'HIGH' | 'MEDIUM' | 'LOW';
 
 /**
  * What a key does in this broker. `no-effect`: it is read and checked, and nothing depends on it. `refused`: a value
- * other than the default does not start, for it would change what clients or administrators rely on.
+ * other than the default prevents startup, because it would break behaviour that clients or administrators rely on.
  */
 export type KeyStatus =
   | { readonly kind: 'supported' }
@@ -27,7 +27,7 @@ export type KeyStatus =
 export interface KeyDefinition {
   readonly name: string;
   readonly type: KeyType;
-  /** As it would stand in a file; `null` for none; `undefined` if the key must be given. */
+  /** The default as written in a file; `null` for none; `undefined` if the key is required. */
   readonly defaultText: string | null | undefined;
   readonly importance: Importance;
   /** One or two sentences, with the unit. */
@@ -41,7 +41,7 @@ export interface KeyDefinition {
 
 const SUPPORTED: KeyStatus = { kind: 'supported' };
 
-/** What a key may have besides name, default, importance and documentation. */
+/** The optional properties of a key. */
 export interface KeyOptions {
   readonly check?: Validator;
   readonly status?: KeyStatus;

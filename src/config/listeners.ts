@@ -61,7 +61,7 @@ export function parseHostAndPort(text: string): Parsed<HostAndPort> {
 /** Parses `host:port`, or a port, which is then on the loopback interface. */
 export function parseMetricsListener(text: string): Parsed<HostAndPort> {
   const parsed = parseHostAndPort(/^\d+$/.test(text) ? `127.0.0.1:${text}` : text);
-  // In `listeners` an empty host stands for all interfaces. Here a forgotten word must not open the metrics to others.
+  // Unlike in `listeners`, an empty host is an error: an omission must not expose metrics on all interfaces.
   if (parsed.ok && parsed.value.host === '') return { ok: false, problem: `'${text}' names no host` };
   return parsed;
 }

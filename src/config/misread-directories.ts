@@ -5,9 +5,9 @@ import type { ConfigEntry } from './kafka-config.ts';
 import { DIRECTORY_KEYS } from './value-habits.ts';
 
 /**
- * Apache Kafka reads a properties file as Latin-1, so a directory in UTF-8 got another name: its data is in `BÃ¼cher`
- * where the file says `Bücher`. Puts such a name into `entries` where it leads to data and the right one does not.
- * Returns a warning for each.
+ * Finds directories that Apache Kafka created under a garbled name. Kafka reads a properties file as Latin-1, so its
+ * data is in `BÃ¼cher` where a UTF-8 file says `Bücher`. Puts the garbled name into `entries` if it has data and the
+ * correct name does not. Returns a warning for each.
  */
 export function useMisreadDirectories(
   entries: Map<string, ConfigEntry>,

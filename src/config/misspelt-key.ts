@@ -1,7 +1,7 @@
 import { BROKER_KEYS } from './broker-keys.ts';
 import { editDistance } from './edit-distance.ts';
 
-/** Endings that name a unit, also those that no key has. */
+/** Unit suffixes, including ones that no real key uses. */
 const UNIT = /\.(ms|millis|s|secs?|seconds|mins?|minutes|h|hrs|hours?|days?|bytes?|[kmg]i?b)$/;
 /** The prefix of a listener, and of one of its SASL mechanisms. */
 const LISTENER_PREFIX = /^listener\.name\.[^.]+\.(?:(?:plain|scram-sha-\d+|oauthbearer|gssapi)\.)?/;

@@ -2,7 +2,7 @@ import type { Parsed } from './listeners.ts';
 
 /* The configuration of OAUTHBEARER: how a listener checks tokens, and where a node gets its own. */
 
-/** How the tokens of those who connect are checked. */
+/** How the tokens of connecting clients are validated. */
 export type TokenChecks = SignedTokenChecks | UnsecuredTokenChecks;
 
 interface ClaimNames {
@@ -23,11 +23,11 @@ export interface SignedTokenChecks extends ClaimNames {
   readonly issuer: string | undefined;
   /** A token must name one of them; empty for any. */
   readonly audiences: readonly string[];
-  /** The values of the keys `ssl.*` for the server of the keys. */
+  /** The `ssl.*` values for connecting to the JWKS endpoint. */
   readonly tlsValues: ReadonlyMap<string, string>;
 }
 
-/** Tokens without a signature, for tests: everybody is who he says. */
+/** Unsigned tokens, for tests: any claimed identity is accepted. */
 export interface UnsecuredTokenChecks extends ClaimNames {
   readonly kind: 'unsecured';
   readonly requiredScope: readonly string[];
@@ -43,7 +43,7 @@ export type TokenOrigin =
       /** `undefined` with an assertion. */
       readonly clientSecret: string | undefined;
       readonly assertion: Assertion | undefined;
-      /** Whether the assertion is all that is asked with (the grant `jwt-bearer`), and not in the place of a secret. */
+      /** Whether the assertion is the grant itself (`jwt-bearer`), instead of replacing the client secret. */
       readonly isGrantedByAssertion: boolean;
       readonly scope: string | undefined;
       /** Whether id and secret are URL-encoded before they go into the header, as RFC 6749 says. */
@@ -60,7 +60,7 @@ export type TokenOrigin =
       readonly lifetimeMs: number;
     };
 
-/** A signed statement of who a client is (RFC 7523): in a file, or made of a private key. Paths are absolute. */
+/** A signed client assertion (RFC 7523): read from a file, or signed with a private key. Paths are absolute. */
 export type Assertion =
   | { readonly kind: 'file'; readonly path: string }
   | {
@@ -79,18 +79,18 @@ export type Assertion =
 /** A login by OAUTHBEARER. */
 export interface TokenLogin {
   readonly origin: TokenOrigin;
-  /** What the server is told beside the token. */
+  /** The SASL extensions sent with the token. */
   readonly extensions: ReadonlyMap<string, string>;
   readonly refresh: TokenRefresh;
 }
 
 /** When a token is replaced: `sasl.login.refresh.*`. */
 export interface TokenRefresh {
-  /** Share of the life of a token. */
+  /** The fraction of a token's lifetime after which it is refreshed. */
   readonly windowFactor: number;
   readonly windowJitter: number;
   readonly minPeriodMs: number;
-  /** Before the end of the token. */
+  /** The minimum time between the refresh and the token's expiry. */
   readonly bufferMs: number;
 }
 
@@ -103,7 +103,7 @@ export interface MechanismValues {
   absolutePath(path: string): string;
 }
 
-/** What is wrong with the value of a key. */
+/** A problem with the value of a key. */
 export interface KeyProblem {
   readonly key: string;
   readonly problem: string;
@@ -112,7 +112,7 @@ export interface KeyProblem {
 const PACKAGE = 'org.apache.kafka.common.security.oauthbearer';
 export const UNSECURED_VALIDATOR = `${PACKAGE}.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler`;
 const UNSECURED_LOGIN = `${PACKAGE}.internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler`;
-/** Both have been in the package `secured` before. */
+/** Earlier Kafka versions had the validator and login handlers in `secured` packages. */
 const VALIDATORS: readonly string[] = ['', '.secured', '.internals.secured'].map(
   each => `${PACKAGE}${each}.OAuthBearerValidatorCallbackHandler`,
 );
@@ -128,12 +128,12 @@ const JWT_RETRIEVER = 'sasl.oauthbearer.jwt.retriever.class';
 const DEFAULT_TIMEOUT_MS = 10_000;
 const UNSECURED_LIFETIME_SECONDS = 3600;
 
-/** Whether it is a class of Apache Kafka that checks tokens, for which this broker has a part of its own. */
+/** Whether the class is an Apache Kafka token validator that this broker has a built-in equivalent of. */
 export function isTokenValidator(className: string): boolean {
   return className === UNSECURED_VALIDATOR || VALIDATORS.includes(className);
 }
 
-/** The checks of tokens at a listener, or all that is wrong with their configuration. */
+/** Returns a listener's token checks, or all problems with their configuration. */
 export function tokenChecksOf(values: MechanismValues): TokenChecks | KeyProblem[] {
   const handler = textOf(values, SERVER_HANDLER);
   if (handler === UNSECURED_VALIDATOR) return unsecuredChecks(values);
@@ -213,7 +213,7 @@ function unsecuredChecks({ options }: MechanismValues): UnsecuredTokenChecks | K
   };
 }
 
-/** How this side gets its tokens, or what is wrong with the configuration of that. */
+/** Returns how this node or client gets its tokens, or the problem with that configuration. */
 export function tokenLoginOf(values: MechanismValues): TokenLogin | KeyProblem {
   const origin = tokenOriginOf(values);
   if ('problem' in origin) return origin;
@@ -239,7 +239,7 @@ export function tokenLoginOf(values: MechanismValues): TokenLogin | KeyProblem {
   };
 }
 
-/** Whether the server may be told it beside a token (RFC 7628, section 3.1). The token itself is `auth`. */
+/** Whether this is a valid SASL extension (RFC 7628, section 3.1). `auth` is reserved for the token. */
 export function isExtension(name: string, value: string): boolean {
   return /^[A-Za-z]+$/.test(name) && name !== 'auth' && /^[\x21-\x7e \t\r\n]+$/.test(value);
 }
@@ -347,7 +347,7 @@ function unsecuredOrigin(options: ReadonlyMap<string, string>): TokenOrigin | Ke
   for (const [name, value] of options) {
     const [, type, claim] = CLAIM_OPTION.exec(name) ?? [];
     if (claim === undefined) continue;
-    // The first sign of a list says what parts it.
+    // The first character of a list is its separator.
     if (type === 'List') claims.set(claim, value.slice(1).split(value.slice(0, 1)));
     else claims.set(claim, type === 'Number' ? Number(value) : value);
   }

@@ -1,8 +1,8 @@
 import { type KeyStatus, noEffect } from './key-definition.ts';
 
-/* Keys that stand in files for Apache Kafka and are none of this broker. */
+/* Keys found in Apache Kafka configuration files that this broker does not define. */
 
-/** Keys that Apache Kafka had once and now passes over. Value: what became of them. */
+/** Keys that Apache Kafka has removed and now ignores. The value says what replaced them. */
 const OBSOLETE_KEYS: ReadonlyMap<string, string> = new Map([
   ['auto.include.jmx.reporter', 'metric.reporters says it all'],
   ['broker.id.generation.enable', 'ids are given with node.id'],
@@ -65,7 +65,7 @@ const CLIENT_KEYS: ReadonlySet<string> = new Set(
     .split(/\s+/),
 );
 
-/** Beginnings of keys that are for classes, for other parts or for other products. */
+/** Prefixes of keys that belong to plugins, other components or other products. */
 const PREFIXES: readonly { readonly prefix: string; readonly status: KeyStatus }[] = [
   { prefix: 'zookeeper.', status: noEffect('Apache Kafka 4 no longer has it: it was for ZooKeeper') },
   { prefix: 'rsm.config.', status: noEffect('this version has no tiered storage') },
@@ -83,7 +83,7 @@ const PREFIXES: readonly { readonly prefix: string; readonly status: KeyStatus }
   { prefix: 'strimzi.', status: noEffect('it belongs to Strimzi') },
 ];
 
-/** What a key does that has no definition; `undefined` if nobody is known to have it. */
+/** The status of a key without a definition; `undefined` if the key is entirely unknown. */
 export function statusOfOtherKey(name: string): KeyStatus | undefined {
   const obsolete = OBSOLETE_KEYS.get(name);
   if (obsolete !== undefined) return noEffect(`Apache Kafka 4 no longer has it: ${obsolete}`);

@@ -5,18 +5,18 @@ import { decodeText } from './text-encoding.ts';
 export interface PropertyEntry {
   readonly key: string;
   readonly value: string;
-  /** From 1: where the key stands. */
+  /** The line of the key, counted from 1. */
   readonly line: number;
   /** No `=` follows the key. Java allows that, but such a line is often the rest of the value before it. */
   readonly lacksEqualsSign?: true;
 }
 
 export interface PropertiesFile {
-  /** As messages name it. */
+  /** The file name to show in messages. */
   readonly name: string;
   /** In the order of the file; a key may come twice, then the last one counts. */
   readonly entries: readonly PropertyEntry[];
-  /** What is not valid syntax. */
+  /** Syntax errors. */
   readonly problems: readonly { readonly line: number; readonly message: string }[];
   /** Valid syntax that seldom means what was intended. */
   readonly warnings: readonly { readonly line: number; readonly key: string; readonly message: string }[];
@@ -73,7 +73,7 @@ export function parsePropertiesFile(name: string, bytes: Uint8Array): Properties
   return { name, entries, problems, warnings };
 }
 
-/** The line of a position; positions must be asked in rising order. */
+/** Returns a function that maps a position to its line. Call it with ascending positions. */
 function lineCounter(text: string): (position: number) => number {
   const breaks = /\r\n|\r|\n/g;
   let line = 1;

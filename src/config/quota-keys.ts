@@ -1,4 +1,4 @@
-/** What a quota of clients limits, by Kafka's names. */
+/** Kafka's names for the client quotas. */
 export const ClientQuotaKey = {
   /** Bytes of Produce requests a second. */
   PRODUCER_BYTE_RATE: 'producer_byte_rate',
@@ -13,7 +13,7 @@ export const ClientQuotaKey = {
 } as const;
 export type ClientQuotaKey = (typeof ClientQuotaKey)[keyof typeof ClientQuotaKey];
 
-/** Whom a quota is for, by Kafka's names. */
+/** Kafka's names for the entity types of a quota. */
 export const QuotaEntityType = { USER: 'user', CLIENT_ID: 'client-id', IP: 'ip' } as const;
 
 type QuotaValueType = 'INT' | 'LONG' | 'DOUBLE';
@@ -36,12 +36,12 @@ const LARGEST: { readonly [T in QuotaValueType]: number } = {
   LONG: 2 ** 63,
   DOUBLE: Number.POSITIVE_INFINITY,
 };
-/** A number that is a whole one but for this counts as one, as in Kafka. */
+/** As in Kafka, a value this close to an integer counts as an integer. */
 const FRACTION_MAX = 1e-6;
 
-/** What is wrong with `value` as that of a quota of type `type`, in words; `undefined` if nothing is. */
+/** Describes why `value` is invalid for a quota of `type`; `undefined` if it is valid. */
 export function quotaValueProblem(type: QuotaValueType, value: number): string | undefined {
-  // Nothing compares to NaN: written like this, it is none of what is let through.
+  // The negated comparison also rejects NaN.
   if (!(value > 0)) return 'must be greater than 0';
   if (value > LARGEST[type]) return `is too large for a ${type}`;
   if (type !== 'DOUBLE' && Math.abs(value % 1) > FRACTION_MAX) return 'must be a whole number';

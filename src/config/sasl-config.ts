@@ -20,7 +20,7 @@ export const SASL_LOGIN_MODULES: ReadonlyMap<string, string> = new Map([
   ['OAUTHBEARER', 'OAuthBearerLoginModule'],
 ]);
 
-/** How a listener authenticates those who connect. */
+/** How a listener authenticates clients. */
 export interface SaslListenerConfig {
   /** In the order of the configuration. */
   readonly mechanisms: readonly string[];
@@ -39,7 +39,9 @@ export interface SaslCredentials {
   readonly mechanism: string;
   readonly user: string;
   readonly password: string;
-  /** For SCRAM: `user` is the id of a delegation token, and `password` its HMAC in base64. Left out: they are a user's. */
+  /**
+   * For SCRAM: `user` is the id of a delegation token, and `password` its HMAC in base64. Omitted for a normal user.
+   */
   readonly isDelegationToken?: boolean;
   /** For OAUTHBEARER, which has no password. `user` is then for the log only. */
   readonly tokenLogin?: TokenLogin | undefined;
@@ -113,7 +115,7 @@ export function checkSaslListener(config: KafkaConfig, listenerName: string, rep
   const own = mechanisms.map(mechanism => mechanismKey(listenerName, mechanism, handler));
   for (const name of [handler, listenerKey(listenerName, handler), ...own]) {
     const value = config.isSet(name) ? config.text(name) : null;
-    // That of OAUTHBEARER has been looked at with its other keys.
+    // The OAUTHBEARER handler was already checked with the other OAUTHBEARER keys.
     if (!value || (mechanisms.includes('OAUTHBEARER') && isReadForTokens(name, value))) continue;
     report(name, 'is refused with SASL listeners: classes for the Java virtual machine cannot be loaded');
   }
@@ -227,7 +229,7 @@ function hasServerSection({ jaasFile }: KafkaConfig, listenerName: string): bool
   return sections?.ok === true && serverSections(listenerName).some(name => sections.value.get(name)?.length);
 }
 
-/** Reports what keeps this node from logging in at a listener of other nodes. */
+/** Reports the problems that keep this node from logging in at a listener of other nodes. */
 export function checkSaslLogin(config: KafkaConfig, listenerName: string, report: Report): void {
   const key = nodeMechanismKey(config, listenerName);
   const mechanism = config.string(key);
@@ -256,7 +258,7 @@ export function checkSaslLogin(config: KafkaConfig, listenerName: string, report
     return;
   }
   const jaasKey = mechanismKey(listenerName, mechanism, 'sasl.jaas.config');
-  // What is wrong with the entry of an own listener has been reported with that.
+  // Problems with the JAAS entry of a local listener were already reported with that listener.
   const isReported =
     isOwn &&
     (config.isSet(jaasKey) ||
@@ -380,7 +382,7 @@ function mechanismValues(config: KafkaConfig, listenerName: string, mechanism: s
   };
 }
 
-/** The name under which the value was given that counts for a mechanism of a listener. */
+/** The name of the key that supplies the effective value for a listener's mechanism. */
 function givenKey(config: KafkaConfig, listenerName: string, mechanism: string, key: string): string {
   const own = [mechanismKey(listenerName, mechanism, key), listenerKey(listenerName, key)];
   if (key === 'sasl.jaas.config') return own[0]!;

@@ -1,15 +1,15 @@
 import { isUtf8 } from 'node:buffer';
 
 /**
- * Decodes text by its byte-order mark, or by what its bytes can be. `doubtfulAt` is the position of the first character
- * that may be another one: bytes that are not UTF-8 may be of any older encoding.
+ * Decodes text by its byte-order mark, or else by guessing from its bytes. `doubtfulAt` is the position of the first
+ * character that may be misread: bytes that are not UTF-8 could be in any legacy encoding.
  */
 export function decodeText(bytes: Uint8Array): { text: string; doubtfulAt?: number } {
   const decode = (encoding: string): { text: string } => ({ text: new TextDecoder(encoding).decode(bytes) });
   const marked = utf16MarkOf(bytes);
   if (marked !== undefined) return decode(marked);
   const [first, second] = bytes;
-  // The first character of a file of settings is ASCII: without a mark, its zero byte says which UTF-16 it is.
+  // A properties file starts with ASCII, so without a mark the position of the zero byte gives the byte order.
   if (first !== 0 && second === 0) return decode('utf-16le');
   if (first === 0 && second !== 0) return decode('utf-16be');
   if (isUtf8(bytes)) return decode('utf-8');

@@ -7,8 +7,8 @@ import { parseStoredValue } from './stored-value.ts';
 import { TOPIC_KEYS, type TopicKeyDefinition } from './topic-keys.ts';
 
 /**
- * What is wrong with setting `name` to `value`, as a sentence for the client (Kafka's code: INVALID_CONFIG), or
- * `undefined`. `null` removes the key, which is never wrong.
+ * Returns why `name` cannot be set to `value`, as a sentence for the client (INVALID_CONFIG), or `undefined`. `null`
+ * removes the key, which is always valid.
  */
 export function validateTopicConfig(name: string, value: string | null): string | undefined {
   const key = TOPIC_KEYS.get(name);
@@ -23,9 +23,9 @@ export function validateTopicConfig(name: string, value: string | null): string 
 }
 
 /**
- * What is wrong with the whole configuration of a topic: the first wrong value, or values that contradict each other
- * (with what the broker adds). Values that are the same in `stored` are not checked: Apache Kafka may have stored them,
- * and they must not prevent a change of another key.
+ * Validates a topic's whole configuration. Returns the first invalid value, or a conflict between values, including
+ * broker defaults. Values that are the same in `stored` are not checked: Apache Kafka may have stored them, and they
+ * must not prevent a change of another key.
  */
 export function validateTopicConfigs(
   configs: ReadonlyMap<string, string>,
@@ -52,7 +52,7 @@ export function validateTopicConfigs(
   return undefined;
 }
 
-/** The text of a topic's key when the topic has none of its own: in the units of the topic's key. */
+/** The default of a topic key as text, in the units of the topic key. */
 export function topicDefaultText(broker: KafkaConfig, key: TopicKeyDefinition): string | null {
   if (key.brokerKey === undefined) return key.defaultText ?? null;
   const fallbacks = brokerKeyFallbacks(key.brokerKey);
@@ -116,7 +116,7 @@ export function logConfigOf(broker: KafkaConfig, overrides: ReadonlyMap<string, 
       if (parsed.ok) return parsed.value;
     }
     const parsed = parseStoredValue(key, topicDefaultText(broker, key));
-    // A broker's value may be outside the topic's limits (log.flush.interval.ms has none): it counts nevertheless.
+    // A broker's value applies even outside the topic key's limits (log.flush.interval.ms has none).
     return parsed.ok ? parsed.value : Number(topicDefaultText(broker, key));
   };
   const unreadableKeys = [...unreadableTopicKeys(broker, overrides).keys()];
@@ -164,7 +164,7 @@ export function logConfigOf(broker: KafkaConfig, overrides: ReadonlyMap<string, 
   };
 }
 
-/** A log configuration of Kafka's defaults with some values changed, for parts that have no broker around them. */
+/** Kafka's default log configuration with `changes`, for code that runs without a broker. */
 export function defaultLogConfig(changes: Partial<LogConfig> = {}): LogConfig {
   return { ...DEFAULT_LOG_CONFIG, ...changes };
 }

@@ -97,7 +97,7 @@ export const standardAuthorizer: Validator = {
   accepts: value => value === '' || value === 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
 };
 
-/** The principals in a value of `super.users`. Semicolons part them, for names in certificates have commas. */
+/** The principals in `super.users`. The separator is a semicolon, because certificate names contain commas. */
 export function principalsIn(text: string): string[] {
   return text
     .split(';')

@@ -1,6 +1,6 @@
 import type { KeyDefinition } from './key-definition.ts';
 
-/* Values that are valid and are seldom meant: properties files have no quotes, no comments behind a value, no `~`. */
+/* Warnings about valid but probably unintended values: properties files have no quotes, trailing comments or `~`. */
 
 /** The keys whose values are directories. */
 export const DIRECTORY_KEYS: readonly string[] = [
@@ -10,13 +10,13 @@ export const DIRECTORY_KEYS: readonly string[] = [
   'cordoned.log.dirs',
 ];
 
-/** What somebody on the way can do if the address of a key has no TLS. */
+/** For each URL key, the attack that is possible if the URL does not use TLS. */
 const UNENCRYPTED: ReadonlyMap<string, string> = new Map([
   ['sasl.oauthbearer.jwks.endpoint.url', 'replace the keys, and then log in as any user'],
   ['sasl.oauthbearer.token.endpoint.url', 'read the credentials and the tokens of this node'],
 ]);
 
-/** What the writer of a value may not know about it, as the rest of a sentence about the key. */
+/** Returns a warning about a probably unintended value, as the rest of a sentence about the key. */
 export function valueHabit(key: KeyDefinition, text: string): string | undefined {
   if (key.type === 'PASSWORD') return undefined;
   const [comment] = /\s+[#!]\s.*$|\s+#.*$/.exec(text) ?? [];

@@ -1,6 +1,6 @@
 /**
- * What to add to a file that was written for Apache Kafka with ZooKeeper, so that one node starts with it; `undefined`
- * if it is not such a file. `textOf` gives the text of a key.
+ * Returns the lines to add to a ZooKeeper-mode Kafka file so that a single node starts with it; `undefined` for any
+ * other file. `textOf` returns the text of a key.
  */
 export function linesForZookeeperFile(textOf: (key: string) => string | undefined): string | undefined {
   if (textOf('process.roles') !== undefined || textOf('zookeeper.connect') === undefined) return undefined;

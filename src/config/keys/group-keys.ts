@@ -2,7 +2,7 @@ import { atLeast, between, distinct, oneOf, oneOfIgnoringCase, someOf } from '..
 import { className, INT_MAX, int, type KeyDefinition, list, long, short, string } from '../key-definition.ts';
 import { INTERNAL, THREADS } from './statuses.ts';
 
-/** The only plugin for descriptions of topologies that there is here: one that keeps them in memory. */
+/** The only topology description plugin that this broker has. It keeps descriptions in memory. */
 const TOPOLOGY_DESCRIPTIONS = 'org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin';
 
 /** Consumer groups and their offsets. */

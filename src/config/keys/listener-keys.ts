@@ -99,7 +99,7 @@ export const LISTENER_KEYS: readonly KeyDefinition[] = [
     'LOW',
     'Most entries in all lists of one request: topics, partitions, groups and the like. A number in a list of ' +
       'numbers counts as a fifth. A request with more is answered INVALID_REQUEST and has no effect.',
-    // A lower limit could refuse the fetches of followers: they say that they are followers behind their lists.
+    // A lower limit could refuse follower fetches: the field that identifies a follower comes after the lists.
     { check: atLeast(100_000) },
   ),
   int('max.connections', INT_MAX, 'MEDIUM', 'Most connections of the broker at a time.', {

@@ -2,7 +2,7 @@ import { atLeast, distinct, someOf } from '../validators.ts';
 import { boolean, int, type KeyDefinition, LONG_MAX, list, long, string } from '../key-definition.ts';
 import { CONTROLLER_TIMEOUT, INTERNAL, TURN } from './statuses.ts';
 
-/** Who a node is, and the quorum of controllers. */
+/** The node's identity and the controller quorum. */
 export const NODE_KEYS: readonly KeyDefinition[] = [
   list('process.roles', undefined, 'HIGH', 'What this node does: broker, controller, or both.', {
     check: someOf(['broker', 'controller']),
