@@ -22,19 +22,19 @@ interface ConfigRow {
   readonly value: string | null;
   readonly source: string;
   readonly status: KeyStatus['kind'] | 'unknown';
-  /** Why it has no effect or is refused. */
+  /** Why the key has no effect or is refused. */
   readonly reason: string | undefined;
   readonly documentation: string | undefined;
 }
 
 export interface CheckOptions {
   readonly override: readonly string[];
-  /** Keys that keep their defaults too. */
+  /** Also show the keys that keep their defaults. */
   readonly all: boolean;
   readonly json: boolean;
 }
 
-/** `odradek config check FILE`: what the broker makes of a configuration. Gives the exit code. */
+/** `odradek config check FILE`: shows how the broker reads a configuration. Returns the exit code. */
 export async function checkConfig(
   context: ToolContext,
   file: string,
@@ -47,8 +47,8 @@ export async function checkConfig(
 }
 
 /**
- * The report of a start, with the problems of TLS stores. A misspelt listener name is an error here: it can leave a
- * listener without its protection. A node starts with it, as Apache Kafka does.
+ * Runs the startup checks, including the TLS stores. A misspelt listener name is an error here, because it can leave a
+ * listener unprotected. A node still starts with it, as Apache Kafka does.
  */
 export async function inspectFile(
   context: ToolContext,
@@ -159,7 +159,7 @@ function printReport(context: ToolContext, report: ConfigReport, all: boolean): 
 
 function statusWord(row: ConfigRow): string {
   if (row.status === 'no-effect') return 'no effect';
-  // A refused key that keeps its default is in order.
+  // A refused key is fine while it keeps its default.
   if (row.status === 'refused')
     return row.source === 'default' ? 'only the default' : 'refused unless it is the default';
   return row.status;

@@ -21,9 +21,9 @@ import { type HostAccess, isInSync, waitFor } from './broker-waits.ts';
 const STOP_SECONDS = 120;
 
 /**
- * Stops the nodes that run one after the other, each when the cluster can do without it, and waits until their
- * supervisor has started each again and all its replicas are in sync. The first node, which may be the controller, is
- * the last.
+ * Restarts the running nodes one at a time, each when the cluster can do without it. After stopping a node, it waits
+ * until the supervisor has restarted it and all its replicas are in sync. The first node, which may be the controller,
+ * restarts last.
  */
 export async function restartInTurn(
   context: ToolContext,
@@ -68,7 +68,7 @@ async function waitUntilSpare(
   const problem = (): string =>
     `broker ${config.nodeId} is not restarted: ${reason ?? 'the cluster does not answer'}`;
   await waitFor(context, seconds, problem, async () => {
-    // A broker that has just died is in the ISRs for some seconds more.
+    // A broker that has just died stays in the ISRs for a few more seconds.
     const dead = nodes.filter(node => processOf(context, node) === undefined).map(node => node.config.nodeId);
     const found =
       (await partitionThatNeeds(client, config.nodeId, dead)) ??
@@ -98,10 +98,10 @@ async function partitionThatNeeds(
   return `${partitionKey(needing.topic, needing.partition)} needs it until broker ${behind} is in sync`;
 }
 
-/** Says so if the quorum would lose its majority without voter `id`, because another voter is silent. */
+/** Returns a reason to wait if the quorum would lose its majority without voter `id`, because another is silent. */
 async function quorumThatNeeds(client: ClusterClient, id: number): Promise<string | undefined> {
   const { voters } = await quorumHealth(client);
-  // A voter that has been down since the last election has no time of a fetch.
+  // A voter that has been down since the last election has no last fetch time.
   const silent = voters
     .filter(voter => voter.id !== id && (voter.silentMs < 0 || isSilent(voter)))
     .map(voter => voter.id);
@@ -110,7 +110,7 @@ async function quorumThatNeeds(client: ClusterClient, id: number): Promise<strin
   return `the metadata quorum needs it until controller ${silent.join(', ')} runs`;
 }
 
-/** A restart by a new version is an upgrade, which has failed if the old version has started again. */
+/** A restart by a newer version is an upgrade. It has failed if the node came back with the old version. */
 async function checkVersion(
   context: ToolContext,
   client: ClusterClient,
