@@ -4,7 +4,7 @@ import { type Acl, aclKey } from '../security/acl/acl.ts';
 import { type MetadataRecord, type MetadataRecordData, metadataRecord } from './metadata-record.ts';
 import type { TableDelta } from './table-delta.ts';
 
-/** Kafka's numbers for types, operations and permissions. */
+/** An ACL. Types, operations and permissions are Kafka's numeric codes. */
 export type AccessControlEntry = Readonly<MetadataRecordData<'AccessControlEntryRecord'>>;
 
 export class AclsImage {
@@ -12,7 +12,7 @@ export class AclsImage {
 
   /** By id. */
   readonly acls: PersistentMap<Uuid, AccessControlEntry>;
-  /** The id of an ACL by {@link aclKey}: of one of them, should two have the same content. */
+  /** ACL ids by {@link aclKey}. If two ACLs have the same content, only one id is kept. */
   private readonly ids: PersistentMap<string, Uuid>;
 
   private constructor(acls: PersistentMap<Uuid, AccessControlEntry>, ids: PersistentMap<string, Uuid>) {

@@ -8,8 +8,8 @@ import { decodeMetadataRecord } from './metadata-record-serde.ts';
 import { METADATA_VERSION_LATEST } from './metadata-version.ts';
 
 /**
- * The file in each log directory that holds the first records of a new cluster where it was formatted before Kafka 4.4,
- * in the form of a snapshot. Since then they are in the first snapshot of the metadata log.
+ * The file in each log directory that holds the bootstrap records, as a snapshot, in storage formatted before Kafka
+ * 4.4. Later versions put them into the first snapshot of the metadata log.
  */
 export const BOOTSTRAP_CHECKPOINT = 'bootstrap.checkpoint';
 
@@ -35,9 +35,8 @@ export function decodeBootstrapRecords(content: Buffer): MetadataRecord[] {
 }
 
 /**
- * The first records of a new cluster, which the first active controller writes into the empty log: those of the first
- * file of `files` that holds any or, without one, the newest feature levels. Throws KAFKA_STORAGE_ERROR for a damaged
- * file.
+ * Reads the bootstrap records, which the first active controller writes into the empty log. They come from the first of
+ * `files` that has any, or else are the newest feature levels. Throws KAFKA_STORAGE_ERROR for a damaged file.
  */
 export function readBootstrapMetadata(disk: Disk, files: readonly string[]): MetadataRecord[] {
   for (const path of files) {

@@ -4,7 +4,7 @@ import { DirectoryId } from './directory-id.ts';
 import type { MetadataRecordData } from './metadata-record.ts';
 import type { FeatureRange } from './features.ts';
 
-/** Where a node listens: as it advertises itself. `securityProtocol` is Kafka's number (0 is PLAINTEXT). */
+/** An advertised address of a node. `securityProtocol` is Kafka's code (0 is PLAINTEXT). */
 export interface Endpoint {
   readonly name: string;
   readonly host: string;
@@ -14,7 +14,7 @@ export interface Endpoint {
 
 export interface BrokerRegistration {
   readonly id: number;
-  /** The offset of its registration record: it tells this life of the broker from earlier ones. */
+  /** The broker epoch: the offset of the registration record. It tells this registration from earlier ones. */
   readonly epoch: BrokerEpoch;
   /** Chosen anew by each process. */
   readonly incarnationId: Uuid;
@@ -27,11 +27,11 @@ export interface BrokerRegistration {
   readonly inControlledShutdown: boolean;
   readonly isMigratingZkBroker: boolean;
   /**
-   * The ids of its online log directories, sorted. Empty if the broker registered below the `metadata.version` that
-   * has directories and not again since: nothing is known of them.
+   * The ids of the online log directories, sorted. Empty (unknown) if the broker last registered at a
+   * `metadata.version` without directories.
    */
   readonly directories: readonly Uuid[];
-  /** Directories that get no new replicas; null where the broker said nothing of them. */
+  /** Directories that get no new replicas; null if the broker has not reported any. */
   readonly cordonedDirectories: readonly Uuid[] | null;
 }
 

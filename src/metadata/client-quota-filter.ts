@@ -5,11 +5,11 @@ import type { ClientQuotaEntity, ClientQuotaImage, ClientQuotasImage } from './c
 
 /** Kafka's numbers for how one part of an entity is matched. */
 export const QuotaMatchType = {
-  /** Has this name. */
+  /** Matches the given name. */
   EXACT: 0,
-  /** Is the default of its type. */
+  /** Matches the default entity of the type. */
   DEFAULT: 1,
-  /** Is there, with any name or as the default. */
+  /** Matches any name and the default. */
   SPECIFIED: 2,
 } as const;
 
@@ -26,7 +26,7 @@ export class ClientQuotaFilter {
   private readonly wanted: ReadonlyMap<string, Wanted>;
   private readonly strict: boolean;
 
-  /** Throws INVALID_REQUEST for components that contradict, UNSUPPORTED_VERSION for a type of entity of the future. */
+  /** Throws INVALID_REQUEST for contradictory components, UNSUPPORTED_VERSION for an unknown entity type. */
   constructor({ components, strict }: DescribeClientQuotasRequest) {
     const wanted = new Map<string, Wanted>();
     for (const { entityType, matchType, match } of components) {
@@ -46,7 +46,7 @@ export class ClientQuotaFilter {
 
   /** The quotas that match, in no order. */
   *select({ entities }: ClientQuotasImage): Iterable<ClientQuotaImage> {
-    // Strictly nothing: no entity is without parts.
+    // A strict filter without components matches nothing, since every entity has a part.
     if (this.strict && this.wanted.size === 0) return;
     for (const quota of entities.values()) if (this.matches(quota.entity)) yield quota;
   }

@@ -26,7 +26,7 @@ export class ClientQuotasDelta {
     this.delta(record.entity).changes.set(record.key, record.remove ? null : record.value);
   }
 
-  /** A snapshot has been read: what it did not name is gone. */
+  /** Call after replaying a snapshot: removes the quotas that it did not contain. */
   finishSnapshot(): void {
     for (const { entity, quotas } of this.image.entities.values()) {
       const { changes } = this.delta(entity);

@@ -8,7 +8,7 @@ export interface ClientQuotaEntityPart {
   readonly entityName: string | null;
 }
 
-/** Whom a quota is for: one part for each type, sorted by type. */
+/** The entity that a quota applies to: one part for each type, sorted by type. */
 export type ClientQuotaEntity = readonly ClientQuotaEntityPart[];
 
 export interface ClientQuotaImage {

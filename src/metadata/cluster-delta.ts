@@ -20,7 +20,7 @@ export class ClusterDelta {
     this.image = image;
   }
 
-  /** As it is with the changes so far. */
+  /** The broker's registration with the changes so far. */
   broker(brokerId: number): BrokerRegistration | undefined {
     return this.changedBrokers.has(brokerId)
       ? this.changedBrokers.get(brokerId)
@@ -62,7 +62,7 @@ export class ClusterDelta {
     this.changedControllers.set(record.controllerId, undefined);
   }
 
-  /** A snapshot has been read: what it did not name is gone. */
+  /** Call after replaying a snapshot: removes the nodes that it did not contain. */
   finishSnapshot(): void {
     for (const id of this.image.brokers.keys()) {
       if (!this.changedBrokers.has(id)) this.changedBrokers.set(id, undefined);

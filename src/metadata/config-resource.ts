@@ -1,4 +1,4 @@
-/** Kafka's numbers for what a configuration belongs to. */
+/** Kafka's codes for the config resource types. */
 export const ConfigResourceType = {
   UNKNOWN: 0,
   TOPIC: 2,
@@ -11,7 +11,7 @@ export const ConfigResourceType = {
 export interface ConfigResource {
   /** One of {@link ConfigResourceType}, or another number in a record of a newer version. */
   readonly type: number;
-  /** A broker's is its id in decimal, or empty for the default of all brokers. */
+  /** For a broker, its id in decimal; empty for the cluster-wide default. */
   readonly name: string;
 }
 

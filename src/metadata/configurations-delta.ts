@@ -22,7 +22,7 @@ export class ConfigurationsDelta {
     this.delta(record.resourceType, record.resourceName).changes.set(record.name, record.value);
   }
 
-  /** The configuration of a removed topic goes with it. */
+  /** Removes all values of a resource, such as a deleted topic. */
   removeResource(type: number, name: string): void {
     const delta = this.delta(type, name);
     delta.changes.clear();
@@ -33,7 +33,7 @@ export class ConfigurationsDelta {
     return this.changes.get(configResourceKey(type, name));
   }
 
-  /** A snapshot has been read: what it did not name is gone. */
+  /** Call after replaying a snapshot: removes the values that it did not contain. */
   finishSnapshot(): void {
     for (const { resource, values } of this.image.resources.values()) {
       const delta = this.delta(resource.type, resource.name);

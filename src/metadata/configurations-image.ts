@@ -2,7 +2,7 @@ import { PersistentMap } from '../base/persistent-map.ts';
 import { type ConfigResource, configResourceKey, ConfigResourceType } from './config-resource.ts';
 import { type MetadataRecord, metadataRecord } from './metadata-record.ts';
 
-/** What has been set for one resource: never empty. */
+/** The dynamic values of one resource; never empty. */
 export interface ConfigurationImage {
   readonly resource: ConfigResource;
   readonly values: ReadonlyMap<string, string>;
@@ -21,7 +21,7 @@ export class ConfigurationsImage {
     this.resources = resources;
   }
 
-  /** Only what has been set for this resource itself; empty if nothing has. */
+  /** The values set for this resource itself, without defaults; may be empty. */
   values(type: number, name: string): ReadonlyMap<string, string> {
     return this.resources.get(configResourceKey(type, name))?.values ?? NO_VALUES;
   }

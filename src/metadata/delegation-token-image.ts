@@ -2,7 +2,7 @@ import { PersistentMap } from '../base/persistent-map.ts';
 import { type MetadataRecord, type MetadataRecordData, metadataRecord } from './metadata-record.ts';
 import { metadataVersionSupports } from './metadata-version.ts';
 
-/** Without its HMAC, which follows from the token id and the cluster's secret key. */
+/** A delegation token without its HMAC, which is derived from the token id and the cluster's secret key. */
 export type DelegationToken = Readonly<MetadataRecordData<'DelegationTokenRecord'>>;
 
 export class DelegationTokenImage {

@@ -3,11 +3,11 @@ import { FeatureName } from './features.ts';
 import { METADATA_VERSION_MIN } from './metadata-version.ts';
 import { type MetadataRecord, metadataRecord } from './metadata-record.ts';
 
-/** The levels that the cluster has agreed on. */
+/** The finalized feature levels of the cluster. */
 export class FeaturesImage {
   static readonly EMPTY = new FeaturesImage(PersistentMap.empty());
 
-  /** Above 0, by name, `metadata.version` among them. `kraft.version` is a matter of the Raft log and is not here. */
+  /** The levels above 0 by name, including `metadata.version`. `kraft.version` is stored in the Raft log instead. */
   readonly finalizedVersions: PersistentMap<string, number>;
 
   constructor(finalizedVersions: PersistentMap<string, number>) {

@@ -1,6 +1,6 @@
 import { METADATA_VERSION_LATEST, METADATA_VERSION_MIN } from './metadata-version.ts';
 
-/** The names of the features whose levels the cluster agrees on. */
+/** The names of the cluster-wide features. */
 export const FeatureName = {
   METADATA_VERSION: 'metadata.version',
   KRAFT_VERSION: 'kraft.version',
@@ -19,9 +19,9 @@ export interface FeatureRange {
 
 interface FeatureLevel {
   readonly level: number;
-  /** New storage gets this level from this level of `metadata.version` on. */
+  /** Newly formatted storage gets this level at this `metadata.version` and above. */
   readonly bootstrapMetadataVersion: number;
-  /** The lowest level of `metadata.version` that it may be raised at. */
+  /** The lowest `metadata.version` that allows this level. */
   readonly requiredMetadataVersion: number;
 }
 
@@ -50,8 +50,8 @@ const LEVELS: ReadonlyMap<string, readonly FeatureLevel[]> = new Map([
 ]);
 
 /**
- * The levels that this broker can live with, which are those of Kafka 4.4, so that each can take over the other's
- * storage. What a client may use is said by the APIs that are advertised: a level alone brings none of them.
+ * The feature levels that this broker supports. They match Kafka 4.4, so that each can take over the other's storage. A
+ * level alone enables nothing for clients: the advertised APIs decide that.
  */
 export const SUPPORTED_FEATURES: ReadonlyMap<string, FeatureRange> = new Map([
   [FeatureName.METADATA_VERSION, { min: METADATA_VERSION_MIN, max: METADATA_VERSION_LATEST }],
@@ -62,8 +62,8 @@ export const SUPPORTED_FEATURES: ReadonlyMap<string, FeatureRange> = new Map([
 ]);
 
 /**
- * Only in the registrations of our own nodes, so that the controller tells them from those of Apache Kafka, for which
- * other configurations are valid. It has no levels, and nobody agrees on one.
+ * A pseudo feature that only Odradek nodes register. The controller uses it to tell them from Apache Kafka nodes, which
+ * accept other configurations. It has no levels and is never finalized.
  */
 export const OWN_NODE_FEATURE = 'odradek';
 
@@ -82,7 +82,7 @@ export function defaultFeatureLevels(metadataVersion: number): Map<string, numbe
   return levels;
 }
 
-/** The level of `metadata.version` without which `feature` may not be at `level`. */
+/** The lowest `metadata.version` that allows `feature` at `level`. */
 export function requiredMetadataVersion(feature: string, level: number): number {
   return LEVELS.get(feature)?.find(each => each.level === level)?.requiredMetadataVersion ?? 0;
 }

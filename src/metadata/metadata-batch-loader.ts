@@ -13,8 +13,8 @@ import { decodeMetadataRecord } from './metadata-record-serde.ts';
  * ```
  * outside --Begin--> inside      outside --record--> outside: replayed
  * inside  --record-> inside: kept
- * inside  --End----> outside: those kept are replayed
- * inside  --Abort--> outside: those kept are dropped
+ * inside  --End----> outside: the kept records are replayed
+ * inside  --Abort--> outside: the kept records are dropped
  * ```
  *
  * Anything else is a `MalformedError` that names the offset.
@@ -22,7 +22,7 @@ import { decodeMetadataRecord } from './metadata-record-serde.ts';
 export class MetadataBatchLoader {
   private image: MetadataImage;
   private delta: MetadataDelta;
-  /** What an image made now may claim to hold: the end of the last batch outside transactions. */
+  /** The provenance for the next image: the end of the last batch outside a transaction. */
   private provenance: MetadataProvenance;
   private transaction: MetadataRecord[] | undefined;
   private lastRead: Offset;
@@ -36,12 +36,12 @@ export class MetadataBatchLoader {
     this.lastRead = image.provenance.lastContainedOffset;
   }
 
-  /** The offset of the last record that was read, those of an open transaction among them. */
+  /** The offset of the last record read, including records of an open transaction. */
   get lastReadOffset(): Offset {
     return this.lastRead;
   }
 
-  /** The offset of the last batch that is wholly in, transactions left open not among them. */
+  /** The offset of the last fully applied batch, excluding an open transaction. */
   get lastContainedOffset(): Offset {
     return this.provenance.lastContainedOffset;
   }
@@ -73,7 +73,7 @@ export class MetadataBatchLoader {
     }
   }
 
-  /** The image with everything outside open transactions, and what leads there. Starts over from that image. */
+  /** Returns the image without any open transaction, and the delta to it. The next delta starts from that image. */
   take(): { image: MetadataImage; delta: MetadataDelta; batchCount: number; sizeInBytes: number } {
     const { delta, batches, bytes } = this;
     const image = delta.apply(this.provenance);

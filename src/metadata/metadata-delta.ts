@@ -14,11 +14,11 @@ import { TableDelta } from './table-delta.ts';
 import { TopicsDelta } from './topics-delta.ts';
 
 /**
- * Changes on top of an image: records are replayed into it, {@link apply} makes the next image. Each part exists once
- * something in it changed, so that a publisher sees at a glance what does not concern it.
+ * Changes on top of an image: records are replayed into it, {@link apply} makes the next image. A part is undefined
+ * until it changes, so a publisher can skip unchanged parts.
  */
 export class MetadataDelta {
-  /** What the changes are on top of. */
+  /** The base image of the changes. */
   readonly image: MetadataImage;
   /** Levels by name, 0 for a feature that is no longer in use. */
   features: TableDelta<string, number> | undefined;
@@ -36,8 +36,8 @@ export class MetadataDelta {
   }
 
   /**
-   * Throws `MalformedError` for a record that does not fit what it changes. Begin, End and AbortTransactionRecord are
-   * not for here: they say which records to replay.
+   * Applies one record. Throws `MalformedError` if it does not fit the current state. The caller handles Begin, End and
+   * AbortTransactionRecord, which decide which records are replayed.
    */
   replay(record: MetadataRecord): void {
     switch (record.type) {
@@ -83,7 +83,7 @@ export class MetadataDelta {
       case 'RemoveDelegationTokenRecord':
         this.replaySecurity(record);
         break;
-      // What is left of migrations from ZooKeeper, which no broker of today takes part in, says nothing to an image.
+      // Leftover ZooKeeper migration records and no-ops do not change the image.
       case 'ZkMigrationStateRecord':
       case 'NoOpRecord':
       case 'BeginTransactionRecord':
@@ -95,7 +95,7 @@ export class MetadataDelta {
     }
   }
 
-  /** Call after the last record of a snapshot, replayed on top of an older image: what it did not name is gone. */
+  /** Call after replaying a snapshot on top of an older image: removes everything that it did not contain. */
   finishSnapshot(): void {
     const { image } = this;
     this.features ??= new TableDelta(image.features.finalizedVersions);

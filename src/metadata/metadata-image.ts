@@ -10,7 +10,7 @@ import { ProducerIdsImage } from './producer-ids-image.ts';
 import { ScramImage } from './scram-image.ts';
 import { TopicsImage } from './topics-image.ts';
 
-/** Up to where in the metadata log an image reads. */
+/** The position in the metadata log that an image covers. */
 export interface MetadataProvenance {
   /** The offset of the last record in it; -1 for none. */
   readonly lastContainedOffset: Offset;

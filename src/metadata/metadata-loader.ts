@@ -6,16 +6,16 @@ import { MetadataDelta } from './metadata-delta.ts';
 import { MetadataImage } from './metadata-image.ts';
 import type { LoaderManifest, MetadataPublisher } from './metadata-publisher.ts';
 
-/** What the loader asks of the quorum besides being its listener. */
+/** The Raft state that the loader needs besides the listener callbacks. */
 export interface MetadataLogState {
   /** Exclusive; `undefined` until it is known after a start. */
   highWatermark(): Offset | undefined;
 }
 
 /**
- * Makes images of what the quorum commits and tells publishers of them. After a start nothing is published before the
- * loader has reached the high watermark, so that nobody acts on metadata that is known to be old; then the publishers
- * get one update from the empty image to the present one.
+ * Builds images from committed records and passes them to the publishers. After startup nothing is published until the
+ * loader reaches the high watermark, so that no publisher acts on stale metadata. The first update then leads from the
+ * empty image to the current one.
  */
 export class MetadataLoader implements RaftListener {
   private readonly logger: Logger;
@@ -44,8 +44,8 @@ export class MetadataLoader implements RaftListener {
   }
 
   /**
-   * Publishers are told in the order they were added; with `before`, the new one is told before that one. One that comes
-   * late gets everything so far at once.
+   * Adds a publisher at the end of the call order, or ahead of `before`. A publisher that is added late gets the
+   * current image at once.
    */
   addPublisher(publisher: MetadataPublisher, before?: MetadataPublisher): void {
     const index = before === undefined ? -1 : this.publishers.indexOf(before);
@@ -118,7 +118,7 @@ export class MetadataLoader implements RaftListener {
 
   handleLeaderChange(leaderAndEpoch: LeaderAndEpoch): void {
     this.leaderAndEpoch = leaderAndEpoch;
-    // A leader knows the high watermark of its epoch only now, if the log ends with what it read before.
+    // A new leader learns its epoch's high watermark only now, if it had already read the whole log.
     this.maybePublish();
     for (const publisher of [...this.publishers]) publisher.onControllerChange?.(leaderAndEpoch);
   }

@@ -1,4 +1,4 @@
-/** What a level of the feature `metadata.version` means for the metadata log and between brokers. */
+/** One level of `metadata.version`, which governs the metadata records and the inter-broker protocol. */
 export interface MetadataVersion {
   readonly level: number;
   /** As Kafka prints it: release, then the count of changes in it (`4.4-IV2`). */
@@ -63,7 +63,7 @@ export function metadataVersionNamed(name: string): MetadataVersion | undefined 
   );
 }
 
-/** What came with which level of `metadata.version`. */
+/** The capabilities of each `metadata.version` level. */
 export const metadataVersionSupports = {
   /** Version 4 of committed offsets, which has the topic id. Apache Kafka 3.3 and 3.4.0 cannot read it. */
   flexibleOffsets: (level: number) => level >= 9,

@@ -74,7 +74,9 @@ export function mergePartition(
   };
 }
 
-/** The whole state as a record of `version` (see {@link recordVersionAt}), without what that version cannot say. */
+/**
+ * The whole state as a record of `version` (see {@link recordVersionAt}), without the fields that this version lacks.
+ */
 export function partitionRecord(
   topicId: Uuid,
   partitionId: number,
@@ -121,7 +123,7 @@ export function emptyPartitionChange(
 
 const NONE: readonly number[] = [];
 
-/** `other` if it says the same as `list`: most partitions have ISR = replicas, and most lists are empty. */
+/** Returns `other` if it equals `list`, to share memory: most partitions have ISR = replicas, and empty lists. */
 function shared(list: readonly number[], other: readonly number[]): readonly number[] {
   return list.length === other.length && list.every((id, i) => id === other[i]) ? other : list;
 }

@@ -4,7 +4,7 @@ import { metadataVersionOf } from './metadata-version.ts';
 
 /**
  * For each version of each record, from version 0 on: the first level of `metadata.version` at which every node reads
- * it. A node ends when it reads a record that it does not know, so no record is written below its level.
+ * it. A node exits when it reads a record that it does not know, so no record is written below its level.
  */
 export const RECORD_LEVELS: Readonly<Record<MetadataRecordType, readonly number[]>> = {
   RegisterBrokerRecord: [7, 7, 8, 17, 30],

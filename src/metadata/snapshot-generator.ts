@@ -8,20 +8,20 @@ import type { LoaderManifest, MetadataPublisher } from './metadata-publisher.ts'
 import type { MetadataRecord } from './metadata-record.ts';
 import { encodeMetadataRecord } from './metadata-record-serde.ts';
 
-/** Records of one batch of a snapshot, and of one turn of the event loop: some ms of work. */
+/** The records per snapshot batch and per event loop turn: a few ms of work. */
 const RECORDS_PER_BATCH = 1000;
 
 export interface SnapshotGeneratorOptions {
   /** `metadata.log.max.record.bytes.between.snapshots` */
   readonly maxBytesBetweenSnapshots: number;
-  /** `metadata.log.max.snapshot.interval.ms`; 0 for never because of time. */
+  /** `metadata.log.max.snapshot.interval.ms`; 0 disables time-based snapshots. */
   readonly maxIntervalMs: number;
 }
 
 /**
- * Writes a snapshot of the image when enough of the log came since the last one, or when that is long ago. The image
- * does not change under it, so the work is spread over many turns of the event loop. As in Kafka, the interval is
- * looked at when metadata changes: an idle cluster writes no snapshots.
+ * Writes a snapshot when the log has grown enough or enough time has passed since the last one. The image is immutable,
+ * so the work is spread over many event loop turns. As in Kafka, the interval is checked only when metadata changes: an
+ * idle cluster writes no snapshots.
  */
 export class SnapshotGenerator implements MetadataPublisher {
   readonly name = 'snapshot-generator';

@@ -10,7 +10,7 @@ export class TableDelta<K extends PersistentKey, V> {
     this.image = image;
   }
 
-  /** As it is with the changes so far. */
+  /** The row with the changes so far. */
   get(key: K): V | undefined {
     return this.changes.has(key) ? this.changes.get(key) : this.image.get(key);
   }
@@ -23,7 +23,7 @@ export class TableDelta<K extends PersistentKey, V> {
     this.changes.set(key, undefined);
   }
 
-  /** A snapshot has been read: what it did not name is gone. */
+  /** Call after replaying a snapshot: removes the rows that it did not contain. */
   finishSnapshot(): void {
     for (const key of this.image.keys()) {
       if (!this.changes.has(key)) this.changes.set(key, undefined);

@@ -1,7 +1,7 @@
-/** The longest name: with a dash and the digits of a partition id it is still a file name. */
+/** 249 characters: "<topic>-<partition>" must still fit into a 255-byte file name. */
 const TOPIC_NAME_MAX = 249;
 
-/** Kafka's own topics. Applications read them at most. */
+/** Kafka's internal topics. Applications may read them but should not write to them. */
 export const InternalTopic = {
   CONSUMER_OFFSETS: '__consumer_offsets',
   TRANSACTION_STATE: '__transaction_state',
@@ -19,8 +19,8 @@ export function isInternalTopic(name: string): boolean {
 }
 
 /**
- * What is wrong with a topic name, or `undefined`. The name becomes part of a directory's name, so this is asked
- * wherever one comes in: when topics are created, when metadata is loaded.
+ * Returns why a topic name is invalid, or `undefined`. The name becomes part of a directory name, so it is checked at
+ * every entry point: topic creation and metadata loading.
  */
 export function topicNameProblem(name: string): string | undefined {
   if (name === '') return 'a topic name may not be empty';

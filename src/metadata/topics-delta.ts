@@ -10,9 +10,9 @@ import {
 import { topicNameProblem } from './topic-name.ts';
 import { type TopicImage, TopicsImage, unifiedName } from './topics-image.ts';
 
-/** A topic under change. */
+/** The changes of one topic. */
 export class TopicDelta {
-  /** As it was; without partitions if the topic is new. */
+  /** The topic before the changes; without partitions if it is new. */
   readonly image: TopicImage;
   /** The new state of each partition that was created or changed. */
   readonly partitionChanges = new Map<number, PartitionRegistration>();
@@ -50,7 +50,7 @@ export class TopicDelta {
   }
 }
 
-/** A partition, with what is needed to act on its new state. */
+/** A changed partition with its topic and its new state. */
 export interface PartitionInfo {
   readonly topic: string;
   readonly topicId: Uuid;
@@ -58,7 +58,7 @@ export interface PartitionInfo {
   readonly partition: PartitionRegistration;
 }
 
-/** What a change of the topics means for one broker. */
+/** The topic changes that affect one broker. */
 export interface LocalReplicaChanges {
   /** Replicas that this broker must drop: of deleted topics, or moved to other brokers. */
   readonly deletes: readonly {
@@ -79,7 +79,7 @@ export class TopicsDelta {
   readonly image: TopicsImage;
   /** Created or changed, by id. */
   readonly changedTopics = new Map<Uuid, TopicDelta>();
-  /** Those of the image that are gone. */
+  /** The topics of the base image that were deleted. */
   readonly deletedTopics = new Map<Uuid, TopicImage>();
   /** Created in this delta and still there, by name. */
   readonly createdTopics = new Map<string, Uuid>();
@@ -88,7 +88,7 @@ export class TopicsDelta {
     this.image = image;
   }
 
-  /** As it is with the changes so far. */
+  /** The topic with the changes so far. */
   topic(id: Uuid): TopicDelta | TopicImage | undefined {
     if (this.deletedTopics.has(id)) return undefined;
     return this.changedTopics.get(id) ?? this.image.topicById(id);
@@ -146,7 +146,7 @@ export class TopicsDelta {
     }
   }
 
-  /** A snapshot has been read: what it did not name is gone. */
+  /** Call after replaying a snapshot: removes the topics that it did not contain. */
   finishSnapshot(): void {
     for (const topic of this.image.topics()) {
       if (!this.changedTopics.has(topic.id)) this.deletedTopics.set(topic.id, topic);
@@ -194,7 +194,7 @@ export class TopicsDelta {
     return new TopicsImage(byId, byName, collidingNames, partitionCount);
   }
 
-  /** What the changes mean for the replicas of `brokerId`. */
+  /** Returns the changes that affect the replicas of `brokerId`. */
   localChanges(brokerId: number): LocalReplicaChanges {
     const deletes: { topic: string; topicId: Uuid; partitionId: number }[] = [];
     const electedLeaders: PartitionInfo[] = [];

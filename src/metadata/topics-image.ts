@@ -27,7 +27,7 @@ export class TopicsImage {
    * names both characters look the same.
    */
   readonly collidingNames: PersistentMap<string, readonly string[]>;
-  /** Of all topics. */
+  /** The number of partitions of all topics. */
   readonly partitionCount: number;
 
   constructor(
