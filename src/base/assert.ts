@@ -1,4 +1,4 @@
-/** A violated invariant. It is never caught to go on: it stops the partition or the process that raised it. */
+/** A violated invariant. Never catch it to continue: it stops the partition or the process that raised it. */
 export class InvariantError extends Error {
   /** The number in the list of invariants (`S1`, `R3`, ...), or a short name of the assertion. */
   readonly invariant: string;

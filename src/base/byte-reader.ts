@@ -2,7 +2,7 @@ import { int64FromHalves, type Int64 } from './int64.ts';
 import { recentStrings } from './recent-strings.ts';
 import type { Uuid } from './uuid.ts';
 
-/** Bytes that do not say what they should: too short, a length that lies, a varint without an end. */
+/** Malformed input: truncated data, a wrong length, an unterminated varint. */
 export class MalformedError extends Error {
   constructor(message: string) {
     super(message);

@@ -9,16 +9,16 @@ export interface Cause {
   readonly details: ReadonlyMap<string, string>;
 }
 
-/** The newest causes that are kept of one subject, and of all subjects of a type. */
+/** How many of the newest causes are kept per subject, and per subject type. */
 const OF_SUBJECT_MAX = 50;
 const OF_TYPE_MAX = 2_000;
 /** Longer values are cut: clients choose some of them. */
 const VALUE_MAX_LENGTH = 200;
 
 /**
- * What this node has decided of late, by what the decisions were about: why a member has left its group, which replica
- * was too slow for an ISR, who created a topic. It is in memory only, for people who ask `odradek why`. If there are too
- * many causes, those of the subject that has been quiet for longest are dropped.
+ * This node's recent decisions by subject: why a member left its group, which replica was too slow for an ISR, who
+ * created a topic. The journal is in memory only and serves `odradek why`. When it is full, it drops the causes of the
+ * subject that has been quiet longest.
  */
 export class CauseJournal implements SubjectJournal {
   /** When the journal begins, wall clock, ms. */
@@ -43,7 +43,7 @@ export class CauseJournal implements SubjectJournal {
     return this.sections.get(type)?.byName.get(name) ?? [];
   }
 
-  /** The names of the subjects of a type that there are causes of. */
+  /** The names of the subjects of `type` that have causes. */
   names(type: SubjectType): Iterable<string> {
     return this.sections.get(type)?.byName.keys() ?? [];
   }
@@ -51,7 +51,7 @@ export class CauseJournal implements SubjectJournal {
 
 /** The causes of all subjects of one type. */
 class Section {
-  /** The subject whose last cause is the oldest comes first. */
+  /** Least recently updated subject first. */
   readonly byName = new Map<string, Cause[]>();
   private count = 0;
 

@@ -1,4 +1,4 @@
-/** The 4 or 16 bytes of an IP address in text, in network order. Throws `RangeError` for what is none. */
+/** The 4 or 16 bytes of a textual IP address, in network order. Throws `RangeError` for an invalid address. */
 export function addressBytes(text: string): Buffer {
   const [address = ''] = text.split('%', 1);
   const bytes = address.includes(':') ? ipv6Bytes(address) : ipv4Bytes(address);

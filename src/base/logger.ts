@@ -14,10 +14,10 @@ export interface Logger {
   readonly causes?: SubjectJournal | undefined;
 }
 
-/** The kinds of things that a node decides on. */
+/** The kinds of subjects that a node's decisions concern. */
 export type SubjectType = 'topic' | 'group' | 'quota' | 'broker';
 
-/** What a decision is about. A quota has the name of its user or client id. A broker has its id, or '' for all. */
+/** The subject of a decision. A quota is named by its user or client id, a broker by its id or '' for all. */
 export interface Subject {
   readonly type: SubjectType;
   readonly name: string;
@@ -28,8 +28,8 @@ export interface SubjectJournal {
 }
 
 /**
- * Logs a decision of this node, and notes it for people who ask `odradek why`: whatever the log level is, and without
- * the name of the part that decided.
+ * Logs a decision of this node and records it for `odradek why`. It is recorded at any log level, without the logger's
+ * name.
  */
 export function logCause(
   logger: Logger,
@@ -105,8 +105,8 @@ export class MemoryLogger implements Logger {
 const LIMITED_KEYS_MAX = 1024;
 
 /**
- * Lets one line for each key through in `periodMs`, so that a flood of connections is not a flood of lines. A line
- * that comes after others were held back says how many in the field `suppressed`.
+ * Logs at most one line per key in `periodMs`, so that a flood of connections does not flood the log. The next logged
+ * line counts the dropped ones in its `suppressed` field.
  */
 export class LimitedLogger {
   private readonly logger: Logger;
@@ -137,7 +137,7 @@ export class LimitedLogger {
     this.log('error', key, message, fields);
   }
 
-  /** As {@link logCause}: what is held back is not noted either. */
+  /** Like {@link logCause}. A suppressed line is not recorded as a cause either. */
   cause(key: string, subject: Subject, message: string, fields: LogFields): void {
     this.log('info', key, message, fields, subject);
   }
@@ -156,7 +156,7 @@ export class LimitedLogger {
       return;
     }
     const suppressed = window?.suppressed ?? 0;
-    // A client may choose keys (its address is one): the oldest goes when there are too many.
+    // Clients control some keys, such as their address, so evict the oldest key when there are too many.
     this.windows.delete(key);
     if (this.windows.size >= LIMITED_KEYS_MAX) {
       for (const oldest of this.windows.keys()) {

@@ -1,10 +1,10 @@
 import { invariant } from './assert.ts';
 import type { LogFields, Logger, SubjectJournal } from './logger.ts';
 
-/** Kafka's levels, from the one that lets most through. No line is below DEBUG or above ERROR. */
+/** Kafka's log levels, most verbose first. No line is below DEBUG or above ERROR. */
 export const LOGGER_LEVELS = ['TRACE', 'DEBUG', 'INFO', 'WARN', 'ERROR', 'FATAL'] as const;
 
-/** OFF lets nothing through. It can be given at the start only, as Kafka refuses it later. */
+/** OFF disables logging. It can be set only at startup, as Kafka refuses it later. */
 export type LoggerLevel = (typeof LOGGER_LEVELS)[number] | 'OFF';
 
 export const ROOT_LOGGER = 'root';
@@ -18,7 +18,7 @@ const ERROR = LOGGER_LEVELS.indexOf('ERROR');
  * The loggers of one node by name, with the level of each. A logger has the level that was set for it, else that of the
  * name before its last dot, and so on to the root's: `log.cleaner`, `log`, `root`.
  *
- * There is a logger as soon as a part of the node has asked for it with `child`, and it stays.
+ * A logger is created by the first `child` call with its name, and is never removed.
  */
 export class LoggingController {
   private readonly sink: Logger;
@@ -29,7 +29,7 @@ export class LoggingController {
   /** Gets the causes that are logged through any of the loggers. */
   causes: SubjectJournal | undefined;
 
-  /** `sink` writes what gets through. The lines of a logger go to the child of `sink` of that name. */
+  /** `sink` writes the lines that pass the level. Each logger writes to the child of `sink` with the same name. */
   constructor(sink: Logger, rootLevel: LoggerLevel) {
     this.sink = sink;
     this.levels.set(ROOT_LOGGER, rootLevel);
@@ -41,7 +41,7 @@ export class LoggingController {
     return this.rootLogger;
   }
 
-  /** The logger of that full name, which is new or there already. */
+  /** Returns the logger with this full name, creating it if needed. */
   logger(name: string): Logger {
     invariant(name !== '' && name !== ROOT_LOGGER, 'logger-name', () => `'${name}' is no name of a part`);
     let logger = this.loggers.get(name);
@@ -56,14 +56,14 @@ export class LoggingController {
     return this.loggers.has(name);
   }
 
-  /** Every logger by name with the level that counts for it. */
+  /** Every logger by name, with its effective level. */
   all(): Map<string, LoggerLevel> {
     const all = new Map<string, LoggerLevel>();
     for (const name of this.loggers.keys()) all.set(name, this.effectiveLevel(name));
     return all;
   }
 
-  /** The level that counts for a logger, whether it is its own or not. */
+  /** A logger's own level, or else the inherited one. */
   effectiveLevel(name: string): LoggerLevel {
     let at = name;
     for (;;) {
@@ -81,7 +81,7 @@ export class LoggingController {
     this.refresh();
   }
 
-  /** Takes the own level of a logger away; the root's stays for ever. */
+  /** Removes a logger's own level. The root's level cannot be removed. */
   unsetLevel(name: string): void {
     invariant(name !== ROOT_LOGGER, 'root-level', 'the root logger always has a level');
     this.levels.delete(name);
@@ -95,7 +95,7 @@ export class LoggingController {
 
 /** Passes on the lines of its level and above; each other line costs one comparison. */
 class LeveledLogger implements Logger {
-  /** Of the least that gets through. */
+  /** The rank of the lowest level that is logged. */
   rank: number;
   /** '' at the root. */
   private readonly name: string;

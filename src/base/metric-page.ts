@@ -71,14 +71,14 @@ export class MetricPage {
 }
 
 /**
- * The labels of a sample, as they stand in the page. Values may be any text of a client. A long one is cut, and then
- * ends with a checksum, so that two of them stay apart.
+ * Formats the labels of a sample. Values may be any client text. A long value is truncated and gets a checksum suffix,
+ * so that different values stay distinct.
  */
 export function metricLabels(labels: Readonly<Record<string, string | number>>): string {
   return metricLabelsOf(Object.entries(labels));
 }
 
-/** {@link metricLabels} for names that are not known before. They must be valid, and different. */
+/** {@link metricLabels} for label names known only at run time. The names must be valid and distinct. */
 export function metricLabelsOf(labels: Iterable<readonly [name: string, value: string | number]>): string {
   const texts = Array.from(labels, ([name, value]) => `${name}="${labelText(String(value))}"`);
   return `{${texts.join(',')}}`;

@@ -7,8 +7,8 @@ import type { MetricPage } from './metric-page.ts';
 export type MetricSource = (page: MetricPage) => Iterable<void>;
 
 /**
- * The metrics of a node. The parts that measure keep plain numbers, and a source reads them for a page: a number costs
- * nothing while nobody looks.
+ * The metrics of a node. Components keep plain counters, and a source reads them only when a page is requested, so
+ * metrics cost nothing between scrapes.
  */
 export class MetricsRegistry {
   private readonly sources = new Set<MetricSource>();

@@ -1,4 +1,4 @@
-/** What a {@link PersistentMap} may be keyed by: told apart by `===`, so an `Int64` must be in canonical form. */
+/** The key types of a {@link PersistentMap}. Keys are compared with `===`, so an `Int64` must be canonical. */
 export type PersistentKey = string | number | bigint;
 
 const BITS = 5;
@@ -47,9 +47,9 @@ type Node<K, V> = Leaf<K, V> | Collision<K, V> | Branch<K, V>;
 
 /**
  * An immutable map with structural sharing (a hash-array-mapped trie, 32 children a node). A map made of another by
- * some changes shares all but the changed paths with it, so that an image of the metadata is a snapshot for nothing and
- * a change costs O(log32 n). Iteration is in the order of the hashes: the same for the same keys, whatever order they
- * came in, but for keys whose hashes collide.
+ * some changes shares all but the changed paths with it, so that an image of the metadata is a free snapshot and a
+ * change costs O(log32 n). Iteration is in the order of the hashes: the same for the same keys, whatever order they
+ * came in, except for keys whose hashes collide.
  */
 export class PersistentMap<K extends PersistentKey, V> implements Iterable<[K, V]> {
   private static readonly none = new PersistentMap<never, never>(undefined, 0);
@@ -90,7 +90,7 @@ export class PersistentMap<K extends PersistentKey, V> implements Iterable<[K, V
     return this.mutate(draft => draft.delete(key));
   }
 
-  /** A map with many changes, made in place where nobody else can see them. */
+  /** Returns a map with many changes applied. Nodes that only the draft can see are changed in place. */
   mutate(change: (draft: MapDraft<K, V>) => void): PersistentMap<K, V> {
     const draft = new MapDraft<K, V>(this.root, this.size);
     change(draft);
@@ -204,7 +204,7 @@ function insert<K, V>(owner: Owner, node: Node<K, V>, shift: number, added: Leaf
   return new Collision(added.hash, [...node.leaves.filter(leaf => leaf.key !== added.key), added]);
 }
 
-/** Branches down to the first level at which two different hashes part. */
+/** Builds branches down to the first level at which two different hashes differ. */
 function split<K, V>(
   owner: Owner,
   node: Leaf<K, V> | Collision<K, V>,

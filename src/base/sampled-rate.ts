@@ -1,4 +1,4 @@
-/** Over how much time a rate is taken: the last `samples` samples of `sampleMs` each. */
+/** The window of a rate: the last `samples` samples of `sampleMs` each. */
 export interface RateWindow {
   /** At least 1. */
   readonly samples: number;
@@ -6,9 +6,9 @@ export interface RateWindow {
 }
 
 /**
- * Which time a total is divided by while there are fewer samples than the window holds. `padded`: samples that there
- * were not count as idle ones, so that the first seconds may be busy (Kafka's `Rate`). `elapsed`: the time since the
- * oldest sample began, at least one sample (`SimpleRate`).
+ * The divisor of a rate while the window is not full yet. `padded`: missing samples count as idle, which allows a burst
+ * in the first seconds (Kafka's `Rate`). `elapsed`: the time since the oldest sample began, at least one sample long
+ * (`SimpleRate`).
  */
 export type RateKind = 'padded' | 'elapsed';
 
@@ -42,7 +42,7 @@ export class SampledRate {
     this.kind = kind;
   }
 
-  /** Adds `value`, which may be negative: what was recorded and did not come about. */
+  /** Adds `value`. A negative value undoes an earlier recording. */
   record(value: number, nowMs: number): void {
     let sample = this.samples[this.current];
     if (sample === undefined || nowMs - sample.startMs >= this.window.sampleMs) sample = this.advance(nowMs);
@@ -71,8 +71,8 @@ export class SampledRate {
   }
 
   /**
-   * For how long nothing may be recorded for the rate to come down to `bound`, ms, rounded; 0 if it is there: with a
-   * rate of R over a window of W, `(R - bound) / bound * W`.
+   * The idle time that brings the rate down to `bound`, in rounded ms; 0 if it is within the bound. For a rate R over a
+   * window W this is `(R - bound) / bound * W`.
    */
   throttleMs(bound: number, nowMs: number): number {
     const observed = this.measure(nowMs);
@@ -80,7 +80,7 @@ export class SampledRate {
     return Math.round(((observed - bound) / bound) * this.windowMs(nowMs));
   }
 
-  /** One more than the window holds: the oldest overlaps its beginning. */
+  /** Starts a new sample. One extra sample is kept, because the oldest overlaps the start of the window. */
   private advance(nowMs: number): Sample {
     if (this.samples.length > 0) this.current = (this.current + 1) % (this.window.samples + 1);
     let sample = this.samples[this.current];

@@ -1,17 +1,17 @@
 import { invariant } from './assert.ts';
 import type { Int64 } from './int64.ts';
 
-/** A container whose state can be taken back to a snapshot. `Delta` is what it keeps for one snapshot. */
+/** A container that can be reverted to a snapshot. `Delta` is its undo data for one snapshot. */
 export interface Revertable<Delta> {
-  /** Puts back what `delta` recorded; deltas are given newest first. */
+  /** Restores the values that `delta` recorded. Deltas are passed newest first. */
   revert(delta: Delta): void;
 }
 
-/** The state of all containers of a registry as of an epoch, kept as what has changed since. */
+/** The state of a registry's containers at an epoch, stored as undo data for the later changes. */
 export class Snapshot {
   /** Usually the offset after the last record that the state holds. */
   readonly epoch: Int64;
-  /** What each container held before its changes since this snapshot, up to the next one. */
+  /** Each container's old values for the changes between this snapshot and the next. */
   readonly deltas = new Map<Revertable<unknown>, unknown>();
 
   constructor(epoch: Int64) {
@@ -20,9 +20,8 @@ export class Snapshot {
 }
 
 /**
- * Names states of a set of containers ({@link TimelineMap}) by epochs, so that all of them can be read as of an
- * epoch, or taken back to it. A snapshot costs nothing when it is taken; afterwards the first change of a key costs
- * one entry. Epochs rise.
+ * Keeps snapshots of a set of containers ({@link TimelineMap}) by epoch, so that they can be read at an epoch or
+ * reverted to it. Taking a snapshot is free; afterwards the first change of a key costs one entry. Epochs increase.
  */
 export class SnapshotRegistry {
   /** Ascending by epoch. */
@@ -71,7 +70,9 @@ export class SnapshotRegistry {
     if (count > 0) this.list.splice(0, count);
   }
 
-  /** Where the snapshot of `epoch` stands in {@link snapshots}, or -1. Few are alive, and mostly the first is wanted. */
+  /**
+   * The index of `epoch` in {@link snapshots}, or -1. A linear search: there are few, and usually the first matches.
+   */
   indexOf(epoch: Int64): number {
     for (let i = 0; i < this.list.length; i++) if (this.list[i]!.epoch === epoch) return i;
     return -1;

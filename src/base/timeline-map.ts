@@ -2,7 +2,7 @@ import { invariant } from './assert.ts';
 import type { Int64 } from './int64.ts';
 import type { Revertable, Snapshot, SnapshotRegistry } from './snapshot-registry.ts';
 
-/** What keys held when a snapshot was taken; `undefined` for a key that was not there. */
+/** The old values of keys at a snapshot; `undefined` for a key that did not exist. */
 type Delta<K, V> = Map<K, V | undefined>;
 
 /**
@@ -84,7 +84,7 @@ export class TimelineMap<K, V extends NonNullable<unknown> | null> implements Re
     }
   }
 
-  /** Remembers what `key` holds for the newest snapshot, if this is its first change since. */
+  /** Saves the current value of `key` in the newest snapshot, if this is its first change since that snapshot. */
   private record(key: K): void {
     const { latest } = this.registry;
     if (latest === undefined) return;

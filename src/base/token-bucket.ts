@@ -1,9 +1,8 @@
 import type { RateWindow } from './sampled-rate.ts';
 
 /**
- * Tokens that come at a steady rate and are kept for as long as the window: what is not used now may be used at once
- * later. More than there are may be taken; what follows waits until the debt is paid (Kafka's `TokenBucket`, KIP-599).
- * Times are monotonic, ms.
+ * Kafka's `TokenBucket` (KIP-599). Tokens refill at a steady rate and accumulate for up to one window, which allows
+ * bursts. The balance may go negative; later requests then wait until it is back at 0. Times are monotonic, in ms.
  */
 export class TokenBucket {
   private readonly window: RateWindow;
@@ -15,13 +14,13 @@ export class TokenBucket {
     this.window = window;
   }
 
-  /** Takes `value` tokens where `bound` of them come in a second. */
+  /** Takes `value` tokens. `bound` is the refill rate per second. */
   record(value: number, nowMs: number, bound: number): void {
     this.refill(nowMs, bound);
     this.tokens = Math.min(this.capacity(bound), this.tokens - value);
   }
 
-  /** Until there is no debt any more, ms, rounded. */
+  /** The time until the balance is back at 0, in rounded ms. */
   throttleMs(bound: number, nowMs: number): number {
     this.refill(nowMs, bound);
     return this.tokens < 0 ? Math.round((-this.tokens / bound) * 1_000) : 0;

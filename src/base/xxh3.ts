@@ -1,6 +1,6 @@
 /*
- * XXH3, 64 bits, without a seed: a hash that is no protection against anybody who chooses the input. Apache Kafka keeps
- * such hashes in its records. For inputs of some KB; written for correctness, not for speed.
+ * XXH3, 64 bits, without a seed: a non-cryptographic hash. Apache Kafka keeps such hashes in its records. For inputs of
+ * some KB; written for correctness, not for speed.
  */
 
 const MASK = 0xffff_ffff_ffff_ffffn;
