@@ -10,11 +10,11 @@ export interface Runtime {
   readonly disk: Disk;
   readonly network: Network;
   readonly executor: Executor;
-  /** Left out where no server can be asked by HTTP. */
+  /** Absent if the runtime has no HTTP client. */
   readonly http?: HttpClient | undefined;
-  /** Left out where nobody can be answered by HTTP. */
+  /** Absent if the runtime has no HTTP server. */
   readonly httpServer?: HttpServer | undefined;
-  /** Left out where the process is not that of one node. */
+  /** Absent if the process is not dedicated to one node. */
   readonly process?: ProcessStats | undefined;
 }
 
@@ -55,7 +55,7 @@ export interface DiskError extends Error {
  */
 export type OpenMode = 'read' | 'write' | 'create' | 'create-private' | 'existing';
 
-/** An open file. Positions and sizes are bytes. Writes give all bytes or throw. */
+/** An open file. Positions and sizes are bytes. A write writes all bytes or throws. */
 export interface DiskFile {
   readonly path: string;
   /** Reads up to `length` bytes at `position` into `target` at `offset`; returns the count, 0 at the end. */
@@ -98,7 +98,7 @@ export interface DiskLock {
 
 /** The file system. Paths are absolute. All methods throw {@link DiskError}. */
 export interface Disk {
-  /** How many operations off the event loop run at the same time; the others wait for one of them to end. */
+  /** How many asynchronous operations run at the same time. Further operations wait. */
   readonly parallelOperations: number;
   openSync(path: string, mode: OpenMode): DiskFile;
   open(path: string, mode: OpenMode): Promise<DiskFile>;
@@ -112,7 +112,7 @@ export interface Disk {
   /** `undefined` if there is nothing at `path`. */
   statSync(path: string): DiskStat | undefined;
   readDirectorySync(path: string): DiskEntry[];
-  /** With missing parents. */
+  /** Creates a directory and its missing parents. */
   makeDirectorySync(path: string): void;
   /** One new directory: ENOENT if its parent is missing, EEXIST if `path` exists. */
   makeDirectory(path: string): Promise<void>;
@@ -122,7 +122,7 @@ export interface Disk {
   removeFileSync(path: string): void;
   /** A directory with all that is in it; no error if it is not there. */
   removeTreeSync(path: string): void;
-  /** A file too; off the event loop. */
+  /** Removes a directory tree or a file, off the event loop. */
   removeTree(path: string): Promise<void>;
   /** fsync of a directory: creations, renames and removals in it are durable. */
   syncDirectorySync(path: string): void;
@@ -132,13 +132,13 @@ export interface Disk {
   spaceSync(path: string): DiskSpace;
   space(path: string): Promise<DiskSpace>;
   /**
-   * Takes the lock file at `path` for this process, or throws a {@link LockedError} that names the holder. A lock
-   * goes with its process, however that ends.
+   * Takes the lock file at `path` for this process, or throws a {@link LockedError} that names the holder. The lock is
+   * released when the process ends, even by a crash.
    */
   lockSync(path: string): DiskLock;
 }
 
-/** Somebody else holds a directory. */
+/** Another process holds the lock of a directory. */
 export class LockedError extends Error {
   readonly path: string;
   /** The process id of the holder, if it is known. */
@@ -202,12 +202,12 @@ export interface Socket {
   end(): void;
   /** Closes at once; `onClose` follows. */
   destroy(): void;
-  /** The owner's callbacks, set before the first turn ends. */
+  /** Sets the owner's callbacks. Call it in the event loop turn in which the socket is handed over. */
   setHandlers(handlers: SocketHandlers): void;
 }
 
 export interface SocketHandlers {
-  /** The chunk may be read until this returns: its memory serves the next read. */
+  /** The chunk is valid only during this call: the next read reuses its memory. */
   onData(chunk: Buffer): void;
   /** `bufferedBytes` has come down to 0 after a write that was buffered. */
   onDrain(): void;
@@ -216,7 +216,7 @@ export interface SocketHandlers {
 }
 
 export interface ServerSocket {
-  /** The port in use: the one asked for, or the one given for 0. */
+  /** The bound port: the requested one, or the one that the system chose for 0. */
   readonly port: number;
   close(): Promise<void>;
 }
@@ -227,8 +227,8 @@ export interface ListenOptions {
   readonly port: number;
   readonly backlog: number;
   /**
-   * Other processes may listen at the same port if they say so too: a connection goes to any of them. Without it, and
-   * where the system or this version of Node cannot do it, the port is taken for them (EADDRINUSE).
+   * Lets other processes that also set this listen on the same port; a connection goes to any of them. Without it, or
+   * if the system or this Node version lacks support, the others get EADDRINUSE.
    */
   readonly isShared?: boolean;
   /** Returns the settings for a new connection. Left out for a listener without TLS. */
@@ -279,7 +279,7 @@ export interface HttpAnswer {
   readonly body: Buffer;
 }
 
-/** Asks servers by HTTP. Redirects are not followed: they are answers like any other. */
+/** An HTTP client. Redirects are not followed, but returned like any other response. */
 export interface HttpClient {
   /** Rejects if there is no whole answer in time, or if it is too large. */
   ask(request: HttpRequest): Promise<HttpAnswer>;
@@ -288,7 +288,7 @@ export interface HttpClient {
 export interface HttpResponse {
   readonly status: number;
   readonly contentType: string;
-  /** One text, or parts that are asked for as the client takes them. */
+  /** One string, or parts that are pulled as the client reads them. */
   readonly body: string | AsyncIterable<string>;
 }
 
@@ -320,12 +320,12 @@ export interface ProcessStats {
   timerDelays(): { readonly meanMs: number; readonly p99Ms: number; readonly maxMs: number };
 }
 
-/** What a task of an {@link Executor} may reach besides its input. */
+/** The effects that a task of an {@link Executor} may use. */
 export interface TaskEffects {
   readonly disk: Disk;
 }
 
-/** A task of an {@link Executor}: gives its output or a Promise of it, and keeps nothing for the next time. */
+/** A task of an {@link Executor}. It returns its output or a Promise of it, and keeps no state between calls. */
 export type ExecutorTask = (input: never, effects: TaskEffects) => unknown;
 
 /** Work off the event loop. */

@@ -1,6 +1,6 @@
 import type { Clock, Timer, Timers } from '../runtime.ts';
 
-/** `setTimeout` takes a longer delay for 1 ms. */
+/** `setTimeout` treats a longer delay as 1 ms. */
 const TIMEOUT_MAX_MS = 0x7fff_ffff;
 
 export class NodeClock implements Clock {
@@ -28,7 +28,7 @@ class NodeTimer implements Timer {
     return setTimeout(this.fire, Math.min(Math.max(0, Math.ceil(delayMs)), TIMEOUT_MAX_MS));
   }
 
-  // Node counts in whole milliseconds of its loop and may fire a little early: then the rest is waited for.
+  // Node's timers count whole milliseconds and may fire a little early. In that case, wait for the remainder.
   private readonly fire = (): void => {
     const leftMs = this.dueMs - performance.now();
     if (leftMs > 0) this.handle = this.arm(leftMs);

@@ -114,13 +114,13 @@ function whenDone(start: (callback: fs.NoParamCallback) => void): Promise<void> 
   return new Promise((resolve, reject) => start(error => (error === null ? resolve() : reject(error))));
 }
 
-/** Empty chunks are left out: a write of nothing but these would look like a disk that takes no bytes. */
+/** Drops empty chunks: a write of only empty chunks would look like a disk that accepts no bytes. */
 function nonEmpty(chunks: readonly Uint8Array[]): readonly Uint8Array[] {
   for (const chunk of chunks) if (chunk.length === 0) return chunks.filter(each => each.length > 0);
   return chunks;
 }
 
-/** What is left of `chunks` after their first `count` bytes. */
+/** Returns `chunks` without their first `count` bytes. */
 function afterBytes(chunks: readonly Uint8Array[], count: number): readonly Uint8Array[] {
   let index = 0;
   let left = count;

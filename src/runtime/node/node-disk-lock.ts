@@ -16,7 +16,7 @@ import { type DiskError, type DiskLock, LockedError } from '../runtime.ts';
 
 interface Claim {
   readonly pid: number;
-  /** Of the process, in the system's own units; '' where the system does not tell. */
+  /** The start time of the process, in the system's units; '' if unavailable. */
   readonly startTime: string;
   readonly token: string;
 }
@@ -65,7 +65,7 @@ function trySucceed(path: string, draft: string): boolean {
   if (dead === undefined) return false;
   if (isAlive(dead)) throw new LockedError(path, dead.pid);
 
-  // A process may have died between the two steps of its own succession: then that claim is the one to succeed.
+  // A successor may have died between its two takeover steps. Then its claim is the one to take over.
   const steps = [`${path}.${dead.token}`];
   while (!tryLink(draft, steps.at(-1)!)) {
     const successor = readClaim(steps.at(-1)!);
@@ -91,7 +91,7 @@ function tryLink(from: string, to: string): boolean {
   }
 }
 
-/** For file systems without links: as exclusive, but a reader may see the file before its content is there. */
+/** The fallback for file systems without hard links. Also exclusive, but a reader may see the file still empty. */
 function tryCopy(from: string, to: string): boolean {
   try {
     fs.copyFileSync(from, to, fs.constants.COPYFILE_EXCL);
@@ -103,8 +103,8 @@ function tryCopy(from: string, to: string): boolean {
 }
 
 /**
- * The claim in the file; one of no living process if the file says nothing (Kafka's is empty); `undefined` if there is
- * no file.
+ * Reads the claim in the file; `undefined` if there is no file. A file without a claim (Kafka's is empty) counts as the
+ * claim of a dead process.
  */
 function readClaim(path: string): Claim | undefined {
   let text: string;
@@ -124,21 +124,21 @@ function isAlive(claim: Claim): boolean {
   try {
     process.kill(claim.pid, 0);
   } catch (error) {
-    // EPERM: it is there, and another user's.
+    // EPERM: the process exists and belongs to another user.
     if ((error as DiskError).code !== 'EPERM') return false;
   }
   const startTime = startTimeOf(claim.pid);
   return startTime === '' || claim.startTime === '' || startTime === claim.startTime;
 }
 
-/** Field 22 of /proc/PID/stat, in clock ticks since the machine started, with the id of that start. */
+/** Field 22 of /proc/PID/stat, in clock ticks since boot, together with the boot id. */
 function startTimeOf(pid: number): string {
   try {
     const stat = fs.readFileSync(`/proc/${pid}/stat`, 'latin1');
     // The second field is the name of the program in parentheses and may hold anything.
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     const boot = fs.readFileSync('/proc/sys/kernel/random/boot_id', 'latin1').slice(0, 8);
-    // A zombie has ended and only waits to be noticed.
+    // A zombie has exited and only waits to be reaped.
     if (fields[0] === 'Z') return 'ended';
     return `${fields[19]}@${boot}`;
   } catch {

@@ -80,8 +80,8 @@ export class NodeDisk implements Disk {
   }
 
   /**
-   * Whether there is a directory at `path` now; `false` if its parent is missing. (With `recursive`, Node tries for ever
-   * where the system makes none and says ENOENT, as in /proc.)
+   * Creates one directory. Returns whether it exists now; `false` if its parent is missing. (With `recursive`, Node
+   * retries forever where mkdir fails with ENOENT, as in /proc.)
    */
   private makeOneDirectory(path: string): boolean {
     try {

@@ -7,15 +7,15 @@ import { runHere, type TaskReply, type TaskRequest } from './worker-task.ts';
 const port = parentPort;
 if (port === null) throw new Error('this module runs in a worker thread only');
 
-/** Of 19; the event loop has 0. A worker still gets a quarter of a core that both want. */
+/** The workers' nice value (at most 19; the event loop has 0). A worker still gets a quarter of a contended core. */
 const NICENESS = 6;
 
-// A thread has a priority of its own on Linux only: elsewhere this would be that of the whole process.
+// Only Linux has per-thread priorities. Elsewhere this would lower the priority of the whole process.
 if (process.platform === 'linux' && workerData === 'background') {
   try {
     setPriority(NICENESS);
   } catch {
-    // Not allowed here: then it works like everybody else.
+    // Not permitted: the worker keeps the normal priority.
   }
 }
 

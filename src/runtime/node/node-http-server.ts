@@ -4,7 +4,7 @@ import type { HttpResponse, HttpServer, ServerSocket } from '../runtime.ts';
 
 /** More clients than this are closed at once. */
 const CONNECTIONS_MAX = 32;
-/** The time in which a client has to send its request, and after that to take the answer. */
+/** The time limits for a client to send its request, and then to read the response. */
 const REQUEST_MS = 10_000;
 const ANSWER_MS = 30_000;
 const HEADERS_MAX_BYTES = 8_192;
@@ -31,7 +31,7 @@ export class NodeHttpServer implements HttpServer {
       server.once('error', reject);
       server.listen({ host: address.host, port: address.port }, () => {
         server.off('error', reject);
-        // Connections that cannot be taken (EMFILE) do not end the server.
+        // An accept error (EMFILE) does not stop the server.
         server.on('error', () => {});
         const { port } = server.address() as { port: number };
         resolve({ port, close: () => close(server) });

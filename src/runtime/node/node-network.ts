@@ -19,13 +19,13 @@ const RECEIVE_BUFFER_BYTES = 256 * 1024;
 /** TCP over `node:net`, and TLS over `node:tls`. */
 export class NodeNetwork implements Network {
   private readonly onAcceptError: (error: Error) => void;
-  /** All sockets read into it: a read and its callback are one step of the loop. */
+  /** The read buffer shared by all sockets. This is safe because a read and its callback run in one step. */
   private readonly receiveBuffer = Buffer.allocUnsafeSlow(RECEIVE_BUFFER_BYTES);
   private tls: Promise<NodeTls> | undefined;
 
   /**
-   * `onAcceptError` hears of connections that could not be taken (EMFILE: no descriptors left). The listener stays
-   * open: it goes on when descriptors are free again.
+   * `onAcceptError` is called when a connection cannot be accepted (EMFILE: no descriptors left). The listener stays
+   * open and resumes when descriptors are free again.
    */
   constructor(onAcceptError: (error: Error) => void = () => {}) {
     this.onAcceptError = onAcceptError;
@@ -57,7 +57,7 @@ export class NodeNetwork implements Network {
         host: options.host === '' ? undefined : options.host,
         port: options.port,
         backlog: options.backlog,
-        // Node 22.12 and later know it, older ones pass it over. Systems other than Linux may refuse it.
+        // Supported since Node 22.12; older versions ignore it. Systems other than Linux may refuse it.
         reusePort: options.isShared === true && process.platform === 'linux',
       };
       server.listen(where, () => {
@@ -68,7 +68,7 @@ export class NodeNetwork implements Network {
     });
   }
 
-  /** Nodes without TLS do not load it. The others do when they check their stores, before they listen or connect. */
+  /** Loads the TLS module on demand. Nodes with TLS load it when they check their stores, before any connection. */
   private loadTls(): Promise<NodeTls> {
     this.tls ??= import('./node-tls.ts').then(module => new module.NodeTls());
     return this.tls;
@@ -105,7 +105,7 @@ export class NodeNetwork implements Network {
   }
 }
 
-/** Resolves with what `make` gives at the event; rejects if the socket fails before, or takes too long. */
+/** Resolves with the result of `make` at the event. Rejects if the socket fails first or times out. */
 function whenReady(
   socket: net.Socket | TLSSocket,
   event: 'connect' | 'secureConnect',
@@ -131,9 +131,9 @@ function whenReady(
 }
 
 /**
- * Makes an accepted socket read into a buffer that is used again, as `net.connect` offers by `onread` and a server
- * does not: by itself Node allocates 64 KiB for each read, and the garbage of that costs a broker more than its work.
- * A Node whose sockets have no `_handle` to hand over goes on with one allocation for each read.
+ * Makes an accepted socket read into a reused buffer. `net.connect` offers this as `onread`, but a server does not. By
+ * default Node allocates 64 KiB per read, and collecting that garbage costs more than the broker's own work. If the
+ * socket has no `_handle` to take over, it keeps one allocation per read.
  */
 function takeOver(accepted: net.Socket, buffer: Buffer): NodeSocket {
   const owner = accepted as unknown as { _handle: unknown };
@@ -161,7 +161,7 @@ function takeOver(accepted: net.Socket, buffer: Buffer): NodeSocket {
   return taken;
 }
 
-/** Turns of the event loop in which connections are still taken at a shared port that closes. */
+/** The most event loop turns that a closing shared port keeps accepting connections. */
 const LAST_TURNS_MAX = 1_000;
 
 function nextTurn(): Promise<void> {
@@ -179,7 +179,7 @@ class NodeServerSocket implements ServerSocket {
     this.port = (server.address() as net.AddressInfo).port;
   }
 
-  /** The port is free when the promise resolves; connections that were taken stay open. */
+  /** The port is free when the promise resolves. Accepted connections stay open. */
   async close(): Promise<void> {
     if (this.isShared) await this.takeWaiting();
     this.server.close();
@@ -187,8 +187,8 @@ class NodeServerSocket implements ServerSocket {
   }
 
   /**
-   * The system resets connections that wait to be accepted, although others listen at the port. So they are accepted
-   * first: until a turn of the event loop brings none.
+   * Accepts the pending connections until an event loop turn brings none. On close the system would reset them, even
+   * though other processes listen on the port.
    */
   private async takeWaiting(): Promise<void> {
     let hasTaken = false;

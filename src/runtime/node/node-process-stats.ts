@@ -5,7 +5,7 @@ import type { ProcessStats } from '../runtime.ts';
 const DELAY_RESOLUTION_MS = 20;
 const NS_PER_MS = 1e6;
 
-/** The numbers that Node has of its own process. */
+/** Node's statistics about this process. */
 export class NodeProcessStats implements ProcessStats {
   readonly startedMs = Math.round(performance.timeOrigin);
   private delays: IntervalHistogram | undefined;

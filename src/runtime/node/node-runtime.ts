@@ -21,11 +21,11 @@ import { NodeRandom } from './node-random.ts';
 export interface NodeRuntimeOptions {
   /** The tasks that {@link Executor.run} knows. */
   readonly tasks?: ReadonlyMap<string, TaskLocation>;
-  /** A connection could not be taken (EMFILE). It may come in floods. */
+  /** Called when a connection cannot be accepted (EMFILE). Calls may come in floods. */
   readonly onAcceptError?: (error: Error) => void;
 }
 
-/** The effects of a process of Node. */
+/** The {@link Runtime} of a real Node process. */
 export class NodeRuntime implements Runtime {
   readonly clock: Clock = new NodeClock();
   readonly timers: Timers = new NodeTimers();
@@ -33,7 +33,7 @@ export class NodeRuntime implements Runtime {
   readonly disk: Disk = new NodeDisk();
   readonly network: Network;
   readonly executor: Executor;
-  /** Only nodes that check tokens of an identity provider load it: with their first request, when they start. */
+  /** Loaded on first use: only nodes that validate an identity provider's tokens need it, at startup. */
   readonly http: HttpClient = {
     ask: async request => new (await import('./node-http-client.ts')).NodeHttpClient().ask(request),
   };

@@ -16,7 +16,7 @@ export class NodeSocket implements Socket {
 
   constructor(socket: net.Socket) {
     this.socket = socket;
-    // Once the socket is closed Node no longer knows them.
+    // Save the addresses now: Node forgets them when the socket closes.
     this.remoteAddress = plainAddress(socket.remoteAddress);
     this.remotePort = socket.remotePort ?? 0;
     this.localAddress = plainAddress(socket.localAddress);
@@ -38,7 +38,7 @@ export class NodeSocket implements Socket {
     });
   }
 
-  /** Called by who made the socket, for each chunk that it reads. */
+  /** The socket's creator calls this for each chunk read. */
   receive(chunk: Buffer): void {
     this.handlers?.onData(chunk);
   }
@@ -67,7 +67,7 @@ export class NodeSocket implements Socket {
       socket.write(chunks[last]!, written);
       socket.uncork();
     }
-    // What the system took at once is not counted here any more.
+    // `writableLength` excludes the bytes that the system accepted at once.
     if (socket.writableLength > 0) this.draining = true;
   }
 

@@ -86,13 +86,13 @@ class TlsServer {
   }
 }
 
-/** The codes of OpenSSL for a first message that is not one of TLS. */
+/** OpenSSL's error codes for a first message that is not TLS. */
 const WITHOUT_TLS: ReadonlySet<string | undefined> = new Set([
   'ERR_SSL_WRONG_VERSION_NUMBER',
   'ERR_SSL_HTTP_REQUEST',
 ]);
 
-/** The reason alone, without the places in the source of OpenSSL that its messages name. */
+/** Reduces an OpenSSL error to its reason, without the source locations. */
 function readable(error: Error): Error {
   const { code, reason } = error as { code?: string; reason?: string };
   if (WITHOUT_TLS.has(code)) {
@@ -101,7 +101,7 @@ function readable(error: Error): Error {
   return reason === undefined ? error : new Error(reason);
 }
 
-/** What to do about a certificate that OpenSSL finds wrong, by its code. All other codes are about the authority. */
+/** Advice for an invalid certificate, by OpenSSL error code. All other codes concern the certificate authority. */
 const REMEDIES: ReadonlyMap<string, string> = new Map([
   ['CERT_HAS_EXPIRED', 'renew it'],
   ['CERT_NOT_YET_VALID', 'check the clocks of both machines'],
@@ -132,7 +132,7 @@ export class NodeTls {
   private readonly contexts = new WeakMap<TlsSettings, tls.SecureContext>();
   /** Handshakes that clients have begun, in the order of their first messages. */
   private readonly begun: (() => void)[] = [];
-  /** A handshake has its turn, or the pause after it is not over. */
+  /** A handshake is running, or the pause after it is not over. */
   private isPacing = false;
 
   /** Throws an error that says why the settings cannot be used. */
@@ -177,9 +177,9 @@ export class NodeTls {
   }
 
   /**
-   * Resolves when the client has sent its first message and it is the turn of this connection. Answering that message
-   * takes a millisecond or more. So one is answered at a time, and then none for as long as that turn of the event loop
-   * took: however many handshakes begin at once, half of the time is left to the connections that there are.
+   * Resolves when the client has sent its first message and this connection's turn has come. Answering that message
+   * takes a millisecond or more. So handshakes run one at a time, each followed by a pause as long as its event loop
+   * turn. However many begin at once, established connections keep half of the time.
    */
   private turn(socket: TcpSocket): Promise<void> {
     return new Promise((resolve, reject) => {
@@ -260,7 +260,7 @@ class AcceptedTlsSocket extends NodeSocket {
 
   /**
    * Closes the connection if the peer has closed its side. Not during a pause: TLS reports the end with the last
-   * records, and the reader may have requests of them left to start.
+   * records, and the reader may still have requests from them to start.
    */
   private closeAfterPeer(): void {
     const { socket } = this;

@@ -17,9 +17,9 @@ export interface PinoLoggerOptions {
 type Fields = Record<string, unknown>;
 
 /**
- * Log lines through pino, whatever their level: whoever gives them decides which are wanted. Lines are written at once:
- * the last ones before an exit are the ones that matter. Control and direction bytes are escaped, for a message may
- * hold what a client sent.
+ * Writes log lines through pino. It does not filter by level; the caller does. Lines are written synchronously, because
+ * the last ones before an exit matter most. Control and text direction characters are escaped, because a message may
+ * contain client input.
  */
 export class PinoLogger {
   private readonly pino: Pino;
@@ -51,7 +51,7 @@ export class PinoLogger {
 
 export function createPinoLogger(options: PinoLoggerOptions): PinoLogger {
   const descriptor = options.descriptor ?? 1;
-  // Not the host and pid on every line: one broker is one process, and its first line says which.
+  // Omit the host and pid: one broker is one process, and its first line names them.
   const settings = { level: 'debug', base: null };
   if (options.terminal) {
     // Loaded here only: a node that writes JSON starts sooner without it.
@@ -96,7 +96,7 @@ function clean(value: unknown, depth: number): unknown {
 }
 
 function cleanError(error: Error, depth: number): Fields {
-  // The stack repeats the message, which may hold anything: only the lines of the places are kept.
+  // The stack repeats the unescaped message, so keep only the stack frames.
   const places = (error.stack ?? '').split('\n').filter(line => /^\s+at /.test(line));
   const copy: Fields = { type: error.name, message: escapeControl(error.message) };
   const { code, cause } = error as { code?: unknown; cause?: unknown };

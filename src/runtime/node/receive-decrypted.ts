@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 
-/** Connections whose chunks are all smaller than this are not worth the change of their buffer. */
+/** A connection switches to the shared buffer only after a chunk of at least this size. */
 const BULK_BYTES = 4096;
 
 /** The parts of a socket of Node that its option `onread` sets. */
@@ -11,10 +11,9 @@ interface OnreadFields extends Socket {
 
 /**
  * Calls `receive` with the decrypted bytes of a TLS socket. A chunk is valid only during the call.
- *
- * Node allocates memory for each TLS record. Its option `onread` reads into a given buffer instead, but is not offered for
- * accepted connections. So once a connection carries bulk data, this function sets what that option sets. With a Node
- * that keeps those fields elsewhere, the socket goes on with one allocation for each record.
+ *  Node allocates memory for each TLS record. Its option `onread` reads into a given buffer instead, but is not offered
+ * for accepted connections. So once a connection carries bulk data, this function sets the same internal fields. With a
+ * Node that keeps those fields elsewhere, the socket goes on with one allocation for each record.
  */
 export function receiveDecrypted(socket: Socket, buffer: Buffer, receive: (chunk: Buffer) => void): void {
   let hasTried = false;

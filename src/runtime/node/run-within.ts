@@ -1,9 +1,9 @@
 import { createContext, Script } from 'node:vm';
 
 /**
- * A function that calls `run`, which is synchronous and may be code that never ends: after `limitMs` it is broken off
- * wherever it is, without its `catch` and `finally`, and the function gives `false`. What `run` throws is thrown. A
- * call costs about a tenth of a millisecond, for the thread that watches the time.
+ * Returns a function that calls the synchronous `run`, which may never end. After `limitMs`, `run` is aborted without
+ * running its `catch` and `finally` blocks, and the function returns `false`. Exceptions of `run` propagate. A call
+ * costs about 0.1 ms, for the watchdog thread.
  */
 export function createRunWithin(): (limitMs: number, run: () => void) => boolean {
   // Making the context is what costs most, so it is made once.

@@ -59,7 +59,7 @@ export class WorkerPool {
       const pending = this.busy.get(worker);
       this.busy.delete(worker);
       this.idle.push(worker);
-      // An idle worker does not keep the process.
+      // An idle worker does not keep the process alive.
       worker.unref();
       if ('error' in reply) pending?.reject(reply.error);
       else pending?.resolve(reply.output);

@@ -12,13 +12,13 @@ export interface TaskLocation {
   readonly isUrgent?: boolean;
 }
 
-/** What goes to a worker. */
+/** A message to a worker. */
 export interface TaskRequest extends TaskLocation {
   readonly id: number;
   readonly input: unknown;
 }
 
-/** What comes back. */
+/** A worker's reply. */
 export interface TaskReply {
   readonly id: number;
   readonly output?: unknown;
@@ -28,7 +28,7 @@ export interface TaskReply {
 /** The modules of tasks by their URLs: even a repeated `import()` takes tens of microseconds. */
 const modules = new Map<string, Record<string, unknown>>();
 
-/** The task at `location`, with `input`. */
+/** Runs the task at `location` in this thread. */
 export async function runHere(location: TaskLocation, input: unknown): Promise<unknown> {
   const module = modules.get(location.module) ?? ((await import(location.module)) as Record<string, unknown>);
   modules.set(location.module, module);
