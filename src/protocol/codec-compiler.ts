@@ -73,7 +73,7 @@ abstract class Compiler {
     };
   }
 
-  /** A JavaScript expression for what the field holds where nothing was said. */
+  /** A JavaScript expression for the field's default value. */
   protected defaultExpression(type: TypeRef, options: FieldOptions): string {
     const value = defaultOf(type, options);
     if (value === undefined) {
@@ -244,7 +244,7 @@ class DecoderCompiler extends Compiler {
     ];
   }
 
-  /** The fewest bytes that a value of `type` takes: what an array's count is checked with before anything is read. */
+  /** The smallest encoded size of `type`. An array's count is checked against it before any element is read. */
   private minBytes(type: TypeRef, flexible: boolean): number {
     if (typeof type === 'object') {
       if (!('fields' in type)) return flexible ? 1 : 4;

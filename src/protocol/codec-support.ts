@@ -42,7 +42,7 @@ function checkedCount(reader: ByteReader, count: number, elementMinBytes: number
   return count;
 }
 
-/** What compiled decoders call. Lengths of -1 stand for null. */
+/** Helpers that compiled decoders call. A length of -1 means null. */
 export const decodeSupport = {
   noNull,
 
@@ -124,7 +124,7 @@ function putRecords(writer: ByteWriter, records: Buffer | readonly Buffer[]): vo
   else for (const part of records) writer.chunk(part);
 }
 
-/** What compiled encoders call. */
+/** Helpers that compiled encoders call. */
 export const encodeSupport = {
   noNullValue,
   EncodedList,

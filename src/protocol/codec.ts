@@ -50,7 +50,7 @@ class CompiledCodec<M extends Message> implements Codec<M> {
   }
 }
 
-/** A memo of a pure function: what is compiled depends on nothing but the definition, so brokers may share it. */
+/** The codec cache. A codec depends only on its definition, so all brokers of a process can share it. */
 const codecs = new WeakMap<Message, Codec<Message>[]>();
 
 /** The codec of `message` at `version`. Throws `RangeError` for a version that the message does not have. */

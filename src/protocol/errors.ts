@@ -196,7 +196,7 @@ export class KafkaError extends Error {
   readonly code: number;
 
   constructor(code: number, message?: string) {
-    // An answer needs no stack, which would cost more than the request. Clients that retry cause very many.
+    // Skip the stack trace: it would cost more than the request, and retrying clients cause many of these errors.
     const { stackTraceLimit } = Error;
     Error.stackTraceLimit = 0;
     super(message ?? errorName(code));

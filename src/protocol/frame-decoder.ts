@@ -17,25 +17,25 @@ export class FrameError extends Error {
 }
 
 const LENGTH_BYTES = 4;
-/** What a frame that is not whole gets at first; it doubles as bytes arrive, up to the length declared. */
+/** The initial buffer size of a partial frame. It doubles as bytes arrive, up to the declared length. */
 const PARTIAL_MIN_BYTES = 4096;
 /** Frames below this size share memory: an allocation of its own would cost more than it holds. */
 const POOLED_MAX_BYTES = 2048;
 
 /**
  * Cuts a byte stream into frames: a 4-byte big-endian length, then that many bytes. It knows no socket: chunks of any
- * size go in by {@link push}, frames come out by {@link next}, at the pace of whoever asks.
+ * size go in by {@link push}, frames come out by {@link next}, at the caller's pace.
  *
  * Every byte is copied once, into the memory of its frame, so that the memory it was received into can serve the next
- * read. What the decoder holds grows with the bytes that have arrived, never with the length that a frame declares.
+ * read. The decoder's memory grows with the bytes that have arrived, never with the length that a frame declares.
  */
 export class FrameDecoder {
   private limitBytes: number;
-  /** Whole frames that have not been given out, from `head` on. */
+  /** Complete frames that have not been returned yet, starting at index `head`. */
   private frames: MemoryReference[] = [];
   private head = 0;
   private available = 0;
-  /** The first bytes of a length that has not come whole. */
+  /** The bytes received so far of an incomplete length prefix. */
   private readonly lengthBytes = Buffer.alloc(LENGTH_BYTES);
   private lengthFilled = 0;
   /** The length of the frame that has begun; -1 between frames. */
@@ -59,12 +59,12 @@ export class FrameDecoder {
     return this.available;
   }
 
-  /** Whether a frame has begun, be it by one byte of its length. */
+  /** Whether any byte of a frame has arrived, even just one of its length prefix. */
   get hasBegun(): boolean {
     return this.available > 0 || this.frameBytes >= 0;
   }
 
-  /** Takes the next bytes of the stream. The chunk stays the caller's. */
+  /** Copies the next bytes of the stream. The caller may reuse `chunk` afterwards. */
   push(chunk: Buffer): void {
     this.available += chunk.length;
     let at = 0;

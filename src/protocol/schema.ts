@@ -42,7 +42,7 @@ export type Versions = string;
 export interface FieldOptions {
   /** The versions in which null may stand for the value. */
   readonly nullable?: Versions;
-  /** What a field absent from a version holds; without it 0, false, an empty string, array or struct. */
+  /** The value of the field in versions that lack it. Default: 0, false, or an empty string, array or struct. */
   readonly default?: number | bigint | boolean | string | null;
   /** The number in the tagged section, for the versions of `tagged`. */
   readonly tag?: number;
@@ -200,5 +200,5 @@ type InputFields<F> = {
 /** The decoded value of a message: every field is present. */
 export type Infer<M> = M extends { readonly fields: infer F } ? DecodedFields<F> : never;
 
-/** What may be encoded as a message: fields left out take their default. */
+/** The value that an encoder accepts: omitted fields take their default. */
 export type Input<M> = M extends { readonly fields: infer F } ? InputFields<F> : never;

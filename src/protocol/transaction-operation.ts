@@ -1,11 +1,11 @@
 /**
- * What the client of a transactional append can take (Kafka's TransactionSupportedOperation, KIP-890):
+ * What the client of a transactional append supports (Kafka's TransactionSupportedOperation, KIP-890):
  *
  * | operation               | Produce  | TxnOffsetCommit | its coordinator is asked      | if that is refused    |
  * |-------------------------|----------|-----------------|-------------------------------|-----------------------|
  * | `defaultError`          | to v10   | to v3           | whether it has the partition  | INVALID_TXN_STATE     |
  * | `genericErrorSupported` | v11      | v4              | the same                      | TRANSACTION_ABORTABLE |
- * | `addPartition`          | from v12 | from v5         | to add it: no client has done | TRANSACTION_ABORTABLE |
+ * | `addPartition`          | from v12 | from v5         | to add the partition          | TRANSACTION_ABORTABLE |
  */
 export type TransactionOperation = 'defaultError' | 'genericErrorSupported' | 'addPartition';
 
@@ -15,7 +15,7 @@ const FIRST_VERSIONS = {
   TxnOffsetCommit: { genericErrorSupported: 4, addPartition: 5 },
 } as const;
 
-/** What a client takes that sends `request` in `apiVersion`. */
+/** The operation that a client supports if it sends `request` in `apiVersion`. */
 export function transactionOperationOf(
   request: keyof typeof FIRST_VERSIONS,
   apiVersion: number,

@@ -1,9 +1,8 @@
 import { array, f, message, struct, type Infer } from '../schema.ts';
 
 /**
- * An API of our own, by which `odradek why` reads the journal of causes of a broker. Its key is far above those of Apache
- * Kafka. ApiVersions names it only to clients that call themselves `odradek`: some others fail on a key that they do not
- * know.
+ * An Odradek-only API that `odradek why` uses to read a broker's cause journal. Its key is far above Apache Kafka's.
+ * ApiVersions lists it only for clients that call themselves `odradek`: some others fail on an unknown key.
  */
 export const DescribeCausesRequest = message(
   'DescribeCausesRequest',
@@ -11,7 +10,7 @@ export const DescribeCausesRequest = message(
   {
     /** `topic`, `group`, `quota` or `broker`. */
     subjectType: f('string', '0+'),
-    /** Null for all of the type. */
+    /** Null for all subjects of the type. */
     subjectName: f('string', '0+', { nullable: '0+', default: null }),
   },
 );
@@ -24,7 +23,7 @@ export const DescribeCausesResponse = message(
     throttleTimeMs: f('int32', '0+'),
     errorCode: f('int16', '0+'),
     errorMessage: f('string', '0+', { nullable: '0+', default: null }),
-    /** What the clock of the broker says, ms since the epoch. */
+    /** The broker's current time, in ms since the epoch. */
     brokerTimestamp: f('int64', '0+'),
     /** When the journal begins: the start of the broker, ms since the epoch. */
     sinceTimestamp: f('int64', '0+'),
