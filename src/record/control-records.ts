@@ -24,7 +24,7 @@ export const ControlRecordType = {
   KRAFT_VOTERS: 6,
 } as const;
 
-/** What a control record says. `unknown` is of a type that came later than this broker: it is to be passed over. */
+/** A decoded control record. `unknown` is a type newer than this broker, and must be skipped. */
 export type ControlRecord =
   | { readonly type: typeof ControlRecordType.ABORT; readonly coordinatorEpoch: number }
   | { readonly type: typeof ControlRecordType.COMMIT; readonly coordinatorEpoch: number }
@@ -104,7 +104,7 @@ function readerOf(value: Buffer | null): ByteReader {
   return new ByteReader(value);
 }
 
-/** The one message of which there is a later version; its first field says which it is. */
+/** Decodes LeaderChangeMessage, the only control message with several versions. Its first field is the version. */
 function decodeLeaderChange(reader: ByteReader): LeaderChangeMessage {
   if (reader.remaining < 2) throw new MalformedError('a control record has no value');
   const version = reader.buffer.readInt16BE(reader.position);

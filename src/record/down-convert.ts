@@ -8,11 +8,11 @@ import type { KafkaRecord } from './record.ts';
 import type { RecordBatch } from './record-batch.ts';
 import { storedBatchesOf } from './stored-batch.ts';
 
-/** 32 MiB: many times what a producer of the old formats, or for their consumers, puts into a batch. */
+/** 32 MiB: far larger than the batches that are produced for consumers of the old formats. */
 const DEFAULT_MAX_BATCH_BYTES = 32 * 1024 * 1024;
 
 export interface DownConversion {
-  /** A message set; empty if the batches held nothing that the old format can say. */
+  /** A message set; empty if the batches held nothing that the old format can represent. */
   readonly records: Buffer;
   /** How many records it holds. */
   readonly recordCount: number;
@@ -21,14 +21,13 @@ export interface DownConversion {
 }
 
 /**
- * Converts batches to messages of an old format, for an old Fetch. Headers, producer fields and control batches have
- * no place there and go; a compressed batch becomes a compressed message of the same codec. Records below `firstOffset`
- * go too, unless they are compressed: old clients skip those by themselves.
+ * Converts batches to messages of an old format, for an old Fetch. Headers, producer fields and control batches are
+ * dropped; a compressed batch becomes a compressed message of the same codec. Records below `firstOffset` are dropped
+ * too, unless they are compressed: old clients skip such records themselves.
  *
- * Goes on until the result has `maxBytes`, but converts one batch at least; each batch may take `maxBatchBytes`
- * without compression, before and after. Throws UNSUPPORTED_COMPRESSION_TYPE for the first batch under zstd, which
- * the old formats do not know, and `MalformedError` if that batch is corrupt or past its limit. Where a later batch is
- * at fault the result ends before it.
+ * Stops when the result reaches `maxBytes`, but converts at least one batch. Each batch may take `maxBatchBytes`
+ * uncompressed, before and after conversion. If the first batch uses zstd, which the old formats lack, it throws
+ * UNSUPPORTED_COMPRESSION_TYPE; if it is corrupt or too large, `MalformedError`. A later such batch ends the result.
  */
 export function downConvert(
   records: Buffer,

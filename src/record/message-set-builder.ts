@@ -13,7 +13,7 @@ import {
 import { NO_TIMESTAMP, TimestampType } from './record.ts';
 import { BATCH_LENGTH_POSITION, LOG_OVERHEAD, MAGIC_POSITION, TIMESTAMP_TYPE_MASK } from './record-batch.ts';
 
-/** What a message of the formats v0 and v1 can hold of a record. */
+/** The record fields that a v0 or v1 message can hold. */
 export interface LegacyRecordInput {
   readonly offset: Offset;
   readonly timestamp: Timestamp;

@@ -19,7 +19,7 @@ import {
 export const MESSAGE_CRC_POSITION = 12;
 export const MESSAGE_ATTRIBUTES_POSITION = 17;
 export const MESSAGE_TIMESTAMP_POSITION = 18;
-/** Where the key's length stands, by magic. */
+/** The position of the key length, by magic. */
 const KEY_LENGTH_POSITION = [18, 26] as const;
 /** Checksum, magic, attributes and the two lengths, without a timestamp. */
 const MESSAGE_OVERHEAD_V0 = 14;
@@ -153,7 +153,7 @@ export class LegacyMessage {
   }
 }
 
-/** The messages of a set, those inside of compressed ones left aside. A last one that is not whole ends the run. */
+/** Yields the top-level messages of a set, without opening compressed ones. Stops at an incomplete last message. */
 export function* messagesOf(
   buffer: Buffer,
   start = 0,
@@ -169,9 +169,10 @@ export function* messagesOf(
 }
 
 /**
- * The records of one message: itself, or those inside where it is compressed. Throws `MalformedError` for a wrapper
- * that is corrupt, empty, mixes formats, nests compression or would take more than `maxDecompressedBytes`, and for an
- * inner message with a wrong checksum. The checksum of `message` itself is the caller's affair.
+ * The records of one message: the message itself, or its inner messages if it is compressed. Throws `MalformedError`
+ * for a wrapper that is corrupt, empty, mixes formats, nests compression or would take more than
+ * `maxDecompressedBytes`, and for an inner message with a wrong checksum. The caller checks the checksum of `message`
+ * itself.
  */
 export function* legacyRecords(
   message: LegacyMessage,
@@ -200,7 +201,7 @@ function innerSet(message: LegacyMessage, maxDecompressedBytes: number): Buffer 
   return decompress(compressionType, value, maxDecompressedBytes, magic);
 }
 
-/** Returns the offset of the last message as it stands inside. */
+/** Checks the inner messages, and returns the offset stored in the last one. */
 function checkInnerSet(set: Buffer, magic: LegacyMagic): Offset {
   let last: LegacyMessage | undefined;
   for (const one of messagesOf(set)) {
@@ -215,7 +216,7 @@ function checkInnerSet(set: Buffer, magic: LegacyMagic): Offset {
   return last.offset;
 }
 
-/** What the offsets inside count from. Some versions of librdkafka leave the wrapper's offset at 0 when they produce. */
+/** The base of the inner offsets. Some versions of librdkafka leave the wrapper's offset at 0 when they produce. */
 function innerBaseOffset(message: LegacyMessage, lastInnerOffset: Offset): Offset {
   if (message.magic === MAGIC_V0 || message.offset === 0) return 0;
   return sub64(message.offset, lastInnerOffset);

@@ -57,7 +57,7 @@ export interface RecordBatchOptions {
   readonly isTransactional?: boolean;
   readonly isControlBatch?: boolean;
   readonly partitionLeaderEpoch?: LeaderEpoch;
-  /** When the tombstones may go; it takes the place of the base timestamp. */
+  /** When the tombstones may be deleted. It is stored in place of the base timestamp. */
   readonly deleteHorizonMs?: Timestamp;
 }
 
@@ -89,7 +89,7 @@ export class RecordBatchBuilder {
     return this.writer.size;
   }
 
-  /** What one more record would add to {@link sizeInBytes}. */
+  /** The bytes that appending `record` would add to {@link sizeInBytes}. */
   sizeOf(record: RecordInput): number {
     const body = recordBodySize(record, this.deltaOf(record.timestamp), this.lastOffsetDelta + 1);
     return varintSize(body) + body;

@@ -26,10 +26,10 @@ export const MAGIC_V0 = 0;
 export const MAGIC_V1 = 1;
 export const MAGIC_V2 = 2;
 
-/** The base offset and the length: the bytes that the length does not count. Same place in all formats. */
+/** The size of the base offset and length fields, which the length does not count. The same in all formats. */
 export const LOG_OVERHEAD = 12;
 export const MAGIC_POSITION = 16;
-/** As far as one must see of a batch to know its size and format. */
+/** The bytes of a batch that are needed to know its size and format. */
 export const HEADER_SIZE_UP_TO_MAGIC = 17;
 /** The size of a v2 batch without its records. */
 export const RECORD_BATCH_OVERHEAD = 61;
@@ -53,8 +53,8 @@ export const CONTROL_MASK = 0x20;
 export const DELETE_HORIZON_MASK = 0x40;
 
 /**
- * What the records of one batch may take after decompression where the caller names no limit: 1 GiB, the most that
- * `batch.decompressed.max.bytes` lets into a log.
+ * The default limit on the decompressed records of one batch: 1 GiB, the most that `batch.decompressed.max.bytes` lets
+ * into a log.
  */
 export const DEFAULT_MAX_DECOMPRESSED_BYTES = 1024 * 1024 * 1024;
 
@@ -113,7 +113,7 @@ export class RecordBatch {
     return this.buffer.readInt32BE(this.position + BATCH_LENGTH_POSITION);
   }
 
-  /** In bytes, all of it. */
+  /** The total size of the batch in bytes. */
   get sizeInBytes(): number {
     return this.batchLength + LOG_OVERHEAD;
   }
@@ -144,7 +144,7 @@ export class RecordBatch {
     return this.buffer.readInt16BE(this.position + ATTRIBUTES_POSITION);
   }
 
-  /** Five to seven are no codec; {@link isValid} does not look at it. */
+  /** The codec id. Ids 5 to 7 are invalid, and {@link isValid} does not check this. */
   get compressionType(): CompressionType {
     return (this.attributes & COMPRESSION_MASK) as CompressionType;
   }
@@ -171,7 +171,9 @@ export class RecordBatch {
     return (this.attributes & DELETE_HORIZON_MASK) !== 0;
   }
 
-  /** When the tombstones of the batch may go, in ms since the epoch; `undefined` if the cleaner has set none. */
+  /**
+   * When the tombstones of the batch may be deleted, in ms since the epoch; `undefined` if the cleaner has set none.
+   */
   get deleteHorizonMs(): Timestamp | undefined {
     return this.hasDeleteHorizon ? this.baseTimestamp : undefined;
   }
@@ -180,7 +182,7 @@ export class RecordBatch {
     return this.buffer.readInt32BE(this.position + LAST_OFFSET_DELTA_POSITION);
   }
 
-  /** Inclusive. Compaction keeps it, so a later record may be gone. */
+  /** Inclusive. Compaction preserves it, so the record at this offset may be gone. */
   get lastOffset(): Offset {
     return add64(this.baseOffset, this.lastOffsetDelta);
   }
@@ -276,7 +278,7 @@ export class RecordBatch {
   }
 
   /**
-   * The records in order. Throws `MalformedError` for what {@link RecordCursor} refuses and where the batch holds more
+   * The records in order. Throws `MalformedError` if {@link RecordCursor} rejects a record, or if the batch holds more
    * or fewer records than it declares.
    */
   *records(maxDecompressedBytes?: number): Generator<KafkaRecord, void, undefined> {

@@ -1,8 +1,8 @@
 import type { RecordCursor } from './record-cursor.ts';
 
-/** What a look at all records of a batch has found. */
+/** The result of scanning all records of a batch. */
 export interface RecordScan {
-  /** Of the record with the latest timestamp. */
+  /** The timestamp delta of the record with the latest timestamp. */
   maxTimestampDelta: number;
   minTimestampDelta: number;
   /** Some record has no key. */
@@ -13,10 +13,10 @@ export interface RecordScan {
 const DELTA_BYTES_MAX = 7;
 
 /**
- * Looks at `count` records from the cursor's position to its end, as fast as it goes: this runs for every record that
- * is produced. Fills `scan` and returns true if the records are well formed, are as many as they should be, and have
- * the offset deltas 0, 1, 2, ... Returns false for anything else, also for what is rare but right: then walk with the
- * cursor, which this function leaves where it is, and find out what it is.
+ * The fast path for validating `count` records from the cursor's position to its end; it runs for every produced
+ * record. Fills `scan` and returns true if the records are well formed, match `count`, and have the offset deltas 0, 1,
+ * 2, ... Returns false otherwise, also for rare but valid input. The caller then walks the records with the cursor,
+ * which this function does not move.
  */
 export function scanRecords(cursor: RecordCursor, count: number, scan: RecordScan): boolean {
   const { buffer, end } = cursor;
@@ -110,7 +110,7 @@ export function scanRecords(cursor: RecordCursor, count: number, scan: RecordSca
   return true;
 }
 
-/** Returns the position after the headers, or -1 where they are not plainly right. */
+/** Returns the position after the headers, or -1 if they are malformed or need the slow path. */
 function skipHeaders(buffer: Buffer, start: number, recordEnd: number): number {
   let position = start;
   let parts = 1;

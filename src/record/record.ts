@@ -5,7 +5,7 @@ export interface RecordHeader {
   readonly value: Buffer | null;
 }
 
-/** What a producer gives: the fields of one record, before it has an offset. */
+/** The fields of one record as a producer supplies them, before it has an offset. */
 export interface RecordInput {
   /** Milliseconds since the epoch, or -1. */
   readonly timestamp: Timestamp;
@@ -49,7 +49,7 @@ export function decrementSequence(sequence: number, decrement: number): number {
   return difference < 0 ? difference + 0x8000_0000 : difference;
 }
 
-/** The timestamp that lies `delta` after the base timestamp of its batch. It wraps at 64 bits, as Java adds. */
+/** The timestamp that lies `delta` after the base timestamp of its batch. It wraps at 64 bits, as in Java. */
 export function recordTimestamp(baseTimestamp: Timestamp, delta: Int64): Timestamp {
   if (typeof baseTimestamp === 'number' && typeof delta === 'number') {
     const sum = baseTimestamp + delta;

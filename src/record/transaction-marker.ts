@@ -4,12 +4,12 @@ import { ControlRecordType, endTransactionMarkerBatch } from './control-records.
 /** The end of a producer's transaction in one partition, as the transaction coordinator has decided it. */
 export interface TransactionMarker {
   readonly producerId: ProducerId;
-  /** Of the transaction; since transactions of version 2 the one after it, which the producer goes on with. */
+  /** The transaction's producer epoch. With transaction version 2, the bumped epoch that the producer uses next. */
   readonly producerEpoch: number;
   /** The leader epoch of the transaction coordinator's partition. An older one than the last seen is fenced. */
   readonly coordinatorEpoch: number;
   readonly isCommit: boolean;
-  /** The version of transactions that this one is of: 0, 1 or 2. It is not written. */
+  /** The transaction version: 0, 1 or 2. It is not written to the log. */
   readonly transactionVersion: number;
 }
 
