@@ -14,5 +14,5 @@ export type AclOperation =
   | 'TwoPhaseCommit'
   | 'Write';
 
-/** A right that some version of a request asks for, as `operation resource` in Kafka's nouns: `'Write Topic'`. */
+/** A permission that some version of a request needs, as `operation resource` in Kafka's terms: `'Write Topic'`. */
 export type Access = `${AclOperation} ${ResourceType}`;

@@ -20,14 +20,14 @@ import type { Access, AclOperation, ResourceType } from './access.ts';
 import type { RequestContext } from './network/request-context.ts';
 
 /**
- * What the audit log gets of a decision: `denials` logs denials and allowed changes, `changes` only allowed changes,
+ * Selects the decisions for the audit log: `denials` logs denials and allowed changes, `changes` only allowed changes,
  * `nothing` neither.
  */
 export type Audit = 'denials' | 'changes' | 'nothing';
 
-/** The most decisions of one request in the audit log. The changes that it has made are logged beyond that. */
+/** The most decisions of one request in the audit log. Changes made by the request are logged even above this limit. */
 const DECISIONS_LOGGED_MAX = 100;
-/** Longer names are cut in the lines of decisions. A client chooses them, and they may have 32 KiB. */
+/** Longer resource names are truncated in the audit log. Clients choose the names, which can be 32 KiB long. */
 const NAME_LOGGED_MAX = 255;
 
 const RESOURCE_TYPES: Readonly<Record<ResourceType, number>> = {
@@ -39,7 +39,7 @@ const RESOURCE_TYPES: Readonly<Record<ResourceType, number>> = {
   User: AclResourceType.USER,
 };
 
-/** The operations that are administrative changes: the audit log has them when they are allowed, too. */
+/** Operations that are administrative changes. The audit log records them even when they are allowed. */
 const CHANGES: ReadonlySet<AclOperation> = new Set<AclOperation>([
   'Create',
   'Delete',
@@ -48,7 +48,7 @@ const CHANGES: ReadonlySet<AclOperation> = new Set<AclOperation>([
   'CreateTokens',
 ]);
 
-/** An {@link Access} in the numbers of the protocol. */
+/** An {@link Access} as the protocol's numeric codes. */
 interface Right {
   readonly operation: number;
   readonly resourceType: number;
@@ -133,7 +133,7 @@ export class Authorizer implements MetadataPublisher {
     this.auditLogger.info(message, { ...requestFields(context), [type]: name, ...fields });
   }
 
-  /** Writes the count of denials, those that the audit log has left out included. */
+  /** Writes the number of denials, including denials that the audit log has left out. */
   *writeMetrics(page: MetricPage): Iterable<void> {
     page.open('odradek_authorization_denials_total', 'counter', 'Operations that the authorizer has denied.');
     for (const [access, count] of this.denials) {
@@ -180,7 +180,7 @@ function requestFields({ principal, clientAddress, apiKey }: RequestContext) {
   return { principal, clientAddress, api: API_NAMES.get(apiKey) };
 }
 
-/** The address as Java writes it, and as ACLs therefore have it: IPv6 with all of its eight groups. */
+/** The address in Java's notation, which ACLs use: IPv6 with all eight groups. */
 function hostOf(address: string): string {
   if (!address.includes(':')) return address;
   const bytes = addressBytes(address);

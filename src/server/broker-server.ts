@@ -71,11 +71,11 @@ import { TransactionChannels } from './transactions/transaction-channels.ts';
 const STOP_GRACE_MS = 2_000;
 /** The longest time to wait for the controller's permission to stop. A single broker gets it immediately. */
 const CONTROLLED_SHUTDOWN_MS = 30_000;
-/** The longest time to wait for it if no controller answers: the quorum may be gone for good. */
+/** The longest time to wait for permission to stop if no controller answers: the quorum may be gone for good. */
 const CONTROLLED_SHUTDOWN_SILENCE_MS = 5_000;
 /**
- * The longest time to wait for it if too few voters can be reached to elect a controller. This is the case when the
- * last node of a cluster stops.
+ * The longest time to wait for permission to stop if too few voters can be reached to elect a controller. This is the
+ * case when the last node of a cluster stops.
  */
 const CONTROLLED_SHUTDOWN_HOPELESS_MS = 1_500;
 const ALTER_PARTITION_TIMEOUT_MS = 60_000;
@@ -88,12 +88,12 @@ const FETCH_FRAME_MAX_BYTES = 0x7fff_ffff;
 /** The largest answer of a share coordinator: of 1,000 partitions with thousands of state batches each. */
 const SHARE_STATE_FRAME_MAX_BYTES = 0x1000_0000;
 
-/** The largest answer about the ends of partitions: it has a few bytes for each of them. */
+/** The largest response with partition end offsets. It has a few bytes per partition. */
 const END_OFFSETS_FRAME_MAX_BYTES = 0x400_0000;
 
 /** Heartbeats can name cordoned log directories from version 2 of this API on. */
 const BROKER_HEARTBEAT_API = 63;
-/** Without a listener for metrics nobody would see what clients push. Apache Kafka does not ask them then either. */
+/** Not advertised without a metrics listener, because pushed metrics would go nowhere. Apache Kafka does the same. */
 const TELEMETRY_APIS: ReadonlySet<number> = new Set([
   ApiKeys.GET_TELEMETRY_SUBSCRIPTIONS,
   ApiKeys.PUSH_TELEMETRY,
@@ -105,9 +105,9 @@ export interface BrokerServerOptions {
   readonly causes: CauseJournal;
   readonly interceptRequest: RequestInterceptor | undefined;
   readonly tls: TlsStores;
-  /** Undefined if nobody wants metrics. */
+  /** Undefined if metrics are disabled. */
   readonly metrics: NodeMetrics | undefined;
-  /** Undefined if nobody measures requests. */
+  /** Undefined if requests are not measured. */
   readonly requests: RequestMetrics | undefined;
   /** Called after a failure that the node cannot recover from. */
   readonly onFatal: (error: Error) => void;
@@ -182,7 +182,7 @@ export class BrokerServer {
     return this.isLoading ? 'logs are being loaded' : "the cluster's metadata is being read";
   }
 
-  /** What this broker lacks to be ready, once it is started. Only a node with metrics knows. */
+  /** The reasons why this started broker is not ready. Tracked only on a node with metrics. */
   readinessProblems(): string[] {
     return this.parts?.metrics?.readinessProblems() ?? [];
   }

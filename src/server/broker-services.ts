@@ -20,11 +20,12 @@ export interface BrokerServices extends NodeServices {
   readonly controllerChannel: BrokerToControllerChannel;
   /** Forwards requests of clients to the active controller. */
   readonly forwarding: ForwardingManager;
-  /** What this broker has decided of late, and why. */
+  /** This broker's recent decisions and their causes. */
   readonly causes: CauseJournal;
   /**
    * Asks the controller in the background to create topics that `client`, or this broker itself, needs. Ignores topics
-   * whose creation is in progress. `create`: how, if not with the default settings and the rights of this broker.
+   * whose creation is in progress. `create` replaces the default creation, which uses the default settings and the
+   * rights of this broker.
    */
   autoCreateTopics(names: readonly string[], client?: RequestContext, create?: CreateTopics): void;
   /** The reason why the last {@link autoCreateTopics} of a topic failed; `undefined` if it did not fail. */
@@ -37,7 +38,7 @@ export interface BrokerServices extends NodeServices {
   readonly transactionCoordinator: TransactionCoordinator;
   /** Keeps the state of share groups for the partitions of `__share_group_state` that this broker leads. */
   readonly shareCoordinator: ShareCoordinator;
-  /** Asks the share coordinators of the cluster, this broker's included. */
+  /** Sends requests to the share coordinators of the cluster, including this broker's. */
   readonly shareStatePersister: ShareStatePersister;
   /** The metrics that clients push. */
   readonly clientTelemetry: ClientTelemetry;

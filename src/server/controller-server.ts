@@ -37,9 +37,9 @@ export interface ControllerServerOptions {
   readonly loggers: RuntimeLoggerManager;
   readonly interceptRequest: RequestInterceptor | undefined;
   readonly policies: Policies | undefined;
-  /** Undefined if nobody wants metrics. */
+  /** Undefined if metrics are disabled. */
   readonly metrics: NodeMetrics | undefined;
-  /** Undefined if nobody measures requests. */
+  /** Undefined if requests are not measured. */
   readonly requests: RequestMetrics | undefined;
 }
 

@@ -9,7 +9,7 @@ export function principalParts(principal: string): { readonly type: string; read
   return { type: principal.slice(0, colon), name: principal.slice(colon + 1) };
 }
 
-/** Who sent a request that is passed on. */
+/** The sender of a forwarded request. */
 export interface ForwardedPrincipal {
   readonly principal: string;
   /** Whether the client has logged in with a delegation token. */

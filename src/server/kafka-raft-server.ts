@@ -240,7 +240,7 @@ export class KafkaRaftServer {
     return new KafkaError(Errors.KAFKA_STORAGE_ERROR, text);
   }
 
-  /** What the node lacks to be ready; nothing if it is. */
+  /** The reasons why the node is not ready; empty if it is ready. */
   private readinessProblems(): string[] {
     if (this.phase === 'stopping') return ['the node stops'];
     if (this.phase !== 'started') return [this.brokerServer?.waitsFor ?? 'the node starts'];

@@ -13,7 +13,7 @@ import type { Disk, Runtime } from '../runtime/runtime.ts';
 import { METADATA_DIRECTORY } from './quorum/metadata-log-names.ts';
 import { describeUnownedData, findUnownedData, registeredNodes } from './unowned-data.ts';
 
-/** Beside the metadata log: the paths of the other log directories that the node has used, one on a line. */
+/** The file beside the metadata log that lists the other log directories that the node has used, one path per line. */
 const USED_LOG_DIRS_FILE = 'used-log-dirs';
 
 /** This node's identity, read from the `meta.properties` of its log directories. */
@@ -178,7 +178,7 @@ function lostDirectoryError(logDir: string, isKnown: boolean, clusterId: Uuid, c
   );
 }
 
-/** What follows when a disk with replicas is replaced by an empty one. */
+/** Describes the effect of replacing a disk that has replicas by an empty disk. */
 export const REPLACEMENT_EFFECT =
   'Replicas are then copied from other brokers, and partitions without another replica are empty';
 

@@ -18,7 +18,7 @@ function isSubjectType(type: string): type is SubjectType {
   return type === 'topic' || type === 'group' || type === 'quota' || type === 'broker';
 }
 
-/** The client that sent a request, for people. */
+/** Identifies the client of a request in readable form. */
 export function clientFields({
   principal,
   clientAddress,
@@ -28,8 +28,8 @@ export function clientFields({
 }
 
 /**
- * Notes who has changed what, once the controller has answered. The broker that a client asks notes it, and not the
- * controller: people can ask brokers only, and the controller may be a node of Apache Kafka.
+ * Records a client's changes once the controller has answered. The broker that received the request records them,
+ * because users can query only brokers, and the controller may be an Apache Kafka node.
  */
 export function noteChanges(
   causes: SubjectJournal,
@@ -49,8 +49,8 @@ export function noteChanges(
 const PLAIN_DETAILS: ReadonlySet<string> = new Set(['request', 'partitions', 'replicationFactor']);
 
 /**
- * The causes as a user without DescribeConfigs may see them: without changes of the configuration, and without the
- * clients that have made other changes. Causes that are no changes by a client, such as those of group members, stay.
+ * Filters the causes for a user without DescribeConfigs: removes configuration changes, and hides the client behind
+ * other changes. Causes that are not client changes, such as group membership events, are kept.
  */
 export function withoutAdministration(causes: readonly Cause[]): Cause[] {
   return causes.flatMap(cause => {

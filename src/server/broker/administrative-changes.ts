@@ -144,7 +144,7 @@ function updatedFeatures(
     }));
 }
 
-/** One change for a topic if some of its partitions have no error. */
+/** Returns one change for a topic if at least one of its partitions has no error. */
 function ofPartitions(
   topic: string,
   results: readonly (Result & { readonly partitionIndex: number })[],
@@ -190,7 +190,7 @@ function deletedGroups(_request: unknown, { results }: DeleteGroupsResponse): Ch
     .map(({ groupId }) => ({ type: 'group', name: groupId, message: 'the group was deleted' }));
 }
 
-/** The change of an API whose request names one thing, in `field`. */
+/** The change made by a request that names a single resource, in `field`. */
 function ofOne(type: AdministrativeChange['type'], field: string, message: string) {
   return (request: Readonly<Record<string, unknown>>): Changes => [
     { type, name: String(request[field]), message },

@@ -23,7 +23,7 @@ export class AutoTopicCreator {
     this.logger = logger;
   }
 
-  /** `client`: who asks, for the log. `create`: where the topics are not to have the default settings. */
+  /** `client` identifies the requester in the log. `create` replaces the creation with default settings. */
   request(names: readonly string[], client: LogFields = {}, create = this.create): void {
     const room = IN_FLIGHT_MAX - this.inFlight.size;
     const wanted = names.filter(name => !this.inFlight.has(name)).slice(0, Math.max(0, room));

@@ -13,14 +13,14 @@ export interface BrokerListenersParts {
   readonly router: RequestRouter<BrokerServices>;
   readonly tls: TlsStores;
   readonly services: BrokerServices;
-  /** The configuration of the broker's file. */
+  /** The configuration from the broker's properties file. */
   readonly staticConfig: KafkaConfig;
 }
 
 /**
- * Opens the listeners of a broker, and opens and closes them when `listeners` changes while it runs. As in Apache Kafka,
- * listeners are compared by name: a new address of an open listener, and what the broker advertises, change at its next
- * start.
+ * Opens the listeners of a broker, and opens and closes them when `listeners` changes while it runs. As in Apache
+ * Kafka, listeners are compared by name: a new address of an open listener, and the advertised addresses, change at its
+ * next start.
  */
 export class BrokerListeners {
   private readonly ports: Map<string, number>;

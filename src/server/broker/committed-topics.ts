@@ -35,7 +35,7 @@ interface CommitAnswer {
 export interface TopicChecks {
   readonly byId: boolean;
   readonly image: MetadataImage;
-  /** Whether the client may commit offsets of a topic; `undefined` if it may of any. */
+  /** Whether the client may commit offsets of a topic; `undefined` if all topics are allowed. */
   readonly mayCommit: ((topic: string) => boolean) | undefined;
 }
 

@@ -14,7 +14,7 @@ const ENVELOPE = { request: EnvelopeRequest, response: EnvelopeResponse };
 export interface ForwardingOptions {
   /** The timeout for requests that have none of their own, in ms. */
   readonly defaultTimeoutMs: number;
-  /** Returns what this broker has to check before the controller carries out a request, if anything. */
+  /** Returns the check that this broker must run before the controller executes a request, if there is one. */
   readonly checkOf?: (apiKey: number, request: unknown) => (() => Promise<void>) | undefined;
   /** Called with each answer of the controller that is not an error as a whole. */
   readonly onAnswer?: (context: RequestContext, apiName: string, request: unknown, answer: unknown) => void;

@@ -52,7 +52,7 @@ export class ListenerConfigCheck {
       const after = staticConfig.withDynamic(configs.defaultBroker(), changed);
       const problem = listenerChangeProblem(current, after) ?? newProblem(current, after);
       if (problem !== undefined) {
-        // The problem may quote what a reference leads to.
+        // The error message may quote the content that a config reference resolves to.
         const referring = [...changed].find(
           ([name, value]) => hasReference(value) && problem.startsWith(name),
         );
@@ -85,7 +85,7 @@ export class ListenerConfigCheck {
     return values;
   }
 
-  /** AlterConfigs names all values that the broker has afterwards. */
+  /** AlterConfigs replaces the broker's whole dynamic configuration. */
   private replaced({ resources }: AlterConfigsRequest): Map<string, string> | undefined {
     const configs = resources.find(resource => this.isThisBroker(resource))?.configs ?? [];
     if (!configs.some(({ name }) => LISTENER_KEY.test(name))) return undefined;

@@ -1,6 +1,6 @@
 import type { TopicPartition } from '../../log/topic-partition.ts';
 
-/** Partitions as requests name them: one entry for each topic, made by `entry`, in the order of first appearance. */
+/** Groups partitions by topic for a request: one entry per topic, built by `entry`, in order of first appearance. */
 export function partitionsByTopic<T>(
   partitions: readonly TopicPartition[],
   entry: (topic: string, indexes: number[]) => T,

@@ -8,7 +8,7 @@ import { storedBatchesOf } from '../../record/stored-batch.ts';
 import type { FetchPartition } from '../../replication/fetch-params.ts';
 import type { BrokerServices } from '../broker-services.ts';
 
-/** The record format (magic) of the answers to a version of Fetch. */
+/** The first Fetch versions whose responses use each record format (magic). */
 const FIRST_VERSION_OF_MAGIC_1 = 2;
 const FIRST_VERSION_OF_MAGIC_2 = 4;
 const LAST_VERSION_OF_HARD_LIMITS = 2;
@@ -50,9 +50,9 @@ export function inVersion(version: number, records: Buffer[], wanted: FetchParti
 }
 
 /**
- * `request` with each fetch offset moved on to the next batch that has a record which the old formats can say. An old
- * consumer knows its position by the records that it gets: where it stands before transaction markers, or in a gap that
- * compaction has left, an answer without records would leave it there for ever. So it reads, and waits, behind them.
+ * Returns `request` with each fetch offset advanced to the next batch that has a record the old formats can represent.
+ * An old consumer advances its position only by the records that it receives, so at transaction markers or in a
+ * compaction gap an empty response would leave it stuck forever. The fetch therefore reads, and waits, after them.
  */
 export async function behindUnreadable(
   request: FetchRequest,
@@ -104,7 +104,7 @@ async function readableFrom(
 
 function isReadable(batch: RecordBatch, offset: Offset): boolean {
   if (batch.isControlBatch || batch.count <= 0) return false;
-  // A batch that begins before the offset may have no record from it on.
+  // A batch that begins before the offset may have no record at or above the offset.
   if (batch.baseOffset >= offset) return true;
   for (const record of batch.records()) if (record.offset >= offset) return true;
   return false;

@@ -148,8 +148,8 @@ async function listOne(
 }
 
 /**
- * A new leader does not know at first how far its predecessor had committed. It does when its high watermark has come
- * to where its epoch began: until then it might tell an end that lies before one that was told already (KIP-207).
+ * A new leader does not know how far its predecessor had committed until its high watermark reaches the start of its
+ * epoch. Before that it could return a lower end offset than clients have already seen (KIP-207).
  */
 function checkOffsetsAreKnown(context: RequestContext, partition: Partition, log: UnifiedLog): void {
   const start = partition.leaderEpochStartOffset;
@@ -162,7 +162,7 @@ function checkOffsetsAreKnown(context: RequestContext, partition: Partition, log
   );
 }
 
-/** The answer of v0: the start offsets of segments, newest first. The high watermark replaces those above it. */
+/** The answer of v0: the start offsets of segments, newest first. The high watermark replaces offsets above it. */
 function segmentStarts(log: UnifiedLog, timestamp: Timestamp, maxCount: number): Offset[] {
   const { highWatermark } = log;
   const offsets = log.legacyFetchOffsetsBefore(timestamp, maxCount);

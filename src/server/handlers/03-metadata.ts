@@ -16,9 +16,9 @@ type MetadataRights = Rights<'Describe Topic' | 'Create Topic' | 'Create Cluster
 type TopicResponse = NonNullable<Input<typeof MetadataResponse>['topics']>[number];
 
 /**
- * Metadata, 0 to 13. v0 an empty list asks for all topics and what cannot be reached is left out; v1 null asks for all;
- * v4 whether topics may be created; v8 what the client may do; v10 topic ids in the answer; v12 in the request; v13 a
- * top-level error.
+ * Metadata, 0 to 13. v0 an empty list asks for all topics, and unreachable replicas are left out; v1 null asks for all
+ * topics; v4 whether topics may be created; v8 authorized operations; v10 topic ids in the response; v12 topic ids in
+ * the request; v13 a top-level error.
  */
 export const metadata = defineHandler({
   request: MetadataRequest,

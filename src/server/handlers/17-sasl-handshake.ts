@@ -4,7 +4,8 @@ import { defineNodeHandler } from './handler.ts';
 
 /**
  * SaslHandshake, 0 and 1: names the mechanism of a login. In version 0 its messages follow as frames without a header,
- * in version 1 in SaslAuthenticate. The authenticator of a connection answers it; one that gets here is out of place.
+ * in version 1 in SaslAuthenticate. The connection's authenticator answers valid requests; a request that reaches this
+ * handler is out of sequence.
  */
 export const saslHandshake = defineNodeHandler({
   request: SaslHandshakeRequest,

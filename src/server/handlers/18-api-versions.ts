@@ -6,10 +6,10 @@ import { FeatureName, OWN_NODE_FEATURE, SUPPORTED_FEATURES } from '../../metadat
 import { defineNodeHandler } from './handler.ts';
 import type { ServedApi } from '../network/served-api.ts';
 
-/** What a client may call itself (KIP-511). */
+/** The valid client software names and versions (KIP-511). */
 const NAME_PATTERN = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
 
-/** The keys of our own APIs, which only our own clients are told of. */
+/** The first key of Odradek's own APIs, which are advertised only to Odradek's clients. */
 const OWN_APIS_FROM = 30_000;
 
 /** Apache Kafka 4.4 added this API, together with version 5. */
@@ -17,7 +17,7 @@ const NEWEST_API = ApiKeys.UNREGISTER_CONTROLLER;
 
 /**
  * ApiVersions, 0 to 5. v1 the throttle time; v3 the client's software name and the cluster's features; v4 features
- * whose lowest level is 0 (older clients cannot read those); v5 the cluster and node that the client means to reach,
+ * whose lowest level is 0 (older clients cannot read them); v5 the cluster and node that the client means to reach,
  * both or neither. A newer version is answered by the router before any handler.
  */
 export const apiVersions = defineNodeHandler({
@@ -41,7 +41,7 @@ export const apiVersions = defineNodeHandler({
     if ((clusterId !== null) !== namesNode) {
       throw new KafkaError(Errors.INVALID_REQUEST, 'a cluster id needs a node id beside it, and the reverse');
     }
-    // Only brokers compare them, as in Apache Kafka.
+    // Only brokers check the cluster id and node id, as in Apache Kafka.
     const isCompared = namesNode && listenerKind === 'broker';
     if (isCompared && (clusterId !== node.clusterId || nodeId !== node.nodeId)) {
       throw new KafkaError(
@@ -83,7 +83,7 @@ export const apiVersions = defineNodeHandler({
 
 type ApiKeyList = ApiVersionsResponse['apiKeys'];
 
-/** The lists that were made of a node's APIs, one for each kind of client. Every new connection asks for one. */
+/** Caches a node's API lists, one for each kind of client. Every new connection asks for one. */
 const lists = new WeakMap<Iterable<ServedApi>, ApiKeyList[]>();
 
 function advertised(

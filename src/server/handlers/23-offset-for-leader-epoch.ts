@@ -8,9 +8,10 @@ import type { BrokerServices } from '../broker-services.ts';
 import { defineHandler } from './handler.ts';
 
 /**
- * OffsetForLeaderEpoch, v0 to v4: where the records of a leader epoch end, for those who look for truncated records.
+ * OffsetForLeaderEpoch, v0 to v4: returns the end offset of a leader epoch, so that followers and consumers can detect
+ * truncation.
  *
- * - v1: the epoch found. v2: the client's own leader epoch. v3: the replica's id. v4: flexible.
+ * v1: the epoch found. v2: the client's own leader epoch. v3: the replica's id. v4: flexible.
  */
 export const offsetForLeaderEpochHandler = defineHandler({
   request: OffsetForLeaderEpochRequest,

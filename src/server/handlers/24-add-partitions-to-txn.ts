@@ -21,13 +21,14 @@ const BROKER_MIN_VERSION = 4;
 const EPOCH_BUMP_MIN_VERSION = 5;
 
 /**
- * AddPartitionsToTxn, v0 to v5. A producer names the partitions that it will write to (v0 to v3); a broker asks whether
- * partitions belong to a transaction, or adds those that a producer has begun to write to (v4 and v5, KIP-890).
+ * AddPartitionsToTxn, v0 to v5. A producer names the partitions that it will write to (v0 to v3). A broker verifies
+ * that partitions belong to a transaction, or adds the partitions that a producer has begun to write to (v4 and v5,
+ * KIP-890).
  *
- * - v2: PRODUCER_FENCED. v3: flexible. v4: several transactions, and verification. v5: TRANSACTION_ABORTABLE; what is
- *   added is a transaction of version 2.
+ * v2: PRODUCER_FENCED. v3: flexible. v4: several transactions, and verification. v5: TRANSACTION_ABORTABLE; added
+ * partitions belong to a transaction of version 2.
  *
- * If one partition of a transaction is not there, none is added: OPERATION_NOT_ATTEMPTED.
+ * If one partition of a transaction does not exist, none is added: OPERATION_NOT_ATTEMPTED.
  */
 export const addPartitionsToTxn = defineHandler({
   request: AddPartitionsToTxnRequest,
@@ -76,8 +77,8 @@ function transactionOf(request: AddPartitionsToTxnRequest): RequestedTransaction
 }
 
 /**
- * What the handler does for brokers; a broker needs no connection to ask its own coordinator. `mayWrite`: whether the
- * producer may write to a topic; left out if it may to any.
+ * Handles AddPartitionsToTxn for brokers. A broker calls it directly to reach its own coordinator. `mayWrite`: whether
+ * the producer may write to a topic; omitted if all topics are allowed.
  */
 export function addPartitions(
   transactions: readonly RequestedTransaction[],
@@ -117,7 +118,7 @@ function refusalsOf(
   return codes.every(code => code === Errors.OPERATION_NOT_ATTEMPTED) ? undefined : codes;
 }
 
-/** One for each partition, which are all there. The synchronous half is done when this returns. */
+/** Returns one error code per partition. All partitions must exist. The synchronous half is done when this returns. */
 async function codesFor(
   transaction: RequestedTransaction,
   partitions: readonly TopicPartition[],
@@ -158,7 +159,10 @@ function topicResults(
   }));
 }
 
-/** With the topics of which no partition was named: an answer for the whole transaction has them too, as Kafka's has. */
+/**
+ * Adds the topics that the request names without partitions. As in Kafka, a result for the whole transaction lists them
+ * too.
+ */
 function withEmptyTopics(
   results: TransactionResult['topicResults'],
   { topics }: RequestedTransaction,

@@ -10,10 +10,10 @@ import { producerErrorCode } from './producer-error-code.ts';
 const FENCED_MIN_VERSION = 2;
 
 /**
- * AddOffsetsToTxn, v0 to v4: a producer will commit offsets of a group in its transaction, which takes in the partition
- * of `__consumer_offsets` that the group belongs to.
+ * AddOffsetsToTxn, v0 to v4: adds a group's partition of `__consumer_offsets` to the producer's transaction, so that
+ * the producer can commit the group's offsets in it.
  *
- * - v2: PRODUCER_FENCED. v3: flexible. v4: TRANSACTION_ABORTABLE. Clients of transaction version 2 do without it.
+ * v2: PRODUCER_FENCED. v3: flexible. v4: TRANSACTION_ABORTABLE. Clients of transaction version 2 do not send it.
  */
 export const addOffsetsToTxn = defineHandler({
   request: AddOffsetsToTxnRequest,

@@ -8,11 +8,11 @@ const FENCED_MIN_VERSION = 2;
 const EPOCH_BUMP_MIN_VERSION = 5;
 
 /**
- * EndTxn, v0 to v5: commits or aborts the producer's transaction. The answer comes when the decision is committed; that
- * all partitions have their marker is waited for by the next transaction (CONCURRENT_TRANSACTIONS).
+ * EndTxn, v0 to v5: commits or aborts the producer's transaction. The response is sent when the decision is committed.
+ * The next transaction waits until all partitions have their marker (CONCURRENT_TRANSACTIONS).
  *
- * - v2: PRODUCER_FENCED. v3: flexible. v4: TRANSACTION_ABORTABLE. v5: the producer id and epoch of the next transaction
- *   (KIP-890); a transaction in which nothing was written may be aborted.
+ * v2: PRODUCER_FENCED. v3: flexible. v4: TRANSACTION_ABORTABLE. v5: the producer id and epoch of the next transaction
+ * (KIP-890); an empty transaction may be aborted.
  */
 export const endTxn = defineHandler({
   request: EndTxnRequest,

@@ -24,12 +24,12 @@ const NOT_READY: ReadonlySet<number> = new Set([
 ]);
 
 /**
- * WriteTxnMarkers, v0 to v2: the coordinator of transactions has the leaders of partitions write how transactions have
- * ended (KIP-98); tools of an operator end those that hang (KIP-664). v1 is flexible. v2 has the version of the
- * transaction, by which the producer epoch is checked (KIP-890).
+ * WriteTxnMarkers, v0 to v2: the transaction coordinator asks partition leaders to write commit or abort markers
+ * (KIP-98). Admin tools use it to abort hanging transactions (KIP-664). v1 is flexible. v2 adds the transaction
+ * version, which decides how the producer epoch is checked (KIP-890).
  *
- * Each partition has its own result. A marker that is sent again is written again, and changes nothing. What concerns
- * `__consumer_offsets` is the group coordinator's, whose state the marker changes.
+ * Each partition has its own result. A repeated marker is written again and changes nothing. Markers for
+ * `__consumer_offsets` go through the group coordinator, because they change its state.
  */
 export const writeTxnMarkers = defineHandler({
   request: WriteTxnMarkersRequest,
@@ -37,7 +37,8 @@ export const writeTxnMarkers = defineHandler({
   authorize: ['Alter Cluster', 'ClusterAction Cluster'],
   isExempt: () => true,
   handle(_context, request, broker, rights) {
-    // ClusterAction comes first: the audit log has each use of Alter, and a coordinator's markers are no administration.
+    // Check ClusterAction first: the audit log records each use of Alter, and a coordinator's markers are not
+    // administrative changes.
     const mayWrite = rights.allowsQuietly('ClusterAction Cluster') || rights.allowsQuietly('Alter Cluster');
     if (!mayWrite) rights.require('ClusterAction Cluster');
     return writeTransactionMarkers(request, broker);

@@ -11,8 +11,8 @@ import type { Access } from '../access.ts';
 import { defineHandler } from './handler.ts';
 
 /**
- * The rights that the causes of a subject need: `subject` for any of them, and `settings` for those that name
- * administrators and configuration keys. They are the rights that describing the subject and its settings needs.
+ * The rights needed to see the causes of a subject: `subject` for any cause, and `settings` for causes that name
+ * administrators and configuration keys. Describing the subject and its settings needs the same rights.
  */
 const RIGHTS = {
   topic: { subject: 'Describe Topic', settings: 'DescribeConfigs Topic' },
@@ -25,7 +25,7 @@ const TYPES: ReadonlyMap<string, SubjectType> = new Map(
   (Object.keys(RIGHTS) as SubjectType[]).map(type => [type, type]),
 );
 
-/** DescribeCauses, 0: what this broker has decided of late about a topic, a group, a quota or a broker, and why. */
+/** DescribeCauses, 0: this broker's recent decisions about a topic, a group, a quota or a broker, with their causes. */
 export const describeCauses = defineHandler({
   request: DescribeCausesRequest,
   response: DescribeCausesResponse,

@@ -3,7 +3,7 @@ import { DeleteAclsRequest, DeleteAclsResponse } from '../../protocol/messages/3
 import { checkAuthorizer } from './check-authorizer.ts';
 import { defineControllerHandler } from './handler.ts';
 
-/** DeleteAcls, 0 to 3: all ACLs that match one of the filters. The versions are as those of CreateAcls. */
+/** DeleteAcls, 0 to 3: deletes all ACLs that match one of the filters. The versions are the same as for CreateAcls. */
 export const deleteAcls = defineControllerHandler({
   request: DeleteAclsRequest,
   response: DeleteAclsResponse,

@@ -4,7 +4,7 @@ import { alterableResources } from './config-resource-rights.ts';
 import { defineControllerHandler } from './handler.ts';
 
 /**
- * AlterConfigs, 0 to 2: replaces the whole configuration of a resource. Clients of today use IncrementalAlterConfigs.
+ * AlterConfigs, 0 to 2: replaces the whole configuration of a resource. Current clients use IncrementalAlterConfigs.
  */
 export const alterConfigs = defineControllerHandler({
   request: AlterConfigsRequest,

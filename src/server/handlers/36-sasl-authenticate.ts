@@ -6,8 +6,8 @@ import {
 import { defineNodeHandler } from './handler.ts';
 
 /**
- * SaslAuthenticate, 0 to 2: a message of the mechanism. v1 the lifetime of the session, v2 flexible. The authenticator
- * of a connection answers it; one that gets here is out of place.
+ * SaslAuthenticate, 0 to 2: a message of the mechanism. v1 the lifetime of the session, v2 flexible. The connection's
+ * authenticator answers valid requests; a request that reaches this handler is out of sequence.
  */
 export const saslAuthenticate = defineNodeHandler({
   request: SaslAuthenticateRequest,

@@ -9,8 +9,8 @@ import { failureTimestamp, refuseTokenLogin } from './delegation-token-logins.ts
 import { defineControllerHandler } from './handler.ts';
 
 /**
- * CreateDelegationToken, 0 to 3 (KIP-48): a token for the client itself, or, since version 3 (KIP-373), for a user of
- * whom the client may create tokens. Owner and renewers are users.
+ * CreateDelegationToken, 0 to 3 (KIP-48): a token for the client itself, or, since version 3 (KIP-373), for another
+ * user if the client has the right CreateTokens on that user. Owner and renewers are users.
  */
 export const createDelegationToken = defineControllerHandler({
   request: CreateDelegationTokenRequest,
@@ -67,7 +67,10 @@ function ownerOf(request: CreateDelegationTokenRequest, requester: string): stri
   return ownerPrincipalName ? `${ownerPrincipalType ?? ''}:${ownerPrincipalName}` : requester;
 }
 
-/** Who logs in with a token is a user: a token of a principal of another type would be one of the user of that name. */
+/**
+ * A token login always yields a User principal, so a token for another principal type would act as the user of that
+ * name.
+ */
 function requireUser(principal: string): void {
   if (principal.startsWith('User:')) return;
   throw new KafkaError(Errors.INVALID_PRINCIPAL_TYPE, `${principal} is not a user: write it as User:name`);

@@ -7,8 +7,8 @@ import { failureTimestamp, refuseTokenLogin } from './delegation-token-logins.ts
 import { defineControllerHandler } from './handler.ts';
 
 /**
- * ExpireDelegationToken, 0 to 2 (KIP-48): changes the end of a token, or removes it. Needs no right: the controller
- * checks that the client is the owner or a renewer.
+ * ExpireDelegationToken, 0 to 2 (KIP-48): changes the expiry time of a token, or removes it. Needs no right: the
+ * controller checks that the client is the owner or a renewer.
  */
 export const expireDelegationToken = defineControllerHandler({
   request: ExpireDelegationTokenRequest,

@@ -11,8 +11,8 @@ import { defineNodeHandler } from './handler.ts';
 
 /**
  * DescribeDelegationToken, 0 to 3 (KIP-48): the tokens that the given principals own or may renew, or all tokens, each
- * with its HMAC. A client sees the tokens that it owns or may renew, and those that it may describe: by their id, or by
- * their owner (KIP-373).
+ * with its HMAC. A client sees the tokens that it owns or may renew, and the tokens that it may describe: by their id,
+ * or by their owner (KIP-373).
  */
 export const describeDelegationToken = forKnownClients(
   defineNodeHandler({

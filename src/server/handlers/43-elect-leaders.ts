@@ -1,7 +1,7 @@
 import { ElectLeadersRequest, ElectLeadersResponse } from '../../protocol/messages/43-elect-leaders.ts';
 import { defineControllerHandler } from './handler.ts';
 
-/** ElectLeaders, 0 to 2. v1 the kind of election, and an error code of the whole; v2 is flexible. */
+/** ElectLeaders, 0 to 2. v1 the kind of election, and a top-level error code; v2 is flexible. */
 export const electLeaders = defineControllerHandler({
   request: ElectLeadersRequest,
   response: ElectLeadersResponse,

@@ -15,8 +15,9 @@ import type { Handler } from '../network/served-api.ts';
 import type { NodeServices } from '../node-services.ts';
 
 /**
- * IncrementalAlterConfigs, 0 and 1 (flexible): sets, deletes, appends to and subtracts from single keys. Loggers are
- * those of the node that gets the request; the rest is metadata, which the active controller alone changes.
+ * IncrementalAlterConfigs, 0 and 1 (flexible): sets, deletes, appends to and subtracts from single keys. Logger changes
+ * apply to the node that receives the request. All other resources are metadata, which only the active controller
+ * changes.
  */
 export const incrementalAlterConfigs = defineControllerHandler({
   request: IncrementalAlterConfigsRequest,
@@ -45,7 +46,7 @@ export const incrementalAlterConfigsOfBroker: Handler<BrokerServices> = {
     if (!request.resources.some(isLogger)) {
       return broker.forwarding.forward(context, request, incrementalAlterConfigs);
     }
-    // Brokers of Kafka require another right than its controllers.
+    // In Kafka, brokers and controllers require different rights for logger changes.
     const checkLoggers = () => rightsOf(context, broker.authorizer).require('AlterConfigs Cluster');
     const responses = await alterLoggersFirst(broker, request, checkLoggers, async rest => {
       try {
@@ -77,8 +78,9 @@ const keyOf = ({ resourceType, resourceName }: ConfigResourceName): string =>
   configResourceKey(resourceType, resourceName);
 
 /**
- * Changes the loggers that `request` names, if `checkLoggers` does not throw, has `alterRest` do the rest, and gives the
- * answers in the order of the request. Each resource succeeds or fails by itself. Rejects as `alterRest` does.
+ * Changes the loggers that `request` names, unless `checkLoggers` throws, then passes the other resources to
+ * `alterRest`. Returns the results in request order. Each resource succeeds or fails by itself. Rejects if `alterRest`
+ * rejects.
  */
 async function alterLoggersFirst(
   { loggers }: NodeServices,

@@ -4,7 +4,7 @@ import {
 } from '../../protocol/messages/46-list-partition-reassignments.ts';
 import { defineControllerHandler } from './handler.ts';
 
-/** ListPartitionReassignments, 0: those under way, of the topics named or of all. */
+/** ListPartitionReassignments, 0: the ongoing reassignments of the named topics, or of all topics. */
 export const listPartitionReassignments = defineControllerHandler({
   request: ListPartitionReassignmentsRequest,
   response: ListPartitionReassignmentsResponse,

@@ -6,8 +6,8 @@ import {
 import { defineHandler } from './handler.ts';
 
 /**
- * DescribeUserScramCredentials, 0: with which mechanisms users may log in, never with what. kafka-configs asks it of
- * every user whose quotas it shows.
+ * DescribeUserScramCredentials, 0: the SCRAM mechanisms of each user, never the credentials. kafka-configs sends it for
+ * every user when it shows user quotas.
  */
 export const describeUserScramCredentials = defineHandler({
   request: DescribeUserScramCredentialsRequest,

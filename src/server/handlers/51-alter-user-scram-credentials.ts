@@ -4,7 +4,7 @@ import {
 } from '../../protocol/messages/51-alter-user-scram-credentials.ts';
 import { defineControllerHandler } from './handler.ts';
 
-/** AlterUserScramCredentials, 0 (KIP-554): sets and deletes what users log in with by SCRAM. */
+/** AlterUserScramCredentials, 0 (KIP-554): sets and deletes the SCRAM credentials of users. */
 export const alterUserScramCredentials = defineControllerHandler({
   request: AlterUserScramCredentialsRequest,
   response: AlterUserScramCredentialsResponse,

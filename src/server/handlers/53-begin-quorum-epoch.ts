@@ -4,7 +4,10 @@ import {
 } from '../../protocol/messages/53-begin-quorum-epoch.ts';
 import { defineControllerHandler } from './handler.ts';
 
-/** BeginQuorumEpoch, 0 and 1: who leads now. v1 whom it is meant for, and the addresses of the leader (KIP-853). */
+/**
+ * BeginQuorumEpoch, 0 and 1: announces the new leader. v1 adds the addressed voter and the leader's endpoints
+ * (KIP-853).
+ */
 export const beginQuorumEpoch = defineControllerHandler({
   request: BeginQuorumEpochRequest,
   response: BeginQuorumEpochResponse,

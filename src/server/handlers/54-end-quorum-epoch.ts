@@ -5,8 +5,8 @@ import {
 import { defineControllerHandler } from './handler.ts';
 
 /**
- * EndQuorumEpoch, 0 and 1: the leader goes, and says who should follow it. v1 directory ids of those, and the addresses
- * of the leader (KIP-853).
+ * EndQuorumEpoch, 0 and 1: the leader resigns and names its preferred successors. v1 adds their directory ids and the
+ * leader's endpoints (KIP-853).
  */
 export const endQuorumEpoch = defineControllerHandler({
   request: EndQuorumEpochRequest,

@@ -2,8 +2,8 @@ import { UpdateFeaturesRequest, UpdateFeaturesResponse } from '../../protocol/me
 import { defineControllerHandler } from './handler.ts';
 
 /**
- * UpdateFeatures, 0 to 2. v1 safe and unsafe downgrades in place of `allowDowngrade`, and `validateOnly`; v2 one error
- * for all features, of which none changes then, in place of a result for each.
+ * UpdateFeatures, 0 to 2. v1 safe and unsafe downgrades in place of `allowDowngrade`, and `validateOnly`; v2 one
+ * top-level error in place of a result per feature, and no feature changes after an error.
  */
 export const updateFeatures = defineControllerHandler({
   request: UpdateFeaturesRequest,

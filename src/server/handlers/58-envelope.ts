@@ -19,12 +19,12 @@ import {
 } from '../network/request-codec.ts';
 
 /**
- * Envelope, 0 (KIP-590): a request that a broker passes on for a client, with the client's principal and address. It
- * is served as if the client had sent it here, and its answer goes back in the envelope; a failure of the envelope
- * itself, and NOT_CONTROLLER, are the envelope's own error codes, after which the broker may ask another controller.
+ * Envelope, 0 (KIP-590): a request that a broker passes on for a client, with the client's principal and address. It is
+ * served as if the client had sent it here, and its answer goes back in the envelope; a failure of the envelope itself,
+ * and NOT_CONTROLLER, are the envelope's own error codes, after which the broker may ask another controller.
  *
- * `forwardable` are the APIs that brokers pass on. Others in an envelope would run with rights of a client on a
- * listener that clients do not reach.
+ * `forwardable` are the APIs that brokers pass on. Any other API in an envelope would run with a client's rights on a
+ * listener that clients cannot reach.
  */
 export function envelopeHandler(forwardable: HandlerTable<ControllerServices>): Handler<ControllerServices> {
   return defineControllerHandler({

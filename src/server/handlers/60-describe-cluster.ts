@@ -13,7 +13,7 @@ const EndpointType = { BROKER: 1, CONTROLLER: 2 } as const;
 
 /**
  * DescribeCluster, 0 to 2. v1 asks for brokers or controllers (KIP-919); v2 for fenced brokers too (KIP-1073). As in
- * Kafka, brokers tell everybody, and controllers only those who may alter the cluster.
+ * Kafka, brokers answer every client, and controllers only clients with Alter on the cluster.
  */
 export const describeCluster = defineNodeHandler({
   request: DescribeClusterRequest,

@@ -14,7 +14,7 @@ type PartitionResponse = NonNullable<TopicResponse['partitions']>[number];
 
 /**
  * DescribeProducers, v0 (KIP-664): the producers that the log of a partition remembers, with their open transactions,
- * so that an operator finds those that hang. Every replica answers, not only the leader.
+ * so that an operator can find hanging transactions. Every replica answers, not only the leader.
  */
 export const describeProducers = defineHandler({
   request: DescribeProducersRequest,

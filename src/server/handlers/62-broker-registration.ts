@@ -5,8 +5,8 @@ import {
 import { defineControllerHandler } from './handler.ts';
 
 /**
- * BrokerRegistration, 0 to 4. v1 is for migrations from ZooKeeper; v2 the log directories; v3 the epoch of the life
- * before, which tells a clean stop; v4 features from level 0.
+ * BrokerRegistration, 0 to 4. v1 is for migrations from ZooKeeper; v2 the log directories; v3 the previous broker
+ * epoch, which shows a clean shutdown; v4 features from level 0.
  */
 export const brokerRegistration = defineControllerHandler({
   request: BrokerRegistrationRequest,

@@ -6,8 +6,8 @@ import {
 import { defineHandler } from './handler.ts';
 
 /**
- * DescribeTransactions, v0: what the transactions of some ids do, each asked of its coordinator (KIP-664). Each id has
- * its own error.
+ * DescribeTransactions, v0: the state of the given transactional ids, from their coordinator (KIP-664). Each id has its
+ * own error.
  */
 export const describeTransactions = defineHandler({
   request: DescribeTransactionsRequest,

@@ -4,7 +4,7 @@ import {
 } from '../../protocol/messages/67-allocate-producer-ids.ts';
 import { defineControllerHandler } from './handler.ts';
 
-/** AllocateProducerIds, 0: a block of ids for one broker to give away. */
+/** AllocateProducerIds, 0: allocates a block of producer ids to one broker. */
 export const allocateProducerIds = defineControllerHandler({
   request: AllocateProducerIdsRequest,
   response: AllocateProducerIdsResponse,

@@ -4,7 +4,7 @@ import {
 } from '../../protocol/messages/70-controller-registration.ts';
 import { defineControllerHandler } from './handler.ts';
 
-/** ControllerRegistration, 0: a controller says where it listens and what it supports. */
+/** ControllerRegistration, 0: a controller registers its listeners and supported features. */
 export const controllerRegistration = defineControllerHandler({
   request: ControllerRegistrationRequest,
   response: ControllerRegistrationResponse,

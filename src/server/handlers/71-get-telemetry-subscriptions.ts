@@ -4,7 +4,7 @@ import {
 } from '../../protocol/messages/71-get-telemetry-subscriptions.ts';
 import { defineHandler } from './handler.ts';
 
-/** GetTelemetrySubscriptions, v0 (KIP-714): which of its metrics a client shall push, and how often. */
+/** GetTelemetrySubscriptions, v0 (KIP-714): tells a client which metrics to push, and how often. */
 export const getTelemetrySubscriptions = defineHandler({
   request: GetTelemetrySubscriptionsRequest,
   response: GetTelemetrySubscriptionsResponse,

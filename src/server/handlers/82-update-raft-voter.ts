@@ -4,7 +4,7 @@ import {
 } from '../../protocol/messages/82-update-raft-voter.ts';
 import { defineControllerHandler } from './handler.ts';
 
-/** UpdateRaftVoter, 0: a voter says where it is and what it supports (KIP-853). */
+/** UpdateRaftVoter, 0: a voter reports its endpoints and supported versions (KIP-853). */
 export const updateRaftVoter = defineControllerHandler({
   request: UpdateRaftVoterRequest,
   response: UpdateRaftVoterResponse,

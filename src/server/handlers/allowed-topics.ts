@@ -3,8 +3,8 @@ interface NamedTopic {
 }
 
 /**
- * Separates the topics of a request that the client may change from those that it may not. A topic that is named twice
- * counts as allowed: the controller refuses it as a duplicate, as in Kafka.
+ * Splits the topics of a request into allowed and forbidden topics. A topic that is named twice counts as allowed: the
+ * controller refuses it as a duplicate, as in Kafka.
  */
 export function allowedTopics<T extends NamedTopic>(
   topics: readonly T[],

@@ -23,8 +23,8 @@ interface RequestedResource {
 }
 
 /**
- * Separates the resources whose configuration the client may alter from those that are refused. A resource that is
- * named twice counts as allowed: the controller refuses it as a duplicate, as in Kafka.
+ * Splits the resources of a request into alterable and refused resources. A resource that is named twice counts as
+ * allowed: the controller refuses it as a duplicate, as in Kafka.
  */
 export function alterableResources<T extends RequestedResource>(
   resources: readonly T[],

@@ -3,7 +3,10 @@ import type { NodeServices } from '../node-services.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import type { Handler } from '../network/served-api.ts';
 
-/** Throws DELEGATION_TOKEN_REQUEST_NOT_ALLOWED if the client has logged in with a token: tokens give no tokens. */
+/**
+ * Throws DELEGATION_TOKEN_REQUEST_NOT_ALLOWED if the client has logged in with a token: a token must not be used to
+ * obtain tokens.
+ */
 export function refuseTokenLogin({ isTokenAuthenticated }: RequestContext): void {
   if (isTokenAuthenticated) {
     throw notAllowed('a client that has logged in with a delegation token cannot manage tokens');
@@ -11,8 +14,8 @@ export function refuseTokenLogin({ isTokenAuthenticated }: RequestContext): void
 }
 
 /**
- * An API of delegation tokens, as a listener serves it to its clients: DELEGATION_TOKEN_REQUEST_NOT_ALLOWED for those
- * that have not said who they are. A request that a broker passes on has been through this there.
+ * Wraps a delegation token API for direct clients: unauthenticated clients get DELEGATION_TOKEN_REQUEST_NOT_ALLOWED. A
+ * forwarded request has already passed this check on the broker.
  */
 export function forKnownClients<Services extends NodeServices>(
   handler: Handler<Services>,

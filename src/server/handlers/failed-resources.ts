@@ -9,7 +9,7 @@ interface FailedResource extends RequestedResource {
   readonly errorMessage: string | null;
 }
 
-/** The answers to the resources of a request about configurations that failed as a whole. */
+/** The per-resource results for a configuration request that failed as a whole. */
 export function failedResources(
   resources: readonly RequestedResource[],
   errorCode: number,

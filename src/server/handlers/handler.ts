@@ -31,8 +31,8 @@ export interface HandlerDefinition<
    */
   readonly largeAnswers?: boolean;
   /**
-   * Whether a request is the cluster's own work, which no quota of a client's request time counts. Left out: of an API
-   * that takes ClusterAction and no other right every request is, of others none.
+   * Whether a request is internal cluster traffic, which request-time quotas do not count. Default: true if the API
+   * needs ClusterAction and no other right, else false.
    */
   isExempt?(context: RequestContext, request: Infer<Request>): boolean;
   /**
@@ -46,11 +46,11 @@ export interface HandlerDefinition<
    */
   prepare?(request: Infer<Request>, services: Services, rights: Rights<Declared>): Promise<void> | undefined;
   /**
-   * Serves one request. The synchronous half runs inside the call: when it returns, the effect of the request has its
-   * place before that of the connection's next request. The answer may come later. A `KafkaError`, thrown or as a
-   * rejection, is answered with its code as {@link failure} says.
+   * Serves one request. The synchronous half runs inside the call: when it returns, the request's effect is ordered
+   * before the connection's next request. The answer may come later. A `KafkaError`, thrown or as a rejection, is
+   * answered with its code as {@link failure} says.
    *
-   * `request` and what it refers to may be views of the received frame: copy what outlives the request.
+   * `request` and its fields may be views of the received frame: copy any data that outlives the request.
    */
   handle(
     context: RequestContext,
@@ -78,8 +78,8 @@ export function defineHandler<Request extends Message, Response extends Message,
 }
 
 /**
- * A handler of controller listeners; {@link forwarded} puts it on those of brokers too. A request with a timeout of
- * 0 ms or less gets `request.timeout.ms`: clients that leave the field empty (kafka-go) want an answer.
+ * A handler of controller listeners; {@link forwarded} adds it to broker listeners too. A request with a timeout of 0
+ * ms or less gets `request.timeout.ms`: clients that leave the field empty (kafka-go) want an answer.
  */
 export function defineControllerHandler<
   Request extends Message,
@@ -101,17 +101,14 @@ export function defineControllerHandler<
   };
 }
 
-/** A handler of either kind of listener, which needs only what every node has. */
+/** A handler for either kind of listener. It needs only the services that every node has. */
 export function defineNodeHandler<Request extends Message, Response extends Message, Declared extends Access>(
   definition: HandlerDefinition<Request, Response, NodeServices, Declared>,
 ): Handler<NodeServices> {
   return makeHandler(definition);
 }
 
-/**
- * The handler of a broker for an API of the controller: it passes requests on to the active controller, and what that
- * answers back to the client.
- */
+/** The broker's handler for a controller API: forwards requests to the active controller and returns its response. */
 export function forwarded(handler: Handler<ControllerServices>): Handler<BrokerServices> {
   const { prepare: _ofTheController, ...passedOn } = handler;
   return {
@@ -122,8 +119,8 @@ export function forwarded(handler: Handler<ControllerServices>): Handler<BrokerS
 }
 
 /**
- * Makes a {@link Handler} of its definition. The types of request and response tie `handle` to the tables; the table
- * of handlers forgets them.
+ * Builds a {@link Handler} from its definition. The request and response types check `handle` against the message
+ * definitions; the handler table erases these types.
  */
 function makeHandler<
   Request extends Message,
@@ -192,8 +189,8 @@ export function lastStableVersion(request: Message): number {
 }
 
 /**
- * Answers a failure with the response's own `errorCode` and `errorMessage`, and all else at its default; not at all in
- * the versions that have no such field.
+ * Answers a failure with the response's top-level `errorCode` and `errorMessage`, and defaults in all other fields.
+ * Versions without such a field get no answer.
  */
 function topLevelFailure<Response extends Message>(response: Message) {
   const { errorCode: codeField, errorMessage: messageField } = response.fields;

@@ -193,7 +193,7 @@ const servedByBrokers: readonly Handler<BrokerServices>[] = [
   ...ofTokens.map(forwarded).map(forKnownClients),
 ];
 
-/** All APIs of broker listeners, including those that are refused. */
+/** All APIs of broker listeners, including the refused APIs. */
 export const brokerHandlers: readonly Handler<BrokerServices>[] = [
   ...servedByBrokers,
   ...refusedApis('broker', servedByBrokers),

@@ -24,15 +24,15 @@ export interface PartitionMetadata {
 }
 
 /**
- * Tells clients of one listener about partitions: a broker that is fenced, or that does not have that listener, is
- * offline for them. Made for one request, because brokers are asked about once for each of their partitions.
+ * Describes partitions for the clients of one listener. A broker that is fenced or lacks that listener counts as
+ * offline. Create one per request: it caches brokers, which are looked up once for each of their partitions.
  */
 export class PartitionDescriber {
   private readonly cluster: ClusterImage;
   private readonly listenerName: string;
   /** Metadata version 0: replicas that cannot be reached are left out, and REPLICA_NOT_AVAILABLE says so. */
   private readonly leaveOutUnreachable: boolean;
-  /** Metadata version 6 and later tell a leader without the listener from one that is not there. */
+  /** From version 6 on, Metadata distinguishes a leader without the listener from a missing leader. */
   private readonly tellMissingListener: boolean;
   private readonly reachableBrokers = new Map<number, boolean>();
 
@@ -102,8 +102,9 @@ export function reachableEndpoint(
 }
 
 /**
- * Where the client of a request reaches the broker. With `advertised.listeners=auto` this node is where the client has
- * dialled it; other nodes are where they have registered. `undefined` as in {@link reachableEndpoint}.
+ * The address at which the client of a request reaches a broker. With `advertised.listeners=auto`, this node's address
+ * is the one that the client connected to; other nodes have their registered address. `undefined` as in {@link
+ * reachableEndpoint}.
  */
 export function endpointForClient(
   { config, nodeId }: NodeServices,

@@ -1,8 +1,8 @@
 import { Errors } from '../../protocol/errors.ts';
 
 /**
- * The code of an answer to a producer: clients of an API's versions before `fencedMinVersion` do not know
- * PRODUCER_FENCED, and take INVALID_PRODUCER_EPOCH for it.
+ * The error code for a producer. Before `fencedMinVersion`, clients do not know PRODUCER_FENCED and get
+ * INVALID_PRODUCER_EPOCH instead.
  */
 export function producerErrorCode(code: number, apiVersion: number, fencedMinVersion: number): number {
   return code === Errors.PRODUCER_FENCED && apiVersion < fencedMinVersion

@@ -6,7 +6,7 @@ import type { Handler, Refusal } from '../network/served-api.ts';
 import type { ListenerKind } from '../network/request-context.ts';
 import type { NodeServices } from '../node-services.ts';
 
-/** An error where a response has one for each item of the request. */
+/** The error of one item, for responses that have an error per request item. */
 interface ItemError {
   readonly errorCode: number;
   readonly errorMessage: string | null;
@@ -31,7 +31,7 @@ const ITEM_ERRORS: ReadonlyMap<number, (request: never, error: ItemError) => obj
 /**
  * Handlers for each API that a listener of `kind` may serve and that has no handler in `served`. They answer every
  * request with one error, in the form that its client reads: Apache Kafka would answer too, and a closed connection
- * tells a client nothing. To implement an API is to give it a handler; it then leaves this list by itself.
+ * tells a client nothing. An API leaves this list as soon as it gets a handler.
  */
 export function refusedApis(
   kind: ListenerKind,

@@ -45,7 +45,7 @@ const EVERY_RIGHT: Rights<Access> = {
   operationsOn: type => operationSet(OPERATIONS_ON[type]),
 };
 
-/** The rights of the client of a request. `authorizer`: that of the node, if it has one. */
+/** The rights of the client of a request. `authorizer` is the node's authorizer, if it has one. */
 export function rightsOf(context: RequestContext, authorizer: Authorizer | undefined): Rights<Access> {
   return authorizer === undefined ? EVERY_RIGHT : new AclRights(context, authorizer);
 }

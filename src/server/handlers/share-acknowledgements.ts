@@ -34,7 +34,7 @@ export interface AcknowledgeResult {
 }
 
 /**
- * Checks what ShareFetch and ShareAcknowledge have in common. Returns the ids of group and member. Throws
+ * Checks the common fields of ShareFetch and ShareAcknowledge. Returns the ids of group and member. Throws
  * UNSUPPORTED_VERSION if the cluster has no share groups, GROUP_AUTHORIZATION_FAILED and INVALID_REQUEST.
  */
 export function shareMember(

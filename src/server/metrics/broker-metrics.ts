@@ -19,7 +19,7 @@ import { transactionMetrics } from './transaction-metrics.ts';
 /** Apache Kafka's numbers for the states of a broker. */
 const BrokerState = { STARTING: 1, RUNNING: 3, PENDING_CONTROLLED_SHUTDOWN: 6 } as const;
 
-/** The part of a broker in the metrics of its node. */
+/** The broker's part of the node's metrics. */
 export class BrokerMetrics {
   private readonly broker: BrokerServices;
   private readonly catchUp: CatchUpWatch;
@@ -81,7 +81,7 @@ export class BrokerMetrics {
     yield;
   }
 
-  /** What the broker lacks to be ready, once it serves requests; nothing if it is. */
+  /** The reasons why a broker that serves requests is not ready; empty if it is ready. */
   readinessProblems(): string[] {
     const { metadata, nodeId } = this.broker;
     const problems: string[] = [];

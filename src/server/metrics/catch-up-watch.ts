@@ -5,8 +5,8 @@ import type { Timer, Timers } from '../../runtime/runtime.ts';
 const PERIOD_MS = 500;
 
 /**
- * Whether the replicas of a broker are in sync again after its start. Once they were, one that falls behind later does
- * not count: a broker that serves clients stays ready.
+ * Whether the replicas of a broker are in sync again after its start. After they have all caught up, a replica that
+ * falls behind does not count: a broker that serves clients stays ready.
  */
 export class CatchUpWatch {
   private readonly timers: Timers;
@@ -21,7 +21,7 @@ export class CatchUpWatch {
     this.replicaManager = replicaManager;
   }
 
-  /** Begins to look. Call it when the broker has taken the roles that the metadata gives it. */
+  /** Starts watching. Call it when the broker has taken the roles that the metadata gives it. */
   start(): void {
     if (this.lacking() > 0) this.timer = this.timers.after(PERIOD_MS, () => this.start());
   }
@@ -41,7 +41,8 @@ export class CatchUpWatch {
 
   private isBehind(partition: Partition): boolean {
     const { brokerId } = this;
-    // One that is being moved here may take hours, and one on a broken disk will not catch up.
+    // Skip a replica that is being moved here, which may take hours, and a replica on a failed disk, which never
+    // catches up.
     if (partition.isOffline || partition.registration.addingReplicas.includes(brokerId)) return false;
     return !partition.isInSync(brokerId);
   }

@@ -3,7 +3,7 @@ import type { MetricSource } from '../../base/metrics-registry.ts';
 import { isTieredTopic } from '../../config/topic-config.ts';
 import type { BrokerServices } from '../broker-services.ts';
 
-/** The replicas that are looked at before the event loop gets a turn. */
+/** The number of replicas to check before yielding to the event loop. */
 const REPLICAS_PER_TURN = 2_000;
 
 /** The stored configuration values that this broker cannot apply. Normally these metrics have no samples. */

@@ -8,7 +8,7 @@ import { RecentRate } from './recent-rate.ts';
 
 const DAY_MS = 86_400_000;
 const CONNECTIONS_PER_TURN = 500;
-/** Clients choose the names of their software. */
+/** The most client software names to report. Clients choose the names. */
 const SOFTWARE_MAX = 200;
 
 const COUNTS: readonly [field: keyof ListenerCounts, name: string, help: string][] = [
@@ -64,7 +64,7 @@ export function connectionMetrics(
   };
 }
 
-/** What waits in the open connections, and which software they belong to. */
+/** Writes the queue sizes of the open connections, and their client software. */
 function* writeOpenConnections(page: MetricPage, servers: readonly SocketServer[]): Iterable<void> {
   const bySoftware = new Map<string, number>();
   let requests = 0;

@@ -7,7 +7,7 @@ import type { TopicsImage } from '../../metadata/topics-image.ts';
 import type { Clock } from '../../runtime/runtime.ts';
 import { writeQuantiles } from './quantiles.ts';
 
-/** The topics that are looked at before others have their turn. */
+/** The number of topics to check before yielding to the event loop. */
 const TOPICS_PER_TURN = 50;
 
 /** The cluster as a controller sees it. */

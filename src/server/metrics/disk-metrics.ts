@@ -16,7 +16,7 @@ interface Sample {
 export class FreeSpaceTrend {
   private readonly samples: Sample[] = [];
 
-  /** Takes note of the free space. `atMs`: the monotonic clock. */
+  /** Records the free space. `atMs` is on the monotonic clock. */
   add(freeBytes: number, atMs: number): void {
     const last = this.samples.at(-1);
     if (last !== undefined && atMs - last.atMs < SAMPLE_MS) return;
@@ -24,7 +24,7 @@ export class FreeSpaceTrend {
     while (atMs - this.samples[0]!.atMs > WINDOW_MS) this.samples.shift();
   }
 
-  /** Returns the time until nothing is free if it goes on like this, in seconds; Infinity if the disk does not fill. */
+  /** Returns the seconds until the disk is full at the current rate; Infinity if the disk is not filling. */
   secondsToFull(freeBytes: number, atMs: number): number {
     const first = this.samples[0];
     if (first === undefined || atMs <= first.atMs) return Number.POSITIVE_INFINITY;
@@ -43,7 +43,7 @@ export function diskMetrics({ clock }: Runtime, logManager: LogManager): MetricS
       try {
         space = logManager.environment.disk.spaceSync(logDir);
       } catch {
-        // The log manager finds out by itself, and takes the directory offline.
+        // The log manager detects the error itself, and takes the directory offline.
         return [];
       }
       const nowMs = clock.monotonicMs();

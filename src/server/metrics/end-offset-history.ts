@@ -8,8 +8,8 @@ interface Sample {
 }
 
 /**
- * How far a partition was at some moments, so that an offset tells a time. Old samples are thinned out: the longer ago
- * something was, the less exactly is it known.
+ * Samples of a partition's end offset over time, used to estimate when an offset was appended. Old samples are thinned
+ * out, so older estimates are less exact.
  */
 export class EndOffsetHistory {
   private samples: Sample[] = [];
@@ -18,13 +18,13 @@ export class EndOffsetHistory {
     return this.samples.at(-1)?.endOffset;
   }
 
-  /** Takes note of the end offset of the partition. `atMs`: a clock that does not go back. */
+  /** Records the end offset of the partition. `atMs` must not decrease. */
   add(endOffset: Offset, atMs: number): void {
     const { samples } = this;
     const last = samples.at(-1);
-    // The log was cut.
+    // The log was truncated.
     if (last !== undefined && endOffset < last.endOffset) samples.length = 0;
-    // Of a time without new records the begin and the end are enough.
+    // For a period without new records, the first and the last sample are enough.
     else if (last?.endOffset === endOffset && samples.at(-2)?.endOffset === endOffset) samples.pop();
     samples.push({ atMs, endOffset });
     if (samples.length > SAMPLES_MAX)
@@ -32,8 +32,8 @@ export class EndOffsetHistory {
   }
 
   /**
-   * Returns when the record at `offset` was appended, at the earliest: the time of the first sample if that is not known.
-   * `undefined` if the last sample does not have it.
+   * Estimates when the record at `offset` was appended, by interpolating between two samples. Returns the time of the
+   * first sample for an older record, and `undefined` for a record that is newer than the last sample.
    */
   appendedMs(offset: Offset): number | undefined {
     const { samples } = this;

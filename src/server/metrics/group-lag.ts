@@ -13,21 +13,21 @@ import { EndOffsetHistory } from './end-offset-history.ts';
 const PERIOD_MS = 5_000;
 const ANSWER_TIMEOUT_MS = 4_000;
 const ANSWER_MAX_BYTES = 16 * 1024 * 1024;
-/** Partitions whose end is followed. What groups have committed beyond that has no lag. */
+/** The most partitions to track end offsets for. No lag is reported for further partitions. */
 const PARTITIONS_MAX = 50_000;
-/** The groups that are looked at before others have their turn. */
+/** The number of groups to check before yielding to the event loop. */
 const GROUPS_PER_TURN = 50;
 
 /** How far a group, or a share group, is behind in a partition. */
 export interface Lag {
   readonly records: number;
-  /** For how long the next record of the group has been there; 0 if there is none. */
+  /** The age of the group's next record; 0 if there is none. */
   readonly seconds: number;
 }
 
 /**
- * Knows how far the groups of this broker are behind. It follows the ends of all partitions for which they have
- * committed offsets: in its own replicas, and of the others by asking their leaders every few seconds.
+ * Tracks the lag of this broker's groups. It follows the end offsets of all partitions with committed offsets: from
+ * local replicas, or else by asking the leaders every few seconds.
  */
 export class GroupLag {
   private readonly broker: BrokerServices;
@@ -79,7 +79,7 @@ export class GroupLag {
     return this.broker.replicaManager.partition(topic, partition)?.log?.highWatermark;
   }
 
-  /** Takes note of the present ends. */
+  /** Records the current end offsets. */
   async sample(): Promise<void> {
     const { runtime, metadata } = this.broker;
     const { topics } = metadata();
@@ -110,7 +110,7 @@ export class GroupLag {
     await Promise.all(Array.from(elsewhere, ([leader, partitions]) => this.ask(leader, partitions)));
   }
 
-  /** The partitions in which groups have been, by group; then those of share groups, one by one. */
+  /** The partitions with committed offsets, one list per group; then the partitions of share groups, one by one. */
   private *partitions(): Iterable<readonly TopicPartition[]> {
     const { groupCoordinator, shareCoordinator, metadata } = this.broker;
     for (const { offsets } of groupCoordinator.groupOffsets()) yield offsets;

@@ -4,7 +4,7 @@ import type { MetricSource } from '../../base/metrics-registry.ts';
 import type { GroupCoordinator } from '../../coordinator/group-coordinator.ts';
 import type { GroupLag, Lag } from './group-lag.ts';
 
-/** Clients choose the ids of groups. Sums are kept for so many groups and topics, details for so many partitions. */
+/** Limits, because clients choose group ids: on the sums per group and topic, and on the partitions with details. */
 const SUMS_MAX = 10_000;
 const PARTITIONS_MAX = 20_000;
 const GROUPS_PER_TURN = 20;
@@ -24,10 +24,7 @@ interface Sum {
   seconds: number;
 }
 
-/**
- * The groups of this broker and how far they are behind, with the names of the exporter that most people run beside
- * Apache Kafka for it.
- */
+/** The groups of this broker and their lag, under the metric names of kafka_exporter. */
 export function groupMetrics(coordinator: GroupCoordinator, groupLag: GroupLag): MetricSource {
   return function* write(page) {
     const states = new Map<string, number>();

@@ -5,10 +5,10 @@ import type { HostAndPort } from '../../config/listeners.ts';
 import type { HttpResponse, Runtime, ServerSocket } from '../../runtime/runtime.ts';
 import { METRIC_ALIASES } from './metric-aliases.ts';
 
-/** The longest time for which a page is written before other work has its turn. */
+/** The longest time spent writing a page before yielding to the event loop. */
 const TURN_MS = 4;
 const PART_CHARACTERS = 64 * 1024;
-/** Pages that are written at the same time. */
+/** The most pages that are written at the same time. */
 const PAGES_MAX = 4;
 
 const TEXT = 'text/plain; charset=utf-8';

@@ -22,7 +22,7 @@ export class NodeMetrics {
   private authorizer: Authorizer | undefined;
   private boundPort: number | undefined;
 
-  /** `requests` gets the requests of the node; `problems` says why the node is not ready; nothing if it is. */
+  /** `requests` receives the requests of the node. `problems` returns the reasons why the node is not ready, if any. */
   constructor(
     runtime: Runtime,
     logger: Logger,
@@ -56,7 +56,7 @@ export class NodeMetrics {
     try {
       this.boundPort = await this.listener.listen(this.address);
     } catch (error) {
-      // The error names the address, and not who wanted it.
+      // The error names the address but not the configuration key.
       throw new Error(`metrics.listener: ${(error as Error).message}`, { cause: error });
     }
   }

@@ -7,7 +7,9 @@ import { descriptorLimit } from '../network/descriptor-limit.ts';
 const OPEN_FILES_DIRECTORY = '/proc/self/fd';
 const IO_FILE = '/proc/self/io';
 
-/** The process and its event loop, with the names of Prometheus's libraries and of its usual one for Node. */
+/**
+ * Process and event loop metrics, under the names used by Prometheus's client libraries, including the one for Node.
+ */
 export function processMetrics({ process, disk }: Runtime): MetricSource {
   let before = process?.eventLoop();
   return function* write(page) {
@@ -58,7 +60,7 @@ export function processMetrics({ process, disk }: Runtime): MetricSource {
     const idleMs = now.idleMs - before.idleMs;
     before = now;
     const idleShare = activeMs + idleMs > 0 ? idleMs / (activeMs + idleMs) : 1;
-    // One event loop does what Apache Kafka has two pools of threads for.
+    // One event loop does the work of Apache Kafka's two thread pools.
     const help =
       'The part of the time for which the event loop had nothing to do, 0 to 1, since the last page.';
     page.single(

@@ -1,7 +1,7 @@
 import type { LatencyHistogram } from '../../base/latency-histogram.ts';
 import { type MetricPage, metricLabels } from '../../base/metric-page.ts';
 
-/** As Apache Kafka's exporter writes them. */
+/** The quantile labels, as Apache Kafka's exporter writes them. */
 const QUANTILE_TEXTS = ['0.50', '0.75', '0.95', '0.98', '0.99', '0.999'];
 const QUANTILES = QUANTILE_TEXTS.map(Number);
 

@@ -13,7 +13,7 @@ const CHANNEL_COUNTS: readonly [field: keyof ClientTraffic, name: string, help: 
   ['bytesIn', 'incoming_byte', 'Bytes of their answers.'],
 ];
 
-/** The metadata quorum as this node sees it. `traffic`: of its requests to the other members. */
+/** The metadata quorum as this node sees it. `traffic` counts its requests to the other members. */
 export function quorumMetrics(
   clock: Clock,
   raft: RaftDriver,

@@ -4,7 +4,10 @@ import { ClientQuotaKey } from '../../config/quota-keys.ts';
 import type { QuotaManagers } from '../quotas/quota-managers.ts';
 import type { QuotaUsage } from '../quotas/quota-usage.ts';
 
-/** Clients choose the names. Those that are held back come first, then those used most recently. */
+/**
+ * The most clients to report, because clients choose the names. Throttled clients come first, then the most recently
+ * active.
+ */
 const CLIENTS_MAX = 1_000;
 
 /** Apache Kafka's names of the quotas. */
@@ -23,7 +26,7 @@ const BY_RESOURCE = [
   [ClientQuotaKey.REQUEST_PERCENTAGE, 'kafka_server_request', 'request_time'],
 ] as const;
 
-/** The clients with a quota, by name: what they use, and whether they are held back. */
+/** The clients with a quota, by name: their usage, and whether they are throttled. */
 export function quotaMetrics(quotas: QuotaManagers): MetricSource {
   return function* write(page) {
     const all = [...quotas.usages()];

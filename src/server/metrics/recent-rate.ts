@@ -1,7 +1,7 @@
 /** A rate covers one or two windows. Apache Kafka's cover 30 to 60 s too. */
 const WINDOW_MS = 30_000;
 
-/** Makes a rate of a counter whose value is `total` at first. It learns the counter's values only when a page asks for the rate. */
+/** Computes the rate of a counter that starts at `total`. It samples the counter only when a page asks for the rate. */
 export class RecentRate {
   private older: { readonly total: number; readonly atMs: number };
   private newer: { readonly total: number; readonly atMs: number };
@@ -11,7 +11,7 @@ export class RecentRate {
     this.newer = this.older;
   }
 
-  /** The increase of the counter in a second. `nowMs`: the monotonic clock. */
+  /** The increase of the counter per second. `nowMs`: the monotonic clock. */
   of(total: number, nowMs: number): number {
     if (nowMs - this.newer.atMs >= WINDOW_MS) {
       this.older = this.newer;

@@ -5,7 +5,7 @@ import type { Partition } from '../../replication/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { TopicTraffic } from '../../replication/topic-traffic.ts';
 
-/** The samples that are written before others have their turn. */
+/** The number of samples to write before yielding to the event loop. */
 const SAMPLES_PER_TURN = 200;
 
 type TrafficField = [field: keyof TopicTraffic, name: string, help: string];
@@ -21,7 +21,7 @@ const TOPIC_TRAFFIC: readonly TrafficField[] = [
   ['fetchRequests', 'totalfetchrequests', 'Answers to a fetch for a partition.'],
   ['failedFetchRequests', 'failedfetchrequests', 'Answers to a fetch for a partition with an error.'],
 ];
-/** Those that are counted for all topics together only. */
+/** Traffic metrics that are counted only for all topics together. */
 const BROKER_TRAFFIC: readonly TrafficField[] = [
   ['produceConversions', 'producemessageconversions', 'Appends to a partition in an old message format.'],
   ['fetchConversions', 'fetchmessageconversions', 'Answers for a partition in an old message format.'],
@@ -35,7 +35,7 @@ type PartitionGauge = [
   value: (partition: Partition) => number | bigint | boolean,
 ];
 
-/** Gauges of each replica here. Those of a partition's state are 0 on followers, as in Apache Kafka. */
+/** Gauges of each local replica. The partition state gauges are 0 on followers, as in Apache Kafka. */
 const REPLICA_GAUGES: readonly PartitionGauge[] = [
   ['kafka_log_log_size', 'Bytes of a log.', ({ log }) => log?.sizeInBytes ?? 0],
   ['kafka_log_log_numlogsegments', 'Segments of a log.', ({ log }) => log?.segments.all.length ?? 0],

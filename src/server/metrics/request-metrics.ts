@@ -77,7 +77,7 @@ export class RequestMetrics implements RequestRecorder {
 
   /** A request has ended. Its answer was handed to the system from `sendBegunMs` to `sentMs`. */
   record(request: RequestTimes, isOfNode: boolean, sendBegunMs: number, sentMs: number): void {
-    // An answer without a handler, such as that of a login, has no parts.
+    // A request that is answered without a handler, such as a login, has no time breakdown.
     if (request.startedMs === 0) return;
     const api = this.apiOf(request.apiKey);
     api.record(request, sendBegunMs, sentMs);
@@ -87,7 +87,7 @@ export class RequestMetrics implements RequestRecorder {
     }
   }
 
-  /** Counts the error code that an answer has as a whole. */
+  /** Counts the top-level error code of an answer. */
   countError(apiKey: number, errorCode: number): void {
     const { errors } = this.apiOf(apiKey);
     errors.set(errorCode, (errors.get(errorCode) ?? 0) + 1);
@@ -106,7 +106,7 @@ export class RequestMetrics implements RequestRecorder {
     const apis = [...this.apis.filter(api => api !== undefined), this.consumers, this.followers];
     page.open(`${PREFIX}_requests_total`, 'counter', 'Requests that were answered.');
     for (const { name, counts } of apis) {
-      // Without the versions that nobody has used.
+      // Unused versions are left out.
       for (const [version, count] of Object.entries(counts)) {
         page.add(count, metricLabels({ request: name, version }));
       }

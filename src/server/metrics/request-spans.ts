@@ -2,12 +2,12 @@ import type { Logger } from '../../base/logger.ts';
 import type { Clock } from '../../runtime/runtime.ts';
 import type { RequestSpans } from './request-metrics.ts';
 
-/** Where each 1.x version of `@opentelemetry/api` keeps what a program has registered. */
+/** The global key under which each 1.x version of `@opentelemetry/api` keeps the registered providers. */
 const REGISTERED = Symbol.for('opentelemetry.js.api.1');
 
 /**
- * Returns what traces the requests of a node, if this program has registered a provider of tracers. The library is only
- * loaded then.
+ * Returns the request tracer of a node, if this program has registered a tracer provider. The library is loaded only
+ * then.
  */
 export async function requestSpans(
   clock: Clock,

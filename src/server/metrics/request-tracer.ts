@@ -51,14 +51,14 @@ export class RequestTracer implements RequestSpans {
     try {
       this.writeSpans(api, request, sentMs);
     } catch (error) {
-      // The provider is the user's: what goes wrong there must not end a connection.
+      // The provider is user code: its errors must not close a connection.
       this.logger.warn('trace', 'a request could not be traced', { error: String(error) });
     }
   }
 
   private writeSpans(api: string, request: RequestTimes, sentMs: number): void {
     const { arrivedMs, startedMs, handledMs, answeredMs, errorCode } = request;
-    // Spans have the time of the calendar.
+    // Spans use wall-clock time.
     const offsetMs = this.clock.wallMs() - this.clock.monotonicMs();
     const attributes = {
       'messaging.system': 'kafka',

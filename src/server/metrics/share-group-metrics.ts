@@ -5,7 +5,7 @@ import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { SharePartitionManager } from '../../share-delivery/share-partition-manager.ts';
 import type { GroupLag } from './group-lag.ts';
 
-/** Clients choose the ids of groups: so many groups and topics are named. */
+/** The most group and topic pairs to report. Clients choose the group ids. */
 const SUMS_MAX = 10_000;
 const PARTITIONS_PER_TURN = 200;
 
@@ -15,7 +15,7 @@ interface Backlog {
   seconds: number;
 }
 
-/** How much the share groups whose state is on this broker have left to do, by group and topic. */
+/** The backlog of the share groups with state on this broker, by group and topic. */
 export function shareGroupMetrics(
   coordinator: ShareCoordinator,
   groupLag: GroupLag,

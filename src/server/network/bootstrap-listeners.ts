@@ -3,7 +3,7 @@ import { type EndPoint, formatEndPoint } from '../../config/listeners.ts';
 import type { Runtime, ServerSocket, Timer } from '../../runtime/runtime.ts';
 import type { SocketServer } from './socket-server.ts';
 
-/** The interval at which a port that another process has is tried again. */
+/** The retry interval for a port that another process holds. */
 const RETRY_MS = 1_000;
 
 /**
@@ -25,12 +25,12 @@ export class BootstrapListeners {
     this.socketServer = socketServer;
   }
 
-  /** Resolves when each port is open, or found to be another process's. Throws the error of the network. */
+  /** Resolves when each port is open, or found to be held by another process. Throws the error of the network. */
   async open(endPoints: readonly EndPoint[]): Promise<void> {
     for (const endPoint of endPoints) await this.openOne(endPoint, true);
   }
 
-  /** Resolves when no more connections come. Those that came are served on. */
+  /** Resolves when no more connections are accepted. Open connections are still served. */
   async close(): Promise<void> {
     this.isClosed = true;
     for (const timer of this.retries) timer.cancel();

@@ -7,7 +7,7 @@ export interface AcceptorTarget {
   open(socket: Socket): void;
   /** The connection is closed: by the client, or because its address opened too many. */
   dropped(socket: Socket): void;
-  /** The endpoint lets no connection in for this time. */
+  /** The endpoint accepts no connection for `ms`. */
   blocked?(ms: number): void;
 }
 

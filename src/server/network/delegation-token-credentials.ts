@@ -16,7 +16,7 @@ import { principalParts } from '../kafka-principal.ts';
 export class DelegationTokenCredentials {
   private readonly clock: Clock;
   private readonly services: Pick<NodeServices, 'config' | 'metadata'>;
-  /** By mechanism. They take ms to make, and are wanted again with each connection. */
+  /** Derived keys by mechanism. They take milliseconds to derive, and every connection needs them. */
   private readonly keys = new WeakMap<DelegationToken, Map<string, ScramKeys>>();
 
   constructor(clock: Clock, services: Pick<NodeServices, 'config' | 'metadata'>) {

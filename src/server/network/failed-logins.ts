@@ -1,9 +1,9 @@
 import { addressBytes } from '../../base/ip-address.ts';
 
-/** The longest delay that failures lead to, as a multiple of the first delay and in ms. Clients wait 10 s or longer. */
+/** The longest delay after failures, as a multiple of the first delay and in ms. Clients wait 10 s or longer. */
 const GROWTH_MAX = 50;
 const DELAY_MAX_MS = 5_000;
-/** An address without a failure for so long starts anew. */
+/** The failure count of an address is reset after this time without a failure. */
 const QUIET_MS = 600_000;
 /** The most addresses that are remembered. The one whose last failure is the oldest is forgotten first. */
 const ADDRESSES_MAX = 10_000;

@@ -29,12 +29,13 @@ export class HandlerTable<Services> {
   }
 }
 
-/** By API key. Other versions come in another map. */
+/** The controller's versions by API key. The map is replaced when the versions change. */
 type ControllerVersions = ReadonlyMap<number, VersionRange> | undefined;
 
 /**
- * What a broker says it serves: its own APIs, and of those that it passes on the versions that the active controller
- * serves too, which may be another version of this program or Apache Kafka. All of its table while it does not know.
+ * The APIs that a broker advertises: its own, and for forwarded APIs only the versions that the active controller
+ * serves too. The controller may be another version of this program or Apache Kafka. The whole table is advertised
+ * while the controller's versions are unknown.
  */
 export class AdvertisedApis {
   private readonly table: { all(): Iterable<ServedApi> };
@@ -43,7 +44,7 @@ export class AdvertisedApis {
   /** Every new connection asks for the list. */
   private last: { readonly versions: ControllerVersions; readonly apis: readonly ServedApi[] } | undefined;
 
-  /** `unwanted` are the keys of APIs that are served, and that nobody needs as this broker is configured. */
+  /** `unwanted` has the keys of APIs that are served, but not needed with this broker's configuration. */
   constructor(
     table: { all(): Iterable<ServedApi> },
     controllerVersions: () => ControllerVersions,

@@ -1,4 +1,4 @@
-/** The connections of a listener. All but the first count from the start of the node. */
+/** The connection counts of a listener. All except `connections` are totals since the node started. */
 export interface ListenerCounts {
   /** Open connections whose TLS handshake, if there is one, is complete. */
   connections: number;
@@ -7,7 +7,7 @@ export interface ListenerCounts {
   /** Logins by SASL, and handshakes of listeners with TLS. */
   successfulAuthentications: number;
   failedAuthentications: number;
-  /** For how long no connection was let in, because of `max.connection.creation.rate`, ms. */
+  /** The time in ms for which `max.connection.creation.rate` has blocked new connections. */
   blockedMs: number;
 }
 

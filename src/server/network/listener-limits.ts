@@ -9,8 +9,8 @@ import type { SocketServerOptions } from './socket-server.ts';
 const RESERVED_DESCRIPTORS = 640;
 const MIN_CONNECTIONS = 64;
 /**
- * Unless the configuration says otherwise. A client that finds the queue full tries again after a second, and after
- * three. Kafka's 50 would be full after a tenth of a second of other work, at 500 new connections a second.
+ * The default listen backlog. A client that finds the queue full tries again after a second, and after three. Kafka's
+ * 50 would be full after a tenth of a second of other work, at 500 new connections a second.
  */
 const BACKLOG = 1_024;
 

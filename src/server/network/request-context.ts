@@ -3,7 +3,7 @@ import type { HostAndPort } from '../../config/listeners.ts';
 /** The kind of an endpoint: `broker` for clients and brokers, `controller` for the metadata quorum. */
 export type ListenerKind = 'broker' | 'controller';
 
-/** The library that a client is made with, as it says in ApiVersions. */
+/** The client's library, as reported in ApiVersions. */
 export interface ClientSoftware {
   readonly name: string;
   readonly version: string;
@@ -16,7 +16,7 @@ export interface RequestContext {
   readonly correlationId: number;
   /** As the client sent it: null, empty or any text. */
   readonly clientId: string | null;
-  /** `User:name`, or `User:ANONYMOUS` where nobody has authenticated. */
+  /** `User:name`, or `User:ANONYMOUS` for an unauthenticated client. */
   readonly principal: string;
   /** Whether the client has logged in with a delegation token, and not with a secret of its own. */
   readonly isTokenAuthenticated?: boolean | undefined;
@@ -25,7 +25,7 @@ export interface RequestContext {
   /** The client's IP address. */
   readonly clientAddress: string;
   readonly clientPort?: number | undefined;
-  /** Undefined if the client has not said. */
+  /** Undefined if the client has not reported its software. */
   readonly software?: ClientSoftware | undefined;
   /** The address and port of this node's end of the connection. */
   readonly localAddress: HostAndPort;
@@ -50,8 +50,8 @@ export interface RequestContext {
   /** Sets {@link software} for all later requests of the connection. */
   identify?(software: ClientSoftware): void;
   /**
-   * The rest of the request is waiting for others. Called by the router when the synchronous half of a handler has run,
-   * and later again by a handler that does more on this broker after that.
+   * Marks the end of the request's local work; from then on it only waits. The router calls it after the synchronous
+   * half of a handler. A handler that does more local work later calls it again.
    */
   onHandled?(): void;
   /**
@@ -66,7 +66,9 @@ export interface RequestContext {
   throttle(forMs: number): void;
 }
 
-/** The context of a request that this broker sends in the name of the client, after `context`'s own or beside it. */
+/**
+ * The context of a request that this broker sends on behalf of the client, during or after the request of `context`.
+ */
 export function ownRequestContext(
   context: RequestContext,
   apiKey: number,

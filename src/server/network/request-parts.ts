@@ -17,20 +17,20 @@ type Struct = Readonly<Record<string, unknown>>;
 interface Division {
   /** The list in the request. If there are several, a request is divided only if just one of them has entries. */
   readonly lists: readonly string[];
-  /** The list in the answer. The other fields of the answer are those of the last part. */
+  /** The list in the answer. The other fields of the answer come from the last part. */
   readonly answerList: string;
-  /** The entries of a part, with those of their own lists: about 10 ms of work. */
+  /** The number of entries in a part, including the entries of nested lists: about 10 ms of work. */
   readonly partSize: number;
   /**
    * The name of an entry; `undefined` if a repeat does no harm. A read answers a repeated name once: a short request
    * could otherwise ask for one large answer many thousand times.
    */
   readonly nameOf?: (entry: never) => string | undefined;
-  /** The API refuses a name that stands twice. Such a request is not divided, so that the handler sees both. */
+  /** The API refuses a duplicate name. Such a request is not divided, so that the handler sees both. */
   readonly refusesRepeats?: true;
 }
 
-/** A request with at most so many entries is served as it is, repeats included, as in Apache Kafka. */
+/** A request with at most this many entries is served as it is, repeats included, as in Apache Kafka. */
 const SHORT_LIST = 16;
 
 const itself = (name: string): string => name;

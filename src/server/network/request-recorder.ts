@@ -5,7 +5,7 @@ export interface RequestTimes {
   /** The last bytes of the request were received. */
   readonly arrivedMs: number;
   readonly startedMs: number;
-  /** The synchronous half of the handler had run, and what it appended was written. */
+  /** The synchronous half of the handler had run, and its appends were written. */
   readonly handledMs: number;
   readonly answeredMs: number;
   readonly throttleMs: number;

@@ -64,13 +64,13 @@ export interface RouterOptions {
   readonly intercept?: RequestInterceptor | undefined;
   /** Undefined if no quota counts the time of requests. */
   readonly requestQuota?: RequestTimeQuota;
-  /** Undefined if nobody measures requests. */
+  /** Undefined if requests are not measured. */
   readonly metrics?: RequestRecorder | undefined;
 }
 
 /**
- * Between the frames of one kind of listener and its handlers: decodes headers and bodies, calls the handler, encodes
- * what it answers.
+ * Connects the frames of one kind of listener to its handlers: decodes header and body, calls the handler, and encodes
+ * the response.
  */
 export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
   private readonly handlers: HandlerTable<Services>;
@@ -82,7 +82,7 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
   private readonly requestQuota: RequestTimeQuota | undefined;
   /** By connection id: resolves when the request that is being served in parts is answered. */
   private readonly inParts = new Map<string, Promise<unknown>>();
-  /** Undefined if nobody measures requests. */
+  /** Undefined if requests are not measured. */
   readonly metrics: RequestRecorder | undefined;
 
   constructor(
@@ -378,9 +378,9 @@ export class RoutedContext implements RequestContext, RequestTimes {
   frame: Buffer;
   /** Whether the time that the request takes counts against a quota. */
   isMeasured = false;
-  /** That time so far, ms. */
+  /** The measured time so far, in ms. */
   busyMs = 0;
-  /** Undefined if nobody measures the request. */
+  /** Undefined if the request is not measured. */
   metrics: RequestRecorder | undefined;
   arrivedMs = 0;
   startedMs = 0;

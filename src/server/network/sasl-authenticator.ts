@@ -57,7 +57,7 @@ export class SaslAuthenticator {
   private readonly peer: Peer;
   private state: 'handshake' | 'exchange' | 'authenticated' | 'failed' = 'handshake';
   private exchange: Exchange | undefined;
-  /** Of the session; `undefined` before the first login. */
+  /** The current session; `undefined` before the first login. */
   private session:
     | { readonly mechanism: string; readonly principal: string; readonly isOfToken: boolean }
     | undefined;
@@ -94,7 +94,7 @@ export class SaslAuthenticator {
     return this.state !== 'authenticated' && nowMs - this.begunMs > AUTHENTICATION_MS;
   }
 
-  /** The time to authenticate begins now: nothing was read before. */
+  /** Restarts the authentication deadline, because nothing was read from the connection before. */
   restartClock(nowMs: number): void {
     this.begunMs = nowMs;
   }
@@ -143,7 +143,7 @@ export class SaslAuthenticator {
     const { mechanisms } = this.listener.config;
     if (!mechanisms.includes(mechanism)) {
       const answer = { errorCode: Errors.UNSUPPORTED_SASL_MECHANISM, mechanisms };
-      // The name is the client's and may be anything.
+      // The client chooses the mechanism name, so it may be any text.
       this.record('unknown', 'the client asks for a mechanism that is not enabled');
       return this.fail(request, answer);
     }

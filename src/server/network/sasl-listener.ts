@@ -29,8 +29,8 @@ type SaslServices = Pick<NodeServices, 'runtime' | 'logger' | 'config' | 'metada
 const LOG_PERIOD_MS = 10_000;
 
 /**
- * What the connections of a SASL listener share: its configuration, which may change while it is open, the credentials
- * of users, and the count of logins.
+ * The state that the connections of a SASL listener share: its configuration, which may change while it is open, the
+ * credentials of users, and the count of logins.
  */
 export class SaslListener {
   readonly listenerName: string;
@@ -47,7 +47,7 @@ export class SaslListener {
   private readFrom: KafkaConfig | undefined;
   private saslConfig: SaslListenerConfig | undefined;
   private failures = 0;
-  /** Made of the configuration that the node starts with: its keys do not change while it runs. */
+  /** Built from the configuration at startup: these keys do not change while the node runs. */
   private validator: TokenValidator | undefined;
 
   constructor(listenerName: string, services: SaslServices) {

@@ -11,7 +11,7 @@ export interface Refusal {
   readonly isAdvertised: boolean;
 }
 
-/** An API as it is served: what ApiVersions and `docs/PROTOCOL.md` say of it. */
+/** A served API, as ApiVersions and `docs/PROTOCOL.md` describe it. */
 export interface ServedApi {
   readonly apiKey: number;
   readonly name: string;
@@ -20,7 +20,7 @@ export interface ServedApi {
   readonly authorize: readonly Access[];
   /** The active controller serves it; this node passes it on. */
   readonly forwarded: boolean;
-  /** Defined if the API does not work here and only explains itself. */
+  /** Defined if the API is not implemented here and only returns an explanatory error. */
   readonly refusal?: Refusal;
 }
 
@@ -32,7 +32,7 @@ export interface AuthorizingNode {
 
 /**
  * A registered API. ApiVersions lists it, except for some with a {@link Refusal}. `Services` are the services of the
- * broker, of the controller, or those that every node has.
+ * broker, of the controller, or the services that every node has.
  */
 export interface Handler<Services> extends ServedApi {
   readonly largeAnswers: boolean;

@@ -73,7 +73,7 @@ export class SocketServer {
   private readonly countsByListener = new Map<string, ListenerCounts>();
   /** By listener name. */
   private readonly listeners = new Map<string, Listener>();
-  /** The port of its listener for each port of {@link listenToo}. */
+  /** Maps each port of {@link listenToo} to the own port of its listener. */
   private readonly ownPorts = new Map<number, number>();
   private readonly handshakes: TlsHandshakes;
   private readonly turns: ConnectionTurns;
@@ -140,7 +140,7 @@ export class SocketServer {
         }
         this.handshakes.begin(socket, listenerName, tls, {
           secured: principal => {
-            // Behind the handshake there is a login by SASL, which counts.
+            // A SASL login follows the handshake, and is counted instead.
             if (sasl === undefined) counts.successfulAuthentications++;
             open(socket, principal);
           },
@@ -184,8 +184,9 @@ export class SocketServer {
   }
 
   /**
-   * Opens another port for the listener of that name, which must be open. Other processes may have the same port:
-   * a connection to it is as one to the listener's own port. Throws as {@link listen}. The caller closes it.
+   * Opens another port for the listener of that name, which must be open. Other processes may have the same port: a
+   * connection to it is treated like a connection to the listener's own port. Throws as {@link listen}. The caller
+   * closes it.
    */
   async listenToo(listenerName: string, { host, port }: HostAndPort): Promise<ServerSocket> {
     const { endpoint, acceptor, server } = this.listeners.get(listenerName)!;
@@ -200,15 +201,15 @@ export class SocketServer {
     return { host, port, backlog, ...(tls === undefined ? {} : { tls: () => tls.settings() }) };
   }
 
-  /** Starts to serve requests, also of the connections that have waited for it. */
+  /** Starts to serve requests, including requests on connections that were accepted earlier. */
   serve(): void {
     this.serving = true;
     for (const connection of this.connections.keys()) connection.serve();
   }
 
   /**
-   * Takes no more connections and requests, lets requests in flight be answered for up to `graceMs`, then closes what
-   * is left.
+   * Takes no more connections and requests, lets requests in flight be answered for up to `graceMs`, then closes the
+   * remaining connections.
    */
   async stop(graceMs: number): Promise<void> {
     this.stopping = true;
@@ -330,7 +331,10 @@ export class SocketServer {
     return undefined;
   }
 
-  /** Closes the client connection that was idle for longest; first those that never sent a request of their own. */
+  /**
+   * Closes the client connection that was idle for longest, preferring connections that never sent a request of their
+   * own.
+   */
   private closeLeastImportant(): void {
     let least: Connection | undefined;
     for (const [connection, socket] of this.connections) {

@@ -51,7 +51,7 @@ interface Listener {
   values: ReadonlyMap<string, string>;
   /** The versions of the files when they were last read. See `versionsOf`. */
   readFiles: string;
-  /** The same at the last check. */
+  /** The versions of the files at the last check. */
   seenFiles: string;
   noticedMs: number;
 }
@@ -129,8 +129,8 @@ export class TlsStores {
   }
 
   /**
-   * Rejects with `KafkaError` INVALID_REQUEST if a store that `config` names cannot be used, or if its certificate has
-   * other names than it may have. Changes nothing.
+   * Rejects with `KafkaError` INVALID_REQUEST if a store that `config` names cannot be used, or if its certificate
+   * changes the names that clients verify. Changes nothing.
    */
   async check(config: KafkaConfig): Promise<void> {
     for (const name of tlsListenersOf(config)) {
@@ -338,8 +338,8 @@ export class TlsStores {
 }
 
 /**
- * As in Apache Kafka, a certificate that is set while the node runs must have the names of the one before: clients that
- * check them would refuse it. A file that is replaced may have any. Throws `KafkaError` INVALID_REQUEST.
+ * As in Apache Kafka, a certificate that is set while the node runs must have the names of the previous certificate:
+ * clients that check them would refuse it. A replaced file may have any names. Throws `KafkaError` INVALID_REQUEST.
  */
 function refuseOtherNames(
   values: ReadonlyMap<string, string>,

@@ -38,7 +38,6 @@ const CHANGE_MAX_MS = 10 * 60_000;
 /** The pause before a new voter that did not answer is asked again. */
 const ASK_AGAIN_MS = 200;
 const KRAFT_VERSION_WITH_VOTERS = 1;
-/** The name and version of this program in ApiVersions requests to new voters. */
 
 /**
  * Manages the membership of the metadata quorum. Answers DescribeQuorum, AddRaftVoter, RemoveRaftVoter and

@@ -16,7 +16,10 @@ export function snapshotFileName({ offset, epoch }: OffsetAndEpoch): string {
   return `${String(offset).padStart(20, '0')}-${String(epoch).padStart(10, '0')}${CHECKPOINT_SUFFIX}`;
 }
 
-/** The snapshot before the first record of the metadata log: formatting leaves there how the cluster begins. */
+/**
+ * The bootstrap snapshot, before the first record of the metadata log. Formatting writes the cluster's initial state
+ * there.
+ */
 export const FIRST_SNAPSHOT_FILE = snapshotFileName({ offset: 0, epoch: 0 });
 
 export function parseSnapshotFileName(name: string): OffsetAndEpoch | undefined {

@@ -4,22 +4,22 @@ import { ClientPattern } from '../../coordinator/runtime/client-pattern.ts';
 import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import type { ConfigurationsImage } from '../../metadata/configurations-image.ts';
 
-/** `interval.ms` of clients without a subscription, and its longest value. */
+/** The `interval.ms` of clients without a subscription, and the largest allowed interval. */
 const DEFAULT_INTERVAL_MS = 300_000;
 const ALL_METRICS = '*';
-/** Longer texts of a client match no pattern: the time of a match grows with them. */
+/** Longer client attributes match no pattern, because matching time grows with their length. */
 const ATTRIBUTE_MAX_LENGTH = 1_000;
 /** The controller allows no longer patterns. */
 const PATTERN_MAX_LENGTH = 2_000;
 
-/** What `match` of a subscription can be about, by the names of KIP-714. */
+/** The client attributes that a subscription's `match` can test, under the names of KIP-714. */
 export type ClientAttributes = ReadonlyMap<string, string | undefined>;
 
-/** What a client is asked for. */
+/** The metrics that a client must push, and the interval. */
 export interface ClientSubscription {
-  /** Tells whether a client goes by the subscriptions as they are. */
+  /** The subscription id, which shows whether a client has the current subscriptions. */
   readonly id: number;
-  /** Beginnings of names; `*` alone for all; empty for nothing. */
+  /** Metric name prefixes; `*` alone for all metrics; empty for none. */
   readonly metrics: readonly string[];
   readonly intervalMs: number;
 }
@@ -37,7 +37,7 @@ export class ClientSubscriptions {
   private subscriptions: readonly Subscription[] = [];
   private changes = 0;
 
-  /** Takes over the present configurations. Returns a number that each change of a subscription raises. */
+  /** Applies the current configurations. Returns a version that increases with each change of a subscription. */
   update(configs: ConfigurationsImage): number {
     if (configs === this.configs) return this.changes;
     this.configs = configs;
@@ -56,7 +56,7 @@ export class ClientSubscriptions {
     return ++this.changes;
   }
 
-  /** Returns what the client with these attributes is asked for by all subscriptions together. */
+  /** Returns the merged subscriptions that match a client with these attributes. */
   of(instanceId: Uuid, attributes: ClientAttributes): ClientSubscription {
     const matching = this.subscriptions.filter(({ match }) =>
       match.every(([attribute, pattern]) => {

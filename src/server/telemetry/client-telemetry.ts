@@ -13,7 +13,7 @@ import { type ClientSubscription, ClientSubscriptions } from './client-subscript
 import { readPushedMetrics } from './otlp-reader.ts';
 import { CLIENT_POINTS_MAX, PushedMetrics } from './pushed-metrics.ts';
 
-/** The clients that are known at a time. The one that was heard of least recently makes room. */
+/** The most clients that are tracked at a time. The least recently seen client is evicted. */
 const CLIENTS_MAX = 16_384;
 const FORGET_MIN_MS = 60_000;
 
@@ -32,7 +32,7 @@ const MAY_ASK_AGAIN: ReadonlySet<number> = new Set([
 
 interface ClientInstance {
   readonly subscription: ClientSubscription;
-  /** The value of {@link ClientSubscriptions.update} that {@link subscription} goes by. */
+  /** The result of {@link ClientSubscriptions.update} that {@link subscription} was computed for. */
   readonly version: number;
   /** Ends the watch of the connection. */
   readonly release: () => void;
@@ -44,7 +44,7 @@ interface ClientInstance {
   lastError: number;
 }
 
-/** What {@link ClientTelemetry} has counted since the start. */
+/** The totals of {@link ClientTelemetry} since the start. */
 interface Counts {
   pushes: number;
   throttled: number;
@@ -54,7 +54,7 @@ interface Counts {
 /** The settings of a broker that apply to pushed metrics. */
 export interface ClientTelemetryOptions {
   readonly configs: () => ConfigurationsImage;
-  /** `telemetry.max.bytes`: of a push, compressed and decompressed. */
+  /** `telemetry.max.bytes`: the size limit of a push, both compressed and decompressed. */
   readonly maxBytes: () => number;
 }
 
@@ -74,7 +74,7 @@ export class ClientTelemetry {
   private readonly runtime: Runtime;
   private readonly options: ClientTelemetryOptions;
   private readonly subscriptions = new ClientSubscriptions();
-  /** By client instance id, the client that was heard of least recently first. */
+  /** By client instance id, the least recently seen client first. */
   private readonly clients = new Map<Uuid, ClientInstance>();
   private readonly pushed = new PushedMetrics();
   private readonly counts: Counts = { pushes: 0, throttled: 0, unreadable: 0 };
@@ -214,7 +214,7 @@ export class ClientTelemetry {
     return {
       subscription: this.subscriptions.of(instanceId, attributes),
       version,
-      // A client's metrics go with its connection.
+      // A client's metrics are dropped when its connection closes.
       release: context.onDisconnect(() => this.forget(instanceId)),
       lastGetMs: Number.NEGATIVE_INFINITY,
       lastPushMs: Number.NEGATIVE_INFINITY,
@@ -230,7 +230,7 @@ export class ClientTelemetry {
     this.pushed.remove(instanceId);
   }
 
-  /** Writes what clients have pushed, and how many do. */
+  /** Writes the pushed metrics and the number of pushing clients. */
   *write(page: MetricPage): Iterable<void> {
     const { pushes, throttled, unreadable } = this.counts;
     const prefix = 'odradek_client_telemetry';

@@ -3,15 +3,15 @@ import { type ProtobufField, protobufFields } from './protobuf-fields.ts';
 
 /** A number that a client has measured. */
 export interface PushedPoint {
-  /** As `org.apache.kafka.producer.record.queue.time.max`. */
+  /** For example `org.apache.kafka.producer.record.queue.time.max`. */
   readonly name: string;
   readonly attributes: readonly (readonly [name: string, value: string])[];
   readonly value: number;
-  /** Whether the value is what was added since the last push. */
+  /** Whether the value is the increase since the last push. */
   readonly isDelta: boolean;
 }
 
-/** The fields that are read of one push: some 20 ms of work. A client with 500 metrics has 20,000. */
+/** The most fields that are read from one push: about 20 ms of work. A client with 500 metrics has 20,000. */
 const FIELDS_MAX = 100_000;
 const ATTRIBUTES_MAX = 16;
 const DELTA_TEMPORALITY = 1;

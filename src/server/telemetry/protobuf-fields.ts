@@ -12,8 +12,8 @@ export interface ProtobufField {
 const VARINT_MAX_BYTES = 10;
 
 /**
- * Reads the fields of a message in their order. Throws `MalformedError`, at the latest at the end: what is read before is
- * only a view of `message`, and nothing is allocated for it.
+ * Reads the fields of a message in their order. Throws `MalformedError`, at the latest at the end: the fields yielded
+ * before are only views of `message`, and nothing is allocated for them.
  */
 export function* protobufFields(message: Buffer): Iterable<ProtobufField> {
   let position = 0;

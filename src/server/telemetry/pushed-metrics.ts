@@ -1,10 +1,10 @@
 import { type MetricPage, metricLabelsOf } from '../../base/metric-page.ts';
 import type { PushedPoint } from './otlp-reader.ts';
 
-/** Points that are kept, of one client and of all. */
+/** The most points that are kept, per client and in total. */
 export const CLIENT_POINTS_MAX = 2_000;
 const POINTS_MAX = 50_000;
-/** Names of metrics that a page has. Clients choose them. */
+/** The most metric names on a page. Clients choose the names. */
 const NAMES_MAX = 1_000;
 const NAME_MAX_LENGTH = 150;
 const SAMPLES_PER_TURN = 100;
@@ -23,8 +23,8 @@ interface Series {
 }
 
 /**
- * The latest metrics that clients have pushed. What a client tells as the change since its last push is added up here,
- * so that it can be read like any other counter.
+ * The latest metrics that clients have pushed. Delta values are summed here, so that they can be read like any other
+ * counter.
  */
 export class PushedMetrics {
   /** By instance id, and then by name and labels; the client that pushed least recently first. */
@@ -88,7 +88,7 @@ function nameOf(name: string): string {
 }
 
 function labelsOf(instanceId: string, clientId: string, attributes: PushedPoint['attributes']): string {
-  // Names that become the same one count once, and those of the broker are not overwritten.
+  // Labels that map to the same name count once, and the broker's own labels are not overwritten.
   const labels = new Map<string, string>();
   for (const [name, value] of attributes) labels.set(nameOf(name).replace(/^(?=[0-9_]|$)/, 'a'), value);
   labels.set('client_id', clientId);
