@@ -1,12 +1,12 @@
 import { type Acl, AclOperationCode, AclPermission, AclResourceType, PatternType, WILDCARD } from './acl.ts';
 
-/** What DescribeAcls and DeleteAcls ask for; null and ANY leave a field open. */
+/** The filter of DescribeAcls and DeleteAcls. Null and ANY match any value. */
 export interface AclFilter {
   readonly resourceTypeFilter: number;
   readonly resourceNameFilter: string | null;
   /**
-   * {@link PatternType}. MATCH asks for all ACLs that count for the resource of that name, ANY for literal and prefixed
-   * ones of exactly that name.
+   * {@link PatternType}. MATCH selects all ACLs that apply to the named resource; ANY selects the literal and prefixed
+   * ACLs with exactly that name.
    */
   readonly patternTypeFilter: number;
   readonly principalFilter: string | null;
@@ -15,7 +15,7 @@ export interface AclFilter {
   readonly permissionType: number;
 }
 
-/** The ACL that is the only one a filter can match; `undefined` where it leaves something open. */
+/** The only ACL that the filter can match; `undefined` if the filter has a wildcard field. */
 export function onlyMatchOf(filter: AclFilter): Acl | undefined {
   const { resourceNameFilter, principalFilter, hostFilter } = filter;
   const { resourceTypeFilter, patternTypeFilter, operation, permissionType } = filter;

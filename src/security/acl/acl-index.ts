@@ -33,7 +33,7 @@ interface AclEntry {
   readonly isDeny: boolean;
   /** The bits of the operations that the ACL decides on. */
   readonly operations: number;
-  /** Where the host is a range of addresses. */
+  /** Set if the host is an address range. */
   readonly range: AddressRange | undefined;
 }
 
@@ -50,7 +50,7 @@ const NOTHING: AclMatch = { acl: undefined, hasAcls: false };
 /** The ACLs of one pattern: a literal name, or a prefix. Most patterns have a few. */
 class PatternAcls {
   private few: AclEntry[] = [];
-  /** All of them by principal and {@link hostKey}, once there were many; {@link few} is empty then. */
+  /** The ACLs by principal and {@link hostKey}, once the pattern has had many. {@link few} is empty then. */
   private byPrincipal: Map<string, Map<string, Set<AclEntry>>> | undefined;
 
   get isEmpty(): boolean {
@@ -106,7 +106,7 @@ class PatternAcls {
   }
 }
 
-/** Stands for the hosts of ACLs whose host is a range. */
+/** The host key of all ACLs with an address range. */
 const RANGES = '/';
 
 function hostKey({ acl, range }: AclEntry): string {
@@ -152,7 +152,7 @@ function bytesOf(host: string): Uint8Array {
 interface TypeAcls {
   readonly literal: Map<string, PatternAcls>;
   readonly prefixed: PrefixTree<PatternAcls>;
-  /** Every ALLOW and every DENY by {@link grantKey}, for questions about no certain resource. */
+  /** Every ALLOW and DENY by {@link grantKey}, for checks that name no specific resource. */
   readonly grants: Map<string, Set<AclEntry>>;
 }
 
@@ -201,7 +201,7 @@ export class AclIndex {
     removeFrom(type.grants, grantKey(entry.isDeny, acl.operation, acl.principal), entry);
   }
 
-  /** `operation` is one that can be done: neither ANY nor ALL. */
+  /** Looks up the deciding ACL. `operation` must be a concrete one, not ANY or ALL. */
   match(client: AclClient, operation: number, resourceType: number, resourceName: string): AclMatch {
     const type = this.types.get(resourceType);
     if (type === undefined) return NOTHING;
@@ -283,14 +283,14 @@ function entryOf(acl: Acl): AclEntry {
 
 function operationsOf(operation: number, isDeny: boolean): number {
   if (operation === ALL) return ALL_OPERATIONS;
-  // An operation of a later version is none that this one asks for.
+  // An operation code from a later Kafka version matches no operation that this version checks.
   const own = operation < 31 ? 1 << operation : 0;
   if (isDeny) return own;
   if (IMPLYING_DESCRIBE.has(operation)) return own | (1 << DESCRIBE);
   return operation === ALTER_CONFIGS ? own | (1 << DESCRIBE_CONFIGS) : own;
 }
 
-/** An ACL whose host is no range that can be read applies to nobody, as in Kafka. */
+/** As in Kafka, an ACL with an unparsable address range applies to no client. */
 function rangeOf(host: string): AddressRange | undefined {
   if (!host.includes('/')) return undefined;
   try {

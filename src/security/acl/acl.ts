@@ -58,7 +58,7 @@ export interface Acl {
   readonly permissionType: number;
 }
 
-/** One string for each content of an ACL. Lengths keep names with colons apart. */
+/** A unique key for the content of an ACL. Length prefixes keep names with colons distinct. */
 export function aclKey(acl: Acl): string {
   const { resourceType, patternType, operation, permissionType, resourceName, principal, host } = acl;
   const lengths = `${resourceName.length}:${principal.length}`;

@@ -10,7 +10,7 @@ export interface AddressRange {
 
 const IPV4_RANGE = /^\d{1,3}(?:\.\d{1,3}){3}\/\d{1,2}$/;
 
-/** Throws `RangeError` for text that is no range. */
+/** Parses CIDR notation. Throws `RangeError` for an invalid range. */
 export function parseAddressRange(text: string): AddressRange {
   const slash = text.indexOf('/');
   const isIpv6 = text.includes(':');

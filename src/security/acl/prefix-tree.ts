@@ -79,7 +79,7 @@ export class PrefixTree<V> {
   }
 }
 
-/** How many units of `label` are those of `key` from `at` on. */
+/** The length of the common prefix of `label` and `key.slice(at)`. */
 function commonLength(label: string, key: string, at: number): number {
   let length = 0;
   while (length < label.length && label.charCodeAt(length) === key.charCodeAt(at + length)) length++;
@@ -95,7 +95,7 @@ function split<V>(parent: Node<V>, child: Node<V>, length: number): Node<V> {
   return between;
 }
 
-/** A node without a value is there to branch: with one child left the two are one. */
+/** Merges a node that has no value with its only child. */
 function joinWithOnlyChild<V>(node: Node<V>): void {
   if (node.value !== undefined || node.children?.size !== 1) return;
   const [child] = node.children.values();

@@ -1,7 +1,7 @@
 import { type Acl, AclPermission } from './acl.ts';
 import { type AclClient, AclIndex } from './acl-index.ts';
 
-/** Why something is allowed or denied: an ACL, or what counts where no ACL does. */
+/** The reason for an authorization decision: an ACL, or the rule that applied without one. */
 export type AuthorizationRule = Acl | 'SuperUser' | 'DefaultAllow' | 'DefaultDeny';
 
 export interface StandardAuthorizerOptions {
@@ -12,13 +12,13 @@ export interface StandardAuthorizerOptions {
 }
 
 /**
- * Decides who may do what, as Apache Kafka's class of that name:
+ * Authorizes operations like Apache Kafka's class of the same name:
  *
  * 1. A super user may do everything.
- * 2. A DENY for the principal, its host and the operation counts more than any ALLOW.
- * 3. Without an ALLOW nothing is allowed, but where the resource has no ACL for anybody and the options say so.
+ * 2. A DENY for the principal, its host and the operation overrides any ALLOW.
+ * 3. Without an ALLOW, access is denied, unless the resource has no ACL at all and `allowEveryoneIfNoAclFound` is set.
  *
- * ACLs for a resource are those with its name, with `*`, and with a prefix of its name.
+ * A resource's ACLs are the ACLs with its name, with `*`, or with a prefix of its name.
  */
 export class StandardAuthorizer {
   readonly acls = new AclIndex();
@@ -46,7 +46,7 @@ export class StandardAuthorizer {
 
   /** Whether the client may do the operation to at least one resource of the type, existing or not. */
   authorizeByResourceType(client: AclClient, operation: number, resourceType: number): boolean {
-    // As in Kafka, a name that nobody has stands for resources without ACLs of their own.
+    // As in Kafka, a placeholder name stands for resources without ACLs of their own.
     if (isAllowing(this.authorize(client, operation, resourceType, 'hardcode'))) return true;
     return this.acls.allowsSome(client, operation, resourceType);
   }

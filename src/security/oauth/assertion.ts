@@ -8,7 +8,7 @@ interface Template {
   readonly payload?: object;
 }
 
-/** A signed statement of who this node is, for a server of tokens (RFC 7523). Made anew for each question. */
+/** Returns this node's client assertion for a token endpoint (RFC 7523). It is read or signed anew for each request. */
 export async function assertionOf(runtime: Runtime, assertion: Assertion): Promise<string> {
   if (assertion.kind === 'file') return readSmallFile(runtime, assertion.path).trim();
   const { algorithm, keyPath, passphrase, templatePath, claims, expiresInSeconds, notBeforeSeconds } =

@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 import type { HttpRequest, Runtime, TlsSettings } from '../../runtime/runtime.ts';
 import { readListenerTls } from '../tls/listener-tls.ts';
 
-/** A file with keys or a token, and the answer of a server, are at most so large. */
+/** The size limit of a key file, a token file or a server's response. */
 const ANSWER_MAX_BYTES = 1024 * 1024;
 const REDIRECTS_MAX = 5;
 const REDIRECT_STATUSES: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
@@ -11,9 +11,9 @@ const REDIRECT_STATUSES: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]
 export interface Endpoint {
   /** `file:`, `http:` or `https:`. */
   readonly url: string;
-  /** From the question to the last byte of the answer, redirects included. */
+  /** The time limit from the request to the last byte of the response, including redirects. */
   readonly timeoutMs: number;
-  /** The values of the keys `ssl.*` for `https:`; empty for those of Node. */
+  /** The `ssl.*` values for `https:`; empty for Node's defaults. */
   readonly tlsValues: ReadonlyMap<string, string>;
 }
 

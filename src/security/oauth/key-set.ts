@@ -5,20 +5,20 @@ import type { Runtime, Timer } from '../../runtime/runtime.ts';
 import { askServer, type Endpoint, pathOf, readSmallFile } from './endpoint.ts';
 
 export interface KeySetOptions extends Endpoint {
-  /** From one look for new keys to the next one. */
+  /** The interval between key refreshes. */
   readonly refreshMs: number;
-  /** Before a failed look is repeated; it doubles up to the second one. */
+  /** The backoff after a failed refresh. It doubles up to `retryBackoffMaxMs`. */
   readonly retryBackoffMs: number;
   readonly retryBackoffMaxMs: number;
 }
 
-/** `refreshMs` may be 0. */
+/** The shortest refresh interval, since `refreshMs` may be 0. */
 const REFRESH_MIN_MS = 1_000;
-/** Tokens with keys that are not in the set lead to one look for new keys in this time. */
+/** Tokens with unknown keys trigger at most one refresh in this period. */
 const UNKNOWN_KEY_PERIOD_MS = 10_000;
 
 /**
- * The public keys of those who sign tokens (JWKS, RFC 7517), as a server or a file has them.
+ * The public keys of the token issuers (JWKS, RFC 7517), read from a server or a file.
  *
  * ```text
  *  start ──► looking ──read──► known ──refreshMs, or a token with another key──► looking, with the known keys in use
@@ -26,7 +26,7 @@ const UNKNOWN_KEY_PERIOD_MS = 10_000;
  *               └──────────────────────────────────┘
  * ```
  *
- * A look that fails changes nothing about the keys that are known. A file is read again as soon as it has changed.
+ * A failed refresh keeps the known keys. A file is read again as soon as it has changed.
  */
 export class KeySet {
   private readonly runtime: Runtime;
@@ -39,11 +39,11 @@ export class KeySet {
   private timer: Timer | undefined;
   private failures = 0;
   private lastProblem: string | undefined;
-  /** When a token with an unknown key may next lead to a look, monotonic, ms. */
+  /** When a token with an unknown key may next trigger a refresh. Monotonic clock, ms. */
   private unknownKeyFromMs = Number.NEGATIVE_INFINITY;
   private isClosed = false;
 
-  /** Looks for the keys at once. */
+  /** Starts loading the keys at once. */
   constructor(runtime: Runtime, logger: Logger, options: KeySetOptions) {
     this.runtime = runtime;
     this.logger = logger;
@@ -57,7 +57,7 @@ export class KeySet {
     this.timer?.cancel();
   }
 
-  /** Gives the keys, or throws an error that says why there are none. Waits for the first look. */
+  /** Returns the keys, or throws an error that says why there are none. Waits for the first load. */
   async current(): Promise<CompactVerifyGetKey> {
     if (this.path !== undefined && this.modifiedMs(this.path) !== this.fileModifiedMs) await this.look();
     if (this.known === undefined) await this.looking;
@@ -68,12 +68,12 @@ export class KeySet {
   }
 
   /**
-   * To be called for a token whose key is not in the set. True if there may be new keys now, after a look for them;
-   * false if it was too early for one.
+   * Refreshes the keys for a token with an unknown key. Returns true if there may be new keys now, and false if it was
+   * too early for a refresh.
    */
   async renewed(): Promise<boolean> {
     const nowMs = this.runtime.clock.monotonicMs();
-    // Tokens that come during the look share it.
+    // Tokens that arrive during a refresh share it.
     if (this.looking === undefined) {
       if (nowMs < this.unknownKeyFromMs) return false;
       this.unknownKeyFromMs = nowMs + UNKNOWN_KEY_PERIOD_MS;
@@ -104,7 +104,7 @@ export class KeySet {
     } catch (error) {
       this.lastProblem = error instanceof Error ? error.message : String(error);
       nextMs = Math.min(retryBackoffMs * 2 ** Math.min(this.failures, 30), retryBackoffMaxMs);
-      // The first one says it; the log need not hold every attempt of a long night.
+      // Log only the first failure, so that a long outage does not flood the log.
       if (this.failures++ === 0 && !this.isClosed) {
         const consequence =
           this.known === undefined

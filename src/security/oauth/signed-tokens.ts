@@ -16,12 +16,12 @@ import {
   type TokenValidator,
 } from './token-claims.ts';
 
-/** Those with a public key. With the others, who can check a token could make one. */
+/** Asymmetric algorithms only. With a symmetric one, anyone who can verify a token could forge one. */
 const ALGORITHMS = [
   ...['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512'],
   ...['ES256', 'ES384', 'ES512', 'EdDSA', 'Ed25519'],
 ];
-/** The keys without an id that are tried for a token without one. */
+/** How many keys without an id are tried for a token without a key id. */
 const NAMELESS_KEYS_MAX = 8;
 const KEYS_TIMEOUT_MS = 10_000;
 

@@ -8,7 +8,7 @@ const SHOWN_MAX_LENGTH = 100;
 /** The claims of a token (RFC 7519). A claim may be anything. */
 export type Claims = ReadonlyMap<string, unknown>;
 
-/** What a token proves. */
+/** The identity that a valid token proves. */
 export interface ProvenToken {
   readonly user: string;
   /** The end of its validity, ms since the epoch. */
@@ -35,7 +35,7 @@ export function parseClaims(json: Buffer | Uint8Array): Claims {
   try {
     value = JSON.parse(Buffer.from(json).toString('utf8'));
   } catch {
-    // It is no object either.
+    // Invalid JSON is rejected below, like any other non-object.
   }
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
     throw new SaslError('the token is not a JSON Web Token: opaque tokens cannot be checked here');
@@ -43,14 +43,14 @@ export function parseClaims(json: Buffer | Uint8Array): Claims {
   return new Map(Object.entries(value));
 }
 
-/** The claims of a token that is not checked: of this node's own. Throws {@link SaslError}. */
+/** Reads the claims of this node's own token without verifying it. Throws {@link SaslError}. */
 export function claimsOf(token: string): Claims {
   return parseClaims(Buffer.from(token.split('.')[1] ?? '', 'base64url'));
 }
 
 /**
- * Checks that the token is valid at `nowMs`, ms since the epoch, and finds its user. Throws {@link SaslError} with what
- * is wrong and what helps.
+ * Checks that the token is valid at `nowMs`, ms since the epoch, and finds its user. Throws {@link SaslError} with the
+ * problem and its remedy.
  */
 export function provenBy(claims: Claims, rules: ClaimRules, nowMs: number): ProvenToken {
   const { userClaim, scopeClaim, clockSkewMs } = rules;
@@ -74,7 +74,7 @@ export function provenBy(claims: Claims, rules: ClaimRules, nowMs: number): Prov
   return { user, expiresAtMs };
 }
 
-/** The scopes of a token; a text is taken as it is. Throws {@link SaslError} for one that is empty or there twice. */
+/** The scopes of a token; a string is not split. Throws {@link SaslError} for an empty or duplicate scope. */
 export function scopesOf(claims: Claims, scopeClaim: string): readonly string[] {
   const value = claims.get(scopeClaim);
   const scopes: readonly unknown[] = Array.isArray(value) ? value : typeof value === 'string' ? [value] : [];
@@ -85,7 +85,7 @@ export function scopesOf(claims: Claims, scopeClaim: string): readonly string[] 
   return scopes as readonly string[];
 }
 
-/** A time of a token in ms; `undefined` if it is not there. Throws {@link SaslError} if it is no time. */
+/** A time claim in ms; `undefined` if it is absent. Throws {@link SaslError} if it is not a valid time. */
 export function timeOf(claims: Claims, name: string): number | undefined {
   const value = claims.get(name);
   if (value === undefined) return undefined;

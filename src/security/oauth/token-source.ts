@@ -8,12 +8,12 @@ import { claimsOf, timeOf } from './token-claims.ts';
 
 interface HeldToken {
   readonly token: string;
-  /** Of the wall clock, ms. From the first moment on a new one is wanted; from the second on this one is of no use. */
+  /** The token is renewed from `renewAtMs` on, and is unusable from `uselessAtMs` on. Wall clock, ms. */
   readonly renewAtMs: number;
   readonly uselessAtMs: number;
 }
 
-/** A token is not used when it ends so soon, or in the second half of a short life: the session would end with it. */
+/** A token is not used in its last 5 s (a short-lived one: in its second half), as the session would end with it. */
 const LAST_MS = 5_000;
 /** The longest piece of a server's own error that is logged. */
 const ERROR_MAX_LENGTH = 200;
@@ -31,8 +31,8 @@ export function tokenSourceOf(runtime: Runtime, login: TokenLogin): TokenSource 
 }
 
 /**
- * The tokens with which a node logs in at others. One is used until it nears its end; then the next one is fetched
- * while it is still in use. After a failure the server is asked again after a backoff only.
+ * Supplies the tokens that a node logs in with. Near a token's expiry the next one is fetched, while the old one is
+ * still in use. After a failure the server is asked again only after a backoff.
  */
 export class TokenSource {
   private readonly runtime: Runtime;
@@ -115,7 +115,7 @@ export class TokenSource {
     const { windowFactor, windowJitter, minPeriodMs, bufferMs } = this.login.refresh;
     const jitter = (windowJitter * this.runtime.random.below(1000)) / 1000;
     let renewInMs = lifeMs * Math.min(1, windowFactor + jitter);
-    // As in Kafka, neither counts for a token that is too short-lived for both.
+    // As in Kafka, the minimum period and the buffer are ignored for a token that is too short-lived for both.
     if (minPeriodMs + bufferMs < lifeMs) {
       renewInMs = Math.max(minPeriodMs, Math.min(renewInMs, lifeMs - bufferMs));
     }
@@ -124,7 +124,7 @@ export class TokenSource {
   }
 }
 
-/** Asks by client credentials (RFC 6749, section 4.4) or for an assertion (RFC 7523). */
+/** Requests a token with client credentials (RFC 6749, section 4.4) or with an assertion (RFC 7523). */
 async function askForToken(
   runtime: Runtime,
   origin: Extract<TokenOrigin, { kind: 'server' }>,

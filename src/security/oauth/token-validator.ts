@@ -26,7 +26,7 @@ export function createTokenValidator(runtime: Runtime, logger: Logger, checks: T
   };
 }
 
-/** Takes tokens without a signature: what they say is not proven at all. */
+/** Accepts unsigned tokens. Their claims are not verified. */
 export class UnsecuredTokenValidator implements TokenValidator {
   private readonly runtime: Runtime;
   private readonly checks: UnsecuredTokenChecks;

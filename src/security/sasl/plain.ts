@@ -30,7 +30,7 @@ export class PlainServer implements SaslServer {
     if (user === '') throw toldSaslError('Authentication failed: username not specified');
     if (password === '') throw toldSaslError('Authentication failed: password not specified');
     const expected = this.passwords.get(user!);
-    // An unknown user is compared too, so that the time does not tell who exists.
+    // Compare for an unknown user too, so that timing does not reveal which users exist.
     const isEqual = equalTexts(expected ?? NOBODY, password!);
     if (expected === undefined || !isEqual) {
       throw toldSaslError('Authentication failed: Invalid username or password');
@@ -64,7 +64,7 @@ export class PlainClient implements SaslClient {
   }
 }
 
-/** Compares digests, which have one length: neither the common beginning nor the length shows in the time. */
+/** Compares fixed-length digests, so that timing reveals neither a common prefix nor the length. */
 function equalTexts(expected: string, given: string): boolean {
   const digest = (text: string): Buffer => createHmac('sha256', 'PLAIN').update(text, 'utf8').digest();
   return timingSafeEqual(digest(expected), digest(given));

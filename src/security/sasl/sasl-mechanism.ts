@@ -6,9 +6,9 @@ export interface SaslServer {
   readonly userName: string | undefined;
   /** When the client's credential ends, wall clock, ms; the session ends with it. Left out if it does not end. */
   readonly credentialExpiresAtMs?: number | undefined;
-  /** Whether the credential is a delegation token, with which no tokens can be had. Left out: it is not. */
+  /** Whether the credential is a delegation token, which cannot be used to obtain tokens. Default: false. */
   readonly isTokenAuthenticated?: boolean;
-  /** Why the client is refused, if the last answer has told it so and the mechanism wants another message of it. */
+  /** Why the client is refused. Set if the last response reported that and the mechanism expects one more message. */
   readonly refusal?: SaslError | undefined;
 }
 

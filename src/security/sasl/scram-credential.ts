@@ -14,12 +14,12 @@ export const SCRAM_MECHANISMS: readonly ScramMechanism[] = [
   { name: 'SCRAM-SHA-512', type: 2, hash: 'sha512', keyBytes: 64 },
 ];
 
-/** Fewer make passwords too easy to guess from a stolen credential. */
+/** Fewer iterations would make passwords too easy to guess from a stolen credential. */
 export const SCRAM_ITERATIONS_MIN = 4096;
-/** More would take clients, and brokers that log in to each other, too long. */
+/** More iterations would make logins too slow for clients and brokers. */
 export const SCRAM_ITERATIONS_MAX = 16_384;
 
-/** What a server keeps of a password (RFC 5802, section 3). */
+/** The keys that a server stores in place of a password (RFC 5802, section 3). */
 export interface ScramKeys {
   readonly salt: Buffer;
   readonly iterations: number;
@@ -45,7 +45,7 @@ export function saltedPassword(
   return pbkdf2Sync(Buffer.from(password, 'utf8'), salt, iterations, keyBytes, hash);
 }
 
-/** A password that a client proves again and again: the last salted form of it is kept, which takes ms to make. */
+/** A password that a client uses for many logins. It caches the last salted form, which takes ms to compute. */
 export class ScramPassword {
   private readonly mechanism: ScramMechanism;
   private readonly password: string;

@@ -46,7 +46,7 @@ export class ScramDecoys {
 
   ofUser(secret: Buffer, user: string): ScramKeys {
     const seed = seedOf(secret, `user ${user}`);
-    // The place is the same for both mechanisms: a user with two credentials mostly has two of the same form.
+    // Use the same position for both mechanisms: a user's two credentials usually have the same form.
     let place = (seed.readUInt32BE(0) / 2 ** 32) * this.users;
     const form = this.forms.find(({ users }) => (place -= users) < 0);
     return this.keysOf(seed, form ?? DEFAULT_FORM);

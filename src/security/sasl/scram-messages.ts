@@ -10,7 +10,7 @@ import { SaslError } from './sasl-mechanism.ts';
  *   server final   v=signature, or e=error
  */
 
-/** Of the client's first message, if it logs in with a delegation token. */
+/** The extension in the client's first message when it logs in with a delegation token. */
 export const TOKEN_EXTENSION = 'tokenauth=true';
 
 export interface ClientFirstMessage {
@@ -20,7 +20,7 @@ export interface ClientFirstMessage {
   readonly nonce: string;
   /** Whether `user` is the id of a delegation token. */
   readonly isToken: boolean;
-  /** What follows the header: a part of what both sides sign. */
+  /** The message without its GS2 header. Both sides sign it. */
   readonly bare: string;
 }
 
@@ -43,7 +43,7 @@ export function parseClientFirst(message: Buffer): ClientFirstMessage {
   if (flag !== 'n' || authorization === undefined) throw malformed('first message of the client');
   const authorizationId =
     authorization === '' ? '' : userOf(attributeOf(authorization, 'a', 'first message of the client'));
-  // RFC 5802 reserves m= for extensions that must be understood; Kafka reads over them too.
+  // RFC 5802 reserves m= for extensions that must be understood; Kafka skips them too.
   const attributes = rest[0]?.startsWith('m=') ? rest.slice(1) : rest;
   const user = userOf(attributeOf(attributes[0], 'n', 'first message of the client'));
   const nonce = nonceOf(attributes[1], 'first message of the client');
@@ -80,7 +80,7 @@ export function parseServerFinal(message: Buffer): Buffer {
   return bytesOf(attributeOf(first, 'v', what), what);
 }
 
-/** A user name as a message has it. */
+/** Escapes a user name for a SCRAM message. */
 export function saslName(user: string): string {
   return user.replaceAll('=', '=3D').replaceAll(',', '=2C');
 }

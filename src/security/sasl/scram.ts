@@ -22,10 +22,10 @@ import {
   TOKEN_EXTENSION,
 } from './scram-messages.ts';
 
-/** A delegation token that is valid, as somebody who logs in. */
+/** The SCRAM credential of a valid delegation token. */
 export interface DelegationTokenCredential {
   readonly keys: ScramKeys;
-  /** The name of the user that owns the token: who logs in with it is that user. */
+  /** The token's owner. A client that logs in with the token acts as this user. */
   readonly owner: string;
   /** When the token ends, wall clock, ms. */
   readonly expiresAtMs: number;
@@ -34,7 +34,7 @@ export interface DelegationTokenCredential {
 export interface ScramServerOptions {
   /** `undefined` for a user without credentials of this mechanism. */
   credentialOf(user: string): ScramKeys | undefined;
-  /** `undefined` for a token that there is not, or not any more. Its keys must have `salt`, that of unknown tokens. */
+  /** `undefined` for an unknown or expired token. The keys must use `salt`, the same salt that unknown tokens get. */
   tokenOf(tokenId: string, salt: Buffer): DelegationTokenCredential | undefined;
   /** Printable ASCII without commas, never the same twice. */
   readonly nonce: string;

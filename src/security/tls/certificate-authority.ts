@@ -119,7 +119,10 @@ function extension(id: string, isCritical: boolean, value: Buffer): Buffer {
   return derSequence(derObjectIdentifier(id), ...critical, derValue(DerTag.OCTET_STRING, value));
 }
 
-/** RFC 5280, section 4.2.1.2: SHA-1 of the bits of the public key. It finds the issuer, and protects nothing. */
+/**
+ * RFC 5280, section 4.2.1.2: SHA-1 of the bits of the public key. It only identifies the issuer; security does not
+ * depend on it.
+ */
 function keyIdentifier(publicKey: Buffer): Buffer {
   const bits = DerValue.parse(publicKey).child(1, DerTag.BIT_STRING).content.subarray(1);
   return createHash('sha1').update(bits).digest();

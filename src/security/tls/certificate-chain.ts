@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 
-/** A certificate with its issuers as far as `others` hold them, each followed by its issuer. All in DER. */
+/** Returns a certificate followed by the chain of its issuers that `others` contains. All in DER. */
 export function issuedBy(certificate: Buffer, others: readonly Buffer[]): Buffer[] {
   const chain = [certificate];
   for (let current = new X509Certificate(certificate); current.subject !== current.issuer; ) {

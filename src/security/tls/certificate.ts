@@ -56,7 +56,7 @@ export function isUndeclaredAuthority(certificate: Buffer): boolean {
 function timeMs({ tag, content }: DerValue): number {
   const text = content.toString('latin1');
   const isShort = tag === UTC_TIME;
-  // RFC 5280: two digits from 50 on are of the last century.
+  // RFC 5280: two-digit years from 50 on mean 19xx.
   const full = isShort ? (text < '5' ? '20' : '19') + text : text;
   const [year, month, day, hour, minute, second] = [0, 4, 6, 8, 10, 12].map((at, index) =>
     Number(full.slice(at, at + (index === 0 ? 4 : 2))),

@@ -1,6 +1,6 @@
 import type { TlsVersion } from '../../runtime/runtime.ts';
 
-/** Java's names of the suites of TLS 1.2 that are safe, and those of OpenSSL. The suites of TLS 1.3 have one name. */
+/** Maps Java's names of the safe TLS 1.2 suites to OpenSSL's. TLS 1.3 suites have the same name in both. */
 const SUITES: ReadonlyMap<string, string> = new Map(
   `
   TLS_AES_128_GCM_SHA256 TLS_AES_128_GCM_SHA256

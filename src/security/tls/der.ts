@@ -35,7 +35,7 @@ export class DerValue {
     this.encoded = encoded;
   }
 
-  /** Reads the value at the beginning of `bytes`. What follows it is passed over. Throws {@link DerError}. */
+  /** Reads the value at the beginning of `bytes`. Trailing bytes are ignored. Throws {@link DerError}. */
   static parse(bytes: Buffer): DerValue {
     const tag = bytes[0];
     const first = bytes[1];

@@ -12,7 +12,7 @@ interface Salt {
   readonly iterations: number;
 }
 
-/** More than any tool uses; each takes about a microsecond. */
+/** More iterations than any tool uses. Each takes about a microsecond. */
 const ITERATIONS_MAX = 5_000_000;
 const PBES2 = '1.2.840.113549.1.5.13';
 const PBKDF2 = '1.2.840.113549.1.5.12';
@@ -70,7 +70,7 @@ export function digestName(objectIdentifier: string): string | undefined {
 
 /**
  * Decrypts `data` with a password, by an `AlgorithmIdentifier` of PKCS#5, PKCS12 or JCEKS. Returns `undefined` if the
- * password is another one, as far as padding shows. Throws {@link StoreError} for an algorithm that is not known.
+ * padding shows that the password is wrong. Throws {@link StoreError} for an algorithm that is not known.
  */
 export function decryptPbe(algorithm: DerValue, password: string, data: Buffer): Buffer | undefined {
   const scheme = algorithm.child(0).objectIdentifier();
@@ -143,7 +143,7 @@ function decipher(name: string, key: Buffer, iv: Buffer, data: Buffer): Buffer |
   try {
     return Buffer.concat([cipher.update(data), cipher.final()]);
   } catch {
-    // The padding is wrong: so was the key.
+    // Bad padding means a wrong key.
     return undefined;
   }
 }

@@ -45,7 +45,7 @@ export function readPemCertificates(text: string): Buffer[] {
 }
 
 function readKey(label: string, body: string, password: string | undefined): KeyObject {
-  // The older form of encryption has headers, whose lines count.
+  // The legacy encryption format has header lines, so its line breaks must be kept.
   const lines = body.includes(':') ? body.trim() : body.replace(/\s+/g, '').replace(/.{64}(?!$)/g, '$&\n');
   const isEncrypted = label.startsWith('ENCRYPTED') || body.includes('ENCRYPTED');
   if (isEncrypted && password === undefined) {

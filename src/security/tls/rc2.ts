@@ -14,7 +14,7 @@ const ROTATIONS = [1, 2, 3, 5] as const;
 
 /**
  * Decrypts RC2 in CBC mode. The certificates in PKCS12 files from before 2021 are encrypted with it, and OpenSSL 3 no
- * longer knows it. Removes the padding (PKCS#7); returns `undefined` if there is none, which a wrong key shows by.
+ * longer knows it. Removes the padding (PKCS#7); returns `undefined` for bad padding, which indicates a wrong key.
  */
 export function decryptRc2(key: Buffer, effectiveBits: number, iv: Buffer, data: Buffer): Buffer | undefined {
   if (data.length === 0 || data.length % BLOCK_BYTES !== 0) return undefined;

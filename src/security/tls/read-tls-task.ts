@@ -4,7 +4,7 @@ import { type ListenerTls, type ListenerTlsInput, readListenerTls, TlsProblem } 
 /** The name by which `Executor.run` knows {@link readTlsInWorker}. */
 export const READ_TLS_TASK = 'read-tls';
 
-/** Where a worker finds it. */
+/** The module and export from which a worker loads the task. */
 export const READ_TLS_TASK_LOCATION = { module: import.meta.url, export: 'readTlsInWorker' } as const;
 
 export type ReadTls = { readonly tls: ListenerTls } | { readonly problem: string };
