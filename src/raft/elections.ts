@@ -22,8 +22,8 @@ import { type ReplicaKey, sameReplica } from './voter-set.ts';
 type ElectingState = ProspectiveState | CandidateState | ResignedState;
 
 /**
- * Elections: asks for votes and gives them, takes in who leads and who has resigned, and makes the transitions of the
- * states between two leaders when their timeouts are over. `quorum-state.ts` has the table of transitions.
+ * Elections: asks for votes and gives them, handles announcements of new and resigned leaders, and makes the timeout
+ * transitions of the leaderless states. `quorum-state.ts` has the table of transitions.
  */
 export class Elections {
   private readonly replica: RaftReplica;
@@ -91,7 +91,7 @@ export class Elections {
     return true;
   }
 
-  /** Asks the voters that have not answered: for their vote, or to take note that this leader has resigned. */
+  /** Sends Vote requests, or EndQuorumEpoch after a resignation, to the voters that have not answered. */
   sendRequests(state: ElectingState): void {
     for (const peer of this.unanswered(state)) {
       if (!this.step.isReady(peer.id)) continue;
@@ -193,7 +193,7 @@ export class Elections {
       respond(Errors.FENCED_LEADER_EPOCH);
       return;
     }
-    // The leader is taken over before the voter key is compared: it is the same for all replicas, also if the request
+    // Accept the leader before comparing the voter key: the leader is the same for all replicas, even if the request
     // was meant for a replica that had this node's id before its disk was replaced.
     if (epoch > EPOCH_MAX || leaderId !== request.from || !replica.learnLeader(leaderId, epoch, begins)) {
       respond(Errors.INVALID_REQUEST);

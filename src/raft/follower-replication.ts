@@ -10,7 +10,7 @@ import type { RaftCoreOptions } from './ready.ts';
 const NO_BYTES = Buffer.alloc(0);
 
 /**
- * Replication on the side of the replica that fetches. A follower fetches from its leader whatever its log lacks:
+ * Replication on the side of the replica that fetches. A follower fetches from its leader the data that its log lacks:
  * records, or a snapshot where the leader no longer has the records. An unattached replica sends the same fetch to
  * nodes that may know the leader.
  */
@@ -84,7 +84,7 @@ export class FollowerReplication {
       fetchOffset: log.endOffset,
       lastFetchedEpoch: log.lastEpoch,
       highWatermark: highWatermark ?? -1,
-      // The leader may hold the fetch for so long. Its response must come before the fetch timeout.
+      // The longest time for which the leader may hold the fetch. The response must come before the fetch timeout.
       maxWaitMs: Math.min(this.options.fetchMaxWaitMs, Math.floor(this.options.fetchTimeoutMs / 2)),
     });
   }
@@ -127,7 +127,7 @@ export class FollowerReplication {
 
   // Responses.
 
-  /** Takes in the records of the leader, or what it says instead: that the logs diverge, or to fetch a snapshot. */
+  /** Handles the leader's response: records, a diverging epoch, or the id of a snapshot to fetch. */
   handleFetchResponse(follower: FollowerState, response: FetchResponse): void {
     const { replica } = this;
     const { snapshotId, divergingEpoch } = response;
@@ -149,7 +149,7 @@ export class FollowerReplication {
     replica.raiseHighWatermark(min64(response.highWatermark, replica.log.endOffset));
   }
 
-  /** Whether a sound leader can send this. If not, the response counts as none. */
+  /** Whether a correct leader can have sent this response. If not, it is ignored. */
   private isPlausible({ divergingEpoch, snapshotId }: FetchResponse): boolean {
     if (divergingEpoch !== undefined) {
       return divergingEpoch.epoch <= this.replica.log.lastEpoch && divergingEpoch.offset >= 0;
@@ -157,7 +157,7 @@ export class FollowerReplication {
     return snapshotId === undefined || this.isAhead(snapshotId);
   }
 
-  /** Whether the snapshot holds more than the log, and all that is committed. */
+  /** Whether the snapshot is ahead of the log and includes all committed records. */
   private isAhead({ offset, epoch }: OffsetAndEpoch): boolean {
     const { log, highWatermark } = this.replica;
     if (offset <= max64(highWatermark ?? 0, log.startOffset)) return false;

@@ -49,8 +49,8 @@ export class ListenerContext {
   }
 
   /**
-   * Tells the listener who leads, if that is new. `epochStartOffset` is the start of the epoch if this node leads it:
-   * the listener then has to hear all earlier batches first.
+   * Notifies the listener of a leader change. `epochStartOffset` is the start of the epoch if this node leads it: the
+   * listener must then receive all earlier batches first.
    */
   maybeTellLeader(leader: LeaderAndEpoch, epochStartOffset: Offset | undefined): void {
     if (this.heardLeader?.epoch === leader.epoch && this.heardLeader.leaderId === leader.leaderId) return;

@@ -18,9 +18,9 @@ export interface ListenedQuorum {
 }
 
 /**
- * Gives the committed batches to the listeners, and tells them who leads. Each listener gets a limited number of
- * batches in a turn of the event loop and has a position of its own. Recent batches come from memory, older ones from
- * the log.
+ * Gives the committed batches to the listeners, and notifies them of leader changes. Each listener gets a limited
+ * number of batches in a turn of the event loop and has a position of its own. Recent batches come from memory, older
+ * ones from the log.
  */
 export class ListenerPump {
   private readonly timers: Timers;

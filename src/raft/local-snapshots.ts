@@ -20,7 +20,7 @@ export interface SnapshottedQuorum {
 }
 
 /**
- * The snapshots that this node writes of its own log, and the removal of old snapshots and of the log behind them.
+ * The snapshots that this node writes of its own log, and the removal of old snapshots and of the log that they cover.
  * `SnapshotInstaller` writes the snapshots that come from the leader.
  */
 export class LocalSnapshots {
@@ -70,7 +70,7 @@ export class LocalSnapshots {
     );
   }
 
-  /** Removes at intervals what retention no longer keeps, until {@link stopCleaning}. */
+  /** Periodically removes the snapshots and records that are past retention, until {@link stopCleaning}. */
   startCleaning(): void {
     this.timer = this.runtime.timers.after(this.cleanIntervalMs, () => {
       this.clean();

@@ -9,7 +9,7 @@ import type { VoterSet } from './voter-set.ts';
 const SCAN_BYTES = 4 * 1024 * 1024;
 
 /**
- * Reads from the log what the core has to know of it at the start. `staticVoters` are the voters of the configuration,
+ * Reads the summary of the log that the core needs at the start. `staticVoters` are the voters of the configuration,
  * which count until a record names others. Throws if the log cannot be read.
  */
 export async function readLogSummary(log: ReplicatedLog, staticVoters: VoterSet): Promise<LogSummaryInit> {
@@ -31,7 +31,7 @@ function readStartEpoch(log: ReplicatedLog): LeaderEpoch {
   return log.snapshotIds().find(id => id.offset === log.startOffset)?.epoch ?? 0;
 }
 
-/** The voter sets that the newest snapshot and the log behind it name, in the order of their offsets. */
+/** The voter sets that the newest snapshot and the log after it name, in the order of their offsets. */
 async function readVoterSets(log: ReplicatedLog, staticVoters: VoterSet): Promise<VoterSetAtOffset[]> {
   let base: VoterSetAtOffset = { offset: -1, voters: staticVoters, kraftVersion: 0 };
   const id = log.latestSnapshotId();

@@ -4,7 +4,7 @@ import type { RaftCore } from './raft-core.ts';
 import type { FetchResponse, RaftMessage } from './raft-message.ts';
 import type { RaftEvent } from './ready.ts';
 
-/** Makes events for the core of the messages of other nodes, and logs errors for messages that no sound node sends. */
+/** Converts messages of other nodes to events for the core, and logs errors for messages that no correct node sends. */
 export class MessageReceiver {
   private readonly logger: LimitedLogger;
 

@@ -1,15 +1,15 @@
 import type { Offset } from '../base/int64.ts';
 import { LatencyHistogram } from '../base/latency-histogram.ts';
 
-/** What this node has done in the quorum since its start, for metrics. Times are on the monotonic clock, in ms. */
+/** This node's quorum activity since its start, for metrics. Times are on the monotonic clock, in ms. */
 export class QuorumActivity {
   /** Records that this node has appended as the leader. */
   appendedRecords = 0;
   /** Records that this node has fetched from a leader. */
   fetchedRecords = 0;
-  /** From an append of this node as the leader to its commit. */
+  /** The time from an append of this leader to its commit. */
   readonly commitTimes = new LatencyHistogram();
-  /** For how long this node knew no leader. */
+  /** The durations for which this node knew no leader. */
   readonly electionTimes = new LatencyHistogram();
   private uncommitted: { readonly lastOffset: Offset; readonly appendedMs: number }[] = [];
   private leaderlessSinceMs: number | undefined;

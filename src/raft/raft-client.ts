@@ -31,7 +31,7 @@ export interface CommittedBatch {
   readonly sizeInBytes: number;
   /** The values of the data records, in offset order. The record at index i has the offset `baseOffset` + i. */
   readonly records: readonly Buffer[];
-  /** The decoded control records, with offsets in the same way. */
+  /** The decoded control records. The record at index i has the offset `baseOffset` + i. */
   readonly controlRecords: readonly ControlRecord[];
 }
 

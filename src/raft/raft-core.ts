@@ -140,7 +140,7 @@ export class RaftCore {
     return this.finish(refused);
   }
 
-  /** Collects the orders of the step, and what has changed since the last `Ready`. */
+  /** Collects the orders of the step, and the changes since the last `Ready`. */
   private finish(refused: number | undefined): Ready {
     const { current, replica } = this;
     const election: ElectionState = {
@@ -170,7 +170,7 @@ export class RaftCore {
     };
   }
 
-  // What each state does as time passes.
+  // Timeouts and requests of each state.
 
   /** Makes at most one transition that is due; returns whether there was one. */
   private handleTimeout(): boolean {

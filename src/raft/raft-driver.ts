@@ -36,7 +36,7 @@ export interface RaftDriverOptions extends Omit<RaftCoreOptions, 'random' | 'fir
   readonly staticVoters: VoterSet;
   /** The most bytes of record values in one batch. Kafka's limit, 8 MiB, if left out. */
   readonly maxBatchBytes?: number;
-  /** How often old snapshots and the log behind them are removed. The same happens after each new snapshot. */
+  /** How often old snapshots and the log that they cover are removed. The same happens after each new snapshot. */
   readonly cleanIntervalMs?: number;
   /** Called when the driver has stopped for good, by a failed write or a broken invariant. The process should end. */
   readonly onFatal: (error: Error) => void;

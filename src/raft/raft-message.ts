@@ -66,7 +66,7 @@ export interface FetchSnapshotRequest extends Envelope {
   readonly epoch: LeaderEpoch;
   readonly replica: ReplicaKey;
   readonly snapshotId: OffsetAndEpoch;
-  /** The position in the snapshot from which on it wants bytes. */
+  /** The byte position in the snapshot to read from. */
   readonly position: number;
   /** The most bytes to return, if there is a limit. */
   readonly maxBytes?: number;

@@ -61,7 +61,7 @@ export class RaftReplica {
     return this.committed;
   }
 
-  /** The leader as other nodes may be told: a leader that has resigned is none. */
+  /** The leader to report to other nodes. A leader that has resigned is reported as unknown. */
   get leaderAndEpoch(): LeaderAndEpoch {
     const elected = electedLeaderOf(this.epochState, this.self.id);
     const leads = elected !== undefined && (elected !== this.self.id || this.isLeader);
@@ -273,9 +273,9 @@ export class RaftReplica {
   }
 
   /**
-   * Takes in that `leaderId` leads `epoch`, as a message says. `fromLeader`: the leader itself sent the message.
-   * Returns false if this replica knows another leader of that epoch. An epoch has one leader (M1), so the caller must
-   * not believe the rest of the message either.
+   * Records that `leaderId` leads `epoch`, as a message says. `fromLeader`: the leader itself sent the message. Returns
+   * false if this replica knows another leader of that epoch. An epoch has one leader (M1), so the caller must not
+   * believe the rest of the message either.
    */
   learnLeader(leaderId: number | undefined, epoch: LeaderEpoch, fromLeader: boolean): boolean {
     if (epoch < this.currentEpoch || leaderId === this.self.id) return true;

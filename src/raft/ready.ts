@@ -133,6 +133,6 @@ export interface ReplicaStatus extends ReplicaKey {
   readonly logEndOffset: Offset;
   /** The time of its last fetch, on the clock of `nowMs`; -1 if there was none. For the leader itself: now. */
   readonly lastFetchMs: number;
-  /** The time of its last fetch at the leader's log end offset, in the same way. */
+  /** The time of its last fetch at the leader's log end offset, with the conventions of {@link lastFetchMs}. */
   readonly lastCaughtUpMs: number;
 }

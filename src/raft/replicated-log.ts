@@ -74,7 +74,7 @@ export interface RawSnapshotWriter {
    * of the snapshot by then, the snapshot is dropped.
    */
   freeze(): Promise<void>;
-  /** Does the same as {@link freeze} before it returns. */
+  /** The synchronous form of {@link freeze}. */
   freezeSync(): void;
   /** Deletes the file, unless the snapshot is frozen. */
   close(): void;

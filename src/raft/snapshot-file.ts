@@ -67,7 +67,7 @@ class SnapshotEncoder {
   }
 }
 
-/** Encodes a small snapshot in memory, as the `0-0` that formatting writes. */
+/** Encodes a small snapshot in memory, such as the bootstrap snapshot `0-0` that formatting writes. */
 export function encodeSnapshot(
   epoch: number,
   header: SnapshotHeader,
