@@ -26,16 +26,16 @@ export function lazy<T>(load: () => T): () => T {
 }
 
 /**
- * A limit as node:zlib takes it: no 0 and nothing past what a buffer holds. The caller refuses the one byte that comes
- * out under a limit of 0.
+ * Clamps a limit to the range that node:zlib accepts: from 1 to the largest buffer size. With a limit of 0, the caller
+ * rejects the one byte that may come out.
  */
 export function zlibLimit(maxOutputBytes: number): number {
   return Math.max(1, Math.min(maxOutputBytes, 0x7fff_ffff));
 }
 
 /**
- * Collects output of unknown size. The buffer grows by doubling up to `maxBytes`, so that what is allocated follows
- * what was decompressed, not what the input declares. The output starts in `scratch` if the expected size fits there.
+ * Collects output of unknown size. The buffer grows by doubling up to `maxBytes`, so the allocation follows the real
+ * output, not the size that the input declares. The output starts in `scratch` if the expected size fits there.
  */
 export class OutputBuffer {
   buffer: Buffer;

@@ -20,7 +20,7 @@ export const COMPRESSION_LEVELS: ReadonlyMap<CompressionType, CompressionLevels>
   [CompressionType.ZSTD, { min: -131072, max: 22, default: 3 }],
 ]);
 
-/** Messages of the format v0 write the checksum in LZ4 frame headers in a way of their own. */
+/** Messages of the format v0 compute the LZ4 frame header checksum differently. */
 const MAGIC_V0 = 0;
 
 const NO_COMPRESSION: CodecImplementation = {
@@ -28,8 +28,8 @@ const NO_COMPRESSION: CodecImplementation = {
   decompress: input => input,
 };
 
-// Binaries are loaded with the first batch that needs them: most brokers meet one codec or none, and the binaries of
-// all are 7 MB of memory and a twentieth of the time of a start.
+// Native codecs are loaded with the first batch that needs them. Most brokers see one codec or none, and loading all
+// costs 7 MB of memory and 5 % of the startup time.
 const snappy = lazy(() => loadNativeSnappy() ?? portableSnappy);
 const lz4 = lazy(() => loadNativeLz4() ?? portableLz4);
 const zstd = lazy(() => loadCompiledZstd() ?? nativeZstd);
@@ -61,7 +61,7 @@ function codec(type: CompressionType): CodecImplementation {
       return loaded;
     }
     default:
-      // The three bits of a batch's attributes have values without a codec.
+      // The three codec bits of a batch's attributes can hold ids that no codec has.
       throw new MalformedError(`there is no codec with id ${String(type satisfies never)}`);
   }
 }

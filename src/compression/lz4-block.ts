@@ -7,8 +7,8 @@ export interface Lz4BlockCodec {
   /** Writes the compressed block to `output` from `at` on and returns its size; 0 if it would not be smaller. */
   compress(block: Buffer, output: Buffer, at: number, level: number | undefined): number;
   /**
-   * Writes what the block holds to `output` from `at` on, up to `end` (exclusive), and returns its size. Throws
-   * `MalformedError` if the block is corrupt or holds more. `output` may be written up to `end` in any case.
+   * Decompresses the block into `output` from `at` up to `end` (exclusive), and returns its size. Throws
+   * `MalformedError` if the block is corrupt or too large. `output` may be overwritten up to `end` in any case.
    */
   decompress(block: Buffer, output: Buffer, at: number, end: number): number;
   /** XXH32 of `bytes`, unsigned: the checksum that a frame uses for blocks and for its content. */
@@ -29,7 +29,7 @@ function hash(word: number): number {
   return Math.imul(word, 0x9e3779b1) >>> (32 - HASH_BITS);
 }
 
-/** Writes what of a length does not fit its four bits in the token. */
+/** Writes the part of a length that does not fit into its four bits in the token. */
 function writeLength(output: Buffer, at: number, rest: number): number {
   let left = rest;
   while (left >= 255) {

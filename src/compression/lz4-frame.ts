@@ -105,7 +105,7 @@ function readHeader(input: Buffer, checksum: HeaderChecksum | undefined): FrameH
   return { flags, blockBytesMax: 1 << (8 + sizeCode * 2), end: end + 1 };
 }
 
-/** What the frame's blocks can hold at most, so far as they are there: one allocation is enough then. */
+/** An upper bound on the output of the frame's blocks that are present, so that one allocation is enough. */
 function outputBound(input: Buffer, start: number, flags: number, blockBytesMax: number): number {
   const checksumBytes = (flags & BLOCK_CHECKSUM) === 0 ? 0 : 4;
   let bound = 0;
@@ -195,7 +195,7 @@ export function lz4With(blocks: Lz4BlockCodec): Lz4Codec {
 
 export const portableLz4: Lz4Codec = lz4With(portableLz4Blocks);
 
-/** The compiled one before the prebuilt one: it needs no copy, 0.35 against 0.5 ms for 1 MiB (x86-64). */
+/** Prefers the compiled codec to the prebuilt one: it needs no copy (0.35 against 0.5 ms for 1 MiB on x86-64). */
 export function loadNativeLz4(): Lz4Codec | undefined {
   const blocks = loadCompiledLz4Blocks() ?? loadPrebuiltLz4Blocks();
   return blocks === undefined ? undefined : lz4With(blocks);

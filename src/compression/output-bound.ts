@@ -9,8 +9,8 @@ const XERIAL_MAGIC = Buffer.from('82534e4150505900', 'hex');
 const XERIAL_HEADER_BYTES = 16;
 
 /**
- * How many bytes `input` can hold once decompressed, as its headers tell; nothing is decompressed. 0 for bytes that are
- * not of the codec. A gzip member can lie, so a limit has to be kept while it is decompressed all the same.
+ * An upper bound on the decompressed size of `input`, read from its headers without decompressing. 0 if the bytes are
+ * not in the codec's format. A gzip member may declare a false size, so decompression still needs a limit.
  */
 export function outputBound(type: CompressionType, input: Buffer): number {
   switch (type) {

@@ -23,7 +23,7 @@ interface PortableSnappy {
 const XERIAL_HEADER = Buffer.from('82534e4150505900' + '00000001' + '00000001', 'hex');
 const XERIAL_MAGIC = XERIAL_HEADER.subarray(0, 8);
 const XERIAL_MAGIC_INT32 = XERIAL_HEADER.readInt32BE(0);
-/** What the Java client puts into one block. */
+/** The block size that the Java client uses. */
 const XERIAL_BLOCK_BYTES = 32 * 1024;
 
 const portable = requiredModule<PortableSnappy>('snappyjs');
@@ -44,7 +44,7 @@ const portableBlocks: BlockCodec = {
   uncompress: block => portable.uncompress(block),
 };
 
-/** What a block's preamble says: the size of the block when uncompressed, and where the tags start. */
+/** A block's preamble: its uncompressed size, and the position where the tags start. */
 interface Preamble {
   readonly size: number;
   readonly end: number;
@@ -102,11 +102,11 @@ function checkBlock(block: Buffer, { size: declared, end: start }: Preamble): vo
     throw corrupt('snappy', `the block declares ${declared} bytes and holds another number`);
 }
 
-/** One block, which must fit into what the limit of `output` leaves. */
+/** Decompresses one block, which must fit within the remaining limit of `output`. */
 function uncompressBlock(codec: BlockCodec, block: Buffer, output: OutputBuffer): Buffer {
   const preamble = readPreamble(block);
   const { size } = preamble;
-  // a preamble may lie; what is allocated for it stays within what its block can hold: 64 bytes for 3 of a copy
+  // The declared size may be false. Limit it to the best ratio: a 3-byte copy tag yields 64 bytes.
   if (size > block.length * 22) throw corrupt('snappy', `a block of ${block.length} bytes declares ${size}`);
   output.check(size);
   if (!codec.isSafe) checkBlock(block, preamble);

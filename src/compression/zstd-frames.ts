@@ -11,9 +11,9 @@ export interface ZstdFrame {
   readonly start: number;
   /** Exclusive. */
   readonly end: number;
-  /** What the frame declares; `undefined` if it does not. */
+  /** The decompressed size that the frame declares; `undefined` if it declares none. */
   readonly contentSize: number | undefined;
-  /** What its blocks can hold at most. */
+  /** An upper bound on the decompressed size of the frame's blocks. */
   readonly outputBytesMax: number;
 }
 

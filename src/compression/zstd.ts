@@ -12,7 +12,7 @@ interface ZstdOptions {
   readonly chunkSize?: number;
 }
 
-/** What Node's zlib has from 22.15 on. */
+/** The zstd functions of node:zlib since Node 22.15. */
 interface ZlibWithZstd {
   zstdCompressSync(input: Buffer, options: ZstdOptions): Buffer;
   zstdDecompressSync(input: Buffer, options: ZstdOptions): Buffer;
@@ -30,13 +30,13 @@ interface ZstdBinding {
 interface ZstdWasm {
   init(): Promise<void>;
   compress(input: Uint8Array, level: number): Uint8Array;
-  /** `defaultHeapSize` is what the output may take where the frame declares no size. */
+  /** `defaultHeapSize` is the output limit for a frame that declares no size. */
   decompress(input: Uint8Array, options: { defaultHeapSize: number }): Uint8Array;
 }
 
 /**
- * What `input` can hold at most. Throws where that which it declares is already too much: a frame's declared size is
- * what an implementation allocates.
+ * An upper bound on the decompressed size of `input`. Throws if the declared sizes already exceed the limit, because an
+ * implementation allocates a frame's declared size.
  */
 function outputBound(input: Buffer, maxOutputBytes: number): number {
   let bound = 0;
