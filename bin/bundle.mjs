@@ -23,7 +23,7 @@ const originalUrls = {
   },
 };
 
-/** What is imported at run time and is in none of the files. V8 forgets how to import for code from its cache. */
+/** Routes dynamic imports through the loader, because code from the V8 cache cannot call `import()`. */
 const importsOfLoader = {
   name: 'imports-of-loader',
   /** @type {(code: string) => string} */

@@ -1,14 +1,14 @@
 #!/usr/bin/env node
 /*
- * Makes the project ready to run: installs its packages if they are missing or not those of package-lock.json, and
- * builds dist/ if it is missing or older than the sources. Needs nothing but Node and npm. `--dev` also wants the
+ * Makes the project ready to run: installs its packages if they are missing or differ from package-lock.json, and
+ * builds dist/ if it is missing or older than the sources. Needs nothing but Node and npm. `--dev` also installs the
  * packages for tests. `--no-install` builds if the compiler is there, and otherwise leaves that to the first command.
  */
 import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-// An `import` of one of Node's modules loads all that it could export, for which every command would wait.
+// An `import` of a built-in module loads all of its exports, which would delay every command.
 const require = createRequire(import.meta.url);
 const {
   copyFileSync,
@@ -30,7 +30,7 @@ const stamp = join(dist, '.built');
 /** Holds the id of the process that installs or builds: nodes of a cluster may be started at once. */
 const lock = join(root, '.building');
 
-/** Where the declarations of what the package exports are, for TypeScript programs that `require` it. */
+/** The directory with the package's declarations for TypeScript programs that `require` it. */
 const commonjs = join(dist, 'commonjs');
 
 /** @param {{ dev?: boolean, install?: boolean }} [options] */
@@ -48,7 +48,7 @@ function installAndBuild(source, dev, install) {
     say('installing packages');
     run(process.platform === 'win32' ? 'npm.cmd' : 'npm', ['ci', '--no-fund', '--no-audit']);
   }
-  // `npm ci` has built it, unless scripts are turned off.
+  // `npm ci` has built dist/, unless scripts are turned off.
   if (isBuilt(source) || !(install || existsSync(compilerDirectory))) return;
   say('building');
   run(process.execPath, [compiler(), '-p', root]);
@@ -59,7 +59,7 @@ function installAndBuild(source, dev, install) {
   writeFileSync(stamp, '');
 }
 
-/** Calls `action` when no other process is at it. `npm ci`, which `action` may run, calls this program again. */
+/** Calls `action` while holding the build lock. `npm ci`, which `action` may run, calls this program again. */
 function exclusively(action) {
   if (process.env.ODRADEK_BUILDING !== undefined) return action();
   process.env.ODRADEK_BUILDING = '1';
@@ -77,7 +77,7 @@ function takeLock() {
     writeFileSync(lock, String(process.pid), { flag: 'wx' });
     return true;
   } catch (error) {
-    // Where nothing can be written, the build says so.
+    // If the directory is not writable, the build itself reports the error.
     if (error.code !== 'EEXIST') return true;
   }
   try {
@@ -89,7 +89,9 @@ function takeLock() {
   return false;
 }
 
-/** Whether node_modules holds what package-lock.json says, as npm noted it there. Optional packages may lack. */
+/**
+ * Whether node_modules matches package-lock.json, according to npm's record there. Optional packages may be missing.
+ */
 function isInstalled(withDev) {
   let installed;
   try {
@@ -115,14 +117,14 @@ function isBuilt(source) {
 function newest(directory) {
   let latest = statSync(directory).mtimeMs;
   for (const entry of readdirSync(directory, { withFileTypes: true })) {
-    // Every command waits for this: `join` would take as long as the look at the file.
+    // Avoid `join`: it would take as long as the stat, and every command waits for this loop.
     const path = `${directory}/${entry.name}`;
     latest = Math.max(latest, entry.isDirectory() ? newest(path) : statSync(path).mtimeMs);
   }
   return latest;
 }
 
-/** Removes what was built from sources that are gone. */
+/** Removes built files that no longer have a source. */
 function removeLeftovers(source, built) {
   for (const entry of readdirSync(built, { withFileTypes: true })) {
     const path = join(built, entry.name);
@@ -161,7 +163,7 @@ function compiler() {
 
 function run(command, args) {
   const { spawnSync } = require('node:child_process');
-  // What these print is not the output of the command that was asked for.
+  // Send their output to stderr: it is not the output of the command that the user ran.
   const { status, error } = spawnSync(command, args, { cwd: root, stdio: ['ignore', 2, 2] });
   if (status === 0) return;
   say(`'${[command, ...args].join(' ')}' failed${error === undefined ? '' : `: ${error.message}`}`);

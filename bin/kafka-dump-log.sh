@@ -1,3 +1,3 @@
 #!/bin/sh
-# Prints what is in the files of a log directory, with the flags and the output of Apache Kafka's tool.
+# Prints the contents of the files of a log directory, with the flags and the output of Apache Kafka's tool.
 exec "$(dirname "$(readlink -f "$0")")/odradek.mjs" kafka-dump-log "$@"

@@ -7,10 +7,11 @@ if [ "$1" = -daemon ]; then
   daemon=yes
   shift
 fi
-# Operations on files, each directory its share, and DNS: four threads would be few where several disks are slow.
+# The thread pool serves DNS and file operations, with a share for each log directory. Four threads are too few when
+# several disks are slow.
 export UV_THREADPOOL_SIZE="${UV_THREADPOOL_SIZE:-16}"
-# Records are garbage as soon as they have passed: a heap that starts larger is collected less often.
-# A small young generation saves up to 100 MB of memory.
+# Records become garbage quickly, and a heap that starts larger is collected less often. A small young generation saves
+# up to 100 MB of memory.
 set -- node --initial-old-space-size=128 --max-semi-space-size=4 "$bin/odradek.mjs" server start "$@"
 [ -n "$daemon" ] || exec "$@"
 node "$bin/ensure-built.mjs" || exit 1

@@ -1,3 +1,3 @@
 #!/bin/sh
-# Reads a topic, and prints what happens as JSON, with the flags and the output of Apache Kafka's tool.
+# Reads a topic, and prints its events as JSON, with the flags and the output of Apache Kafka's tool.
 exec "$(dirname "$(readlink -f "$0")")/odradek.mjs" kafka-verifiable-consumer "$@"

@@ -23,12 +23,12 @@ import { cachedDataVersionTag } from 'node:v8';
 import vm from 'node:vm';
 import { crc32 } from 'node:zlib';
 
-// An `import` would load its promises and streams too.
+// An `import` of node:fs would load its promises and streams too.
 const fs = createRequire(import.meta.url)('node:fs');
 
 /** How long a server runs before its cache is written, which then also has the code of its first requests. */
 const SERVER_RUNS_MS = 2_000;
-/** The caches that a directory holds. The oldest are those of earlier versions and other flags. */
+/** The most caches in one directory. The oldest belong to earlier versions and other flags. */
 const MAX_CACHES = 100;
 
 const HEADER_BYTES = 8;
@@ -70,14 +70,16 @@ export function loadProgram(directory, entry, command) {
   });
 }
 
-/** For a package, it looks in the same places as a file of the program. */
+/** Resolves packages from the same places as a file of the program does. */
 const importModule = specifier => import(specifier);
 
 class CodeCache {
-  /** Where the cache may be. The user's own directory comes first: it has one if the other could not be written. */
+  /**
+   * The directories that may hold the cache. The user's own comes first: it has a cache if the other was not writable.
+   */
   #directories;
   #name;
-  /** What the cache file held, by the name of the source file. */
+  /** The contents of the cache file, by the name of the source file. */
   #known = new Map();
   #scripts = new Map();
   #isComplete = true;
@@ -90,7 +92,7 @@ class CodeCache {
       const known = readCache(each, this.#name);
       if (known === undefined) continue;
       this.#known = known;
-      // If it has to be written again, then in the same place.
+      // If the cache has to be rewritten, write it to the same directory.
       this.#directories = [each, ...this.#directories.filter(other => other !== each)];
       return;
     }
@@ -102,7 +104,7 @@ class CodeCache {
     const checksum = crc32(source);
     const known = this.#known.get(id);
     const cachedData = known?.checksum === checksum ? known.code : undefined;
-    // All in the first line: stack traces have the lines of the file.
+    // Keep the wrapper on the first line, so that stack traces have the line numbers of the file.
     const code = `(function (exports, require, module, __filename, __dirname, importModule) { 'use strict'; ${source}\n})`;
     const script = new vm.Script(code, { filename: path, cachedData });
     if (cachedData === undefined || script.cachedDataRejected) this.#isComplete = false;
@@ -167,7 +169,7 @@ function readCache(directory, name) {
       ? decodeCache(bytes)
       : undefined;
   } catch {
-    // There is none, or it may not be read.
+    // The cache does not exist or is not readable.
     return undefined;
   }
 }
@@ -200,7 +202,10 @@ function aligned(length) {
   return Math.ceil(length / ALIGNMENT) * ALIGNMENT;
 }
 
-/** Returns whether it was written. It is complete as soon as it has its name: others may be starting. */
+/**
+ * Returns whether the cache was written. It gets its name only when it is complete, because other processes may be
+ * starting.
+ */
 function writeCache(directory, name, bytes) {
   const unfinished = join(directory, `${name}.${process.pid}`);
   try {
