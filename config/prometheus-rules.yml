@@ -3,7 +3,7 @@
 groups:
   - name: odradek
     rules:
-      # The other alerts need metrics, which nodes that are down do not give.
+      # The other alerts need metrics, and a node that is down publishes none.
       - alert: KafkaAllNodesDown
         expr: (count(kafka_server_raft_metrics_current_epoch) or vector(0)) < 1
         for: 1m

@@ -16,7 +16,7 @@ WORKDIR /build
 COPY package.json package-lock.json tsconfig.json ./
 COPY bin bin
 COPY src src
-# `npm ci` builds dist/ as well. What only a build needs is left behind.
+# `npm ci` builds dist/ as well. Packages that only the build needs are left out of the image.
 RUN npm ci --no-audit --no-fund \
  && npm prune --omit=dev --no-audit --no-fund \
  && rm -r src package-lock.json tsconfig.json
@@ -27,14 +27,15 @@ COPY config/docker/server.properties /etc/odradek/server.properties
 RUN ln -s /opt/odradek/bin/odradek.mjs /usr/local/bin/odradek \
  && install -d -o node -g node /var/lib/odradek
 
-# What clients are told to connect to. Operations on files: three threads for each log directory and four more.
+# ADVERTISED_HOST is the host that clients are told to connect to. The thread pool for file operations needs three
+# threads for each log directory and four more.
 ENV ADVERTISED_HOST=localhost \
     UV_THREADPOOL_SIZE=16
-# The user `node`, by its number: Kubernetes only knows that a number is not root.
+# The user `node`, by its number: Kubernetes can verify that a user is not root only from a numeric id.
 USER 1000:1000
 WORKDIR /var/lib/odradek
 VOLUME /var/lib/odradek
-# Clients; metrics and health.
+# 9092 is for clients, 9404 for metrics and health checks.
 EXPOSE 9092 9404
 
 HEALTHCHECK --interval=10s --timeout=5s --start-period=1h \

@@ -5,5 +5,5 @@ type: application
 # Both are the version of the project.
 version: 0.1.0
 appVersion: "0.1.0"
-# For the label with the index of a pod.
+# The pod index label needs this version of Kubernetes.
 kubeVersion: ">=1.28.0-0"

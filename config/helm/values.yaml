@@ -9,8 +9,8 @@ image:
 # release that is installed again finds its volumes. It cannot change later.
 clusterId: ""
 
-# Keys of server.properties for all nodes, over those in files/: { log.retention.ms: 86400000 }
-# or --set config.num.partitions=6. docs/CONFIGURATION.md has all.
+# Keys of server.properties for all nodes, overriding the keys in files/: { log.retention.ms: 86400000 } or --set
+# config.num.partitions=6. docs/CONFIGURATION.md lists all keys.
 config:
   default.replication.factor: 3
   min.insync.replicas: 2
@@ -32,21 +32,21 @@ controllers:
     requests: { cpu: 100m, memory: 256Mi }
     limits: { memory: 1Gi }
 
-# More can be added at any time: `odradek cluster rebalance` moves partitions to them. Before there are fewer, empty the last
-# one with `odradek cluster decommission`.
+# Brokers can be added at any time: `odradek cluster rebalance` moves partitions to them. Before scaling down, empty the
+# last one with `odradek cluster decommission`.
 brokers:
   replicas: 3
   storage: 100Gi
   storageClass: ""
-  # One core and a little more is what a broker can use. The memory is for the page cache too.
+  # A broker can use a little more than one core. The memory includes the page cache.
   resources:
     requests: { cpu: 500m, memory: 1Gi }
     limits: { memory: 4Gi }
 
-# For a node to hand over its leaderships and to close its logs.
+# The time that a node gets to hand over its leaderships and close its logs.
 stopSeconds: 120
 
-# As Kubernetes has them.
+# Passed to Kubernetes unchanged.
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []

@@ -33,7 +33,7 @@ spec:
     - { name: kafka, port: {{ $port }} }
     - { name: metrics, port: 9404 }
 ---
-# One node at a time, be it for an upgrade of the chart or of the machines.
+# Stop one node at a time, for upgrades of both the chart and the machines.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -52,7 +52,7 @@ metadata:
 spec:
   replicas: {{ $nodes.replicas }}
   serviceName: {{ $name }}
-  # No controller is ready before most of them run. Updates still take one after the other.
+  # No controller is ready before a majority runs, so pods start in parallel. Updates still replace one pod at a time.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {{- toYaml $labels | nindent 6 }}
@@ -125,7 +125,7 @@ spec:
           readinessProbe:
             httpGet: { path: /readyz, port: metrics }
             periodSeconds: 5
-          # After a crash a node may check its logs for long before it answers.
+          # After a crash, log recovery may take a long time before the node answers.
           startupProbe:
             httpGet: { path: /healthz, port: metrics }
             periodSeconds: 5
