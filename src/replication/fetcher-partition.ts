@@ -12,7 +12,7 @@ export type FetchedPartition = FetchResponse['responses'][number]['partitions'][
  * |----------|------------------------------------------------------------------------------------------------|
  * | fetching | it is in the fetcher's session, or in its next request                                          |
  * | waiting  | an error, the throttle, or appends that are not written yet: it is left out until that is over  |
- * | removed  | another leader, another epoch, or no replica here any more: whatever comes for it is dropped    |
+ * | removed  | another leader, another epoch, or no replica here any more: responses for it are dropped        |
  */
 export type FetcherPartitionStatus = 'fetching' | 'waiting' | 'removed';
 

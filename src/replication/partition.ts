@@ -18,7 +18,7 @@ import { TopicTraffic } from './topic-traffic.ts';
 
 /**
  * A replica of a partition on this broker: its role as the controller decided it, its log, what a leader knows of its
- * followers, and those who wait for its high watermark.
+ * followers, and the waits for its high watermark.
  *
  * ```text
  *            makeLeader(epoch)                     makeFollower(epoch)

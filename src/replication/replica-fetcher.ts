@@ -470,9 +470,9 @@ export class ReplicaFetcher {
   /**
    * | error                                             | what it means, and what follows                             |
    * |---------------------------------------------------|-------------------------------------------------------------|
-   * | UNKNOWN_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER, ... | one of us is behind the metadata: again after a wait        |
-   * | FENCED_LEADER_EPOCH                               | this broker is: again, until metadata brings the new epoch  |
-   * | CORRUPT_MESSAGE, INVALID_RECORD                   | what came is not taken: again after a wait                  |
+   * | UNKNOWN_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER, ... | one broker's metadata is behind: retry after a wait         |
+   * | FENCED_LEADER_EPOCH                               | this broker is behind: retry until it learns the new epoch  |
+   * | CORRUPT_MESSAGE, INVALID_RECORD                   | the records are refused: retry after a wait                 |
    * | KAFKA_STORAGE_ERROR here                          | the log directory is lost: the partition is taken out       |
    * | the same, and the directory is short of space     | it is not fetched until there is room                       |
    */
