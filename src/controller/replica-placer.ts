@@ -28,15 +28,15 @@ export interface PlacementSpec {
 
 /**
  * Places replicas in stripes over racks and brokers. The goals, in order: no two replicas of a partition on one broker;
- * as many racks as possible for each partition; as many hosts as possible; the leader on a broker that is not fenced;
- * leaders and replicas spread evenly over racks, then over the brokers of a rack; a fenced broker only where the others
- * of its rack are used up. Brokers that are about to stop, or whose directories are all cordoned, get none.
+ * as many racks as possible for each partition; as many hosts as possible; the leader on an unfenced broker; leaders
+ * and replicas spread evenly over racks, then over the brokers of a rack; a fenced broker only when the others in its
+ * rack are used up. A broker that is shutting down, or has only cordoned directories, gets no replicas.
  *
- * Racks are walked in one order from a start that moves on with each partition, brokers of a rack likewise. The next
- * topic goes on where the last one ended, in the same orders until as many partitions as there are brokers were placed:
- * so the cost of a topic does not depend on the number of brokers. Then the orders are shuffled, so that a broker's
- * partitions have their other replicas on many brokers. Brokers without a rack make up one rack. Brokers that advertise
- * the same host fail together: in a rack they stand apart, those of one host between those of others.
+ * Racks are visited in a fixed order, from a start that advances with each partition; so are the brokers of a rack. The
+ * next topic continues where the last one ended, so the cost of a topic does not depend on the number of brokers. After
+ * as many partitions as there are brokers, the orders are shuffled, so that a broker's partitions have their other
+ * replicas on many brokers. Brokers without a rack form one rack. Brokers that advertise the same host fail together,
+ * so a rack's order interleaves the hosts.
  */
 export class ReplicaPlacer {
   private readonly random: Random;
