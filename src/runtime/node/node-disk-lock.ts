@@ -3,15 +3,15 @@ import * as fs from 'node:fs';
 import { type DiskError, type DiskLock, LockedError } from '../runtime.ts';
 
 /*
- * Node has no flock, so the lock file holds a claim: the process, when that process started (a pid alone may have been
- * given to another one since), and a token that no other claim has.
+ * Node has no flock, so the lock file holds a claim: the pid, the process's start time (pids are reused), and a unique
+ * token.
  *
- * A free lock is taken by link(2) of a finished claim to the lock's name, which fails if the name is there. A claim
- * whose process is gone is succeeded, never removed: the claim of the successor is linked to `<lock>.<token of the dead
- * claim>`, and only one process can have that name; it then checks that the lock still holds the dead claim and renames
- * its own over it. So of two starters that find the same dead claim one wins and the other finds it alive.
+ * A free lock is taken by link(2) of a complete claim file to the lock's name, which fails if the name exists. A dead
+ * process's claim is taken over, never removed: the successor links its claim to `<lock>.<token of the dead claim>`,
+ * which only one process can do. It then checks that the lock still holds the dead claim, and renames its own over it.
+ * So if two processes find the same dead claim, one wins and the other finds the lock held.
  *
- * Apache Kafka locks the same file with fcntl. Node cannot ask for such a lock, but Linux lists them in /proc/locks.
+ * Apache Kafka locks the same file with fcntl. Node cannot take such a lock, but Linux lists them in /proc/locks.
  */
 
 interface Claim {
