@@ -51,8 +51,8 @@ function systemProperties(
 }
 
 /**
- * Joins the entries of `loginModule` in the first of the sections `names` that the file has; `undefined` if it has none.
- * As in Apache Kafka, the first value of an option counts, and user and password are the first ones in the whole
+ * Joins the entries of `loginModule` in the first of the sections `names` that the file has; `undefined` if it has
+ * none. As in Apache Kafka, the first value of an option counts, and user and password are the first ones in the whole
  * section, whichever module has them.
  */
 export function loginOfSections(

@@ -2,7 +2,7 @@ import { type ParsedValue, parseConfigValue } from './config-value.ts';
 import type { KeyDefinition } from './key-definition.ts';
 import { atLeast } from './validators.ts';
 
-/** Starts the `documentation` in DescribeConfigs of a key whose stored value is not in use. The reason ends the line. */
+/** The prefix of `documentation` in DescribeConfigs for a key with an unused stored value. The reason follows. */
 export const NOT_APPLIED_NOTE = 'Not applied: ';
 
 /** The lower limits of Apache Kafka 3.3, where later versions have raised them. */
