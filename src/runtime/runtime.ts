@@ -50,8 +50,8 @@ export interface DiskError extends Error {
 
 /**
  * `read`: exists, read only. `write`: read and write, created if missing. `create`: read and write, EEXIST if it is
- * there. `create-private`: as `create`, and only the owner of the process may read the file. `existing`: read and write,
- * ENOENT if missing.
+ * there. `create-private`: as `create`, and only the owner of the process may read the file. `existing`: read and
+ * write, ENOENT if missing.
  */
 export type OpenMode = 'read' | 'write' | 'create' | 'create-private' | 'existing';
 
