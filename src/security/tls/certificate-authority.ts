@@ -48,8 +48,8 @@ export function createAuthority(options: IssueOptions): IssuedCertificate {
 }
 
 /**
- * Issues a certificate with a new ECDSA key on P-256, for both ends of a connection: nodes connect to each other. `hosts`
- * are the names and IP addresses that it is for.
+ * Issues a certificate with a new ECDSA key on P-256, for both ends of a connection: nodes connect to each other.
+ * `hosts` are the names and IP addresses that it is for.
  */
 export function issueCertificate(
   authority: IssuedCertificate,
