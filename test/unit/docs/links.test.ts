@@ -1,0 +1,56 @@
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { expect, test } from 'vitest';
+import { projectRoot } from '../../support/project.ts';
+
+const PAGES = [
+  'README.md',
+  ...readdirSync(join(projectRoot, 'docs'), { recursive: true, encoding: 'utf8' })
+    .filter(name => name.endsWith('.md'))
+    .map(name => join('docs', name)),
+];
+
+function textOf(page: string): string {
+  return readFileSync(join(projectRoot, page), 'utf8');
+}
+
+/** A page without its fenced code blocks, which can contain text that looks like a heading or a link. */
+function proseOf(page: string): string {
+  return textOf(page).replace(/^ *```[\s\S]*?^ *```$/gm, '');
+}
+
+/** The anchors that GitHub generates for the headings of a page. */
+function anchorsOf(page: string): string[] {
+  return [...proseOf(page).matchAll(/^#+ (.+)$/gm)].map(([, heading]) =>
+    heading!
+      .toLowerCase()
+      .replace(/[^\p{L}\p{N}_ -]/gu, '')
+      .replaceAll(' ', '-'),
+  );
+}
+
+function isBroken(page: string, link: string): boolean {
+  const [path, anchor] = link.split('#');
+  const target = path === '' ? page : join(dirname(page), path!);
+  if (!existsSync(join(projectRoot, target))) return true;
+  return anchor !== undefined && !anchorsOf(target).includes(anchor);
+}
+
+test('every relative link of the manual leads to an existing file and heading', () => {
+  const links = PAGES.flatMap(page =>
+    [...proseOf(page).matchAll(/\]\((?![a-z]+:)([^)\s]+)\)/g)].map(([, link]) => ({ page, link: link! })),
+  );
+  expect(links.length).toBeGreaterThan(0);
+  expect(links.filter(({ page, link }) => isBroken(page, link))).toEqual([]);
+});
+
+test('every repository path in the manual exists', () => {
+  // A path with the placeholder NN stands for a file that the reader will create.
+  const paths = PAGES.flatMap(page =>
+    [...textOf(page).matchAll(/(?<![\w/.-])(?:src|test|bin|config|docs|\.ci)\/[\w./-]*\w/g)]
+      .map(([path]) => ({ page, path }))
+      .filter(({ path }) => !path.includes('/NN-')),
+  );
+  expect(paths.length).toBeGreaterThan(0);
+  expect(paths.filter(({ path }) => !existsSync(join(projectRoot, path)))).toEqual([]);
+});
