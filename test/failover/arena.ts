@@ -26,6 +26,8 @@ export interface ArenaOptions {
   readonly nodes: readonly NodeOptions[];
   readonly quorum?: 'static' | 'dynamic';
   readonly clients?: readonly ClientName[];
+  /** The replicas of each partition of the clients' topics. Default: the controller places them. */
+  readonly assignments?: readonly (readonly number[])[];
   /**
    * Whether no answer of OffsetFetch may be less than an earlier one. Apache Kafka's coordinator, just after it has
    * moved, answers what lies below its high watermark, and that may still lag behind what was acknowledged.
@@ -68,14 +70,19 @@ export class Arena {
   /** Starts cluster and clients; returns when every client's records are acknowledged on every partition. */
   static async start(options: ArenaOptions): Promise<Arena> {
     const folder = temporaryFolder('failover');
-    const { nodes, quorum = 'static' } = options;
+    const { nodes, quorum = 'static', assignments = [] } = options;
     const cluster = await ClusterProcess.create({ workDirectory: folder.path, nodes, quorum });
     const clients = options.clients ?? CLIENTS;
     try {
       await cluster.start();
       for (const client of clients) {
         const configs = { 'min.insync.replicas': '2' };
-        await createTopic(cluster, { name: Traffic.topicOf(client), partitions: PARTITIONS, configs });
+        await createTopic(cluster, {
+          name: Traffic.topicOf(client),
+          partitions: PARTITIONS,
+          assignments,
+          configs,
+        });
       }
       await cluster.waitUntilHealthy(clients.map(Traffic.topicOf));
       const starts = clients.map(client =>
@@ -94,6 +101,11 @@ export class Arena {
 
   get topics(): string[] {
     return this.traffics.map(({ topic }) => topic);
+  }
+
+  /** The times that a coordinator has answered with a lower offset than one that was committed before. */
+  get commitProblems(): string[] {
+    return [...this.problems];
   }
 
   /** Waits until each client has had an acknowledgement on each of its partitions since a time. */
@@ -186,7 +198,8 @@ export class Arena {
     });
   }
 
-  private logsOf(traffic: Traffic): LogContents[] {
+  /** The contents of each partition of a client's topic, from the files of its longest replica. */
+  logsOf(traffic: Traffic): LogContents[] {
     return Array.from({ length: PARTITIONS }, (_, partition) => {
       const name = `${traffic.topic}-${partition}`;
       const replicas = this.cluster.brokers.flatMap(node => readReplica(node, name) ?? []);

@@ -70,8 +70,19 @@ export class WireClient {
    * `patienceMs` is how long an answer may take before it counts as silence; `localAddress` the address that the client
    * comes from, one of the loopback device.
    */
-  static async open(port: number, patienceMs = SILENCE_MS, localAddress = '127.0.0.1'): Promise<WireClient> {
-    const socket = connect({ port, host: '127.0.0.1', localAddress });
+  static open(port: number, patienceMs = SILENCE_MS, localAddress = '127.0.0.1'): Promise<WireClient> {
+    return WireClient.connected(connect({ port, host: '127.0.0.1', localAddress }), patienceMs);
+  }
+
+  /** As {@link open}, for a node that may have another address than 127.0.0.1. */
+  static openAt(
+    { host, port }: { host: string; port: number },
+    patienceMs = SILENCE_MS,
+  ): Promise<WireClient> {
+    return WireClient.connected(connect({ port, host }), patienceMs);
+  }
+
+  private static async connected(socket: Socket, patienceMs: number): Promise<WireClient> {
     await new Promise((resolve, reject) => {
       socket.once('connect', resolve);
       socket.once('error', reject);

@@ -18,6 +18,8 @@ export interface BrokerOptions {
   readonly workDirectory: string;
   /** Default `<workDirectory>/data`. A directory that has `meta.properties` is taken as it is. */
   readonly dataDirectory?: string;
+  /** The address in the listeners that `properties` gives the node. Default 127.0.0.1. */
+  readonly host?: string;
   /** Default: a free port. */
   readonly port?: number;
   readonly controllerPort?: number;
@@ -38,6 +40,7 @@ const DEFAULT_CLUSTER_ID = 'b2RyYWRlay10ZXN0LWNsdQ';
  * 127.0.0.1. `start` returns when it answers Metadata with a broker in it, so the next request finds a working broker.
  */
 export class BrokerProcess extends ServerProcess {
+  readonly host: string;
   readonly port: number;
   readonly controllerPort: number;
   readonly dataDirectory: string;
@@ -50,6 +53,7 @@ export class BrokerProcess extends ServerProcess {
   private constructor(launch: BrokerLaunch, options: BrokerOptions, port: number, controllerPort: number) {
     super(launch.name, join(options.workDirectory, `${launch.name}.log`));
     this.launch = launch;
+    this.host = options.host ?? '127.0.0.1';
     this.port = port;
     this.controllerPort = controllerPort;
     this.workDirectory = options.workDirectory;
@@ -78,7 +82,7 @@ export class BrokerProcess extends ServerProcess {
   }
 
   get bootstrap(): string {
-    return `127.0.0.1:${this.port}`;
+    return `${this.host}:${this.port}`;
   }
 
   protected command(): ServerCommand {

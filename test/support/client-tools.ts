@@ -131,6 +131,20 @@ async function systemProgram(name: string, version: string): Promise<string> {
   return name;
 }
 
+/** Installs those of the Debian packages that are missing. */
+export async function installSystemPackages(...names: string[]): Promise<void> {
+  const areInstalled = async () => {
+    const args = ['--show', `--showformat=\${db:Status-Status} `, ...names];
+    const { stdout } = await runCommand('dpkg-query', args, { allowedExitCodes: [1] });
+    return stdout === 'installed '.repeat(names.length);
+  };
+  if (await areInstalled()) return;
+  await oneAtATime(join(toolsDirectory, 'apt'), async () => {
+    await apt('update', '-qq');
+    await apt('install', '-y', '-qq', '--no-install-recommends', ...names);
+  });
+}
+
 async function apt(...args: string[]): Promise<void> {
   const sudo = process.getuid?.() === 0 ? [] : ['sudo', '-n'];
   const [file = 'apt-get', ...rest] = [...sudo, 'apt-get', ...args];
@@ -189,7 +203,7 @@ async function pythonEnvironment(folder: string, install: string[], edition: str
 
 /** Builds a franz-go program: that of `test/clients/go`, or of a folder in it. Returns the program's path. */
 export async function buildFranzGo(
-  program?: 'traffic' | 'transactions' | 'steps' | 'login',
+  program?: 'traffic' | 'transactions' | 'steps' | 'login' | 'ledger',
 ): Promise<string> {
   const output = join(toolsDirectory, 'franz-go', program ?? 'franzgo');
   const cwd = join(projectRoot, 'test/clients/go');

@@ -166,7 +166,7 @@ export async function replaceVoter(cluster: ClusterProcess, node: ClusterNode): 
       timeoutMs: REQUEST_MS,
       voterId: node.id,
       voterDirectoryId: newVoter.replicaDirectoryId,
-      listeners: [{ name: 'CONTROLLER', host: '127.0.0.1', port: node.process.controllerPort }],
+      listeners: [{ name: 'CONTROLLER', host: node.process.host, port: node.process.controllerPort }],
     });
     if (answer.errorCode === 0 || answer.errorCode === DUPLICATE_VOTER) return true;
     throw new Error(`error ${answer.errorCode}: ${answer.errorMessage}`);
@@ -282,7 +282,7 @@ export async function committedOffsets(
   for (const { process } of cluster.brokers) {
     if (!process.responsive) continue;
     try {
-      const client = await WireClient.open(process.port, ANSWER_MS);
+      const client = await WireClient.openAt(process, ANSWER_MS);
       const found = await client
         .send(FindCoordinatorRequest, FindCoordinatorResponse, FIND_COORDINATOR_VERSION, {
           key: group,
@@ -290,7 +290,7 @@ export async function committedOffsets(
         })
         .finally(() => client.close());
       if (found.errorCode !== 0 || !cluster.node(found.nodeId).process.responsive) continue;
-      return await offsetsFrom(found.port, group, topic, partitions);
+      return await offsetsFrom(found, group, topic, partitions);
     } catch {
       // This one is down or slow: the next may know more.
     }
@@ -299,12 +299,12 @@ export async function committedOffsets(
 }
 
 async function offsetsFrom(
-  port: number,
+  coordinator: { host: string; port: number },
   group: string,
   topic: string,
   partitions: number,
 ): Promise<number[] | undefined> {
-  const client = await WireClient.open(port, ANSWER_MS);
+  const client = await WireClient.openAt(coordinator, ANSWER_MS);
   try {
     const answer = await client.send(OffsetFetchRequest, OffsetFetchResponse, OFFSET_FETCH_VERSION, {
       groupId: group,
@@ -346,7 +346,7 @@ export async function setFeature(cluster: ClusterProcess, feature: string, level
   });
   for (const { id, process } of cluster.brokers) {
     await cluster.eventually(`${feature} ${level} at broker ${id}`, PATIENCE_MS, async () => {
-      const client = await WireClient.open(process.port);
+      const client = await WireClient.openAt(process);
       const present = await featureLevel(client, feature).finally(() => client.close());
       return present === level ? true : undefined;
     });

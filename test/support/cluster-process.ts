@@ -13,6 +13,10 @@ export interface NodeOptions {
   readonly id: number;
   readonly roles: readonly Role[];
   readonly launch: BrokerLaunch;
+  /** The address at which the node listens. Default 127.0.0.1. */
+  readonly host?: string;
+  /** Default: a folder in the node's work directory. */
+  readonly dataDirectory?: string;
   /** Follow those of the cluster. */
   readonly properties?: Readonly<Record<string, string>>;
 }
@@ -76,7 +80,7 @@ export const NO_INITIAL_CONTROLLERS = '--no-initial-controllers';
 const METADATA_VERSION = 12;
 const PATIENCE_MS = 3_000;
 
-/** A cluster of processes on 127.0.0.1, of one kind of broker or of several. */
+/** A cluster of processes on this machine, of one kind of broker or of several. */
 export class ClusterProcess {
   readonly nodes: readonly ClusterNode[];
 
@@ -93,8 +97,11 @@ export class ClusterProcess {
     const controllers = placed.filter(({ node }) => node.roles.includes('controller'));
     const quorum = (options.quorum === 'dynamic' ? dynamicQuorum : staticQuorum)(controllers);
     const nodes = placed.map(async ({ node, port, controllerPort }): Promise<ClusterNode> => {
+      const host = hostOf(node);
       const process = await BrokerProcess.create(node.launch, {
         workDirectory: join(options.workDirectory, `node-${node.id}`),
+        ...(node.dataDirectory === undefined ? {} : { dataDirectory: node.dataDirectory }),
+        host,
         port,
         controllerPort,
         properties: {
@@ -106,7 +113,9 @@ export class ClusterProcess {
         },
         formatArguments: quorum.formatArguments(node),
         ready: () =>
-          node.roles.includes('broker') ? listsBroker(port, node.id) : acceptsConnections(controllerPort),
+          node.roles.includes('broker')
+            ? listsBroker(host, port, node.id)
+            : acceptsConnections(host, controllerPort),
       });
       return { id: node.id, roles: node.roles, process };
     });
@@ -172,7 +181,7 @@ export class ClusterProcess {
       const node = living[turn % Math.max(1, living.length)];
       try {
         if (node !== undefined) {
-          const client = await WireClient.open(node.process.port, PATIENCE_MS);
+          const client = await WireClient.openAt(node.process, PATIENCE_MS);
           try {
             const answer = await ask(client, node);
             if (answer !== undefined) return answer;
@@ -212,7 +221,7 @@ export class ClusterProcess {
 
   private async problemSeenBy(node: ClusterNode, names: readonly string[]): Promise<string | undefined> {
     try {
-      const client = await WireClient.open(node.process.port, PATIENCE_MS);
+      const client = await WireClient.openAt(node.process, PATIENCE_MS);
       try {
         const metadata = await askMetadata(client, names);
         const problem = problemIn(metadata, this.brokers.length);
@@ -260,13 +269,19 @@ interface Quorum {
   formatArguments(node: NodeOptions): string[];
 }
 
+function hostOf(node: NodeOptions): string {
+  return node.host ?? '127.0.0.1';
+}
+
 function staticQuorum(controllers: readonly PlacedNode[]): Quorum {
-  const voters = controllers.map(({ node, controllerPort }) => `${node.id}@127.0.0.1:${controllerPort}`);
+  const voters = controllers.map(
+    ({ node, controllerPort }) => `${node.id}@${hostOf(node)}:${controllerPort}`,
+  );
   return { properties: { 'controller.quorum.voters': voters.join(',') }, formatArguments: () => [] };
 }
 
 function dynamicQuorum(controllers: readonly PlacedNode[]): Quorum {
-  const servers = controllers.map(({ controllerPort }) => `127.0.0.1:${controllerPort}`);
+  const servers = controllers.map(({ node, controllerPort }) => `${hostOf(node)}:${controllerPort}`);
   const voters = controllers.map(({ node }, index) => `${node.id}@${servers[index]}:${newDirectoryId()}`);
   return {
     properties: {
@@ -291,22 +306,22 @@ function nodeProperties(
   const broker = node.roles.includes('broker');
   const controller = node.roles.includes('controller');
   const listeners = [
-    ...(broker ? [`PLAINTEXT://127.0.0.1:${port}`] : []),
-    ...(controller ? [`CONTROLLER://127.0.0.1:${controllerPort}`] : []),
+    ...(broker ? [`PLAINTEXT://${hostOf(node)}:${port}`] : []),
+    ...(controller ? [`CONTROLLER://${hostOf(node)}:${controllerPort}`] : []),
   ];
   return {
     'process.roles': node.roles.join(','),
     'node.id': `${node.id}`,
     listeners: listeners.join(','),
-    'advertised.listeners': broker ? `PLAINTEXT://127.0.0.1:${port}` : null,
+    'advertised.listeners': broker ? `PLAINTEXT://${hostOf(node)}:${port}` : null,
     'inter.broker.listener.name': broker ? 'PLAINTEXT' : null,
   };
 }
 
 /** Whether the broker on the port is unfenced in its own eyes: its Metadata names it. Never rejects. */
-async function listsBroker(port: number, id: number): Promise<boolean> {
+async function listsBroker(host: string, port: number, id: number): Promise<boolean> {
   try {
-    const client = await WireClient.open(port, 1_000);
+    const client = await WireClient.openAt({ host, port }, 1_000);
     try {
       const { brokers } = await askMetadata(client, []);
       return brokers.some(({ nodeId }) => nodeId === id);
@@ -318,9 +333,9 @@ async function listsBroker(port: number, id: number): Promise<boolean> {
   }
 }
 
-async function acceptsConnections(port: number): Promise<boolean> {
+async function acceptsConnections(host: string, port: number): Promise<boolean> {
   try {
-    (await WireClient.open(port, 1_000)).close();
+    (await WireClient.openAt({ host, port }, 1_000)).close();
     return true;
   } catch {
     return false;
