@@ -101,6 +101,21 @@ export class Placement {
     }
   }
 
+  /** Gives `partition` one more replica, at the end of its list. */
+  add(partition: number, broker: number): void {
+    this.replicas[partition]!.push(broker);
+    this.hold(partition, broker, 1);
+  }
+
+  /** Removes the replica of `partition` that is on `broker`. Another one must remain. */
+  drop(partition: number, broker: number): void {
+    const replicas = this.replicas[partition]!;
+    this.leaders[replicas[0]!]!--;
+    replicas.splice(replicas.indexOf(broker), 1);
+    this.leaders[replicas[0]!]!++;
+    this.hold(partition, broker, -1);
+  }
+
   /** Makes `to`, which holds a replica of `partition`, its preferred leader. */
   prefer(partition: number, to: number): void {
     const replicas = this.replicas[partition]!;

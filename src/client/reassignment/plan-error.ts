@@ -12,6 +12,10 @@ export type PlanObstacle =
   | { readonly kind: 'broker-active'; readonly broker: number }
   /** Fewer brokers would remain than a partition has replicas. */
   | { readonly kind: 'too-few-brokers' }
+  /** A replication factor is higher than the number of running brokers. */
+  | { readonly kind: 'factor-too-high' }
+  /** A replication factor is lower than the topic's `min.insync.replicas`. */
+  | { readonly kind: 'factor-too-low'; readonly topic: string; readonly factor: number }
   /** A partition has no leader to copy from. */
   | { readonly kind: 'partition-offline' }
   /** Other reassignments are in progress. */

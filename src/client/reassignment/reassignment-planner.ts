@@ -83,7 +83,7 @@ export function planDecommission(
 }
 
 /** The best broker to take the replica of `partition` from `from`. At least one eligible broker must be free. */
-function bestTarget(
+export function bestTarget(
   placement: Placement,
   partition: number,
   from: number,
@@ -216,10 +216,10 @@ function leaderEdge(placement: Placement): Edge {
   };
 }
 
-function changes(placement: Placement, partitions: readonly PlannedPartition[]): PlannedChange[] {
+export function changes(placement: Placement, partitions: readonly PlannedPartition[]): PlannedChange[] {
   return partitions.flatMap(({ topic, partition, replicas, bytes }, index) => {
     const to = placement.replicas[index]!.map(broker => placement.brokers[broker]!.id);
-    if (to.every((id, at) => id === replicas[at])) return [];
+    if (to.join() === replicas.join()) return [];
     const copies = to.filter(id => !replicas.includes(id)).length;
     return [{ topic, partition, from: replicas, to, bytes: copies * bytes }];
   });

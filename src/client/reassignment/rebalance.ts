@@ -64,7 +64,7 @@ function elections({ partitions }: ClusterView, moves: readonly PlannedChange[])
 }
 
 /** Rejects unless the partitions have the replicas of the plan. */
-async function verify(client: ClusterClient, plan: readonly PlannedChange[]): Promise<void> {
+export async function verify(client: ClusterClient, plan: readonly PlannedChange[]): Promise<void> {
   const now = new Map(
     (await listPartitions(client)).map(each => [partitionKey(each.topic, each.partition), each]),
   );

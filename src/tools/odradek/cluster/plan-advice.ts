@@ -20,7 +20,11 @@ function adviceFor(obstacle: PlanObstacle): string {
     case 'broker-active':
       return ': stop its process, then run this again';
     case 'too-few-brokers':
-      return '. Add a broker first, or give its topic fewer replicas with kafka-reassign-partitions.sh';
+      return ". Add a broker first, or give its topic fewer replicas with 'odradek topic alter -r'";
+    case 'factor-too-high':
+      return '. Start or add brokers first';
+    case 'factor-too-low':
+      return `. Lower that first: odradek topic alter ${obstacle.topic} -c min.insync.replicas=${obstacle.factor}`;
     case 'partition-offline':
       return (
         '. Start it, then run this again. If its disk is gone for good, so are records of the partition: then delete ' +

@@ -60,7 +60,7 @@ function printJson(context: ToolContext, plan: readonly PlannedChange[]): void {
   context.print(JSON.stringify({ version: 1, partitions }, null, 2));
 }
 
-function printPlan(context: ToolContext, view: ClusterView, plan: readonly PlannedChange[]): void {
+export function printPlan(context: ToolContext, view: ClusterView, plan: readonly PlannedChange[]): void {
   if (plan.length === 0) {
     const waiting = view.partitions.filter(({ leader, replicas }) => leader !== replicas[0]).length;
     context.print(

@@ -13,6 +13,7 @@ import { type Command, command } from '../../frame/command.ts';
 import { heading, printJson, printTable } from '../../frame/output.ts';
 import { ToolError } from '../../frame/tool-context.ts';
 import { keyValues } from '../../frame/key-values.ts';
+import { checkLimits, MOVE_OPTIONS } from '../cluster/move-limits.ts';
 
 const TOPICS = { topics: { type: 'string', array: true, demandOption: true, describe: 'Names' } } as const;
 
@@ -151,11 +152,17 @@ function checkCount(option: string, count: number | undefined): void {
 
 const alter = command({
   usage: 'alter <topics..>',
-  summary: 'give topics more partitions, or another configuration',
+  summary: 'give topics more partitions, another replication factor or another configuration',
   positionals: TOPICS,
   options: {
     ...ADMIN_OPTIONS,
     partitions: { alias: 'p', type: 'number', describe: 'How many there will be; never fewer than now' },
+    replicas: {
+      alias: 'r',
+      type: 'number',
+      describe: 'The new replication factor; waits until the replicas are copied',
+    },
+    ...MOVE_OPTIONS,
     config: { ...CONFIG_OPTION, alias: 'c' },
     'delete-config': {
       type: 'string',
@@ -166,19 +173,24 @@ const alter = command({
     },
   },
   async run(context, args) {
-    const { partitions } = args;
+    const { partitions, replicas } = args;
     checkCount('--partitions', partitions);
+    checkCount('--replicas', replicas);
+    checkLimits(args);
     const changes = new Map<string, string | null>(keyValues('--config', args.config));
     for (const key of args.deleteConfig) changes.set(key, null);
-    if (partitions === undefined && changes.size === 0) {
-      throw new ToolError('nothing to change: give --partitions, --config or --delete-config');
+    if (partitions === undefined && replicas === undefined && changes.size === 0) {
+      throw new ToolError('nothing to change: give --partitions, --replicas, --config or --delete-config');
     }
     await withCluster(context, args, async client => {
       for (const name of args.topics) {
         if (changes.size > 0) await alterConfigs(client, ConfigType.topic, name, changes);
         if (partitions !== undefined) await createPartitions(client, [{ name, count: partitions }]);
-        context.print(`Changed ${name}`);
+        if (changes.size > 0 || partitions !== undefined) context.print(`Changed ${name}`);
       }
+      if (replicas === undefined) return;
+      const { alterReplicas } = await import('./alter-replicas.ts');
+      await alterReplicas(context, client, args.topics, replicas, args);
     });
     return 0;
   },
