@@ -32,7 +32,7 @@ const OWN_FILES = '.';
 const INNER_RANKS: Readonly<Record<string, readonly (readonly string[])[]>> = {
   'src/client': [['connection'], ['cluster'], ['admin', 'producer', 'consumer'], ['reassignment', 'perf']],
   'src/findings': [[OWN_FILES], ['doctor', 'migration', 'why']],
-  'src/nodes': [[OWN_FILES], ['host'], ['format'], ['security']],
+  'src/nodes': [[OWN_FILES], ['host'], ['format'], ['security', 'recovery']],
   'src/tools': [['frame'], ['odradek', 'kafka', 'docs'], [OWN_FILES]],
   'src/tools/kafka': [['common'], ['dump'], ['metadata-shell'], [OWN_FILES]],
 };

@@ -9,6 +9,7 @@ import { logConfigOf } from '../config/topic-config.ts';
 import { LOCK_FILE } from '../log/log-file-names.ts';
 import { MetadataLoader } from '../metadata/metadata-loader.ts';
 import { SnapshotGenerator } from '../metadata/snapshot-generator.ts';
+import { Errors, KafkaError } from '../protocol/errors.ts';
 import { FileQuorumStateStore } from '../raft/quorum-state-store.ts';
 import { RaftDriver } from '../raft/raft-driver.ts';
 import type { VoterEndpoint } from '../raft/voter-set.ts';
@@ -17,7 +18,7 @@ import { Authorizer } from './authorizer.ts';
 import { BrokerToControllerChannel } from './broker/broker-to-controller-channel.ts';
 import { KafkaMetadataLog } from './quorum/kafka-metadata-log.ts';
 import { KRaftVersionListener } from './quorum/kraft-version-listener.ts';
-import { QUORUM_STATE_FILE } from './quorum/metadata-log-names.ts';
+import { QUORUM_STATE_FILE, RECOVERY_MARKER } from './quorum/metadata-log-names.ts';
 import type { QuorumAccess } from './quorum/quorum-access.ts';
 import { RaftNetwork } from './quorum/raft-network.ts';
 import type { TlsStores } from './network/tls-stores.ts';
@@ -198,6 +199,13 @@ export class SharedServer {
 }
 
 function openMetadataLog(runtime: Runtime, logger: Logger, config: KafkaConfig): KafkaMetadataLog {
+  if (runtime.disk.statSync(join(config.metadataLogDir, RECOVERY_MARKER)) !== undefined) {
+    throw new KafkaError(
+      Errors.KAFKA_STORAGE_ERROR,
+      `'odradek quorum recover' was interrupted, so the metadata in ${config.metadataLogDir} is incomplete. Run the ` +
+        'same command again, then start the node',
+    );
+  }
   return KafkaMetadataLog.open(runtime, logger, {
     metadataLogDir: config.metadataLogDir,
     baseConfig: logConfigOf(config, new Map()),

@@ -1,9 +1,10 @@
 import { sub64 } from '../../../base/int64.ts';
-import { describeQuorum, type QuorumReplica, removeVoter } from '../../../client/admin/quorum.ts';
+import { addVoter, describeQuorum, type QuorumReplica, removeVoter } from '../../../client/admin/quorum.ts';
 import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { heading, printJson, printTable } from '../../frame/output.ts';
 import { ToolError } from '../../frame/tool-context.ts';
+import { NODE_OPTIONS, recover, save } from './recovery-commands.ts';
 
 const describe = command({
   usage: 'describe',
@@ -48,6 +49,24 @@ const describe = command({
   },
 });
 
+const add = command({
+  usage: 'add',
+  summary: 'make the running controller of this machine a voter',
+  options: { ...ADMIN_OPTIONS, ...NODE_OPTIONS },
+  async run(context, args) {
+    const { loadConfig } = await import('../../../nodes/configuration-files.ts');
+    const { readIdentity } = await import('../../../nodes/recovery/saved-node.ts');
+    const { config } = loadConfig(context, args.config, args.override);
+    const { nodeId, directoryId, endpoints } = readIdentity(context.runtime.disk, config);
+    if (endpoints.length === 0)
+      throw new ToolError(`node ${nodeId} is no controller: see process.roles in ${args.config}`);
+    const voter = { voterId: nodeId, voterDirectoryId: directoryId, listeners: [...endpoints] };
+    await withCluster(context, args, client => addVoter(client, voter));
+    context.print(`Added ${nodeId} to the voters`);
+    return 0;
+  },
+});
+
 const remove = command({
   usage: 'remove <id>',
   summary: 'take a controller out of the voters',
@@ -65,4 +84,4 @@ const remove = command({
   },
 });
 
-export const QUORUM_COMMANDS: readonly Command[] = [describe, remove];
+export const QUORUM_COMMANDS: readonly Command[] = [describe, add, remove, save, recover];
