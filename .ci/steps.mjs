@@ -81,7 +81,12 @@ const GATE = [
     name: 'package',
     summary: 'the package, installed outside the checkout',
     limitMinutes: 10,
-    concerns: [...sources('nodes', 'findings', 'tools', 'cluster'), 'bin/', 'config/', 'test/released/package-install'],
+    concerns: [
+      ...sources('nodes', 'findings', 'tools', 'cluster'),
+      'bin/',
+      'config/',
+      'test/released/package-install',
+    ],
     ...checks({ paths: ['test/released/package-install'] }),
   },
 ];
@@ -115,6 +120,19 @@ const FULL = [
     limitMinutes: 15,
     concerns: [...CORE, ...DRIVERS],
     ...checks({ paths: ['test/failover/'], env: { QUICK: '1' } }),
+  },
+  {
+    name: 'reliability',
+    summary: 'each fault of docs/RELIABILITY.md once, in a phase that the seed selects, and the runbooks',
+    limitMinutes: 25,
+    concerns: [
+      ...CORE,
+      ...sources('nodes', 'tools'),
+      ...DRIVERS,
+      ...tests('reliability'),
+      'docs/OPERATIONS.md',
+    ],
+    ...checks({ paths: ['test/reliability/'], env: { QUICK: '1' } }),
   },
   {
     name: 'upgrade',

@@ -29,6 +29,10 @@ afterEach(async () => {
 const QUESTIONS =
   /^(bin\/)?odradek(\.mjs)? (topic|produce|group|why|config(?! diff)|acl(?! why)|quota|quorum|feature|log-dir|txn|perf) /m;
 
+/** test/reliability/runbooks.check.ts runs these by the title in their first line. */
+const isRunbook = (text: string): boolean =>
+  /^# (Replace a|Do without a|Recovery, step|Change the replication factor)/.test(text);
+
 test('each snippet is run by some test', () => {
   // The other snippets with these words are run by test/clients/document-snippets.check.ts.
   const elsewhere =
@@ -58,6 +62,7 @@ test('each snippet is run by some test', () => {
   ];
   const left = documentSnippets().filter(
     ({ text }) =>
+      !isRunbook(text) &&
       !elsewhere.test(text) &&
       !read.test(text) &&
       !providers.test(text) &&
@@ -102,7 +107,9 @@ describe('a snippet', { timeout: 200_000 }, () => {
         esac
         '${process.execPath}' '${projectRoot}/bin/odradek.mjs' "$@" -b ${cluster.bootstrapServers}
       }`;
-    const texts = documentSnippets().flatMap(({ text }) => (QUESTIONS.test(text) ? [text] : []));
+    const texts = documentSnippets().flatMap(({ text }) =>
+      QUESTIONS.test(text) && !isRunbook(text) ? [text] : [],
+    );
     expect(texts.length).toBeGreaterThan(3);
     let program = [odradek, ...texts].join('\n').replaceAll(/^bin\/odradek\.mjs /gm, 'odradek ');
     // It need not take long.

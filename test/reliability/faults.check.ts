@@ -1,0 +1,46 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { FAULTS } from './faults.ts';
+import { PHASES } from './phases.ts';
+import { Sandbox } from './sandbox.ts';
+
+/*
+ * The promises of docs/RELIABILITY.md. `QUICK=1` runs each fault in one phase, which `SEED` selects. `ONLY` is a regular
+ * expression for the names of the cases.
+ */
+
+const SEED = Number(process.env['SEED'] ?? 7);
+const ONLY = new RegExp(process.env['ONLY'] ?? '');
+const LOSSES = 'the checkers find real losses';
+const CASES = FAULTS.flatMap((fault, index) =>
+  PHASES.filter((_, each) => process.env['QUICK'] !== '1' || each === (SEED + index) % PHASES.length).map(
+    phase => [fault.name, phase.name] as const,
+  ),
+).filter(names => ONLY.test(names.join(' during ')));
+const OPTIONS = { timeout: 450_000, concurrent: true };
+
+let sandbox: Sandbox;
+
+beforeAll(async () => {
+  sandbox = await Sandbox.prepare();
+  return () => sandbox.remove();
+});
+
+const summaries: string[] = [];
+afterAll(() => void process.stdout.write(`\n${summaries.sort().join('\n')}\n`));
+
+test.for(CASES)('%s during %s', OPTIONS, async ([fault, phase]) => {
+  const { problems, summary } = await sandbox.run(fault, phase);
+  summaries.push(`${fault} during ${phase}: ${summary}`);
+  expect(problems.join('\n')).toBe('');
+});
+
+test.for([LOSSES].filter(name => ONLY.test(name)))('%s', OPTIONS, async () => {
+  const found = (await sandbox.run('real-losses')).problems.join('\n');
+  expect(found).toMatch(/^aborted transactions that are shown/m);
+  expect(found).toMatch(/no service within 1000 ms: silent partitions \[0,1,2\]/);
+  expect(found).toMatch(/^acknowledged records that are not at their offset/m);
+  expect(found).toMatch(/^records of partition 0 that were read otherwise/m);
+  expect(found).toMatch(/^partition 1: \d+ at \d+ and \d+/m);
+  expect(found).toMatch(/-2: node 1 and node 2 have \d+ and \d+ bytes, alike up to byte/);
+  expect(found).toMatch(/committed offset -1 after \d+/);
+});

@@ -1,0 +1,29 @@
+import { FAULTS } from './faults.ts';
+import { checkRealLosses } from './real-losses.ts';
+import { PHASES } from './phases.ts';
+import { runCase } from './run-case.ts';
+
+/* The first process of a sandbox. Arguments: a fault and a phase, or `real-losses`. Prints an `Outcome` as JSON. */
+
+export interface Outcome {
+  /** The findings of the checkers. */
+  readonly problems: readonly string[];
+  /** One line of figures. */
+  readonly summary: string;
+}
+
+// Process 1 shows that this is a sandbox. Anywhere else the case would change the machine's network and mounts.
+if (process.pid !== 1) throw new Error('this program runs only in the namespaces that sandbox.ts makes');
+// The test holds standard input open. If the test is killed, the sandbox ends too.
+process.stdin.on('end', () => process.exit(1)).resume();
+
+function run([faultName, phaseName]: string[]): Promise<Outcome> {
+  if (faultName === 'real-losses') return checkRealLosses();
+  const fault = FAULTS.find(({ name }) => name === faultName);
+  const phase = PHASES.find(({ name }) => name === phaseName);
+  if (fault === undefined || phase === undefined) throw new Error(`no case ${faultName} ${phaseName}`);
+  return runCase(fault, phase);
+}
+
+const outcome = await run(process.argv.slice(2));
+process.stdout.write(JSON.stringify(outcome), () => process.exit(0));

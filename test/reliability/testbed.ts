@@ -1,0 +1,157 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Arena } from '../failover/arena.ts';
+import type { Traffic } from '../failover/traffic.ts';
+import type { BrokerLaunch } from '../support/broker-process.ts';
+import type { ClusterNode, ClusterProcess, NodeOptions } from '../support/cluster-process.ts';
+import { odradek } from '../support/odradek-process.ts';
+import { Disk } from './disk.ts';
+import { Ledger } from './ledger.ts';
+import { addressOf, createNetwork, onHostOf } from './network.ts';
+import { holdsWithin, waitUntil } from './wait-until.ts';
+
+export const VOTERS = [1, 2, 3];
+/** A broker that is no controller, and has no replicas of the clients' topics until a reassignment. */
+export const SPARE_BROKER = 4;
+export const NODES = [...VOTERS, SPARE_BROKER];
+/** Each voter leads one partition of each topic of the clients. */
+export const ASSIGNMENTS = [
+  [1, 2, 3],
+  [2, 3, 1],
+  [3, 1, 2],
+];
+
+/** These follow the short timeouts of `ClusterProcess`. */
+const PROPERTIES = {
+  'replica.lag.time.max.ms': '4000',
+  'transaction.state.log.num.partitions': '4',
+  'log.dirs.min.free.bytes': `${8 * 1024 * 1024}`,
+};
+/** Small answers, so that a throttle can hold a reassignment of a few kilobytes. */
+const SMALL_FETCHES = { 'replica.fetch.max.bytes': '2048' };
+
+export interface TestbedOptions {
+  /** Keeps the metadata log off the disk with the partitions. */
+  readonly hasMetadataDisk?: boolean;
+  /** Gives the nodes disks on which {@link Disk.fail} works. */
+  readonly hasFailingDisks?: boolean;
+  /** Runs the nodes under libfaketime, so that {@link Testbed.setClock} works. */
+  readonly hasOwnClocks?: boolean;
+}
+
+/**
+ * Four nodes in a sandbox, each with a network namespace and a disk of its own, under the load of an idempotent
+ * producer, a consumer group and transactions.
+ */
+export class Testbed {
+  readonly arena: Arena;
+  readonly cluster: ClusterProcess;
+  readonly traffic: Traffic;
+  readonly ledger: Ledger;
+  private readonly disks: ReadonlyMap<number, Disk>;
+
+  private constructor(arena: Arena, ledger: Ledger, disks: ReadonlyMap<number, Disk>) {
+    this.arena = arena;
+    this.cluster = arena.cluster;
+    this.traffic = arena.traffics[0]!;
+    this.ledger = ledger;
+    this.disks = disks;
+  }
+
+  static async start(options: TestbedOptions): Promise<Testbed> {
+    await createNetwork(NODES);
+    const disks = new Map<number, Disk>();
+    const nodes: NodeOptions[] = [];
+    for (const id of NODES) {
+      const disk = await Disk.create(join(tmpdir(), `disk-${id}`), options.hasFailingDisks === true);
+      disks.set(id, disk);
+      nodes.push({
+        id,
+        roles: id === SPARE_BROKER ? ['broker'] : ['broker', 'controller'],
+        launch: launchOf(id, options),
+        host: addressOf(id),
+        dataDirectory: join(disk.mountPoint, 'data'),
+        properties: {
+          ...PROPERTIES,
+          ...(id === SPARE_BROKER ? SMALL_FETCHES : {}),
+          ...(options.hasMetadataDisk ? { 'metadata.log.dir': join(tmpdir(), `metadata-${id}`) } : {}),
+        },
+      });
+    }
+    const arena = await Arena.start({
+      nodes,
+      clients: ['franz-go'],
+      assignments: ASSIGNMENTS,
+      strictCommits: true,
+    });
+    return new Testbed(arena, await Ledger.start(arena.cluster, ASSIGNMENTS), disks);
+  }
+
+  diskOf({ id }: ClusterNode): Disk {
+    return this.disks.get(id)!;
+  }
+
+  /** Sets a node's wall clock off by `seconds`, within a second. Its monotonic clock stays right, as under NTP. */
+  setClock({ id }: ClusterNode, seconds: number): void {
+    writeFileSync(clockFile(id), `${seconds < 0 ? '' : '+'}${seconds}\n`);
+  }
+
+  logOf({ process }: ClusterNode): string {
+    return readFileSync(process.logFile, 'utf8');
+  }
+
+  waitForLog(node: ClusterNode, text: string): Promise<void> {
+    return waitUntil(`"${text}" in the log of node ${node.id}`, () => this.logOf(node).includes(text));
+  }
+
+  /**
+   * Waits until the cluster serves: from now on, a record is acknowledged on every partition, and a new transaction is
+   * committed and read. Returns the milliseconds that this took. Throws after `limitMs`.
+   */
+  async waitForService(limitMs: number): Promise<number> {
+    const { ledger, traffic } = this;
+    const since = performance.now();
+    // The transaction with the number `size` may have begun already.
+    const next = ledger.outcomes.size + 1;
+    const serves = () => traffic.history.silentSince(since).length === 0 && ledger.hasShown(next);
+    if (await holdsWithin(limitMs, serves)) return performance.now() - since;
+    const silent = traffic.history.silentSince(since);
+    throw new Error(`no service within ${limitMs} ms: silent partitions [${silent}]; ${ledger.describe()}`);
+  }
+
+  /** Waits until every broker is back and every replica of every topic is in sync. */
+  async waitUntilHealthy(): Promise<void> {
+    const { topics } = await this.cluster.metadata();
+    await this.cluster.waitUntilHealthy(topics.map(({ name }) => name!));
+  }
+
+  /** Ends the load, and returns the findings of all checkers. */
+  async verify(): Promise<string[]> {
+    await this.ledger.drain();
+    const ended = this.cluster.nodes.filter(({ process }) => process.unexpectedExit !== undefined);
+    if (ended.length > 0) return ended.map(({ id }) => `node ${id} has ended by itself`);
+    return [...(await this.ledger.verify()), ...(await this.arena.verify())];
+  }
+}
+
+function clockFile(id: number): string {
+  return join(tmpdir(), `clock-${id}`);
+}
+
+function launchOf(id: number, { hasOwnClocks }: TestbedOptions): BrokerLaunch {
+  const launch = odradek();
+  writeFileSync(clockFile(id), '+0\n');
+  const clock = {
+    // The loader replaces $LIB by the folder of this architecture's libraries.
+    LD_PRELOAD: '/usr/$LIB/faketime/libfaketimeMT.so.1',
+    FAKETIME_TIMESTAMP_FILE: clockFile(id),
+    FAKETIME_CACHE_DURATION: '1',
+    FAKETIME_DONT_FAKE_MONOTONIC: '1',
+    FAKETIME_FORCE_MONOTONIC_FIX: '0',
+    FAKETIME_DISABLE_SHM: '1',
+    NO_FAKE_STAT: '1',
+  };
+  const env = { ...process.env, ...(hasOwnClocks ? clock : {}) };
+  return { ...launch, command: (...args) => onHostOf(id, { ...launch.command(...args), env }) };
+}
