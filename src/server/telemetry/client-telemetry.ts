@@ -59,8 +59,8 @@ export interface ClientTelemetryOptions {
 }
 
 /**
- * The metrics that clients push (KIP-714). A client asks what it shall push, and then pushes in the interval that it
- * was told:
+ * The metrics that clients push (KIP-714). A client asks which metrics to push, and then pushes them at the interval
+ * that the broker has returned:
  *
  * ```text
  * GetTelemetrySubscriptions ──► id, metrics, interval ──► PushTelemetry ──(interval)──► PushTelemetry ──► ...
