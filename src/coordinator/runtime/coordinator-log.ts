@@ -1,6 +1,6 @@
 import { invariant } from '../../base/assert.ts';
 import { add64, type LeaderEpoch, type Offset } from '../../base/int64.ts';
-import type { Logger } from '../../base/logger.ts';
+import { LimitedLogger, type Logger } from '../../base/logger.ts';
 import type { SnapshotRegistry } from '../../base/snapshot-registry.ts';
 import type { CompressionType } from '../../compression/compression-type.ts';
 import { Errors } from '../../protocol/errors.ts';
@@ -16,6 +16,9 @@ import { coordinatorErrorOf } from './coordinator-errors.ts';
 import type { CoordinatorResult, CoordinatorShard, SerializedRecord } from './coordinator-shard.ts';
 import type { Completion } from './deferred-events.ts';
 import type { CoordinatorPartition, PartitionWriter } from './partition-writer.ts';
+
+/** Clients repeat a failed write at once, for as long as the disk is full or too few replicas are in sync. */
+const FAILURE_LOG_PERIOD_MS = 10_000;
 
 export interface CoordinatorLogOptions {
   readonly partition: CoordinatorPartition;
@@ -65,6 +68,7 @@ export class CoordinatorLog<R> {
   written: Offset = 0;
   private readonly runtime: Runtime;
   private readonly logger: Logger;
+  private readonly limited: LimitedLogger;
   private readonly options: CoordinatorLogOptions;
   private readonly owner: LogOwner<R>;
   private batch: CoordinatorBatch | undefined;
@@ -73,6 +77,7 @@ export class CoordinatorLog<R> {
   constructor(runtime: Runtime, logger: Logger, options: CoordinatorLogOptions, owner: LogOwner<R>) {
     this.runtime = runtime;
     this.logger = logger;
+    this.limited = new LimitedLogger(logger, () => runtime.clock.monotonicMs(), FAILURE_LOG_PERIOD_MS);
     this.options = options;
     this.owner = owner;
   }
@@ -219,7 +224,7 @@ export class CoordinatorLog<R> {
       );
     } catch (error) {
       const code = coordinatorErrorOf(error);
-      this.logger.warn('an append to the log of a coordinator failed', {
+      this.limited.warn(String(code), 'an append to the log of a coordinator failed', {
         ...options.partition,
         error: String(error),
       });

@@ -144,6 +144,16 @@ describe('a write operation', () => {
     expect(later.partitions.records()).toHaveLength(2);
   });
 
+  it('that clients repeat on a full disk does not flood the log with warnings', async () => {
+    const h = await Harness.active();
+    h.partitions.failWith = Errors.KAFKA_STORAGE_ERROR;
+    for (let attempt = 0; attempt < 50; attempt++) {
+      h.write([['a', '1']]);
+      await h.clock.settle();
+    }
+    expect(h.logger.messages('warn')).toEqual(['an append to the log of a coordinator failed']);
+  });
+
   it('whose append fails takes its whole batch back, and nothing before it', async () => {
     const h = await Harness.active();
     h.partitions.autoCommit = false;
