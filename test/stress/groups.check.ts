@@ -7,6 +7,11 @@ import {
   IncrementalAlterConfigsResponse,
 } from '../../src/protocol/messages/44-incremental-alter-configs.ts';
 import { ListGroupsRequest, ListGroupsResponse } from '../../src/protocol/messages/16-list-groups.ts';
+import { LeaveGroupRequest, LeaveGroupResponse } from '../../src/protocol/messages/13-leave-group.ts';
+import {
+  ConsumerGroupDescribeRequest,
+  ConsumerGroupDescribeResponse,
+} from '../../src/protocol/messages/69-consumer-group-describe.ts';
 import { BenchConnection, check, waitForCoordinators } from '../bench/bench-connection.ts';
 import { joinClassic, syncClassic } from '../bench/group-members.ts';
 import { consumerMember, type Member, settle, streamsThread } from './large-groups.ts';
@@ -84,6 +89,30 @@ describe('a consumer group of 1,000 members with 500 topic names each', () => {
     );
     await harmless('joining', () => settle(members, count));
     await harmless('leaving', () => leaveAll(members));
+    expect(await stateOf(groupId)).toBe('Empty');
+  });
+
+  test('is described, and one LeaveGroup removes all its members', async () => {
+    const groupId = 'removed';
+    const topicsOf = (index: number) => TOPICS.with(index % TOPICS.length, `own-${index}`);
+    const members = connections.map((each, index) =>
+      consumerMember(each, groupId, topicsOf(index), 'uniform'),
+    );
+    await settle(members, count);
+    const admin = connections[0]!;
+    await harmless('describing', async () => {
+      const types = [ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse] as const;
+      const described = (await admin.send(...types, 1, { groupIds: [groupId] })).groups[0]!.members;
+      expect(described.map(({ memberId }) => memberId).sort()).toEqual(
+        members.map(({ memberId }) => memberId).sort(),
+      );
+      expect(described.every(each => each.subscribedTopicNames.length === TOPICS.length)).toBe(true);
+    });
+    await harmless('removing', async () => {
+      const request = { groupId, members: members.map(({ memberId }) => ({ memberId })) };
+      const answer = await admin.send(LeaveGroupRequest, LeaveGroupResponse, 5, request);
+      expect(answer.members.map(({ errorCode }) => errorCode)).toEqual(members.map(() => 0));
+    });
     expect(await stateOf(groupId)).toBe('Empty');
   });
 

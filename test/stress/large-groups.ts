@@ -17,6 +17,7 @@ const REBALANCE_MS = 300_000;
 
 /** A member of a group of the consumer or the streams protocol. */
 export interface Member {
+  readonly memberId: string;
   /** 0 before it has joined. */
   readonly epoch: number;
   /** The names of its partitions or active tasks. */
@@ -66,6 +67,7 @@ export function consumerMember(
       }),
     );
   return {
+    memberId,
     get epoch() {
       return memberEpoch;
     },
@@ -116,6 +118,7 @@ export function streamsThread(
       }),
     );
   return {
+    memberId,
     get epoch() {
       return state.memberEpoch;
     },

@@ -7,6 +7,10 @@ import { ProduceRequest, ProduceResponse } from '../../src/protocol/messages/00-
 import { ListOffsetsRequest, ListOffsetsResponse } from '../../src/protocol/messages/02-list-offsets.ts';
 import { CreateTopicsRequest, CreateTopicsResponse } from '../../src/protocol/messages/19-create-topics.ts';
 import {
+  DeleteRecordsRequest,
+  DeleteRecordsResponse,
+} from '../../src/protocol/messages/21-delete-records.ts';
+import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
 } from '../../src/protocol/messages/44-incremental-alter-configs.ts';
@@ -14,6 +18,18 @@ import {
   ShareGroupHeartbeatRequest,
   ShareGroupHeartbeatResponse,
 } from '../../src/protocol/messages/76-share-group-heartbeat.ts';
+import {
+  ShareGroupDescribeRequest,
+  ShareGroupDescribeResponse,
+} from '../../src/protocol/messages/77-share-group-describe.ts';
+import {
+  ShareAcknowledgeRequest,
+  ShareAcknowledgeResponse,
+} from '../../src/protocol/messages/79-share-acknowledge.ts';
+import {
+  DescribeShareGroupOffsetsRequest,
+  DescribeShareGroupOffsetsResponse,
+} from '../../src/protocol/messages/90-describe-share-group-offsets.ts';
 import { ShareFetchRequest, ShareFetchResponse } from '../../src/protocol/messages/78-share-fetch.ts';
 import { RecordBatchBuilder } from '../../src/record/record-batch-builder.ts';
 import { AcknowledgeType } from '../../src/share-delivery/record-state.ts';
@@ -60,10 +76,14 @@ async function connect(): Promise<BenchConnection> {
 const listOf = (configs: Record<string, string>) =>
   Object.entries(configs).map(([name, value]) => ({ name, value }));
 
-async function createTopics(names: readonly string[], configs: Record<string, string> = {}): Promise<void> {
+async function createTopics(
+  names: readonly string[],
+  configs: Record<string, string> = {},
+  numPartitions = 1,
+): Promise<void> {
   const topics = names.map(name => ({
     name,
-    numPartitions: 1,
+    numPartitions,
     replicationFactor: 1,
     configs: listOf(configs),
   }));
@@ -105,6 +125,7 @@ async function endOf(name: string) {
 class Member {
   epoch = 0;
   topicIds: Uuid[] = [];
+  partitionCount = 0;
   private readonly connection: BenchConnection;
   private readonly ids: { readonly groupId: string; readonly memberId: string };
   private readonly topics: readonly string[];
@@ -131,6 +152,9 @@ class Member {
     check('ShareGroupHeartbeat', answer.errorCode);
     this.epoch = answer.memberEpoch;
     this.topicIds = answer.assignment?.topicPartitions.map(({ topicId }) => topicId) ?? this.topicIds;
+    this.partitionCount =
+      answer.assignment?.topicPartitions.flatMap(({ partitions }) => partitions).length ??
+      this.partitionCount;
   }
 
   /** Acknowledges the records from `firstOffset` on, and fetches. Returns the size of the records in the answer. */
@@ -167,8 +191,8 @@ async function settle(members: readonly Member[], count: number): Promise<void> 
 }
 
 /** The only member of a new group, with a new topic of the same name. */
-async function loneMember(name: string, configs: Record<string, string>): Promise<Member> {
-  await createTopics([name]);
+async function loneMember(name: string, configs: Record<string, string>, partitions = 1): Promise<Member> {
+  await createTopics([name], {}, partitions);
   const resource = {
     resourceType: ConfigResourceType.GROUP,
     resourceName: name,
@@ -180,6 +204,14 @@ async function loneMember(name: string, configs: Record<string, string>): Promis
   const member = new Member(await connect(), name, 'member', [name]);
   await settle([member], 1);
   return member;
+}
+
+/** Runs the loads one after the other, and fails for each one that holds up the broker's event loop. */
+async function expectShortTurns(phases: Record<string, () => Promise<unknown>>): Promise<void> {
+  for (const [phase, load] of Object.entries(phases)) {
+    const figures = await watch.measure(load);
+    expect.soft(figures.longestTurnMs, phase).toBeLessThan(TURN_MS_MAX);
+  }
 }
 
 const createDeadLetterTopic = (name: string) =>
@@ -219,6 +251,17 @@ test('letters of a large compressed batch wait in a metric until their topic is 
   expect(figures.longestTurnMs).toBeLessThan(TURN_MS_MAX);
 });
 
+test('waiting letters whose records are deleted are counted in a metric', async () => {
+  const member = await loneMember('lost', withCopies('dlq.lost'));
+  await produce('lost', 3, 10, CompressionType.NONE);
+  await member.fetch(3);
+  await member.fetch(0, 0, Array(3).fill(REJECT));
+  const topics = [{ name: 'lost', partitions: [{ partitionIndex: 0, offset: 2 }] }];
+  await admin.send(DeleteRecordsRequest, DeleteRecordsResponse, 2, { topics, timeoutMs: 30_000 });
+  const name = 'odradek_sharegroup_dead_letters_lost_total{sharegroup="lost",topic="lost"}';
+  await expect.poll(async () => (await scrape(metricsPort)).get(name)).toBe(2);
+});
+
 test('key order sends about 1 MB for 941 records of 1 KB with one key', async () => {
   const member = await loneMember('ordered', { 'share.key.order.enable': 'true' });
   await produce('ordered', 941, 1_024, CompressionType.NONE);
@@ -231,7 +274,7 @@ test('key order sends about 1 MB for 941 records of 1 KB with one key', async ()
   expect(figures.longestTurnMs).toBeLessThan(TURN_MS_MAX);
 });
 
-test('200 members with 300 topics each join and leave without a long turn', async () => {
+test('200 members with 300 topics each join, are described and leave without a long turn', async () => {
   const groupId = 'large';
   const topics = Array.from({ length: 300 }, (_, i) => `jobs.region-${i}`);
   await createTopics(topics);
@@ -241,10 +284,86 @@ test('200 members with 300 topics each join and leave without a long turn', asyn
     members.push(new Member(await connect(), groupId, `member-${i}`, topics.toSpliced(i, 1)));
   const phases = {
     joining: () => settle(members, topics.length - 1),
+    describing: async () => {
+      const types = [ShareGroupDescribeRequest, ShareGroupDescribeResponse] as const;
+      const { groups } = await admin.send(...types, 1, { groupIds: [groupId] });
+      const counts = groups[0]!.members.map(({ assignment }) => assignment.topicPartitions.length);
+      expect(counts).toEqual(members.map(() => topics.length - 1));
+    },
     leaving: () => Promise.all(members.map(member => member.beat(-1))),
   };
-  for (const [phase, load] of Object.entries(phases)) {
-    const figures = await watch.measure(load);
-    expect.soft(figures.longestTurnMs, phase).toBeLessThan(TURN_MS_MAX);
-  }
+  await expectShortTurns(phases);
+});
+
+test('one member fetches and acknowledges 5,000 partitions, and their offsets are described', async () => {
+  const name = 'wide';
+  const indexes = Array.from({ length: 5_000 }, (_, index) => index);
+  const member = await loneMember(name, {}, indexes.length);
+  await expect
+    .poll(() => member.beat().then(() => member.partitionCount), { interval: ROUND_MS })
+    .toBe(indexes.length);
+  const produceToAll = async () => {
+    const builder = new RecordBatchBuilder();
+    builder.append({ timestamp: Date.now(), key: null, value: Buffer.from('job') });
+    const records = builder.build();
+    const topicData = [{ name, partitionData: indexes.map(index => ({ index, records })) }];
+    const answer = await admin.send(ProduceRequest, ProduceResponse, 12, {
+      acks: -1,
+      timeoutMs: 60_000,
+      topicData,
+    });
+    for (const { errorCode } of answer.responses[0]!.partitionResponses) check('Produce', errorCode);
+  };
+  const connection = await connect();
+  let sessionEpoch = 0;
+  /** A request for all partitions. With `accepted` it accepts the record at this offset of each. */
+  const request = (accepted?: number) => {
+    const acknowledgementBatches =
+      accepted === undefined
+        ? []
+        : [{ firstOffset: accepted, lastOffset: accepted, acknowledgeTypes: [ACCEPT] }];
+    const partitions = indexes.map(partitionIndex => ({ partitionIndex, acknowledgementBatches }));
+    const topics = [{ topicId: member.topicIds[0]!, partitions }];
+    return { groupId: name, memberId: 'member', shareSessionEpoch: sessionEpoch++, topics };
+  };
+  /** Returns the number of partitions with acquired records. */
+  const fetch = async (accepted?: number) => {
+    const limits = { maxWaitMs: 1_000, minBytes: 1, maxRecords: 10_000, batchSize: 500 };
+    const body = { ...request(accepted), ...limits, forgottenTopicsData: [] };
+    const answer = await connection.send(ShareFetchRequest, ShareFetchResponse, 2, body);
+    check('ShareFetch', answer.errorCode);
+    const partitions = answer.responses.flatMap(topic => topic.partitions);
+    for (const each of partitions) check('ShareFetch', each.errorCode || each.acknowledgeErrorCode);
+    return partitions.filter(({ acquiredRecords }) => acquiredRecords.length > 0).length;
+  };
+  const fetchAll = async () => {
+    for (let acquired = 0; acquired < indexes.length; ) acquired += await fetch();
+  };
+  await produceToAll();
+  await expectShortTurns({
+    'the first fetches': fetchAll,
+    acknowledging: async () => {
+      const answer = await connection.send(ShareAcknowledgeRequest, ShareAcknowledgeResponse, 2, request(0));
+      expect(answer.responses[0]!.partitions.map(({ errorCode }) => errorCode)).toEqual(indexes.map(() => 0));
+    },
+  });
+  await produceToAll();
+  await expectShortTurns({
+    'fetching all at once': async () => expect(await fetch()).toBe(indexes.length),
+    'acknowledging with a fetch': async () => expect(await fetch(1)).toBe(0),
+    'describing offsets': async () => {
+      const types = [DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse] as const;
+      const { groups } = await admin.send(...types, 1, { groups: [{ groupId: name, topics: null }] });
+      expect(groups[0]!.topics[0]!.partitions.map(({ lag }) => lag)).toEqual(indexes.map(() => 0));
+    },
+    'closing the session and opening another': async () => {
+      const body = { ...request(), shareSessionEpoch: -1, topics: [] };
+      check(
+        'ShareAcknowledge',
+        (await connection.send(ShareAcknowledgeRequest, ShareAcknowledgeResponse, 2, body)).errorCode,
+      );
+      sessionEpoch = 0;
+      expect(await fetch()).toBe(0);
+    },
+  });
 });
