@@ -19,8 +19,8 @@ export type RoundsByBroker = Record<string, Figures[]>;
 
 /** A round of the warm-up counts as a rise if it is this much better than all before it. */
 const RISE = 1.03;
-/** The warm-up ends after this long without a rise. */
-const STEADY_SECONDS = 4;
+/** The warm-up ends after this many rounds without a rise; after twice as many for brokers that have just started. */
+const STEADY_ROUNDS = 2;
 /** The least warm-up of brokers that have just started, and the most of any. */
 const FIRST_WARM_UP_SECONDS = 20;
 const WARM_UP_SECONDS_MAX = 120;
@@ -112,15 +112,15 @@ async function warmUp(bench: WarmCase, brokers: WarmBrokers, round: WarmRound): 
   const startedAt = performance.now();
   const seen: number[] = [];
   let best = 0;
-  let roseAtSeconds = 0;
+  let steadyRounds = 0;
   for (let seconds = 0; seconds < WARM_UP_SECONDS_MAX; ) {
     const value = (await round())[figure]!;
     const score = better === 'more' ? value : 1 / value;
     seconds = (performance.now() - startedAt) / 1000;
-    if (score > best * RISE) roseAtSeconds = seconds;
+    steadyRounds = score > best * RISE ? 0 : steadyRounds + 1;
     best = Math.max(best, score);
     seen.push(Number(value.toPrecision(3)));
-    if (seconds >= leastSeconds && seconds - roseAtSeconds >= STEADY_SECONDS) break;
+    if (seconds >= leastSeconds && steadyRounds >= STEADY_ROUNDS * (brokers.isWarm ? 1 : 2)) break;
   }
   brokers.isWarm = true;
   say(`${bench.name}, warm-up of ${brokers.name}: ${seen.join(', ')} ${unit}`);
