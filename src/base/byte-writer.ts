@@ -192,6 +192,14 @@ export class ByteWriter {
     return taken;
   }
 
+  /** As {@link take}, in the chunks of {@link chunks}. */
+  takeChunks(): Buffer[] {
+    const taken = this.chunks();
+    this.done = [];
+    this.clear();
+    return taken;
+  }
+
   /** Forgets what was written since the last {@link take}. */
   clear(): void {
     if (this.done.length > 0) this.done = [];

@@ -111,6 +111,8 @@ export const memoryPool = new MemoryPool();
  */
 export class MemoryReference {
   private view: Buffer | undefined;
+  /** Defined if the memory is the pool's. Kept here because `view.buffer` is a slow call into V8. */
+  private counted: Counted | undefined;
 
   /** `view` is any buffer. If its memory is the pool's, another reference must hold it during this call. */
   constructor(view: Buffer) {
@@ -118,6 +120,7 @@ export class MemoryReference {
     if (memory.uses !== undefined) {
       invariant(memory.uses !== FREE, 'memory', 'memory is referenced after its last release');
       memory.uses++;
+      this.counted = memory;
     }
     this.view = view;
   }
@@ -129,8 +132,10 @@ export class MemoryReference {
   }
 
   release(): void {
-    const memory = this.bytes.buffer as Counted;
+    invariant(this.view !== undefined, 'memory', 'a reference is used after its release');
+    const { counted } = this;
     this.view = undefined;
-    if (memory.uses !== undefined && --memory.uses === 0) memoryPool.put(memory.whole!);
+    this.counted = undefined;
+    if (counted !== undefined && --counted.uses! === 0) memoryPool.put(counted.whole!);
   }
 }

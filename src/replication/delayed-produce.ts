@@ -31,11 +31,13 @@ export function failedAppend(error: unknown, logStartOffset: Offset = -1): Parti
   };
 }
 
+const NO_RECORD_ERRORS: PartitionAppendResult['recordErrors'] = [];
+
 function appended(info: LogAppendInfo): PartitionAppendResult {
   return {
     errorCode: Errors.NONE,
     errorMessage: null,
-    recordErrors: [],
+    recordErrors: NO_RECORD_ERRORS,
     baseOffset: info.firstOffset,
     logAppendTimeMs: info.logAppendTime,
     logStartOffset: info.logStartOffset,

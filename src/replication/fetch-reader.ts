@@ -37,12 +37,6 @@ export interface FetchReaderOptions {
   readonly traffic: TopicTraffic;
 }
 
-const NO_DATA: Pick<FetchPartitionResult, 'data' | 'abortedTransactions' | 'divergingEpoch'> = {
-  data: undefined,
-  abortedTransactions: undefined,
-  divergingEpoch: undefined,
-};
-
 /**
  * Reads what fetches ask for. A follower's fetch also tells how far its replica is.
  *
@@ -171,11 +165,11 @@ export class FetchReader {
     const log = clientRack === undefined ? partition.leaderLog() : partition.anyLog();
     partition.checkLeaderEpoch(wanted.currentLeaderEpoch);
     const preferredReadReplica = this.preferredReadReplica(partition, clientRack, wanted);
-    if (preferredReadReplica >= 0) return { ...positionsOf(log), ...NO_DATA, preferredReadReplica };
+    if (preferredReadReplica >= 0) return { ...resultOf(log, undefined, false), preferredReadReplica };
     // A replica that has nothing of a later epoch may only be behind: that its log ends first says nothing.
     const isJudge = partition.isLeader || (log.latestEpoch ?? -1) > wanted.lastFetchedEpoch;
     const divergingEpoch = isJudge ? divergence(log, wanted) : undefined;
-    if (divergingEpoch !== undefined) return { ...positionsOf(log), ...NO_DATA, divergingEpoch };
+    if (divergingEpoch !== undefined) return { ...resultOf(log, undefined, false), divergingEpoch };
     const data = log.read(wanted.fetchOffset, maxBytes, isolation, minOneMessage);
     return resultOf(log, data, wanted.fetchOffset >= endOf(log, isolation));
   }
@@ -205,7 +199,7 @@ export class FetchReader {
     const log = partition.leaderLog();
     partition.checkLeaderEpoch(wanted.currentLeaderEpoch);
     const divergingEpoch = divergence(log, wanted);
-    if (divergingEpoch !== undefined) return { ...positionsOf(log), ...NO_DATA, divergingEpoch };
+    if (divergingEpoch !== undefined) return { ...resultOf(log, undefined, false), divergingEpoch };
     const isThrottled = this.isThrottled(partition, params.replicaId);
     const data = log.read(fetchOffset, isThrottled ? 0 : maxBytes, 'logEnd', minOneMessage && !isThrottled);
     if (isNamed) {
@@ -268,20 +262,18 @@ function endOf(log: UnifiedLog, isolation: FetchIsolation): Offset {
   return isolation === 'txnCommitted' ? log.lastStableOffset : log.highWatermark;
 }
 
-function positionsOf(log: UnifiedLog) {
+function resultOf(log: UnifiedLog, data: FetchDataInfo | undefined, isAtEnd: boolean): FetchPartitionResult {
   return {
     errorCode: Errors.NONE,
     highWatermark: log.highWatermark,
     lastStableOffset: log.lastStableOffset,
     logStartOffset: log.logStartOffset,
     preferredReadReplica: -1,
-    isAtEnd: false,
+    isAtEnd,
+    data,
+    abortedTransactions: data?.abortedTransactions,
+    divergingEpoch: undefined,
   };
-}
-
-function resultOf(log: UnifiedLog, data: FetchDataInfo, isAtEnd: boolean): FetchPartitionResult {
-  const { abortedTransactions } = data;
-  return { data, abortedTransactions, divergingEpoch: undefined, ...positionsOf(log), isAtEnd };
 }
 
 /** Where the fetcher's log parts from ours, if the epoch of its last record says that it does (KIP-595). */

@@ -4,16 +4,24 @@ export interface UnloadableIndexes {
   unload(): void;
 }
 
+/** Loaded indexes, in a list that is ordered by their last use. */
+interface Entry {
+  readonly indexes: UnloadableIndexes;
+  bytes: number;
+  older: Entry | undefined;
+  newer: Entry | undefined;
+}
+
 /**
  * Limits the memory that the indexes of all segments use together. Above the limit it unloads the least recently used
- * indexes first.
+ * indexes first. Every append touches its indexes, so a touch only relinks an entry and allocates nothing.
  */
 export class IndexMemory {
   private readonly maxBytes: number;
-  /** The loaded indexes with their size in bytes, the least recently used first. */
-  private readonly loaded = new Map<UnloadableIndexes, number>();
+  private readonly entries = new Map<UnloadableIndexes, Entry>();
+  private oldest: Entry | undefined;
+  private newest: Entry | undefined;
   private totalBytes = 0;
-  private latest: UnloadableIndexes | undefined;
 
   constructor(maxBytes: number) {
     this.maxBytes = maxBytes;
@@ -25,30 +33,49 @@ export class IndexMemory {
 
   touch(indexes: UnloadableIndexes): void {
     // Appends touch the indexes of the same segment again and again.
-    if (indexes === this.latest) return;
-    this.forget(indexes);
+    if (indexes === this.newest?.indexes) return;
     const bytes = indexes.memoryBytes;
-    if (bytes === 0) return;
-    this.latest = indexes;
-    this.loaded.set(indexes, bytes);
-    this.totalBytes += bytes;
-    if (this.totalBytes > this.maxBytes) this.evict(indexes);
+    if (bytes === 0) {
+      this.forget(indexes);
+      return;
+    }
+    let entry = this.entries.get(indexes);
+    if (entry === undefined) {
+      entry = { indexes, bytes: 0, older: undefined, newer: undefined };
+      this.entries.set(indexes, entry);
+    } else {
+      this.unlink(entry);
+    }
+    this.totalBytes += bytes - entry.bytes;
+    entry.bytes = bytes;
+    this.linkAsNewest(entry);
+    while (this.totalBytes > this.maxBytes && this.oldest !== entry) {
+      const { indexes: evicted } = this.oldest!;
+      evicted.unload();
+      this.forget(evicted);
+    }
   }
 
   forget(indexes: UnloadableIndexes): void {
-    const bytes = this.loaded.get(indexes);
-    if (bytes === undefined) return;
-    this.loaded.delete(indexes);
-    this.totalBytes -= bytes;
-    if (this.latest === indexes) this.latest = undefined;
+    const entry = this.entries.get(indexes);
+    if (entry === undefined) return;
+    this.entries.delete(indexes);
+    this.unlink(entry);
+    this.totalBytes -= entry.bytes;
   }
 
-  private evict(keep: UnloadableIndexes): void {
-    for (const indexes of this.loaded.keys()) {
-      if (this.totalBytes <= this.maxBytes) return;
-      if (indexes === keep) continue;
-      indexes.unload();
-      this.forget(indexes);
-    }
+  private unlink({ older, newer }: Entry): void {
+    if (older === undefined) this.oldest = newer;
+    else older.newer = newer;
+    if (newer === undefined) this.newest = older;
+    else newer.older = older;
+  }
+
+  private linkAsNewest(entry: Entry): void {
+    entry.older = this.newest;
+    entry.newer = undefined;
+    if (this.newest === undefined) this.oldest = entry;
+    else this.newest.newer = entry;
+    this.newest = entry;
   }
 }

@@ -44,7 +44,7 @@ export class LogSegments {
 
   /** The last segment, to which records are appended. */
   get active(): LogSegment {
-    return this.list[this.list.length - 1]!;
+    return this.list.at(-1)!;
   }
 
   add(segment: LogSegment): void {

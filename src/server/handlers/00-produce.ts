@@ -195,10 +195,20 @@ function answer(
       name,
       topicId,
       partitionResponses: partitionData.map(({ index }) => {
-        const result = results[next++]!;
-        const isMoved = version >= 10 && result.errorCode === Errors.NOT_LEADER_OR_FOLLOWER;
-        if (!isMoved) return { index, ...result };
-        return { index, ...result, currentLeader: leaderOf(broker, name, topicId, index) };
+        // A spread of the result would be slower than naming its fields.
+        const { errorCode, errorMessage, recordErrors, baseOffset, logAppendTimeMs, logStartOffset } =
+          results[next++]!;
+        const partition = {
+          index,
+          errorCode,
+          errorMessage,
+          recordErrors,
+          baseOffset,
+          logAppendTimeMs,
+          logStartOffset,
+        };
+        const isMoved = version >= 10 && errorCode === Errors.NOT_LEADER_OR_FOLLOWER;
+        return isMoved ? { currentLeader: leaderOf(broker, name, topicId, index), ...partition } : partition;
       }),
     })),
   };

@@ -118,7 +118,7 @@ function serve(
 ): FetchAnswer | Promise<FetchAnswer> {
   const session = openSession(context, request, broker);
   if (session.errorCode !== Errors.NONE) return { errorCode: session.errorCode };
-  const params = { mayRead, ...paramsOf(context, request, broker) };
+  const params = paramsOf(context, request, broker, mayRead);
   return new Promise(resolve => {
     const cancel = broker.replicaManager.fetch(params, session, reads => {
       const throttleTimeMs = throttleOf(context, params, session, reads, broker);
@@ -195,7 +195,12 @@ function followerIdOf(context: RequestContext, request: FetchRequest): number {
   return Math.max(CONSUMER, replicaIdOf(context, request));
 }
 
-function paramsOf(context: RequestContext, request: FetchRequest, broker: BrokerServices): FetchParams {
+function paramsOf(
+  context: RequestContext,
+  request: FetchRequest,
+  broker: BrokerServices,
+  mayRead: MayRead,
+): FetchParams {
   const replicaId = followerIdOf(context, request);
   const maxBytes = Math.min(
     request.maxBytes,
@@ -206,6 +211,7 @@ function paramsOf(context: RequestContext, request: FetchRequest, broker: Broker
   const isDebugging = replicaIdOf(context, request) === DEBUGGING_CONSUMER;
   const canMove = isDebugging || context.apiVersion >= FIRST_VERSION_OF_RACKS;
   return {
+    mayRead,
     replicaId,
     ignoresHighWatermark: replicaId !== CONSUMER && !broker.replicaManager.selectsByRack,
     replicaEpoch:
@@ -323,8 +329,8 @@ function partitionOf(context: RequestContext, answer: PartitionAnswer, broker: B
     abortedTransactions: result.abortedTransactions ?? (isWithoutLog ? [] : null),
     preferredReadReplica: result.preferredReadReplica,
     records,
-    ...(result.divergingEpoch === undefined ? {} : { divergingEpoch: result.divergingEpoch }),
   };
+  if (result.divergingEpoch !== undefined) return { divergingEpoch: result.divergingEpoch, ...partition };
   const isMoved = errorCode === Errors.NOT_LEADER_OR_FOLLOWER || errorCode === Errors.FENCED_LEADER_EPOCH;
   if (!isMoved || context.apiVersion < FIRST_VERSION_OF_CURRENT_LEADER) return partition;
   const registration = broker.metadata().topics.partition(wanted.topic ?? '', wanted.partition);

@@ -4,7 +4,7 @@ import { FrameDecoder, FrameError } from '../../protocol/frame-decoder.ts';
 import type { Runtime, Socket, Timer } from '../../runtime/runtime.ts';
 import type { ConnectionTurns } from './connection-turns.ts';
 import type { Outcome, Peer, RequestRouter, RoutedContext, RoutedRequest } from './request-router.ts';
-import { UnanswerableRequestError } from './request-codec.ts';
+import { UnanswerableRequestError, withOwnMemory } from './request-codec.ts';
 import { SaslAuthenticator } from './sasl-authenticator.ts';
 import type { SaslListener } from './sasl-listener.ts';
 
@@ -514,6 +514,8 @@ export class Connection implements Peer {
     }
     if (chunks !== undefined) {
       this.lastActiveMs = this.runtime.clock.monotonicMs();
+      // A peer that does not read must not keep the memory alive that its answers share with those of others.
+      if (this.socket.bufferedBytes > 0) chunks = chunks.map(withOwnMemory);
       if (sent === undefined) {
         this.socket.write(chunks);
       } else {

@@ -29,6 +29,7 @@ const FIXED_HEADER_BYTES = 8;
 const NO_TAGGED_FIELDS = 0;
 /** The entries of a request with too many that are decoded, so that its refusal can name them. */
 const CUT_ENTRIES = 1000;
+const SMALL_CHUNK_BYTES = 4096;
 
 /** Returns the API key of a request. Throws {@link UnanswerableRequestError} if its header is incomplete. */
 export function apiKeyOf(frame: Buffer): number {
@@ -101,21 +102,39 @@ export function encodeRequest(
   return writer.concat();
 }
 
-/** Length, header and body; large byte strings stay chunks of their own. */
+/** Responses follow each other in this writer's memory: an allocation for each would cost more than its encoding. */
+const responseWriter = new ByteWriter(16 * 1024);
+
+/**
+ * Length, header and body; large byte strings stay chunks of their own. The other chunks share memory with other
+ * responses. That memory is never overwritten, but a chunk that is kept for long keeps all of it alive.
+ */
 export function encodeResponse(
   handler: Handler<never>,
   apiVersion: number,
   correlationId: number,
   answer: unknown,
 ): Buffer[] {
-  const writer = new ByteWriter();
-  writer.int32(0);
-  writer.int32(correlationId);
-  if (responseHeaderVersion(handler, apiVersion) === 1) writer.uvarint(NO_TAGGED_FIELDS);
-  codecOf(handler.response, apiVersion).encode(writer, answer as never);
-  const size = writer.size;
-  writer.patchInt32(0, size - 4);
-  return writer.chunks();
+  const writer = responseWriter;
+  try {
+    writer.int32(0);
+    writer.int32(correlationId);
+    if (responseHeaderVersion(handler, apiVersion) === 1) writer.uvarint(NO_TAGGED_FIELDS);
+    codecOf(handler.response, apiVersion).encode(writer, answer as never);
+  } catch (error) {
+    writer.clear();
+    throw error;
+  }
+  writer.patchInt32(0, writer.size - 4);
+  return writer.takeChunks();
+}
+
+/** Returns a chunk of {@link encodeResponse}, or a copy of it if it is small, so that it keeps little memory alive. */
+export function withOwnMemory(chunk: Buffer): Buffer {
+  if (chunk.length >= SMALL_CHUNK_BYTES) return chunk;
+  const copy = Buffer.allocUnsafeSlow(chunk.length);
+  chunk.copy(copy);
+  return copy;
 }
 
 /**

@@ -285,6 +285,15 @@ describe('the bounds of a connection', () => {
     expect(socket.paused).toBe(false);
   });
 
+  test('small answers that wait for a peer keep only their own memory alive', () => {
+    const written: Uint8Array[] = [];
+    socket.write = chunks => void written.push(...chunks);
+    socket.bufferedBytes = 1;
+    socket.receive(requestFrame(ApiVersionsRequest, 0, {}, 1));
+    expect(correlationIds(Buffer.concat(written))).toEqual([1]);
+    expect(written.map(chunk => chunk.buffer.byteLength)).toEqual(written.map(chunk => chunk.length));
+  });
+
   test('an idle connection closes, one with a request in flight does not', async () => {
     socket.receive(beat(1));
     runtime.nowMs += 70_000;
