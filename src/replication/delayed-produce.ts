@@ -5,11 +5,11 @@ import { Errors, errorCodeOf, KafkaError } from '../protocol/errors.ts';
 import type { Timer, Timers } from '../runtime/runtime.ts';
 import { type Partition, requiredOffset } from './partition.ts';
 
-/** What became of the records for one partition. */
+/** The append result of one partition. */
 export interface PartitionAppendResult {
   errorCode: number;
   errorMessage: string | null;
-  /** Of the records at fault, where the validator found some. */
+  /** The invalid records that the validator found, if any. */
   recordErrors: readonly { batchIndex: number; batchIndexErrorMessage: string | null }[];
   /** -1 with an error. */
   baseOffset: Offset;
@@ -18,7 +18,7 @@ export interface PartitionAppendResult {
   logStartOffset: Int64;
 }
 
-/** `logStartOffset` is -1 where the log was not looked at, or not found to be at fault. */
+/** Builds a failed result. `logStartOffset` is -1 if the log was not consulted or did not cause the error. */
 export function failedAppend(error: unknown, logStartOffset: Offset = -1): PartitionAppendResult {
   const faults = error instanceof RecordValidationError ? error.recordErrors : [];
   return {
@@ -44,15 +44,15 @@ function appended(info: LogAppendInfo): PartitionAppendResult {
   };
 }
 
-/** In the place of a result that will be another one. */
+/** The placeholder for a result that is still pending. */
 const NOT_YET: PartitionAppendResult = failedAppend(new KafkaError(Errors.UNKNOWN_SERVER_ERROR));
 
 export type AppendCallback = (results: readonly PartitionAppendResult[]) => void;
 
 /**
- * The second half of an append to several partitions: it waits for each to be written and, under acks=all, for the
- * high watermark to cover it; then it calls back once. Only a wait for other replicas takes a timer: a write ends in
- * the same turn, or fails.
+ * The asynchronous half of an append to several partitions. It waits until each is written and, with acks=all, covered
+ * by the high watermark, then calls back once. Only waiting for other replicas needs a timer: a write finishes or fails
+ * in the same event loop turn.
  */
 export class DelayedProduce {
   private readonly timers: Timers;
@@ -63,7 +63,7 @@ export class DelayedProduce {
   private readonly onWritten: (() => void) | undefined;
   private readonly waiting: boolean[] = [];
   private unwritten = 0;
-  /** One more than the waits until {@link seal}: it keeps the first of several from completing all. */
+  /** The pending waits, plus one until {@link seal}, so that the first partition cannot complete the request. */
   private pending = 1;
   private timer: Timer | undefined;
 
@@ -94,7 +94,7 @@ export class DelayedProduce {
     this.follow(index, partition, info);
   }
 
-  /** An append that is held back: {@link begin} or {@link refuse} is called with what this gives. */
+  /** Reserves a slot for a deferred append. Pass the returned index to {@link begin} or {@link refuse}. */
   addLater(): number {
     this.pending++;
     return this.results.push(NOT_YET) - 1;

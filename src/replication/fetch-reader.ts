@@ -24,7 +24,7 @@ import { rackAwareReplica } from './replica-selector.ts';
 import { isThrottledReplica, type ReplicationQuota } from './replication-quota.ts';
 import type { TopicTraffic } from './topic-traffic.ts';
 
-/** What a {@link FetchReader} reads from. */
+/** The dependencies of a {@link FetchReader}. */
 export interface FetchReaderOptions {
   readonly brokerId: number;
   /** Throws UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER. */
@@ -33,7 +33,7 @@ export interface FetchReaderOptions {
   /** Consumers are sent to replicas in their rack. */
   readonly selectsByRack: () => boolean;
   readonly leaderQuota: ReplicationQuota;
-  /** Of all topics. */
+  /** The traffic counters for all topics together. */
   readonly traffic: TopicTraffic;
 }
 
@@ -60,8 +60,8 @@ export class FetchReader {
   }
 
   /**
-   * Reads `targets`, until `maxBytes` are full; those that have nothing to tell are settled. `sizeBefore` is what the
-   * answer has already.
+   * Reads `targets` up to `maxBytes`, and settles the targets that have nothing new. `sizeBefore` is the number of
+   * bytes already in the response.
    */
   readAll(
     params: FetchParams,
@@ -77,7 +77,7 @@ export class FetchReader {
       const left = params.maxBytes - sizeInBytes;
       if (left <= 0 && !context.isFull) {
         if (params.replicaId === CONSUMER) break;
-        // The answer is full, but others may wait to hear how far the follower is.
+        // The response is full, but still record the follower's position: other requests may wait for it.
         if (!target.isNamed) continue;
       }
       const result = this.readOne(params, context.source, target, left, sizeInBytes === 0);
@@ -95,13 +95,13 @@ export class FetchReader {
         result.divergingEpoch !== undefined ||
         result.preferredReadReplica >= 0 ||
         (params.replicaId !== CONSUMER && !params.ignoresHighWatermark && target.isNews(result)) ||
-        // Somebody may wait for all replicas to have deleted records.
+        // A DeleteRecords request may be waiting for the followers to advance their log start offsets.
         (params.replicaId !== CONSUMER && target.isNewStart(result));
     }
     return { reads, sizeInBytes, mustAnswer, isCold };
   }
 
-  /** Reads from disk what {@link readAll} has found there, and from other partitions where that is little. */
+  /** Loads the on-disk records that {@link readAll} found. If they are few, it reads other partitions too. */
   load(
     params: FetchParams,
     context: FetchContext,
@@ -166,7 +166,7 @@ export class FetchReader {
     partition.checkLeaderEpoch(wanted.currentLeaderEpoch);
     const preferredReadReplica = this.preferredReadReplica(partition, clientRack, wanted);
     if (preferredReadReplica >= 0) return { ...resultOf(log, undefined, false), preferredReadReplica };
-    // A replica that has nothing of a later epoch may only be behind: that its log ends first says nothing.
+    // A follower without a later epoch may just be lagging, so its shorter log does not prove divergence.
     const isJudge = partition.isLeader || (log.latestEpoch ?? -1) > wanted.lastFetchedEpoch;
     const divergingEpoch = isJudge ? divergence(log, wanted) : undefined;
     if (divergingEpoch !== undefined) return { ...resultOf(log, undefined, false), divergingEpoch };
@@ -216,7 +216,7 @@ export class FetchReader {
     return resultOf(log, data, fetchOffset >= log.logEndOffset);
   }
 
-  /** A replica that catches up may not take the bandwidth of those that are in sync. */
+  /** Whether the leader throttles this replica. A replica that catches up must not starve in-sync replicas. */
   private isThrottled(partition: Partition, replicaId: number): boolean {
     const throttled = partition.leaderLog().config.leaderReplicationThrottledReplicas;
     if (throttled.length === 0 || partition.isInSync(replicaId)) return false;
@@ -239,7 +239,7 @@ export class FetchReader {
     }
   }
 
-  /** Counts what is sent, and what of it goes to throttled replicas. */
+  /** Counts the bytes sent, and the share that goes to throttled replicas. */
   recordSent(params: FetchParams, reads: readonly TargetRead[]): void {
     const isConsumer = params.replicaId === CONSUMER;
     for (const { target, result } of reads) {
@@ -276,7 +276,7 @@ function resultOf(log: UnifiedLog, data: FetchDataInfo | undefined, isAtEnd: boo
   };
 }
 
-/** Where the fetcher's log parts from ours, if the epoch of its last record says that it does (KIP-595). */
+/** Returns the point where the fetcher's log diverges from ours, judged by its last fetched epoch (KIP-595). */
 function divergence(log: UnifiedLog, wanted: FetchPartition): FetchPartitionResult['divergingEpoch'] {
   const { lastFetchedEpoch, fetchOffset } = wanted;
   if (lastFetchedEpoch < 0) return undefined;
