@@ -153,7 +153,7 @@ export class ByteWriter {
     this.buffer.set(bytes, at);
   }
 
-  /** Appends `bytes` by reference when it is large: the caller no longer changes it. */
+  /** Appends `bytes`, by reference if large. The caller must not change them afterwards. */
   chunk(bytes: Buffer): void {
     if (bytes.length < REFERENCE_MIN_BYTES) {
       this.bytes(bytes);
@@ -185,7 +185,7 @@ export class ByteWriter {
     return this.done;
   }
 
-  /** All bytes written, as one buffer. The writer is empty afterwards, and goes on behind them in the same memory. */
+  /** Returns all bytes written as one buffer, and empties the writer. Later writes continue in the same memory. */
   take(): Buffer {
     const taken = this.done.length === 0 ? this.buffer.subarray(this.start, this.next) : this.concat();
     this.clear();

@@ -6,9 +6,9 @@ const MIN_BYTES = 2048;
 const MAX_BYTES = 4 * 1024 * 1024;
 /** The most memory that is kept for later. */
 const FREE_BYTES_MAX = 16 * 1024 * 1024;
-/** How long memory is kept that nobody needs, ms. */
+/** How long unused memory stays in the pool, in ms. */
 const SPARE_MS = 1_000;
-/** What {@link MemoryPool.overwritesFreed} writes. */
+/** The fill byte of {@link MemoryPool.overwritesFreed}. */
 const NONSENSE = 0xa5;
 
 /** The `uses` of memory that is back in the pool. */
@@ -24,7 +24,7 @@ interface Counted extends ArrayBuffer {
 /** Free buffers of one size. */
 interface Shelf {
   readonly free: Buffer[];
-  /** The lowest length of `free` since the last `trim`: so many were not needed. */
+  /** The lowest length of `free` since the last `trim`: the number of buffers that were not needed. */
   spare: number;
 }
 
@@ -33,7 +33,7 @@ interface Shelf {
  * {@link MemoryReference} to it is released.
  */
 class MemoryPool {
-  /** Makes it show at once that somebody reads memory that was released; for tests. */
+  /** Overwrites released memory, so that tests notice a use after release at once. */
   overwritesFreed = false;
   private readonly shelves = new Map<number, Shelf>();
   private keptBytes = 0;
@@ -72,14 +72,14 @@ class MemoryPool {
     else shelf.free.push(whole);
   }
 
-  /** Calls {@link trim} if the last time is long enough ago. Each of the servers of a process calls it now and then. */
+  /** Calls {@link trim} if enough time has passed. Each server in the process calls this periodically. */
   trimSometimes(nowMs: number): void {
     if (Math.abs(nowMs - this.trimmedMs) < SPARE_MS) return;
     this.trimmedMs = nowMs;
     this.trim();
   }
 
-  /** Gives back what was not needed since the last call. */
+  /** Frees the buffers that were not needed since the last call. */
   trim(): void {
     for (const [bytes, shelf] of this.shelves) {
       this.keptBytes -= bytes * shelf.spare;
