@@ -96,8 +96,8 @@ export class BatchOffloader {
   }
 
   /**
-   * Sends the batches of one request to a worker, or returns `undefined` if the event loop should check them. The Promise
-   * rejects if the worker fails; the validator then checks the batches.
+   * Sends the batches of one request to a worker, or returns `undefined` if the event loop should check them. The
+   * Promise rejects if the worker fails; the validator then checks the batches.
    */
   offload(jobs: readonly BatchJob[]): Promise<void> | undefined {
     if (this.runtime.executor.isParallel !== true) return undefined;
@@ -125,6 +125,8 @@ export class BatchOffloader {
     const batches: ScanBatchesInput['batches'][number][] = [];
     let start = 0;
     for (const { records, target } of jobs) {
+      // V8 copies into shared memory byte by byte unless source and target have the same alignment.
+      start += (records.byteOffset - start) & 7;
       if (start + records.length > SLOT_BYTES) break;
       slot.set(records, start);
       batches.push({ start, size: records.length, target });

@@ -240,8 +240,8 @@ function validateRecords(
 }
 
 /**
- * Assigns offsets to a batch of valid records: in place, or in a new batch of `targetRecords`, which are the same records
- * compressed with `target`. Returns the new batch, if any.
+ * Assigns offsets to a batch of valid records: in place, or in a new batch of `targetRecords`, which are the same
+ * records compressed with `target`. Returns the new batch, if any.
  */
 function accept(
   batch: RecordBatch,

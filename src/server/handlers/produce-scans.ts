@@ -5,8 +5,8 @@ import type { BrokerServices } from '../broker-services.ts';
 import type { Rights } from './rights.ts';
 
 /**
- * Has workers check the batches of a Produce request that would block the event loop or keep it busy. Returns `undefined`
- * if there are none. Never rejects: the validator checks a batch without a scan itself, within a lower limit.
+ * Has workers check the batches of a Produce request that would block the event loop or keep it busy. Returns
+ * `undefined` if there are none. Never rejects: the validator checks a batch without a scan itself.
  */
 export function scanInWorkers(
   { topicData }: ProduceRequest,

@@ -94,19 +94,22 @@ describe('the reused inflater', () => {
 
   test('works in this version of Node, also after an error', () => {
     const inflater = ReusedInflater.create()!;
-    expect(inflater.inflate(Buffer.from('no gzip at all'), output, 100)).toBeUndefined();
-    const members = Buffer.concat([gzipSync('one'), gzipSync('two')]);
-    expect(inflater.inflate(members, output, 100)?.toString()).toBe('onetwo');
+    expect(inflater.inflate(gzipSync('one').fill(0xff, 10, 12), output, 100)).toBeUndefined();
+    expect(inflater.inflate(gzipSync('two'), output, 100)?.toString()).toBe('two');
   });
 
-  test('does not accept a wrong checksum, trailing bytes or output that fills its room', () => {
+  test('does not accept a wrong trailer, trailing bytes or output that fills its room', () => {
     const inflater = ReusedInflater.create()!;
     const whole = gzipSync('twelve bytes');
     expect(inflater.inflate(whole, output, 12)).toBeUndefined();
     expect(inflater.inflate(whole, output, 13)?.length).toBe(12);
     expect(inflater.inflate(Buffer.concat([whole, Buffer.alloc(1)]), output, 100)).toBeUndefined();
-    whole[whole.length - 8]! ^= 1;
-    expect(inflater.inflate(whole, output, 100)).toBeUndefined();
+    expect(inflater.inflate(Buffer.concat([whole, whole]), output, 100)).toBeUndefined();
+    for (let at = whole.length - 8; at < whole.length; at++) {
+      const changed = Buffer.from(whole);
+      changed[at]! ^= 1;
+      expect(inflater.inflate(changed, output, 100), `byte ${at}`).toBeUndefined();
+    }
   });
 });
 

@@ -1,4 +1,5 @@
-import { beforeAll, describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { memoryPool } from '../../../../src/base/counted-memory.ts';
 import { compress, prepareCodecs } from '../../../../src/compression/codecs.ts';
 import { CompressionType } from '../../../../src/compression/compression-type.ts';
 import { type BatchJob, BatchOffloader, batchJob } from '../../../../src/log/append/batch-offloader.ts';
@@ -67,6 +68,11 @@ function job(records: Buffer, config = configWith(), workMs = 100): BatchJob {
 
 describe('a batch after a longer one in the same memory', () => {
   test.each(CODECS)('of codec %i is refused if the missing records are only left over there', codec => {
+    // As in production, the records of the longer batch stay in the scratch buffer.
+    memoryPool.overwritesFreed = false;
+    onTestFinished(() => {
+      memoryPool.overwritesFreed = true;
+    });
     for (const cut of cutBatches(codec)) {
       expect(validate(batch(codec))).toBeInstanceOf(Buffer);
       expect(validate(cut)).toMatch(/^KafkaError/);
