@@ -4,7 +4,7 @@ import { requiredModule } from '../base/optional-module.ts';
 import { type CodecImplementation, corrupt, lazy, OutputBuffer, tooLarge, zlibLimit } from './codec.ts';
 import { ReusedInflater } from './reused-inflater.ts';
 
-/** Deflate makes at most 1,032 bytes of one: a slice of this size is inflated into 258 KiB at most. */
+/** Deflate expands at most 1,032 times, so a slice of this size inflates to at most 258 KiB. */
 const PORTABLE_SLICE_BYTES = 256;
 const TRAILER_BYTES = 8;
 /** The shortest header and trailer with an empty block between them. */
@@ -23,7 +23,7 @@ export const nativeGzip: CodecImplementation = {
   },
 
   decompress(input, maxOutputBytes, scratch) {
-    // The last four bytes are the size of the last member. A lie is found by zlib's own limit.
+    // The last four bytes declare the size of the last member. zlib's own limit catches a false value.
     const declared = input.length >= SMALLEST_GZIP_BYTES ? input.readUInt32LE(input.length - 4) : 0;
     if (declared > maxOutputBytes) throw tooLarge('gzip', maxOutputBytes);
     if (scratch !== undefined && declared > 0 && declared < scratch.length) {
