@@ -40,9 +40,12 @@ const TYPICAL_RATIO = 4;
 
 /** The least work in one request that is worth a trip to a worker, which costs about 0.06 ms of CPU time. */
 const WORK_MS_MIN = 0.4;
-/** Workers take over when such requests need more than this share of the event loop's time ... */
+/** Workers take over when requests with offloadable batches need more than this share of the event loop's time. */
 const LOOP_SHARE_MAX = 0.25;
-/** ... and the excess has added up to this much. So a broker with little load starts no worker. */
+/**
+ * Workers take over only after the time above {@link LOOP_SHARE_MAX} adds up to this much, so a broker with little load
+ * starts no worker.
+ */
 const EXCESS_MS_MAX = 20;
 
 /** The size of the shared memory that carries the batches of one request to a worker. */

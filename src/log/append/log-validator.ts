@@ -268,7 +268,7 @@ function storedMaxTimestamp(look: RecordsLook, { topicTimestampType, context }: 
   return topicTimestampType === TimestampType.LOG_APPEND_TIME ? context.nowMs : look.maxTimestamp;
 }
 
-/** Refuses records whose bytes behind the length are more than `maxBytes`. */
+/** Refuses records that are larger than `maxBytes`, not counting their length field. */
 function checkRecordSizes(cursor: RecordCursor, maxBytes: number): void {
   while (!cursor.done) {
     cursor.next();

@@ -44,7 +44,7 @@ export const produceHandler = defineHandler({
       broker.replicaManager.traffic.produceConversions += entries.length;
     return new Promise((resolve, reject) => {
       const onComplete: AppendCallback = results => {
-        // What is still to be written, and what consumers will read, has a use of its own.
+        // Pending writes and cached records hold their own references to the frame.
         context.releaseFrame?.();
         const { produce } = broker.quotas;
         const throttleTimeMs = produce.isEnabled

@@ -205,7 +205,7 @@ function paramsOf(
   const maxBytes = Math.min(
     request.maxBytes,
     broker.config.int('fetch.max.bytes'),
-    // An answer larger than the quota of the client would be held back each time.
+    // A response larger than the client's quota would be throttled on every attempt.
     replicaId === CONSUMER ? Math.floor(broker.quotas.fetch.maxValueInWindow(context)) : request.maxBytes,
   );
   const isDebugging = replicaIdOf(context, request) === DEBUGGING_CONSUMER;
@@ -229,8 +229,8 @@ function paramsOf(
 }
 
 /**
- * For how long a consumer must wait instead of getting what was read, ms; 0 if it gets it. What it does not get is not
- * counted. Replication has quotas of its own.
+ * The throttle time in ms for which a consumer must wait instead of getting the records; 0 if it gets them. Withheld
+ * records do not count against the quota. Replication has its own quotas.
  */
 function throttleOf(
   context: RequestContext,
@@ -248,8 +248,8 @@ function throttleOf(
 }
 
 /**
- * Bytes of the answer before any conversion, as Apache Kafka counts them: the length in front and the body, of which
- * all but the records is encoded for it.
+ * The response size in bytes before any conversion, as Apache Kafka counts it: the length prefix plus the body. The
+ * body is encoded without the records to measure it.
  */
 function sizeOf(
   context: RequestContext,
@@ -266,7 +266,7 @@ function sizeOf(
   const isFlexible = inVersions(FetchResponse.flexible, context.apiVersion);
   const ofRecords = told.map(({ result }) => {
     const sizeInBytes = result.data?.sizeInBytes ?? 0;
-    // One byte for the length of no records is in what was encoded.
+    // The encoded body already includes one byte for the length of the empty records field.
     return sizeInBytes + (isFlexible ? uvarintBytes(sizeInBytes + 1) - 1 : 0);
   });
   return ofRecords.reduce((size, bytes) => size + bytes, LENGTH_BYTES + writer.size);

@@ -23,7 +23,7 @@ export interface ConnectionOwner {
   /** Called when a login by SASL has succeeded or failed. */
   onAuthenticated?(isSuccessful: boolean): void;
   /**
-   * Called once, with the first request that tells what the peer is: a node of the cluster or a client. Returns why the
+   * Called once, with the first request that shows whether the peer is a cluster node or a client. Returns why the
    * connection has to close, or `undefined`.
    */
   onIdentified?(connection: Connection): string | undefined;
@@ -143,7 +143,7 @@ export class Connection implements Peer {
   private arrivedMs: number;
   private frameBegunMs: number;
   private lastBufferedBytes = 0;
-  /** Called when the connection closes; `undefined` until somebody asks for it. */
+  /** Called when the connection closes; `undefined` until the first callback is added. */
   private disconnectCallbacks: Set<() => void> | undefined;
 
   constructor(runtime: Runtime, socket: Socket, peer: ConnectionPeer, owner: ConnectionOwner) {

@@ -27,7 +27,7 @@ export interface DecodedRequest {
 /** The first 8 bytes are the same in every request header: API key, version, correlation id. */
 const FIXED_HEADER_BYTES = 8;
 const NO_TAGGED_FIELDS = 0;
-/** The entries of a request with too many that are decoded, so that its refusal can name them. */
+/** The number of entries that are decoded from an oversized request, so that the refusal can name them. */
 const CUT_ENTRIES = 1000;
 const SMALL_CHUNK_BYTES = 4096;
 
@@ -84,7 +84,7 @@ export function decodeRequest(handler: Handler<never>, frame: Buffer, entriesMax
   }
 }
 
-/** Header and body, without a length: what {@link decodeRequest} reads. */
+/** Encodes header and body without a length prefix, as {@link decodeRequest} reads them. */
 export function encodeRequest(
   handler: Handler<never>,
   { apiVersion, correlationId, clientId }: Omit<DecodedRequest, 'body'>,
@@ -160,7 +160,7 @@ function requestHeaderVersion(handler: Handler<never>, apiVersion: number): numb
   return inVersions(handler.request.flexible, apiVersion) ? 2 : 1;
 }
 
-/** ApiVersions answers keep the old header: the client does not know yet what the broker speaks. */
+/** ApiVersions answers keep the old header: the client does not know yet which versions the broker supports. */
 function responseHeaderVersion(handler: Handler<never>, apiVersion: number): number {
   if (handler.apiKey === ApiKeys.API_VERSIONS) return 0;
   return inVersions(handler.response.flexible, apiVersion) ? 1 : 0;
