@@ -1,7 +1,7 @@
 import { SaslError } from './sasl-mechanism.ts';
 
 /*
- * The messages of SCRAM (RFC 5802, section 7). Extensions are read over, as Kafka does, but for one in the client's first
+ * The messages of SCRAM (RFC 5802, section 7). Like Kafka, we skip extensions, except one in the client's first
  * message: tokenauth=true says that the user is the id of a delegation token. Channel binding is not offered.
  *
  *   client first   n,[a=authzid],n=user,r=nonce[,extensions]
