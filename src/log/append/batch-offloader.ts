@@ -38,7 +38,7 @@ const NANOS_PER_BYTE: Readonly<Record<CompressionType, { decompress: number; com
 };
 const TYPICAL_RATIO = 4;
 
-/** The least work in one request that is worth a trip to a worker, which costs about 0.06 ms of CPU time. */
+/** The least work in one request that is worth a trip to a worker, which costs 0.1 to 0.2 ms of CPU time. */
 const WORK_MS_MIN = 0.4;
 /** Workers take over when requests with offloadable batches need more than this share of the event loop's time. */
 const LOOP_SHARE_MAX = 0.25;
