@@ -242,7 +242,7 @@ async function installWithoutCompiler(run) {
       const candidates = process.env.PATH.split(delimiter).map(path => join(path, name));
       symlinkSync(candidates.find(existsSync), join(bin, name));
     }
-    const options = { cwd: folder, env: { PATH: bin } };
+    const options = { cwd: folder, env: { PATH: bin, npm_config_build_from_source: 'zstd-napi' } };
     await run('npm', ['ci', '--no-audit', '--no-fund'], options);
     await run('npx', [...VITEST, 'test/unit/compression/'], options);
   } finally {

@@ -60,6 +60,8 @@ beforeAll(async () => {
   // Variables of the npm that runs this test are about another project.
   const inherited = Object.entries(process.env).filter(([name]) => !/^(npm_|NODE_|VITEST)/i.test(name));
   env = { ...Object.fromEntries(inherited), PATH: path, NO_COLOR: '1', CI: '1' };
+  // The checks download only from package registries, and zstd-napi would fetch its binary elsewhere.
+  env['npm_config_build_from_source'] = 'zstd-napi';
 
   clone = join(root, 'clone');
   const isCloned = (file: string): boolean =>

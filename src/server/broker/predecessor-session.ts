@@ -23,7 +23,8 @@ const UNREGISTER_BROKER = { request: UnregisterBrokerRequest, response: Unregist
  * 1. Send a heartbeat on behalf of that process that asks to be fenced. Its leaderships move, and the session ends on
  *    controllers of this program and of Apache Kafka up to 3.9.
  * 2. Send UnregisterBroker. Later versions of Apache Kafka keep the session of a fenced broker, but not that of an
- *    unregistered one.
+ *    unregistered one. This step is left out after a clean stop: the controller would take the next registration for
+ *    one after a crash, and would no longer count the broker among the eligible leader replicas.
  */
 export class PredecessorSession {
   private readonly logger: Logger;
@@ -52,13 +53,14 @@ export class PredecessorSession {
     const { id: brokerId, epoch: brokerEpoch } = holder;
     if (brokerEpoch === this.unregisteredEpoch || !isPredecessor(holder, own)) return undefined;
     const { channel, timeoutMs } = this;
+    const hasStoppedCleanly = own.previousBrokerEpoch === brokerEpoch;
     if (brokerEpoch === this.fencedEpoch) {
+      if (hasStoppedCleanly) return undefined;
       this.unregisteredEpoch = brokerEpoch;
       return channel.send(UNREGISTER_BROKER, { brokerId }, { timeoutMs });
     }
     this.fencedEpoch = brokerEpoch;
-    const ending =
-      own.previousBrokerEpoch === brokerEpoch ? 'stopped cleanly' : 'left no record of a clean stop';
+    const ending = hasStoppedCleanly ? 'stopped cleanly' : 'left no record of a clean stop';
     this.logger.info(`ending the session of the previous process, which ${ending}`, { brokerEpoch });
     const request = {
       brokerId,

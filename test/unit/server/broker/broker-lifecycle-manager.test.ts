@@ -223,6 +223,20 @@ describe('BrokerLifecycleManager', () => {
     expect(logger.messages('warn')).toEqual([]);
   });
 
+  test('stays registered after a clean stop, so that it remains an eligible leader', async () => {
+    logDirs = [ZERO_UUID];
+    previousBrokerEpoch = 1;
+    lifecycle.start(() => {}).catch(() => undefined);
+    publish(imageOf(broker(1, { logDirs })));
+    registrations[0]!.refuse(Errors.DUPLICATE_BROKER_REGISTRATION);
+    await settle();
+    heartbeats[0]!.reply(false);
+    await settle();
+    registrations[1]!.refuse(Errors.DUPLICATE_BROKER_REGISTRATION);
+    await settle();
+    expect(heartbeats).toHaveLength(1);
+  });
+
   test.each([
     [1, 'which stopped cleanly'],
     [-1, 'which left no record of a clean stop'],
