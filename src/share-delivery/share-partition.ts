@@ -126,6 +126,8 @@ export class SharePartition {
   private checkedAtMs = 0;
   /** The number of state checks that fetches wait for. */
   private awaitedChecks = 0;
+  /** Whether the next read must start such a check. */
+  private needsCheck = false;
   private closeError: KafkaError | undefined;
   /** Callbacks of the fetches that wait, the oldest first. */
   private readonly waiting = new Set<() => void>();
@@ -230,7 +232,12 @@ export class SharePartition {
    * loaded, and the leader is not notified of a reset. So fetches wait until the state is compared with the stored one.
    */
   onMemberAdded(): void {
-    if (this.writer === undefined) return;
+    // The next read starts the check. Reads are spread over turns, but a session adds all its partitions at once.
+    if (this.writer !== undefined) this.needsCheck = true;
+  }
+
+  private startAwaitedCheck(): void {
+    this.needsCheck = false;
     this.awaitedChecks++;
     void this.checkState().then(() => {
       if (--this.awaitedChecks === 0) this.wake();
@@ -261,6 +268,7 @@ export class SharePartition {
    */
   read(limits: ShareReadLimits, minOneMessage: boolean): ShareRead | undefined {
     if (this.closeError !== undefined) throw this.closeError;
+    if (this.needsCheck) this.startAwaitedCheck();
     if (this.isReading) this.isMissed = true;
     if (this.records === undefined || this.isReading || this.awaitedChecks > 0) return undefined;
     this.checkStateIfDue();
