@@ -21,6 +21,8 @@ const WRITE_TXN_MARKERS = { request: WriteTxnMarkersRequest, response: WriteTxnM
 
 /** The pause before markers are sent again to a partition that could not write them, in ms. */
 const RETRY_MS = 100;
+/** How often an unanswered request is compared with the metadata, in ms. */
+const LEADER_CHECK_MS = 500;
 /** The most requests in progress to one broker. Later markers are collected for the next request. */
 const IN_FLIGHT_MAX = 5;
 /** The most partitions in one request. A newly elected coordinator can have thousands of transactions to complete. */
@@ -218,7 +220,32 @@ export class TransactionMarkerChannel implements TransactionMarkerWriter {
     if (brokerId === nodeId) return codesIn(await writeHere(body));
     const address = addressOf(brokerId);
     if (address === undefined) throw new KafkaError(Errors.BROKER_NOT_AVAILABLE);
-    return codesIn(await client.send(address, WRITE_TXN_MARKERS, body, { timeoutMs: requestTimeoutMs() }));
+    const answer = client.send(address, WRITE_TXN_MARKERS, body, { timeoutMs: requestTimeoutMs() });
+    return codesIn(await this.whileLeader(brokerId, jobs, answer));
+  }
+
+  /**
+   * Waits for `answer` as long as the broker leads a partition of the request. A broker that is frozen or cut off never
+   * answers, and its transactions would stay open for the whole request timeout although other brokers lead by then.
+   */
+  private whileLeader<T>(
+    brokerId: number,
+    jobs: readonly (readonly [Job, readonly TopicPartition[]])[],
+    answer: Promise<T>,
+  ): Promise<T> {
+    const { timers } = this.runtime;
+    return new Promise((resolve, reject) => {
+      const check = (): void => {
+        const { topics } = this.options.metadata();
+        const isLed = ({ topic, partition }: TopicPartition) =>
+          topics.partition(topic, partition)?.leader === brokerId;
+        if (jobs.some(([, partitions]) => partitions.some(isLed)))
+          timer = timers.after(LEADER_CHECK_MS, check);
+        else reject(new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER));
+      };
+      let timer = timers.after(LEADER_CHECK_MS, check);
+      answer.then(resolve, reject).finally(() => timer.cancel());
+    });
   }
 
   private take(

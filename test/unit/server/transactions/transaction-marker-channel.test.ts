@@ -122,6 +122,24 @@ beforeEach(() => {
 });
 
 describe('TransactionMarkerChannel', () => {
+  test('does not wait for a silent broker after its partitions have got another leader', async () => {
+    const outcome = outcomeOf(markersOf(10, 'a-1', 'b-0'));
+    await settle();
+    leaders.set('a-1', 3);
+    for (let second = 0; second < 5; second++) await pass(1_000);
+    expect(sent.map(({ to }) => to)).toEqual([2]);
+    leaders.set('b-0', 3);
+    await pass(1_000);
+    await pass(RETRY_MS);
+    expect(sent.map(({ to }) => to)).toEqual([2, 3]);
+    sent[0]!.reject(new KafkaError(Errors.REQUEST_TIMED_OUT));
+    sent[1]!.answer(Errors.NONE);
+    await settle();
+    expect(outcome()).toBe('written');
+    await pass(RETRY_MS);
+    expect(sent).toHaveLength(2);
+  });
+
   test('sends the leader of each partition its markers, and has written when all have answered', async () => {
     const outcome = outcomeOf(markersOf(10, 'a-0', 'a-1', 'b-0', 'b-1'));
     await settle();
