@@ -1,4 +1,4 @@
-import { closeSync, openSync, readdirSync, readFileSync, renameSync, writeSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readdirSync, readFileSync, renameSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { batchesOf } from '../../src/record/record-batch.ts';
 import { contentsOf, readReplica } from '../failover/replicas.ts';
@@ -186,7 +186,8 @@ async function rot(bed: Testbed, victim: ClusterNode): Promise<Heal> {
       return topics[0]!.partitions.every(({ isrNodes }) => isrNodes.length >= 3);
     });
     await victim.process.stop();
-    renameSync(folder, join(bed.diskOf(victim).mountPoint, `damaged-${name}`));
+    // A reassignment ends as soon as a sound replica leads, and may have removed the damaged one.
+    if (existsSync(folder)) renameSync(folder, join(bed.diskOf(victim).mountPoint, `damaged-${name}`));
     await victim.process.start();
     const shown = reader.numbers[index]!;
     await holdsWithin(60_000, () => shown.length >= written.length);
