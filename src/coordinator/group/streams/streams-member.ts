@@ -3,7 +3,7 @@ import type {
   StreamsGroupMemberMetadataValue,
 } from '../../../protocol/records/group-records.ts';
 import { NO_PARTITIONS, partitionsOf, sameWithEpochs } from '../assignor/assignment.ts';
-import { MemberState, memberStateOf } from '../modern/modern-member.ts';
+import { MemberState } from '../modern/modern-member.ts';
 import type { StreamsGroupRecord } from '../records/streams-group-records.ts';
 import {
   type MemberTasks,
@@ -138,7 +138,7 @@ export function streamsProgressRecord(groupId: string, member: StreamsMember): S
     value: {
       memberEpoch: member.memberEpoch,
       previousMemberEpoch: member.previousMemberEpoch,
-      state: member.state,
+      state: STORED_STATES[member.state],
       activeTasks: withEpochsToRecord(member.activeEpochs),
       standbyTasks: toRecord(taskIdsOf(assigned.standby)),
       warmupTasks: toRecord(taskIdsOf(assigned.warmup)),
@@ -154,14 +154,14 @@ export function withStreamsProgress(
   member: StreamsMember,
   value: StreamsGroupCurrentMemberAssignmentValue,
 ): StreamsMember {
-  const { memberEpoch, previousMemberEpoch, state } = value;
+  const { memberEpoch, previousMemberEpoch } = value;
   const activeEpochs = withEpochsFromRecord(value.activeTasks, memberEpoch);
   const revokedEpochs = withEpochsFromRecord(value.activeTasksPendingRevocation, memberEpoch);
   return {
     ...member,
     memberEpoch,
     previousMemberEpoch,
-    state: memberStateOf(state),
+    state: stateOf(value),
     assigned: {
       active: partitionsOf(activeEpochs),
       standby: tasksOf(value.standbyTasks),
@@ -175,6 +175,26 @@ export function withStreamsProgress(
     },
     revokedEpochs,
   };
+}
+
+/** Apache Kafka numbers the states of streams members from 1, and those of other members from 0. */
+const STORED_STATES = {
+  [MemberState.STABLE]: 1,
+  [MemberState.UNREVOKED]: 2,
+  [MemberState.UNRELEASED]: 3,
+  [MemberState.UNKNOWN]: 127,
+} as const;
+
+/**
+ * Reads {@link STORED_STATES}, and also the numbers from 0 that earlier versions of Odradek have stored. The numbers 1
+ * and 2 are told apart by the tasks: only an UNREVOKED member has tasks to give up.
+ */
+function stateOf(value: StreamsGroupCurrentMemberAssignmentValue): MemberState {
+  const { state, activeTasksPendingRevocation: active } = value;
+  if (state < 0 || state > STORED_STATES[MemberState.UNRELEASED]) return MemberState.UNKNOWN;
+  const pending = [active, value.standbyTasksPendingRevocation, value.warmupTasksPendingRevocation].flat();
+  if (pending.some(({ partitions }) => partitions.length > 0)) return MemberState.UNREVOKED;
+  return state <= STORED_STATES[MemberState.STABLE] ? MemberState.STABLE : MemberState.UNRELEASED;
 }
 
 type RecordedTasks = StreamsGroupCurrentMemberAssignmentValue['activeTasks'];
