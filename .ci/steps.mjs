@@ -135,6 +135,13 @@ const FULL = [
     ...checks({ paths: ['test/reliability/'], env: { QUICK: '1' } }),
   },
   {
+    name: 'migration',
+    summary: 'a cluster of Apache Kafka moves to Odradek and back under load, in two scenarios',
+    limitMinutes: 20,
+    concerns: [...PRODUCT, ...DRIVERS, ...tests('migration'), 'docs/MIGRATION.md'],
+    ...checks({ paths: ['test/migration/'], env: { QUICK: '1' } }),
+  },
+  {
     name: 'upgrade',
     summary: 'a cluster of each release, upgraded under traffic',
     limitMinutes: 10,

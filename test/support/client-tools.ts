@@ -63,7 +63,12 @@ export function compileConformanceProgram(program: string, libraries: string): P
   return compileAgainst(libraries, join(projectRoot, 'test/conformance/java', program), 'conformance');
 }
 
-async function compileAgainst(libraries: string, sourceFolder: string, label: string): Promise<string> {
+/** Compiles the Java files of a folder against the jars in `libraries`. Returns the class path that runs them. */
+export async function compileAgainst(
+  libraries: string,
+  sourceFolder: string,
+  label: string,
+): Promise<string> {
   const sources = readdirSync(sourceFolder).filter(name => name.endsWith('.java'));
   const hash = createHash('sha256');
   for (const name of sources) hash.update(name).update(readFileSync(join(sourceFolder, name)));

@@ -33,6 +33,9 @@ const QUESTIONS =
 const isRunbook = (text: string): boolean =>
   /^# (Replace a|Do without a|Recovery, step|Change the replication factor)/.test(text);
 
+/** test/migration/site.ts runs these. */
+const isMigration = (place: string): boolean => place.startsWith('docs/MIGRATION.md');
+
 test('each snippet is run by some test', () => {
   // The other snippets with these words are run by test/clients/document-snippets.check.ts.
   const elsewhere =
@@ -61,7 +64,8 @@ test('each snippet is run by some test', () => {
     QUESTIONS,
   ];
   const left = documentSnippets().filter(
-    ({ text }) =>
+    ({ place, text }) =>
+      !isMigration(place) &&
       !isRunbook(text) &&
       !elsewhere.test(text) &&
       !read.test(text) &&

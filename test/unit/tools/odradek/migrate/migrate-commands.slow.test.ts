@@ -19,7 +19,7 @@ function propertiesFile(name: string, properties: Readonly<Record<string, string
   return path;
 }
 
-describe.concurrent('with separate controllers', PATIENT, () => {
+describe.concurrent('with several nodes', PATIENT, () => {
   test('status names each program, and holds the others while a broker or a controller is dead', async () => {
     // The session is so long that the dead broker stays in the ISRs.
     const properties = { 'broker.session.timeout.ms': 60_000, 'broker.crash.detection.enable': false };
@@ -43,6 +43,33 @@ describe.concurrent('with separate controllers', PATIENT, () => {
         '- broker 3 does not answer, and is a replica of orders-0, orders-1, orders-2',
       );
       expect(held.stdout).toContain(`- controller ${follower.id} is down`);
+    } finally {
+      await cluster.close();
+    }
+  });
+
+  test('status asks for --controller-config if the controller has other settings, and uses it', async () => {
+    const operation = ['Describe', 'DescribeConfigs'] as const;
+    const users = { reader: { allow: { operation, cluster: true } } };
+    const cluster = await createCluster({ brokers: 1, controllers: 1, security: { users } });
+    try {
+      const file = propertiesFile('brokers', cluster.clientSettings('reader').java);
+      const words = [
+        'migrate',
+        'status',
+        '-b',
+        cluster.bootstrapServers,
+        '--command-config',
+        file,
+        '--wait',
+        '60',
+      ];
+      const [without, given] = await Promise.all([
+        runTool(words),
+        runTool([...words, '--controller-config', '/dev/null']),
+      ]);
+      expect(without).toMatchObject({ exitCode: 3, stdout: expect.stringContaining('--controller-config') });
+      expect(given).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('All nodes run Odradek') });
     } finally {
       await cluster.close();
     }
