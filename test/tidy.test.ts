@@ -14,11 +14,12 @@ const RANKS: readonly (readonly string[])[] = [
   ['record', 'security'],
   ['log', 'raft'],
   ['metadata', 'client'],
-  ['controller', 'replication', 'coordinator', 'findings'],
-  ['share-delivery'],
+  ['controller', 'replication', 'coordinator', 'findings', 'tiered', 'decoding'],
+  ['share-delivery', 'backup', 'search'],
   ['server'],
   ['nodes'],
-  ['tools', 'console'],
+  ['console'],
+  ['tools'],
   ['cluster'],
 ];
 

@@ -17,9 +17,17 @@ export interface LogConfig {
   readonly retentionBytes: number;
   /** -1: no limit. */
   readonly retentionMs: number;
+  /** The limits of the local part of a tiered log. -1: no limit. -2: the same as for the whole log. */
   readonly localRetentionBytes: number;
   readonly localRetentionMs: number;
   readonly remoteStorageEnable: boolean;
+  /** Whether the tier is read-only: it is read and expired, but gets no new segments (KIP-950). */
+  readonly remoteCopyDisable: boolean;
+  /** Whether the remote segments are given up when {@link remoteStorageEnable} is false. */
+  readonly remoteDeleteOnDisable: boolean;
+  /** How long a closed segment waits for its upload (KIP-1241). 0: not at all. -1: as the local retention. */
+  readonly remoteCopyLagMs: number;
+  readonly remoteCopyLagBytes: number;
   /** Of a record batch, as it stands in the log (compressed). */
   readonly maxMessageBytes: number;
   /** Of one record in a compressed batch, decompressed. */

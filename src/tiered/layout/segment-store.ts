@@ -1,0 +1,36 @@
+import type { SegmentIndexFiles } from '../../log/segment-copy.ts';
+import type { RemoteSegment, TopicIdPartition } from '../remote-segment.ts';
+import type { ObjectSource, ObjectStore } from '../store/object-store.ts';
+
+export type IndexKind = keyof SegmentIndexFiles;
+
+/** A remote segment that is ready for reads. It holds a little memory and no connection. */
+export interface OpenSegment {
+  /** The store and the key of the records, for messages. */
+  readonly name: string;
+  /** Fills `target` with the bytes of the `.log` file from `position` on, decompressed if they are stored in chunks. */
+  read(target: Buffer, position: number): Promise<void>;
+  /** Returns `undefined` if the segment was stored without this index. Verifies the checksum if there is one. */
+  index(kind: IndexKind): Promise<Buffer | undefined>;
+}
+
+/** The objects of remote segments, in one layout. Methods reject with `StoreError`. */
+export interface SegmentStore {
+  readonly objects: ObjectStore;
+  /** Uploads all objects of a segment. An error of `log.read` is passed on unchanged. */
+  write(segment: RemoteSegment, log: ObjectSource, indexes: SegmentIndexFiles): Promise<void>;
+  open(segment: RemoteSegment): Promise<OpenSegment>;
+  /** Removes the objects of a segment, also after an upload that has not finished. */
+  remove(segment: RemoteSegment): Promise<void>;
+  /** Removes everything that is stored under the name and id of a partition. */
+  removePartition(partition: TopicIdPartition): Promise<void>;
+  /**
+   * The completely uploaded segments of a partition, from the store alone, in the state COPY_FINISHED. `known` returns
+   * a segment whose description need not be downloaded. `onDamaged` gets a message for each one that is left out.
+   */
+  list(
+    partition: TopicIdPartition,
+    known: (id: RemoteSegment['id']) => RemoteSegment | undefined,
+    onDamaged: (message: string) => void,
+  ): Promise<RemoteSegment[]>;
+}
