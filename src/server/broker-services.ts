@@ -13,6 +13,7 @@ import type { ForwardingManager } from './broker/forwarding-manager.ts';
 import type { RequestContext } from './network/request-context.ts';
 import type { NodeServices } from './node-services.ts';
 import type { ClientTelemetry } from './telemetry/client-telemetry.ts';
+import type { BrokerTier } from './tier/tier-services.ts';
 
 /** The parts of a running broker that request handlers use. */
 export interface BrokerServices extends NodeServices {
@@ -44,4 +45,6 @@ export interface BrokerServices extends NodeServices {
   readonly clientTelemetry: ClientTelemetry;
   /** Share groups on the partitions that this broker leads. */
   readonly sharePartitions: SharePartitionManager;
+  /** `undefined` if the broker has no tiered storage. */
+  readonly tier?: BrokerTier | undefined;
 }
