@@ -1,0 +1,48 @@
+import type { Offset } from '../base/int64.ts';
+import type { FormatChoice } from '../decoding/decoded.ts';
+
+/** A header that a record must have. Without `value`, any value will do. */
+export interface HeaderCondition {
+  readonly key: string;
+  readonly value?: string | undefined;
+}
+
+/** The records to find. A hit meets all conditions, so a query without conditions lists the topic. */
+export interface SearchQuery extends FormatChoice {
+  readonly topic: string;
+  /** Default: all. */
+  readonly partitions?: readonly number[] | undefined;
+  /** The hits of a partition come by offset, and the partitions are merged by time. Default: `oldest`. */
+  readonly order?: 'oldest' | 'newest' | undefined;
+  /** Inclusive, in each partition. */
+  readonly fromOffset?: Offset | undefined;
+  /** Inclusive, in each partition. */
+  readonly toOffset?: Offset | undefined;
+  /** Inclusive, ms since the epoch. */
+  readonly fromTimeMs?: number | undefined;
+  /** Exclusive, ms since the epoch. */
+  readonly toTimeMs?: number | undefined;
+  /** Ends each partition at its first record at or after `toTimeMs`. It is faster, and misses records that came late. */
+  readonly assumesTimeOrder?: boolean | undefined;
+  /** Text that occurs in the decoded key, the decoded value or a header. */
+  readonly text?: string | undefined;
+  /** Applies to `text`. */
+  readonly ignoresCase?: boolean | undefined;
+  /** The whole decoded key. */
+  readonly key?: string | undefined;
+  /** Reads only the partition to which Java's producer sends `key`. */
+  readonly onlyKeyPartition?: boolean | undefined;
+  readonly headers?: readonly HeaderCondition[] | undefined;
+  /** A CEL expression on `key`, `value`, `headers`, `partition`, `offset` and `timestamp`. */
+  readonly where?: string | undefined;
+  /** Looks only at the newest record of each key, and leaves out deleted keys. The order is then `newest`. */
+  readonly latestPerKey?: boolean | undefined;
+  /** Leaves out the records of open and aborted transactions. */
+  readonly onlyCommitted?: boolean | undefined;
+  /** Waits for new records, and never completes. It starts at the end, unless a cursor, offset or time is given. */
+  readonly follows?: boolean | undefined;
+  /** Stops after so many hits. Default: no limit. */
+  readonly limit?: number | undefined;
+  /** Continues an earlier search with the same query. */
+  readonly cursor?: string | undefined;
+}
