@@ -32,9 +32,10 @@ export function internalReplicationFactor(
   config: KafkaConfig,
   brokerCount: number,
 ): InternalReplicationFactor | undefined {
-  const key = REPLICATION_FACTOR_KEYS.get(name);
+  const isCatalog = name === InternalTopic.REMOTE_LOG_METADATA;
+  const key = isCatalog ? catalogKey(config, 'replication.factor') : REPLICATION_FACTOR_KEYS.get(name);
   if (key === undefined) return undefined;
-  const configured = config.int(key);
+  const configured = isCatalog ? countOf(config.text(key) ?? '3') : config.int(key);
   if (config.isSet(key)) return { key, factor: configured, isSet: true };
   return { key, factor: Math.max(1, Math.min(configured, brokerCount)), isSet: false };
 }
@@ -74,9 +75,31 @@ export function internalTopic(
         'min.insync.replicas': String(config.int('share.coordinator.state.topic.min.isr')),
         'retention.ms': '-1',
       });
+    case InternalTopic.REMOTE_LOG_METADATA:
+      return topic(name, countOf(config.text(catalogKey(config, 'num.partitions')) ?? '50'), factor, {
+        'cleanup.policy': 'delete',
+        'retention.ms': config.text(catalogKey(config, 'retention.ms')) ?? '-1',
+        'min.insync.replicas': config.text(catalogKey(config, 'min.isr')) ?? '2',
+        'remote.storage.enable': 'false',
+        // The last three are not Apache Kafka's. Local segments are deleted on the word of a record, so no power cut,
+        // election or limit for all topics may take that record back.
+        'flush.messages': '1',
+        'unclean.leader.election.enable': 'false',
+        'retention.bytes': '-1',
+      });
     default:
       return undefined;
   }
+}
+
+/** The name of a key of Apache Kafka's TopicBasedRemoteLogMetadataManager. */
+function catalogKey(config: KafkaConfig, ending: string): string {
+  return `${config.string('remote.log.metadata.manager.impl.prefix')}remote.log.metadata.topic.${ending}`;
+}
+
+/** Returns 0 for text that is no count. The controller refuses 0, and names the setting. */
+function countOf(text: string): number {
+  return /^\d{1,4}$/.test(text.trim()) ? Number(text) : 0;
 }
 
 function topic(

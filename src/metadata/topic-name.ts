@@ -6,6 +6,8 @@ export const InternalTopic = {
   CONSUMER_OFFSETS: '__consumer_offsets',
   TRANSACTION_STATE: '__transaction_state',
   SHARE_GROUP_STATE: '__share_group_state',
+  /** The catalog of tiered storage. Apache Kafka does not flag it as internal, and writes it as a producer. */
+  REMOTE_LOG_METADATA: '__remote_log_metadata',
   CLUSTER_METADATA: '__cluster_metadata',
 } as const;
 

@@ -150,7 +150,11 @@ export function partitionNamedBy(value: Buffer): TopicIdPartition | undefined {
     // Skip the type and the version.
     reader.uvarint();
     reader.uvarint();
-    return partitionOf({ name: reader.utf8(reader.uvarint() - 1), id: reader.uuid(), partition: reader.int32() });
+    return partitionOf({
+      name: reader.utf8(reader.uvarint() - 1),
+      id: reader.uuid(),
+      partition: reader.int32(),
+    });
   } catch (error) {
     if (error instanceof MalformedError) return undefined;
     throw error;

@@ -64,7 +64,12 @@ export class PartitionEntry {
   }
 
   /** The records that change the state of segments. */
-  updates(ids: readonly Uuid[], state: SegmentState, brokerId: number, changedMs: Timestamp): SegmentUpdate[] {
+  updates(
+    ids: readonly Uuid[],
+    state: SegmentState,
+    brokerId: number,
+    changedMs: Timestamp,
+  ): SegmentUpdate[] {
     const { partition } = this;
     return ids.map(id => {
       const customMetadata = this.segments[this.slotOf(id)]?.customMetadata ?? null;
