@@ -1,0 +1,12 @@
+import type { MetadataImage } from '../metadata/metadata-image.ts';
+
+/** The cluster-wide key that names the backup from which a cluster was restored. Taking the store over removes it. */
+export const RESTORED_FROM_KEY = 'backup.restored.from';
+
+/**
+ * Whether this cluster must not write or delete anything in the store. A restored cluster has the topic ids of the
+ * original, so each would delete segments that the other one needs. Also true while no metadata has been read.
+ */
+export function isStoreReadOnly(image: MetadataImage): boolean {
+  return image.highestOffset < 0 || image.configs.defaultBroker().has(RESTORED_FROM_KEY);
+}
