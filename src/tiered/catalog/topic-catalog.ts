@@ -151,7 +151,7 @@ export class TopicCatalog implements SegmentCatalog {
 
   private isKnown(entry: PartitionEntry): boolean {
     const cursor = this.reader.cursorOf(entry);
-    return cursor !== undefined && cursor.isLoaded && !cursor.isStopped(entry);
+    return cursor?.isLoaded === true && !cursor.isStopped(entry);
   }
 
   private write(
