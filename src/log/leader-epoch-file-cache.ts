@@ -26,6 +26,8 @@ export class LeaderEpochFileCache {
   readonly path: string;
   private readonly disk: Disk;
   private epochs: EpochEntry[] = [];
+  /** See {@link announce}. */
+  private announced: readonly EpochEntry[] = [];
   private readonly file: ReplacedFile;
   private changed = false;
   /** An asynchronous write of the file is in progress. */
@@ -148,17 +150,49 @@ export class LeaderEpochFileCache {
     this.changed = true;
   }
 
+  /**
+   * Puts the entries of `history` that start below the known ones in front of them. Returns `false` and changes nothing
+   * if `history` is out of order or contradicts a known entry.
+   */
+  prepend(history: readonly EpochEntry[]): boolean {
+    const { earliest } = this;
+    // Apache Kafka may list an epoch without records, with the start offset of the next one.
+    const entries = history.filter(({ startOffset }, slot) => history[slot + 1]?.startOffset !== startOffset);
+    const older = entries.filter(({ startOffset }) => earliest === undefined || startOffset < earliest.startOffset);
+    const isOrdered = entries.every((entry, slot) => {
+      const before = entries[slot - 1];
+      return before === undefined || (entry.epoch > before.epoch && entry.startOffset > before.startOffset);
+    });
+    const agrees = entries.slice(older.length).every(each => this.epochForOffset(each.startOffset) === each.epoch);
+    const last = older.at(-1);
+    if (!isOrdered || !agrees || (last?.epoch ?? -1) > (earliest?.epoch ?? Number.POSITIVE_INFINITY)) return false;
+    if (last === undefined) return true;
+    this.epochs = [...older, ...this.epochs.slice(last.epoch === earliest?.epoch ? 1 : 0)];
+    this.changed = true;
+    return true;
+  }
+
+  /**
+   * Lets the file have `entries` for as long as the cache is empty, until {@link clear}. A log that is about to continue
+   * after a remote segment needs its epochs on disk first.
+   */
+  announce(entries: readonly EpochEntry[]): void {
+    this.announced = entries.filter(({ startOffset }, slot) => entries[slot + 1]?.startOffset !== startOffset);
+    this.changed = true;
+  }
+
   clear(): void {
-    if (this.epochs.length === 0) return;
+    if (this.stored.length === 0) return;
     this.epochs = [];
+    this.announced = [];
     this.changed = true;
   }
 
   /** Writes the file on the event loop, if there are changes. */
   persist(): void {
     if (!this.changed && !this.isReplacing) return;
-    if (this.epochs.length > 0 || this.fileExists) {
-      this.file.replaceNow(this.format());
+    if (this.stored.length > 0 || this.fileExists) {
+      this.file.replaceNow(formatEpochs(this.stored));
       this.fileExists = true;
     }
     this.isReplacing = false;
@@ -182,16 +216,22 @@ export class LeaderEpochFileCache {
   private nextContent(isLogThere: () => boolean): NextContent | undefined {
     if (!this.changed) return undefined;
     this.changed = false;
-    if (this.epochs.length === 0 && !this.fileExists) return undefined;
+    if (this.stored.length === 0 && !this.fileExists) return undefined;
     this.fileExists = true;
     this.isReplacing = true;
     const onReplaced = (): void => {
       this.isReplacing = false;
     };
-    return { content: this.format(), onReplaced, isDirectoryGone: () => !isLogThere() };
+    return { content: formatEpochs(this.stored), onReplaced, isDirectoryGone: () => !isLogThere() };
   }
 
-  private format(): Buffer {
-    return CheckpointFile.format(this.epochs.map(({ epoch, startOffset }) => `${epoch} ${startOffset}`));
+  /** The entries for the file. */
+  private get stored(): readonly EpochEntry[] {
+    return this.epochs.length > 0 ? this.epochs : this.announced;
   }
+}
+
+/** The content of a `leader-epoch-checkpoint` with `entries`. */
+export function formatEpochs(entries: readonly EpochEntry[]): Buffer {
+  return CheckpointFile.format(entries.map(({ epoch, startOffset }) => `${epoch} ${startOffset}`));
 }

@@ -401,6 +401,16 @@ export class LocalLog implements AppendQueueOwner {
     });
   }
 
+  /** Deletes the oldest segments, whose records are read from the tier from now on. */
+  deleteCopied(segments: readonly LogSegment[]): void {
+    for (const segment of segments) {
+      segment.replaced = true;
+      this.segments.remove(segment);
+    }
+    this.tail.dropReplaced();
+    this.deleteSegmentFiles(segments);
+  }
+
   private async removeDeleted(segments: readonly LogSegment[]): Promise<void> {
     for (const segment of segments) {
       // The files of a closed log are removed with its directory, or by the next start.

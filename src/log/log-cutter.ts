@@ -1,11 +1,11 @@
 import { invariant } from '../base/assert.ts';
-import type { Offset } from '../base/int64.ts';
+import { min64, type Offset } from '../base/int64.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { LocalLog } from './local-log.ts';
 import type { LogEnvironment } from './log-environment.ts';
 import type { LogOffsets } from './log-offsets.ts';
 import { replayProducerState } from './producers/log-replay.ts';
-import type { LeaderEpochFileCache } from './leader-epoch-file-cache.ts';
+import type { EpochEntry, LeaderEpochFileCache } from './leader-epoch-file-cache.ts';
 import { deletableSegments, type RetainedLog, type RetentionLimit } from './log-retention.ts';
 import type { LogRoller } from './log-roller.ts';
 import type { ProducerStateManager } from './producers/producer-state-manager.ts';
@@ -67,7 +67,9 @@ export class LogCutter {
       return false;
     }
     if (offset < local.segments.first!.baseOffset) {
-      this.truncateFullyAndStartAt(offset, offset);
+      // The producer state inside the remote part is unknown, so a tiered log starts again at its log start.
+      const start = min64(offset, log.logStartOffset);
+      this.truncateFullyAndStartAt(start, start);
       return true;
     }
     local.dir.onDisk(() => {
@@ -101,6 +103,22 @@ export class LogCutter {
       log.producerState.truncateFullyAndStartAt(offset);
       offsets.updateFirstUnstableOffset();
     });
+  }
+
+  /**
+   * Lets an empty log continue at `offset`, with the records below it in the tier. `epochs` and the producer snapshot
+   * at `offset` must be on disk.
+   */
+  skipTo(offset: Offset, epochs: readonly EpochEntry[]): void {
+    const { local, log, offsets } = this;
+    const { leaderEpochCache, producerState } = log;
+    local.truncateFullyAndStartAt(offset);
+    leaderEpochCache.clear();
+    for (const { epoch, startOffset } of epochs) leaderEpochCache.assign(epoch, startOffset);
+    leaderEpochCache.truncateFromStart(offsets.logStartOffset);
+    producerState.truncateAndReload(offsets.logStartOffset, offset, this.environment.runtime.clock.wallMs());
+    offsets.updateFirstUnstableOffset();
+    log.updateHighWatermark(offset);
   }
 
   /** Removes the state that came from appends at or above `offset`, because they were not written. */
@@ -210,6 +228,18 @@ export class LogCutter {
       this.takeSnapshotIfThereIsRoom();
       return deletable.length + 1;
     });
+  }
+
+  /** Deletes the segments below the base offset `upTo`, which are in the tier. Returns their number. */
+  deleteLocalSegments(upTo: Offset, cause: DeletionCause): number {
+    const { local, log } = this;
+    const copied = local.segments.all.filter(segment => segment.baseOffset < upTo);
+    this.report(copied, cause);
+    local.dir.onDisk(() => {
+      local.deleteCopied(copied);
+      for (const segment of copied) log.producerState.removeSnapshot(segment.baseOffset);
+    });
+    return copied.length;
   }
 
   private causeOf(limit: RetentionLimit): DeletionCause {

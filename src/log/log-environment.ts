@@ -9,6 +9,17 @@ import type { IndexMemory } from './segment/index-memory.ts';
 import type { LogWriter } from './append/log-writer.ts';
 import type { SegmentEnvironment } from './segment/log-segment.ts';
 import type { TailCache } from './read/tail-cache.ts';
+import type { RemoteLog } from './remote-log.ts';
+import type { RemoteReads } from './tier/remote-reads.ts';
+
+/** Shared by the logs of a broker with tiered storage. */
+export interface TierEnvironment {
+  readonly reads: RemoteReads;
+  /** See `LogManagerOptions.remoteOf`. */
+  remoteOf(log: object): RemoteLog | undefined;
+  /** Writes the log start offsets of a log directory. Resolves when they are on disk, or when the write has failed. */
+  writeLogStartOffsets(logDirectory: string): Promise<void>;
+}
 
 /** Shared by all logs of a broker. */
 export interface LogEnvironment extends SegmentEnvironment {
@@ -26,6 +37,8 @@ export interface LogEnvironment extends SegmentEnvironment {
   readonly writeCleanerCheckpoint?: (logDirectory: string) => Promise<void>;
   /** Writes the recovery points of a log directory. Resolves when they are on disk. */
   readonly writeRecoveryPoints?: (logDirectory: string) => Promise<void>;
+  /** `undefined` if the broker has no tiered storage. */
+  readonly tier?: TierEnvironment | undefined;
   /** Whether reads from disk verify the checksum of each batch. They always check the framing. */
   readonly verifyChecksumsOnRead: boolean;
 }

@@ -37,6 +37,12 @@ export interface LoadOptions {
   /** From the checkpoints of the log directory; 0 if they have no entry for the partition. */
   readonly recoveryPoint: Offset;
   readonly logStartOffset: Offset;
+  /**
+   * Set on a broker with a tier, where a log may start below its first segment. `config` cannot tell, since it may be
+   * out of date. `given`: the log starts at `logStartOffset`. `epochs`: the checkpoint does not list the log yet, and it
+   * starts with its leader epochs.
+   */
+  readonly remoteStart?: 'given' | 'epochs' | undefined;
   /** The partition is or may have been in the cleaner checkpoint, so that offsets may be missing anywhere. */
   readonly isCompacted?: boolean;
   /** The directory was just created and is empty. */
@@ -89,6 +95,8 @@ class LogLoader {
   private readonly epochs: LeaderEpochFileCache;
   private producers: ProducerStateManager | undefined;
   private epochsAreSuspect = false;
+  /** The start offset of the first epoch in the file; 0 if it has none. */
+  private storedEpochsStart: Offset = 0;
   /** The base offset of the first recovered segment; the recovery point if none was recovered. */
   private recoveredFrom: Offset;
 
@@ -115,6 +123,7 @@ class LogLoader {
     this.findSegments();
     try {
       epochs.load();
+      this.storedEpochsStart = epochs.earliest?.startOffset ?? 0;
     } catch (error) {
       if (!(error instanceof CorruptCheckpointError)) throw error;
       this.epochsAreSuspect = true;
@@ -135,7 +144,7 @@ class LogLoader {
     }
     const { nextOffset } = end;
     if (this.segments.size === 0) this.addSegment(max64(options.logStartOffset, 0));
-    const logStartOffset = max64(options.logStartOffset, this.segments.first!.baseOffset);
+    const logStartOffset = this.logStart();
     yield* this.fitEpochs(logStartOffset, nextOffset, end.lastEpoch);
     producers.truncateAndReload(logStartOffset, nextOffset, this.nowMs());
     yield* replaySteps(producers, this.segments, nextOffset);
@@ -152,6 +161,14 @@ class LogLoader {
       nextOffset,
       recoveryPoint: options.hadCleanShutdown ? nextOffset : min64(this.recoveredFrom, nextOffset),
     };
+  }
+
+  /** The start of a log with at least one segment. Where it is in doubt, it is too low: nothing is deleted for that. */
+  private logStart(): Offset {
+    const { logStartOffset, remoteStart } = this.options;
+    const { baseOffset } = this.segments.first!;
+    if (remoteStart === undefined) return max64(logStartOffset, baseOffset);
+    return remoteStart === 'given' ? logStartOffset : min64(this.storedEpochsStart, baseOffset);
   }
 
   private nowMs(): number {
@@ -304,7 +321,7 @@ class LogLoader {
 
   /** Recovers the segments that contain `from` or follow it, and truncates the log after the last valid batch. */
   private *recover(from: Offset): ReadSteps<void> {
-    const { config, logStartOffset } = this.options;
+    const { config } = this.options;
     const producers = this.producers!;
     const unflushed = this.segments.all.filter(
       (segment, slot, all) =>
@@ -314,8 +331,7 @@ class LogLoader {
     if (first === undefined) return;
     // The rebuilt indexes must be fsynced before a later start may trust them. A lower recovery point ensures that.
     this.recoveredFrom = min64(this.recoveredFrom, first.baseOffset);
-    const start = max64(logStartOffset, this.segments.first!.baseOffset);
-    producers.truncateAndReload(start, first.baseOffset, this.nowMs());
+    producers.truncateAndReload(this.logStart(), first.baseOffset, this.nowMs());
     yield* replaySteps(producers, this.segments, first.baseOffset);
 
     let expected: Offset = first.baseOffset;
@@ -396,7 +412,7 @@ class LogLoader {
 
   /**
    * Truncates the leader epochs to the range of the log. Rebuilds them from the batches if they lack the epoch of the
-   * last one.
+   * last one. The epochs of the remote part stay if the first batch confirms them.
    */
   private *fitEpochs(
     logStartOffset: Offset,
@@ -409,6 +425,9 @@ class LogLoader {
       this.epochsAreSuspect ||
       (lastEpoch !== undefined && lastEpoch >= 0 && epochs.latestEpoch !== lastEpoch);
     if (suspect) {
+      const firstBase = this.segments.first!.baseOffset;
+      const remote = logStartOffset < firstBase ? epochs.entries.filter(each => each.startOffset < firstBase) : [];
+      const storedEpoch = epochs.epochForOffset(firstBase);
       epochs.clear();
       for (const segment of this.segments.all) {
         yield* segment.scanSteps(0, segment.writtenBytes, batch => {
@@ -417,6 +436,7 @@ class LogLoader {
           return true;
         });
       }
+      if (epochs.earliest?.epoch === storedEpoch) epochs.prepend(remote);
     }
     epochs.truncateFromStart(logStartOffset);
   }

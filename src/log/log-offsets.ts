@@ -2,16 +2,18 @@ import { max64, min64, type Offset } from '../base/int64.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { FetchIsolation } from './read/fetch-data-info.ts';
 import type { ProducerStateManager } from './producers/producer-state-manager.ts';
+import type { LogSegments } from './segment/log-segments.ts';
 
 /** The log whose offsets these are. */
 interface WrittenLog {
   readonly logEndOffset: Offset;
+  readonly segments: LogSegments;
 }
 
 /**
  * The log start offset, the high watermark and the last stable offset of one log:
  *
- *     logStartOffset <= highWatermark <= logEndOffset,  lastStableOffset <= highWatermark
+ *     logStartOffset <= localLogStartOffset <= highWatermark <= logEndOffset,  lastStableOffset <= highWatermark
  *
  * The last stable offset depends on the open transactions in the producer state. After every change of that state other
  * than an append, {@link updateFirstUnstableOffset} must be called.
@@ -27,12 +29,17 @@ export class LogOffsets {
     this.log = log;
     this.producerState = producerState;
     this.start = logStartOffset;
-    this.committed = logStartOffset;
+    this.committed = this.localLogStartOffset;
     this.updateFirstUnstableOffset();
   }
 
   get logStartOffset(): Offset {
     return this.start;
+  }
+
+  get localLogStartOffset(): Offset {
+    const { baseOffset } = this.log.segments.first!;
+    return baseOffset > this.start ? baseOffset : this.start;
   }
 
   get highWatermark(): Offset {
@@ -62,10 +69,11 @@ export class LogOffsets {
   }
 
   /**
-   * Sets the high watermark, up or down, within `logStartOffset` and `logEndOffset` (S6). Returns whether it changed.
+   * Sets the high watermark, up or down, within the local start and `logEndOffset` (S6). Returns whether it changed.
    */
   updateHighWatermark(offset: Offset): boolean {
-    const clipped = offset < this.start ? this.start : min64(offset, this.log.logEndOffset);
+    const start = this.localLogStartOffset;
+    const clipped = offset < start ? start : min64(offset, this.log.logEndOffset);
     if (clipped === this.committed) return false;
     this.committed = clipped;
     this.producerState.onHighWatermarkUpdated(clipped);

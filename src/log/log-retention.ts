@@ -22,6 +22,9 @@ export type RetentionLimit = 'retention.ms' | 'retention.bytes' | 'logStartOffse
  * those below the log start offset. Segments that reach the high watermark are never deleted (S9). With
  * `cleanup.policy=compact` alone, only the log start offset counts. `onFuture` is called for a segment that stays
  * because its timestamps are in the future.
+ *
+ * A tiered log loses these segments for good, copied or not, so that its disk does not fill up for ever while the store
+ * is away. `retention.bytes` is left to the leader's count of the whole log, unless copying is switched off.
  */
 export function deletableSegments(
   log: RetainedLog,
@@ -32,13 +35,19 @@ export function deletableSegments(
   const byPolicy = config.cleanupPolicy.has('delete');
   const deletable = new Map<LogSegment, RetentionLimit>();
   const empty: LogSegment[] = [];
-  let excessBytes = byPolicy && config.retentionBytes >= 0 ? log.sizeInBytes - config.retentionBytes : 0;
+  const bySize = byPolicy && (!config.remoteStorageEnable || config.remoteCopyDisable);
+  const hasRemotePart = log.logStartOffset < segments.first!.baseOffset;
+  let excessBytes = bySize && config.retentionBytes >= 0 ? log.sizeInBytes - config.retentionBytes : 0;
   const { all } = segments;
   for (const [slot, segment] of all.entries()) {
     const next = all[slot + 1];
     if (log.highWatermark < (next?.baseOffset ?? log.stagedEndOffset)) break;
     if (next === undefined && segment.stagedBytes === 0) break;
-    const tooOld = byPolicy && isTooOld(segment, config.retentionMs, nowMs);
+    // The remote part goes with the segment, and its timestamps may be later. It was written before the segment, though.
+    const tooOld =
+      byPolicy &&
+      isTooOld(segment, config.retentionMs, nowMs) &&
+      (!hasRemotePart || nowMs - segment.lastWrittenMs > config.retentionMs);
     const tooMuch = excessBytes >= segment.writtenBytes && excessBytes > 0;
     const belowStart = next !== undefined && next.baseOffset <= log.logStartOffset;
     if (!tooOld && !tooMuch && !belowStart) {

@@ -57,6 +57,12 @@ export interface RemoteLog {
   offsetByTimestamp(target: Timestamp): Promise<TimestampAndOffset | undefined>;
   /** The record with the highest timestamp below the local start, if that timestamp is >= `atLeast`. */
   offsetOfMaxTimestamp(atLeast: Timestamp): Promise<TimestampAndOffset | undefined>;
-  /** The state after the segment that has `offset` in `leaderEpoch`. Does not use the epochs of this replica. */
+  /**
+   * The state after the segment that has `offset` in `leaderEpoch`; of several, after the one that ends first. Does not
+   * use the epochs of this replica.
+   */
   stateAfter(offset: Offset, leaderEpoch: LeaderEpoch): Promise<RemoteState>;
 }
+
+/** The part of a {@link RemoteLog} that reads records. */
+export type RemoteRecordSource = Pick<RemoteLog, 'mayRead' | 'read' | 'offsetByTimestamp' | 'offsetOfMaxTimestamp'>;

@@ -11,9 +11,8 @@ import { type AppendOptions, LogAppender } from './append/log-appender.ts';
 import { LogCutter } from './log-cutter.ts';
 import type { LogDirectoryState, LogEnvironment } from './log-environment.ts';
 import type { LoadedLog } from './log-loader.ts';
-import type { TimestampAndOffset } from './read/log-offset-lookup.ts';
+import { ListOffsetsTimestamp, type TimestampAndOffset } from './read/log-offset-lookup.ts';
 import { LogOffsets } from './log-offsets.ts';
-
 import { LogQueries } from './read/log-queries.ts';
 import { LogRoller } from './log-roller.ts';
 import type { LogSegment, SegmentFiles } from './segment/log-segment.ts';
@@ -21,6 +20,10 @@ import type { LogSegments } from './segment/log-segments.ts';
 import { writeTopicId } from './directories/partition-metadata-file.ts';
 import type { ProducerStateEntry } from './producers/producer-state-entry.ts';
 import type { ProducerStateManager } from './producers/producer-state-manager.ts';
+import type { RemoteLog, RemoteState } from './remote-log.ts';
+import type { ClosedSegment, SegmentCopy } from './segment-copy.ts';
+import { LogTier } from './tier/log-tier.ts';
+import { closedSegments } from './tier/segment-copies.ts';
 import type { TopicPartition } from './topic-partition.ts';
 import type { AbortedTxn } from './segment/transaction-index.ts';
 import type { VerificationGuard } from './producers/verification-guard.ts';
@@ -38,6 +41,8 @@ export interface LogOffsetsListener {
   onHighWatermarkUpdated?(log: UnifiedLog): void;
   /** `logStartOffset` has increased. */
   onLogStartOffsetIncremented?(log: UnifiedLog): void;
+  /** A read that returned `pending` may be repeated. */
+  onRemoteReadEnded?(log: UnifiedLog): void;
 }
 
 /**
@@ -49,6 +54,8 @@ export interface LogOffsetsListener {
  * the callbacks of {@link LogAppendInfo.onWritten} run.
  *
  *     logStartOffset <= highWatermark <= logEndOffset <= stagedEndOffset,  lastStableOffset <= highWatermark
+ *
+ * The records of a tiered log from `logStartOffset` up to `localLogStartOffset` are only in the tier: see {@link LogTier}.
  *
  * Methods throw `KafkaError`, with KAFKA_STORAGE_ERROR if the log directory is offline (S8).
  */
@@ -63,6 +70,8 @@ export class UnifiedLog implements LocalLogOwner {
   cleanerCheckpoint: Offset | undefined;
   /** The highest value that the checkpoint file of the log directory may have for {@link recoveryPoint}. */
   checkpointedRecoveryPoint: Offset;
+  /** The entry for this log in `log-start-offset-checkpoint`; `undefined` if there is none. */
+  checkpointedStartOffset: Offset | undefined;
 
   private readonly environment: LogEnvironment;
   private readonly dir: LogDirectoryState;
@@ -73,6 +82,7 @@ export class UnifiedLog implements LocalLogOwner {
   private readonly cutter: LogCutter;
   private readonly queries: LogQueries;
   private currentTopicId: Uuid | undefined;
+  private tierIfUsed: LogTier | undefined;
 
   constructor(environment: LogEnvironment, dir: LogDirectoryState, loaded: LoadedLog) {
     this.environment = environment;
@@ -118,6 +128,11 @@ export class UnifiedLog implements LocalLogOwner {
 
   get logStartOffset(): Offset {
     return this.offsets.logStartOffset;
+  }
+
+  /** The first offset on this disk. It is above `logStartOffset` only in a tiered log. */
+  get localLogStartOffset(): Offset {
+    return this.offsets.localLogStartOffset;
   }
 
   /** The offset after the last written record; with `log.durability=fsync`, after the last synced one. */
@@ -254,6 +269,9 @@ export class UnifiedLog implements LocalLogOwner {
    * Plans a read of up to `maxBytes` from `startOffset` on, as far as `isolation` allows. No data is loaded yet. With
    * `minOneMessage` the first batch is returned even if it is larger than `maxBytes`. Throws OFFSET_OUT_OF_RANGE if
    * `startOffset` is below `logStartOffset` or above `logEndOffset`.
+   *
+   * Below `localLogStartOffset` the first call starts a download and returns {@link FetchDataInfo.pending}. A later call
+   * returns the records in memory, or throws the error of the download.
    */
   read(
     startOffset: Offset,
@@ -261,6 +279,9 @@ export class UnifiedLog implements LocalLogOwner {
     isolation: FetchIsolation,
     minOneMessage: boolean,
   ): FetchDataInfo {
+    const { tier } = this.environment;
+    if (tier !== undefined && startOffset < this.localLogStartOffset)
+      return this.tier.read(tier.reads, startOffset, maxBytes, isolation, minOneMessage);
     return this.queries.read(startOffset, maxBytes, isolation, minOneMessage);
   }
 
@@ -274,14 +295,17 @@ export class UnifiedLog implements LocalLogOwner {
 
   /**
    * Returns the first record whose timestamp is >= `target`, or the offset for a special target: -1 latest (limited by
-   * `isolation`), -2 earliest, -3 the record with the highest timestamp, -4 earliest local, -5 latest tiered.
-   * `undefined` if there is none. Returns a promise if much of the log has to be read.
+   * `isolation`), -2 earliest, -3 the record with the highest timestamp, -4 earliest local, -5 latest tiered, -6
+   * earliest not yet in the tier. `undefined` if there is none. Returns a promise if much of the log has to be read, or
+   * the tier.
    */
   fetchOffsetByTimestamp(
     target: Timestamp,
     isolation: FetchIsolation = 'highWatermark',
   ): TimestampAndOffset | undefined | Promise<TimestampAndOffset | undefined> {
-    return this.queries.fetchOffsetByTimestamp(target, isolation);
+    const { LATEST, EARLIEST, EARLIEST_LOCAL } = ListOffsetsTimestamp;
+    const isLocal = !this.isTiered || target === LATEST || target === EARLIEST || target === EARLIEST_LOCAL;
+    return (isLocal ? this.queries : this.tier).fetchOffsetByTimestamp(target, isolation);
   }
 
   /**
@@ -381,7 +405,101 @@ export class UnifiedLog implements LocalLogOwner {
    * `file.delete.delay.ms`. Returns the number of segments.
    */
   deleteOldSegments(): number {
+    this.dropRemotePartIfUntiered();
     return this.cutter.deleteOldSegments();
+  }
+
+  // Tiered storage.
+
+  /** Whether the topic has `remote.storage.enable=true`, and the broker a tier. */
+  get isTiered(): boolean {
+    return this.environment.tier !== undefined && this.config.remoteStorageEnable;
+  }
+
+  /** The part of this log in the tier; `undefined` until the broker has opened the tier. */
+  get remote(): RemoteLog | undefined {
+    return this.environment.tier?.remoteOf(this);
+  }
+
+  private get tier(): LogTier {
+    if (this.tierIfUsed !== undefined) return this.tierIfUsed;
+    const { local, offsets, cutter, queries } = this;
+    this.tierIfUsed = new LogTier(this.environment, this, { local, offsets, cutter, queries });
+    return this.tierIfUsed;
+  }
+
+  /** For {@link LogTier}. */
+  onRemoteReadEnded(): void {
+    this.listener?.onRemoteReadEnded?.(this);
+  }
+
+  /**
+   * Whether the leader epochs cover the remote part. They do not after the loss of their file, or of the checkpoint of
+   * the log start: the log then starts at 0. Until {@link restoreRemoteHistory} nothing remote may be deleted or read.
+   */
+  get hasAllEpochs(): boolean {
+    const { logStartOffset, localLogStartOffset } = this;
+    const { earliest } = this.leaderEpochCache;
+    return logStartOffset === localLogStartOffset || (earliest !== undefined && earliest.startOffset <= logStartOffset);
+  }
+
+  /**
+   * The closed segments that end above `from`, oldest first. The list stops at a segment whose highest timestamp is not
+   * known yet, and its indexes are read for a later call.
+   */
+  closedSegments(from: Offset): ClosedSegment[] {
+    this.local.checkOnline();
+    return this.dir.onDisk(() => closedSegments(this, from));
+  }
+
+  /**
+   * Opens the closed segment at `baseOffset` for an upload, with verified indexes; `undefined` if the log does not have
+   * it any more. A missing producer snapshot is replayed. Records without a leader epoch get epoch 0.
+   */
+  openCopy(baseOffset: Offset): Promise<SegmentCopy | undefined> {
+    return this.tier.openCopy(baseOffset);
+  }
+
+  /**
+   * Deletes the segments that are in the tier and beyond `local.retention.*` (S13), and rolls the active segment if it
+   * is beyond that too. The log start offset stays. Resolves with the number of segments.
+   */
+  deleteCopiedSegments(): Promise<number> {
+    return this.tier.deleteCopiedSegments();
+  }
+
+  /** Resolves when the current log start offset is on disk. Rejects with KAFKA_STORAGE_ERROR. */
+  persistLogStartOffset(): Promise<void> {
+    return this.tier.persistLogStartOffset();
+  }
+
+  /**
+   * Puts the older ones of `epochs` in front of the known epochs, and raises the log start to `logStartOffset`, at most
+   * to the local start. Resolves when both are on disk; with `false`, and without a change, if the epochs disagree.
+   */
+  restoreRemoteHistory(epochs: readonly EpochEntry[], logStartOffset: Offset): Promise<boolean> {
+    return this.tier.restoreRemoteHistory(epochs, logStartOffset);
+  }
+
+  /** The state with which a copy of this log starts at `localLogStartOffset`. */
+  stateAtLocalStart(): Promise<RemoteState> {
+    return this.tier.stateAtLocalStart();
+  }
+
+  /**
+   * Removes all records. The log then continues at `state.nextOffset`, with a remote part from `logStartOffset` on. No
+   * append may be pending. Rejects, and leaves the log empty, if it gets an append or `isWanted` turns false meanwhile.
+   */
+  startAfter(state: RemoteState, logStartOffset: Offset, isWanted: () => boolean): Promise<void> {
+    return this.tier.startAfter(state, logStartOffset, isWanted);
+  }
+
+  /** Lets a log start at its first segment if its topic is not tiered, or not any more (KIP-950). */
+  private dropRemotePartIfUntiered(): void {
+    const { config, localLogStartOffset } = this;
+    if (localLogStartOffset === this.logStartOffset || this.life < 0 || this.isOffline) return;
+    if (config.remoteStorageEnable || config.unreadableKeys.includes('remote.storage.enable')) return;
+    this.cutter.maybeIncrementLogStartOffset(localLogStartOffset, 'remote.storage.enable=false');
   }
 
   // Compaction.
@@ -515,8 +633,10 @@ export class UnifiedLog implements LocalLogOwner {
 
   // Configuration, topic id and deletion.
 
+  /** `config` must be current: without `remote.storage.enable` the log gives up its remote part. */
   updateConfig(config: LogConfig): void {
     this.local.config = config;
+    this.dropRemotePartIfUntiered();
   }
 
   /** Writes `partition.metadata`. Throws INCONSISTENT_TOPIC_ID if the directory belongs to another topic id. */

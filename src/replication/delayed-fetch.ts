@@ -12,6 +12,13 @@ export interface FetchRead {
   readonly mustAnswer: boolean;
   /** Some of the records have to be read from disk. */
   readonly isCold: boolean;
+  /** Records of some partition are on their way from the tier. They are not in `reads`. */
+  readonly awaitsTier: boolean;
+}
+
+/** Whether `read` has nothing to tell yet but may get records from the tier. */
+export function onlyAwaitsTier({ awaitsTier, sizeInBytes, mustAnswer }: FetchRead): boolean {
+  return awaitsTier && sizeInBytes === 0 && !mustAnswer;
 }
 
 /** Where a {@link DelayedFetch} gets its records from. */
@@ -19,11 +26,15 @@ export interface FetchSteps {
   read(): FetchRead;
   /** Loads the on-disk records of `read`. It may stop early once `isOver` returns true. */
   load(read: FetchRead, isOver: () => boolean): Promise<FetchRead>;
+  /** `remote.fetch.max.wait.ms` */
+  tierWaitMs(): number;
 }
 
 /**
  * A fetch that found less than `minBytes`, or must read from disk. It does not poll: partitions wake it when they have
  * more to read. It rereads at most once per event loop turn, since one turn writes to many partitions.
+ *
+ * While it has no records and waits for the tier, `remote.fetch.max.wait.ms` takes the place of `maxWaitMs`.
  */
 export class DelayedFetch {
   private readonly timers: Timers;
@@ -32,6 +43,8 @@ export class DelayedFetch {
   private readonly steps: FetchSteps;
   private readonly onComplete: (read: FetchRead) => void;
   private readonly timer: Timer;
+  private tierTimer: Timer | undefined;
+  private isTierWaitOver = false;
   private isScheduled = false;
   private isLoading = false;
   /** A partition reported progress during the disk read. */
@@ -65,15 +78,34 @@ export class DelayedFetch {
     this.timers.soon(() => {
       this.isScheduled = false;
       if (this.isDone || this.isLoading) return;
-      const read = this.steps.read();
-      if (read.mustAnswer || read.sizeInBytes >= this.minBytes) this.finish(read);
-      else read.reads.forEach(releaseRead);
+      this.look();
+    });
+  }
+
+  private look(): void {
+    const read = this.steps.read();
+    const isEnough = this.isExpired || read.mustAnswer || read.sizeInBytes >= this.minBytes;
+    if (isEnough && !this.waitsForTier(read)) this.finish(read);
+    else this.pass(read);
+  }
+
+  private waitsForTier(read: FetchRead): boolean {
+    return !this.isTierWaitOver && onlyAwaitsTier(read);
+  }
+
+  /** Drops `read`, which has too little, and goes on waiting. */
+  pass(read: FetchRead): void {
+    read.reads.forEach(releaseRead);
+    if (!read.awaitsTier) return;
+    this.tierTimer ??= this.timers.after(this.steps.tierWaitMs(), () => {
+      this.isTierWaitOver = true;
+      this.expire();
     });
   }
 
   private expire(): void {
     this.isExpired = true;
-    if (!this.isDone && !this.isLoading) this.finish(this.steps.read());
+    if (!this.isDone && !this.isLoading) this.look();
   }
 
   /** Ends the wait without an answer: the client is gone. */
@@ -86,6 +118,7 @@ export class DelayedFetch {
   private end(): void {
     this.isDone = true;
     this.timer.cancel();
+    this.tierTimer?.cancel();
     this.context.listen(undefined);
   }
 
@@ -101,8 +134,12 @@ export class DelayedFetch {
     const loaded = await this.steps.load(read, () => this.isDone);
     this.isLoading = false;
     if (this.isDone) loaded.reads.forEach(releaseRead);
-    else if (loaded.sizeInBytes > 0 || loaded.mustAnswer || this.isExpired) this.complete(loaded);
-    else if (this.hasProgress) this.lookSoon();
+    else if (loaded.sizeInBytes > 0 || loaded.mustAnswer || (this.isExpired && !this.waitsForTier(loaded)))
+      this.complete(loaded);
+    else {
+      this.pass(loaded);
+      if (this.hasProgress) this.lookSoon();
+    }
   }
 
   private complete(read: FetchRead): void {

@@ -42,12 +42,14 @@ export async function loadFetch(first: FetchRead, options: FetchLoaderOptions): 
   const tried = new Set<FetchTarget>();
   let sizeInBytes = 0;
   let mustAnswer = false;
+  let awaitsTier = false;
   for (let pass = first; ; ) {
     const loads = pass.reads.map(read => loadTarget(read, options));
     const mayBeLate = isSession && pass.isCold;
     const loaded = mayBeLate ? await inTime(loads, timers) : await Promise.all(loads);
     const isFirst = sizeInBytes === 0;
     mustAnswer ||= pass.mustAnswer;
+    awaitsTier ||= pass.awaitsTier;
     for (const [index, read] of loaded.entries()) {
       if (read === undefined) {
         const { target } = pass.reads[index]!;
@@ -76,7 +78,7 @@ export async function loadFetch(first: FetchRead, options: FetchLoaderOptions): 
     if (rest.length === 0) break;
     pass = readMore(rest, sizeInBytes);
   }
-  return { reads: [...answer.values()], sizeInBytes, mustAnswer, isCold: false };
+  return { reads: [...answer.values()], sizeInBytes, mustAnswer, isCold: false, awaitsTier };
 }
 
 function mayHaveMore({ data, isAtEnd }: FetchPartitionResult): boolean {

@@ -45,6 +45,8 @@ export interface FetchReaderOptions {
  * | follower                       | the leader        | the log end offset                        |
  * | consumer before Fetch v11      | the leader        | the high watermark or last stable offset  |
  * | consumer                       | any replica       | that replica's own (R12)                  |
+ *
+ * A consumer also gets records from the tier. A follower gets OFFSET_MOVED_TO_TIERED_STORAGE in their place.
  */
 export class FetchReader {
   private readonly clock: Clock;
@@ -73,6 +75,7 @@ export class FetchReader {
     let sizeInBytes = sizeBefore;
     let mustAnswer = false;
     let isCold = false;
+    let awaitsTier = false;
     for (const target of targets) {
       const left = params.maxBytes - sizeInBytes;
       if (left <= 0 && !context.isFull) {
@@ -89,6 +92,8 @@ export class FetchReader {
       if (result.data !== undefined) {
         sizeInBytes += result.data.sizeInBytes;
         isCold ||= !isInMemory(result.data);
+        awaitsTier ||= result.data.pending !== undefined;
+        mustAnswer ||= result.data.isRemote === true && result.data.sizeInBytes > 0;
       }
       mustAnswer ||=
         result.errorCode !== Errors.NONE ||
@@ -98,7 +103,7 @@ export class FetchReader {
         // A DeleteRecords request may be waiting for the followers to advance their log start offsets.
         (params.replicaId !== CONSUMER && target.isNewStart(result));
     }
-    return { reads, sizeInBytes, mustAnswer, isCold };
+    return { reads, sizeInBytes, mustAnswer, isCold, awaitsTier };
   }
 
   /** Loads the on-disk records that {@link readAll} found. If they are few, it reads other partitions too. */
@@ -200,6 +205,11 @@ export class FetchReader {
     partition.checkLeaderEpoch(wanted.currentLeaderEpoch);
     const divergingEpoch = divergence(log, wanted);
     if (divergingEpoch !== undefined) return { ...resultOf(log, undefined, false), divergingEpoch };
+    if (fetchOffset < log.localLogStartOffset && fetchOffset >= log.logStartOffset) {
+      // A follower of Apache Kafka takes its log start offset from this answer.
+      const { highWatermark, logStartOffset: start } = log;
+      return { ...failedFetch(Errors.OFFSET_MOVED_TO_TIERED_STORAGE), highWatermark, logStartOffset: start };
+    }
     const isThrottled = this.isThrottled(partition, params.replicaId);
     const data = log.read(fetchOffset, isThrottled ? 0 : maxBytes, 'logEnd', minOneMessage && !isThrottled);
     if (isNamed) {

@@ -29,6 +29,8 @@ export class FetcherPartition {
   failures = 0;
   /** Records from this leader have been appended in this epoch. */
   hasAppended = false;
+  /** The log was started after a remote segment in this epoch. */
+  hasStartedFromTier = false;
   /**
    * The checkpointed log start offset; `undefined` if the checkpoint is current. The leader relies on the log start
    * offset in a fetch, even after this process crashes.
@@ -54,6 +56,10 @@ export class FetcherPartition {
 
   get fetchOffset(): Offset {
     return this.log.logEndOffset;
+  }
+
+  get isEmpty(): boolean {
+    return this.log.logEndOffset === this.log.logStartOffset;
   }
 
   /** The epoch of the last record; -1 of an empty log. */

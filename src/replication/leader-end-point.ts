@@ -3,6 +3,10 @@ import type { HostAndPort, NetworkClient } from '../client/connection/network-cl
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import { FetchRequest, FetchResponse } from '../protocol/messages/01-fetch.ts';
 import { ListOffsetsRequest, ListOffsetsResponse } from '../protocol/messages/02-list-offsets.ts';
+import {
+  OffsetForLeaderEpochRequest,
+  OffsetForLeaderEpochResponse,
+} from '../protocol/messages/23-offset-for-leader-epoch.ts';
 import type { Infer, Input } from '../protocol/schema.ts';
 
 /** A broker as its followers see it. All methods reject with `KafkaError` when no answer comes. */
@@ -17,12 +21,14 @@ export interface LeaderEndPoint {
     onFrame: (frame: MemoryReference) => void,
   ): Promise<Infer<typeof FetchResponse>>;
   listOffsets(body: Input<typeof ListOffsetsRequest>): Promise<Infer<typeof ListOffsetsResponse>>;
+  offsetForLeaderEpoch(body: Input<typeof OffsetForLeaderEpochRequest>): Promise<Infer<typeof OffsetForLeaderEpochResponse>>;
   /** Rejects the requests in flight. */
   close(): void;
 }
 
 const FETCH = { request: FetchRequest, response: FetchResponse };
 const LIST_OFFSETS = { request: ListOffsetsRequest, response: ListOffsetsResponse };
+const EPOCH_ENDS = { request: OffsetForLeaderEpochRequest, response: OffsetForLeaderEpochResponse };
 
 /** A leader in another process. */
 export class RemoteLeaderEndPoint implements LeaderEndPoint {
@@ -56,6 +62,10 @@ export class RemoteLeaderEndPoint implements LeaderEndPoint {
 
   async listOffsets(body: Input<typeof ListOffsetsRequest>): Promise<Infer<typeof ListOffsetsResponse>> {
     return this.client.send(this.addressOrThrow(), LIST_OFFSETS, body, { timeoutMs: this.timeoutMs() });
+  }
+
+  async offsetForLeaderEpoch(body: Input<typeof OffsetForLeaderEpochRequest>): Promise<Infer<typeof OffsetForLeaderEpochResponse>> {
+    return this.client.send(this.addressOrThrow(), EPOCH_ENDS, body, { timeoutMs: this.timeoutMs() });
   }
 
   close(): void {

@@ -75,6 +75,11 @@ export class PartitionWaits {
     for (const listener of this.highWatermarkListeners) listener(highWatermark);
   }
 
+  /** Wakes the consumers, which may wait for records from the tier. */
+  onRemoteRead(): void {
+    for (const watcher of this.watchers) watcher.onPartitionProgress('highWatermark');
+  }
+
   onLogStart(): void {
     this.tell('logStart');
   }

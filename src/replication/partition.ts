@@ -417,6 +417,10 @@ export class Partition implements LogOffsetsListener {
     this.waits.onLogEnd();
   }
 
+  onRemoteReadEnded(): void {
+    this.waits.onRemoteRead();
+  }
+
   onHighWatermarkUpdated({ highWatermark }: UnifiedLog): void {
     this.waits.onHighWatermark(highWatermark, () => this.tooFewReplicas());
   }

@@ -166,6 +166,10 @@ export class ReplicaAlterLogDirsManager {
       return false;
     }
     align(current, future);
+    if (future.logEndOffset < current.localLogStartOffset) {
+      await this.skipRemotePart(move);
+      return false;
+    }
     if (future.logEndOffset < current.logEndOffset && !move.isClose) {
       await this.copy(move);
       return false;
@@ -193,6 +197,14 @@ export class ReplicaAlterLogDirsManager {
     });
   }
 
+  /** Lets the copy of a tiered log begin at its local start, with the epochs and the producers of that offset. */
+  private async skipRemotePart(move: Move): Promise<void> {
+    const { current, future } = move;
+    const state = await current.stateAtLocalStart();
+    move.isClose = false;
+    if (!move.isEnded) await future.startAfter(state, current.logStartOffset, () => !move.isEnded);
+  }
+
   private async copy(move: Move): Promise<void> {
     const { current, future } = move;
     const maxBytes = Math.min(CHUNK_BYTES, this.options.bytesPerSecond());
@@ -216,6 +228,7 @@ export class ReplicaAlterLogDirsManager {
     move.firstTryMs ??= nowMs;
     current.finishAppends(nowMs - move.firstTryMs >= QUIET_WAIT_MS);
     align(current, future);
+    if (future.logEndOffset < current.localLogStartOffset) return false;
     while (future.logEndOffset < current.logEndOffset) {
       const { slices } = current.read(future.logEndOffset, CHUNK_BYTES, 'logEnd', true);
       const parts: Buffer[] = [];

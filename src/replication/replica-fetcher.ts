@@ -11,6 +11,8 @@ import type { Runtime, Timer } from '../runtime/runtime.ts';
 import type { FetchedPartition, FetcherPartition } from './fetcher-partition.ts';
 import { FetcherSession } from './fetcher-session.ts';
 import type { LeaderEndPoint } from './leader-end-point.ts';
+import { answerFor, LeaderOffsets } from './leader-offsets.ts';
+import { findTierStarts, startFromTier, type TierStart } from './tier-start.ts';
 import { isThrottledReplica, type ReplicationQuota } from './replication-quota.ts';
 import type { TopicTraffic } from './topic-traffic.ts';
 
@@ -54,7 +56,8 @@ const LOG_START_PERIOD_MS = 5_000;
  *            ▼                                                                │
  *  idle ─► request ─► leader waits ─► answer ─► each partition: ─► append ────┤
  *            ▲             │                     ├ diverged ───► truncate ────┤
- *            │             └ no answer           ├ out of range ► ask offsets ┤
+ *            │             │                     ├ out of range ► ask offsets ┤
+ *            │             └ no answer           ├ in the tier ─► start again ┤
  *            └── backoff ◄─────┘                 └ other error ──► backoff ───┘
  * ```
  */
@@ -65,6 +68,7 @@ export class ReplicaFetcher {
   private readonly logger: Logger;
   private readonly limitedLogger: LimitedLogger;
   private readonly endPoint: LeaderEndPoint;
+  private readonly offsets: LeaderOffsets;
   private readonly options: ReplicaFetcherOptions;
   private readonly session = new FetcherSession();
   private readonly partitions = new Map<string, FetcherPartition>();
@@ -93,6 +97,7 @@ export class ReplicaFetcher {
     this.logger = logger;
     this.limitedLogger = new LimitedLogger(logger, () => runtime.clock.monotonicMs(), LOG_PERIOD_MS);
     this.endPoint = endPoint;
+    this.offsets = new LeaderOffsets(endPoint, options.brokerId);
     this.options = options;
   }
 
@@ -324,11 +329,20 @@ export class ReplicaFetcher {
     this.session.onAnswer(response.sessionId);
     const round = new Round(() => this.next());
     const outOfRange: FetcherPartition[] = [];
+    const moved: FetcherPartition[] = [];
     for (const { topic, topicId, partitions } of response.responses) {
       for (const fetched of partitions) {
         const state = this.stateOf(topic, topicId, fetched.partitionIndex);
-        if (state !== undefined) this.onPartition(state, fetched, round, outOfRange);
+        if (state === undefined) continue;
+        if (fetched.errorCode === Errors.OFFSET_MOVED_TO_TIERED_STORAGE) moved.push(state);
+        else if (fetched.errorCode !== Errors.OFFSET_OUT_OF_RANGE) this.onPartition(state, fetched, round);
+        else if (state.log.isTiered && state.fetchOffset === 0 && this.skipsCopied) moved.push(state);
+        else outOfRange.push(state);
       }
+    }
+    if (moved.length > 0) {
+      round.begin();
+      void this.resolveMoved(moved).then(() => round.end());
     }
     if (outOfRange.length > 0) {
       round.begin();
@@ -373,16 +387,7 @@ export class ReplicaFetcher {
 
   // One partition's answer.
 
-  private onPartition(
-    state: FetcherPartition,
-    fetched: FetchedPartition,
-    round: Round,
-    outOfRange: FetcherPartition[],
-  ): void {
-    if (fetched.errorCode === Errors.OFFSET_OUT_OF_RANGE) {
-      outOfRange.push(state);
-      return;
-    }
+  private onPartition(state: FetcherPartition, fetched: FetchedPartition, round: Round): void {
     try {
       if (fetched.errorCode !== Errors.NONE) {
         throw new KafkaError(fetched.errorCode, 'the leader refuses the fetch');
@@ -556,7 +561,7 @@ export class ReplicaFetcher {
     const states = [...this.partitions.values()].filter(each => each.status === 'waiting' && lacksRoom(each));
     if (states.length === 0) return;
     try {
-      const starts = await this.leaderOffsets(states, EARLIEST);
+      const starts = await this.offsets.list(states, EARLIEST);
       for (const state of states) {
         const start = starts.get(state);
         if (state.status !== 'waiting' || start === undefined || start instanceof KafkaError) continue;
@@ -580,12 +585,12 @@ export class ReplicaFetcher {
    */
   private async resolveOutOfRange(states: readonly FetcherPartition[]): Promise<void> {
     try {
-      const latest = await this.leaderOffsets(states, LATEST);
-      const earliest = await this.leaderOffsets(states, EARLIEST);
+      const latest = await this.offsets.list(states, LATEST);
+      const earliest = await this.offsets.list(states, EARLIEST);
       for (const state of states) {
         if (state.status !== 'fetching') continue;
         try {
-          this.moveIntoRange(state, earliest.get(state), latest.get(state));
+          this.moveIntoRange(state, answerFor(earliest, state).offset, answerFor(latest, state).offset);
           this.changed.add(state);
         } catch (error) {
           this.onPartitionFailure(state, error);
@@ -596,14 +601,8 @@ export class ReplicaFetcher {
     }
   }
 
-  private moveIntoRange(state: FetcherPartition, start: OffsetAnswer, end: OffsetAnswer): void {
-    const refused = start instanceof KafkaError ? start : end instanceof KafkaError ? end : undefined;
-    if (refused !== undefined) throw refused;
-    if (typeof start !== 'object' || typeof end !== 'object') {
-      throw new KafkaError(Errors.UNKNOWN_SERVER_ERROR, 'the leader did not tell its offsets');
-    }
+  private moveIntoRange(state: FetcherPartition, leaderStart: Offset, leaderEnd: Offset): void {
     const { log } = state;
-    const [leaderStart, leaderEnd] = [(start as KnownOffset).offset, (end as KnownOffset).offset];
     if (leaderEnd < log.logEndOffset) {
       state.truncate(leaderEnd, this.logger);
     } else if (leaderStart > log.logEndOffset) {
@@ -621,44 +620,41 @@ export class ReplicaFetcher {
     }
   }
 
-  private async leaderOffsets(
-    states: readonly FetcherPartition[],
-    timestamp: number,
-  ): Promise<Map<FetcherPartition, OffsetAnswer>> {
-    const byTopic = new Map<string, Map<number, FetcherPartition>>();
-    for (const state of states) {
-      const { topic } = state.partition.topicPartition;
-      const partitions = byTopic.get(topic) ?? new Map<number, FetcherPartition>();
-      byTopic.set(topic, partitions.set(state.index, state));
+  // Records that the leader has only in the tier.
+
+  private get skipsCopied(): boolean {
+    return this.options.config().boolean('follower.fetch.last.tiered.offset.enable');
+  }
+
+  /**
+   * Handles OFFSET_MOVED_TO_TIERED_STORAGE. Resolves when the leader has answered. The partitions then wait for the
+   * store, and the others are fetched meanwhile.
+   */
+  private async resolveMoved(states: readonly FetcherPartition[]): Promise<void> {
+    try {
+      const startOf = await findTierStarts(this.offsets, states, this.skipsCopied);
+      for (const state of states) if (this.leaveOut(state)) void this.startFromTier(state, startOf);
+    } catch (error) {
+      for (const state of states) if (state.status === 'fetching') this.onPartitionFailure(state, error);
     }
-    const response = await this.endPoint.listOffsets({
-      replicaId: this.options.brokerId,
-      topics: Array.from(byTopic, ([name, partitions]) => ({
-        name,
-        partitions: Array.from(partitions.values(), ({ index, leaderEpoch }) => ({
-          partitionIndex: index,
-          currentLeaderEpoch: leaderEpoch,
-          timestamp,
-        })),
-      })),
-    });
-    const answers = new Map<FetcherPartition, OffsetAnswer>();
-    for (const { name, partitions } of response.topics) {
-      for (const { partitionIndex, errorCode, offset } of partitions) {
-        const state = byTopic.get(name)?.get(partitionIndex);
-        if (state === undefined) continue;
-        answers.set(state, errorCode === Errors.NONE ? { offset } : new KafkaError(errorCode));
-      }
+  }
+
+  private async startFromTier(
+    state: FetcherPartition,
+    startOf: (state: FetcherPartition) => TierStart,
+  ): Promise<void> {
+    try {
+      const { fetchOffset } = state;
+      await startFromTier(state, startOf(state), this.logger);
+      this.resume(state);
+      if (state.fetchOffset === fetchOffset) this.pause(state, this.backoffMs(state.failures++));
+    } catch (error) {
+      if (state.status !== 'waiting') return;
+      this.resume(state);
+      this.onPartitionFailure(state, error);
     }
-    return answers;
   }
 }
-
-interface KnownOffset {
-  readonly offset: Offset;
-}
-
-type OffsetAnswer = KnownOffset | KafkaError | undefined;
 
 /** Errors that clear up once the metadata has reached both brokers. */
 const EXPECTED_ERRORS: ReadonlySet<number> = new Set([

@@ -16,12 +16,12 @@ import {
   type DeleteRecordsCallback,
   type DeleteRecordsEntry,
 } from './delayed-delete-records.ts';
-import { DelayedFetch, type FetchRead, type FetchSteps } from './delayed-fetch.ts';
+import { DelayedFetch, type FetchRead, type FetchSteps, onlyAwaitsTier } from './delayed-fetch.ts';
 import { type AppendCallback, DelayedProduce } from './delayed-produce.ts';
 import type { FetchParams } from './fetch-params.ts';
 import { FetchReader } from './fetch-reader.ts';
 import { type FetchContext, FetchSessions } from './fetch-session.ts';
-import { releaseRead, type TargetRead } from './fetch-target.ts';
+import type { TargetRead } from './fetch-target.ts';
 import { Partition } from './partition.ts';
 import type { IsrOwner, PartitionContext } from './partition-context.ts';
 import { ReplicaAlterLogDirsManager } from './replica-alter-log-dirs.ts';
@@ -414,7 +414,8 @@ export class ReplicaManager {
     const first = this.reader.readAll(params, context);
     const { minBytes, maxWaitMs } = params;
     const isEmpty = context.isFull && first.reads.length === 0;
-    const isEnough = first.mustAnswer || first.sizeInBytes >= minBytes || maxWaitMs <= 0 || isEmpty;
+    const isDue = first.mustAnswer || first.sizeInBytes >= minBytes || maxWaitMs <= 0 || isEmpty;
+    const isEnough = isDue && !onlyAwaitsTier(first);
     if (isEnough && !first.isCold) {
       complete(first);
       return undefined;
@@ -422,10 +423,11 @@ export class ReplicaManager {
     const steps: FetchSteps = {
       read: () => this.reader.readAll(params, context),
       load: (read, isOver) => this.reader.load(params, context, read, isOver),
+      tierWaitMs: () => this.options.config().int('remote.fetch.max.wait.ms'),
     };
     const delayed = new DelayedFetch(this.runtime.timers, context, params, steps, complete);
     if (isEnough) delayed.finish(first);
-    else first.reads.forEach(releaseRead);
+    else delayed.pass(first);
     return () => delayed.cancel();
   }
 
@@ -467,7 +469,7 @@ export class ReplicaManager {
         if (partition !== undefined) this.removePartition(topic!, partition);
         continue;
       }
-      if (config.remoteStorageEnable && partition?.log !== undefined) {
+      if (config.remoteStorageEnable && !this.logManager.hasTier && partition?.log !== undefined) {
         // Tiered storage was switched on. The replica that takes its place is offline: see openLog.
         this.closePartition(partition);
         partition = undefined;
@@ -527,10 +529,10 @@ export class ReplicaManager {
   ): UnifiedLog {
     const { logManager } = this;
     const { topicPartition, topicId } = partition;
-    if (config.remoteStorageEnable) {
+    if (config.remoteStorageEnable && !logManager.hasTier) {
       throw new KafkaError(
         Errors.KAFKA_STORAGE_ERROR,
-        'its topic needs tiered storage, which this version lacks',
+        'its topic needs tiered storage, which is not configured on this broker',
       );
     }
     const assigned = registration.directories[registration.replicas.indexOf(this.options.brokerId)];

@@ -27,9 +27,19 @@ export interface DeadLetter {
 /** The key and value of a record; `undefined` if the log has deleted the record, or if its batch is damaged. */
 export type RecordCopy = { readonly key: Buffer | null; readonly value: Buffer | null } | undefined;
 
+/** The records are on their way from the tier. The caller waits for `pending` without holding up other groups. */
+export class RecordsPending extends Error {
+  readonly pending: Promise<void>;
+
+  constructor(pending: Promise<void>) {
+    super('the records are being read from the tier');
+    this.pending = pending;
+  }
+}
+
 /**
  * Copies the records at a prefix of `offsets`, which are ascending: as many as one read returns, and at least one.
- * Rejects with KafkaError if the log cannot be read now.
+ * Rejects with KafkaError if the log cannot be read now, or with {@link RecordsPending}.
  */
 export async function readCopies(
   log: ShareLog,
@@ -39,7 +49,8 @@ export async function readCopies(
   const { logStartOffset } = log;
   const deleted = offsets.filter(offset => offset < logStartOffset);
   if (deleted.length > 0) return deleted.map(() => undefined);
-  const { slices } = log.read(offsets[0]!, BATCH_BYTES, 'logEnd', true);
+  const { slices, pending } = log.read(offsets[0]!, BATCH_BYTES, 'logEnd', true);
+  if (pending !== undefined) throw new RecordsPending(pending);
   // Compaction has removed all records from this offset on.
   if (slices.length === 0) return offsets.map(() => undefined);
   const copies: RecordCopy[] = [];

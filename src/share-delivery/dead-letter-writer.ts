@@ -2,7 +2,7 @@ import { add64, diff64, type Offset } from '../base/int64.ts';
 import type { LogFields } from '../base/logger.ts';
 import { Errors, errorName, KafkaError } from '../protocol/errors.ts';
 import type { Runtime, Timer } from '../runtime/runtime.ts';
-import { type DeadLetter, deadLetterBatch, readCopies } from './dead-letter-batch.ts';
+import { type DeadLetter, deadLetterBatch, RecordsPending, readCopies } from './dead-letter-batch.ts';
 import type { DeadLetterQueue } from './dead-letter-queue.ts';
 import { RecordSelector } from './record-selector.ts';
 import { RecordState, type StateBatch } from './record-state.ts';
@@ -112,7 +112,12 @@ export class DeadLetterWriter {
       while (this.ready.length > 0 && !this.isClosed) {
         // Write each batch in a new turn of the event loop, not in the turn of the acknowledgement.
         await new Promise<void>(resolve => runtime.timers.soon(resolve));
-        await queue.inTurn(groupId, () => this.writeBatch());
+        try {
+          await queue.inTurn(groupId, () => this.writeBatch());
+        } catch (error) {
+          if (!(error instanceof RecordsPending)) throw error;
+          await error.pending;
+        }
       }
     } catch (error) {
       hasFailed = true;

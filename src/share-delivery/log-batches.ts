@@ -63,7 +63,8 @@ export async function readBatches(
       for (const batch of part.fetched) if (!batch.isHidden) recordsLeft -= batch.last - batch.first + 1;
       if (recordsLeft <= 0 || bytesLeft <= 0) break;
     }
-    if (next >= log.endOffset(isolation)) break;
+    // Another read from the tier would start a download that the group may not need.
+    if (next >= log.endOffset(isolation) || data.isRemote === true) break;
     partBytes = last === undefined ? bytesLeft : Math.min(2 * partBytes, bytesLeft);
     data = log.read(next, partBytes, isolation, false);
     if (data.sizeInBytes === 0) break;

@@ -46,6 +46,8 @@ interface Found {
   }[];
   readonly errors: ShareFetchResult[];
   sizeInBytes: number;
+  /** Some records come from the tier. A wait would not add to them. */
+  isRemote: boolean;
 }
 
 /**
@@ -116,14 +118,14 @@ export class ShareFetch {
     this.isLooking = true;
     this.hasProgress = false;
     const wasExpired = this.isExpired;
-    const found: Found = { reads: [], errors: [], sizeInBytes: 0 };
+    const found: Found = { reads: [], errors: [], sizeInBytes: 0, isRemote: false };
     for (let index = 0; index < this.targets.length; index++) {
       if (startsTurn(index)) await nextTurn(this.timers);
       if (this.isDone) return;
       this.read(index, found);
     }
-    const { reads, errors, sizeInBytes } = found;
-    const isEnough = sizeInBytes > 0 && (sizeInBytes >= this.params.minBytes || wasExpired);
+    const { reads, errors, sizeInBytes, isRemote } = found;
+    const isEnough = sizeInBytes > 0 && (sizeInBytes >= this.params.minBytes || wasExpired || isRemote);
     const results = isEnough ? await this.acquireAll(reads, errors) : errors;
     this.isLooking = false;
     if (this.isDone) return;
@@ -146,6 +148,7 @@ export class ShareFetch {
       if (read === undefined) return;
       found.reads.push({ target, source, read });
       found.sizeInBytes += read.data.sizeInBytes;
+      found.isRemote ||= read.data.isRemote === true;
     } catch (error) {
       found.errors.push(failed(target, error));
     }

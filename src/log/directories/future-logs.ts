@@ -145,6 +145,7 @@ export class FutureLogs {
         hadCleanShutdown: true,
         recoveryPoint: future.logEndOffset,
         logStartOffset: current.logStartOffset,
+        remoteStart: this.environment.tier && 'given',
       });
       const moved = new UnifiedLog(this.environment, target.state, loaded);
       takeOver(moved, current);

@@ -16,7 +16,7 @@ const FLUSHES_AT_ONCE = 8;
 /** Receives the partitions that {@link loadLogDirectory} finds in a log directory. */
 export interface LoadedLogs {
   onLog(log: UnifiedLog): void;
-  /** Called for a partition that cannot be served, because it needs tiered storage or has an unsupported format. */
+  /** Called for a partition that cannot be served, because it needs a tier that this broker lacks. */
   onRefused(topicPartition: TopicPartition, error: Error): void;
   /** Called for the directory of a deleted partition, which still has to be removed. */
   onDeleted(path: string): void;
@@ -55,7 +55,8 @@ export async function loadLogDirectory(
       continue;
     }
     const key = topicPartitionKey(topicPartition);
-    const options = {
+    const isStartGiven = logStartOffsets.has(key) || (directory.hasLostStartOffsets && kind === 'current');
+    const options: LoadOptions = {
       directory: path,
       topicPartition,
       isFuture: kind === 'future',
@@ -63,6 +64,7 @@ export async function loadLogDirectory(
       hadCleanShutdown: directory.hadCleanShutdown,
       recoveryPoint: recoveryPoints.get(key) ?? 0,
       logStartOffset: logStartOffsets.get(key) ?? 0,
+      remoteStart: environment.tier && (isStartGiven ? 'given' : 'epochs'),
       isCompacted: cleanerOffsets.has(key) || directory.hasLostCleanerOffsets,
     };
     const content = await loadIfSupported(environment, options, found);
@@ -72,6 +74,7 @@ export async function loadLogDirectory(
     }
     const log = new UnifiedLog(environment, directory.state, content);
     log.checkpointedRecoveryPoint = options.recoveryPoint;
+    log.checkpointedStartOffset = logStartOffsets.get(key);
     log.updateHighWatermark(highWatermarks.get(key) ?? 0);
     const cleanedUpTo = cleanerOffsets.get(key);
     // Records at the end of the log are not compacted, even if the checkpoint is higher than the log's end.
@@ -92,15 +95,15 @@ export async function loadLogDirectory(
 }
 
 /**
- * Loads a log. Returns `undefined` if it needs tiered storage or has messages of format v0 or v1, so that the other
- * logs can still be served.
+ * Loads a log. Returns `undefined` if it needs a tier that this broker lacks, so that the other logs can still be
+ * served.
  */
 async function loadIfSupported(
   environment: LogEnvironment,
   options: LoadOptions,
   found: LoadedLogs,
 ): Promise<LoadedLog | undefined> {
-  if (options.config.remoteStorageEnable) {
+  if (options.config.remoteStorageEnable && environment.tier === undefined) {
     // Loading would cut the leader epochs to the local segments and raise the log start offset. Apache Kafka would then
     // delete the remote segments.
     const reason =

@@ -40,6 +40,8 @@ export class LogDirectory {
   checkpointsAreStale = false;
   /** The cleaner checkpoint was corrupt at start, so any log may have been compacted. */
   hasLostCleanerOffsets = false;
+  /** The checkpoint of the log start offsets was missing or corrupt at start. */
+  hasLostStartOffsets = false;
 
   private readonly disk: Disk;
   private readonly logger: Logger;
@@ -109,11 +111,13 @@ export class LogDirectory {
       if (!(error instanceof CorruptCheckpointError)) throw error;
       this.logger.warn('a checkpoint is corrupt and is treated as empty', { reason: error.message });
       if (file === this.cleanerOffsets) this.hasLostCleanerOffsets = true;
+      if (file === this.logStartOffsets) this.hasLostStartOffsets = true;
       return new Map();
     }
   }
 
   readOffsets(): CheckpointedOffsets {
+    this.hasLostStartOffsets = (this.disk.statSync(this.logStartOffsets.path)?.size ?? 0) === 0;
     return {
       recoveryPoints: this.readCheckpoint(this.recoveryPoints),
       logStartOffsets: this.readCheckpoint(this.logStartOffsets),
@@ -152,13 +156,20 @@ export class LogDirectory {
     });
   }
 
-  /** Writes the log start offsets of the logs that do not start at the base offset of their first segment. */
+  /** Writes the log start offsets of tiered logs, and of the logs that do not start with their first segment. */
   writeLogStartOffsets(logsNow: () => readonly UnifiedLog[]): Promise<void> {
-    return this.logStartOffsets.write(() =>
-      logsNow()
-        .filter(log => log.logStartOffset > log.segments.first!.baseOffset)
-        .map(log => ({ topicPartition: log.topicPartition, offset: log.logStartOffset })),
-    );
+    const written: (readonly [log: UnifiedLog, offset: Offset])[] = [];
+    const offsetsNow = (): PartitionOffset[] => {
+      for (const log of logsNow()) {
+        const { logStartOffset } = log;
+        if (log.isTiered || logStartOffset !== log.segments.first!.baseOffset) written.push([log, logStartOffset]);
+        else log.checkpointedStartOffset = undefined;
+      }
+      return written.map(([{ topicPartition }, offset]) => ({ topicPartition, offset }));
+    };
+    return this.logStartOffsets.write(offsetsNow, () => {
+      for (const [log, offset] of written) log.checkpointedStartOffset = offset;
+    });
   }
 
   writeHighWatermarks(logsNow: () => readonly UnifiedLog[]): Promise<void> {

@@ -14,13 +14,15 @@ import { describeLogDir, type LogDirDescription } from './log-dir-description.ts
 import { type CheckpointKind, LogDirectories } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
 import { loadLogDirectory } from './log-directory-loader.ts';
-import type { LogEnvironment } from '../log-environment.ts';
+import type { LogEnvironment, TierEnvironment } from '../log-environment.ts';
 import { deleteDirectoryName, logDirectoryName, strayDirectoryName } from '../log-file-names.ts';
 import { loadLog } from '../log-loader.ts';
 import { LogRegistry } from './log-registry.ts';
 import { LogWriter, type WriteMode } from '../append/log-writer.ts';
 import { writeTopicId } from './partition-metadata-file.ts';
 import { reportDeletion } from '../segment/deletion-report.ts';
+import type { RemoteLog } from '../remote-log.ts';
+import { RemoteReads } from '../tier/remote-reads.ts';
 import { Scheduler } from '../scheduler.ts';
 import { TailCache } from '../read/tail-cache.ts';
 import { type TopicPartition, topicPartitionKey } from '../topic-partition.ts';
@@ -74,6 +76,10 @@ export interface LogManagerOptions {
   readonly verifiesTransactions?: () => boolean;
   /** producer.id.expiration.check.interval.ms */
   readonly producerIdExpirationCheckMs?: number;
+  /** Whether the broker has tiered storage. Without it the logs of tiered topics stay offline and untouched. */
+  readonly hasTier?: boolean;
+  /** The remote part of a log; `undefined` until the tier is open. Until then nothing counts as copied. */
+  readonly remoteOf?: (log: UnifiedLog) => RemoteLog | undefined;
   /** Returns the current configuration of the cleaner. Default: nothing is compacted. */
   readonly cleanerConfig?: () => CleanerConfig;
   /**
@@ -113,6 +119,7 @@ export class LogManager {
   private readonly scheduler: Scheduler;
   private readonly cleaner: LogCleaner | undefined;
   private started = false;
+  private cleansUp = false;
   private stopped = false;
 
   constructor(runtime: Runtime, parentLogger: Logger, options: LogManagerOptions) {
@@ -135,6 +142,7 @@ export class LogManager {
       verifiesTransactions: options.verifiesTransactions ?? (() => false),
       writeCleanerCheckpoint: logDir => this.checkpointOf('writeCleanerOffsets', logDir),
       writeRecoveryPoints: logDir => this.checkpointOf('writeRecoveryPoints', logDir),
+      tier: options.hasTier === true ? this.createTier() : undefined,
       verifyChecksumsOnRead: options.verifyChecksumsOnRead ?? false,
     };
     this.directories = new LogDirectories(
@@ -165,6 +173,18 @@ export class LogManager {
       },
     );
     this.cleaner = options.cleanerConfig && this.createCleaner(options.cleanerConfig);
+  }
+
+  private createTier(): TierEnvironment {
+    return {
+      reads: new RemoteReads(this.runtime),
+      remoteOf: (log: UnifiedLog) => this.options.remoteOf?.(log),
+      writeLogStartOffsets: logDir => this.checkpointOf('writeLogStartOffsets', logDir),
+    };
+  }
+
+  get hasTier(): boolean {
+    return this.environment.tier !== undefined;
   }
 
   private createCleaner(config: () => CleanerConfig): LogCleaner {
@@ -225,6 +245,7 @@ export class LogManager {
    * applied the metadata up to its registration.
    */
   startCleanup(): void {
+    this.cleansUp = true;
     this.scheduler.every(this.options.retentionCheckMs ?? 300_000, () => void this.cleanupLogs());
     this.cleaner?.startup();
   }
@@ -297,6 +318,7 @@ export class LogManager {
     const existing = this.getLog(topicPartition);
     if (existing !== undefined) {
       if (topicId !== undefined) existing.assignTopicId(topicId);
+      this.updateIfOutdated(existing);
       return existing;
     }
     const refusal = this.refused.get(topicPartitionKey(topicPartition));
@@ -319,6 +341,7 @@ export class LogManager {
         hadCleanShutdown: isNew,
         recoveryPoint: 0,
         logStartOffset: 0,
+        remoteStart: this.environment.tier && 'epochs',
         isNew,
         topicId: isNew ? topicId : undefined,
       });
@@ -328,6 +351,7 @@ export class LogManager {
       if (directory.checkpointsName(topicPartition))
         log.holdAppends(this.directories.writeCheckpoints(directory));
       if (!isNew && topicId !== undefined) log.assignTopicId(topicId);
+      log.updateConfig(loaded.config);
       this.register(directory, log);
       return log;
     } catch (error) {
@@ -416,8 +440,12 @@ export class LogManager {
   /** Whether retention and compaction may work on the log. Brings its configuration up to date first. */
   private mayLoseRecords(log: UnifiedLog): boolean {
     if (this.getLog(log.topicPartition) !== log) return false;
+    this.updateIfOutdated(log);
+    return !log.config.remoteStorageEnable || this.hasTier;
+  }
+
+  private updateIfOutdated(log: UnifiedLog): void {
     if (this.outdated.delete(log)) log.updateConfig(this.configOf(log.topicPartition.topic));
-    return !log.config.remoteStorageEnable;
   }
 
   updateTopicConfig(topic: string, config: LogConfig): void {
@@ -510,12 +538,41 @@ export class LogManager {
   async cleanupLogs(): Promise<number> {
     let deleted = 0;
     let seen = 0;
+    const local: Promise<number>[] = [];
     for (const log of [...this.registry.current]) {
       if (this.stopped) break;
       if (++seen % LOGS_PER_TURN === 0) await new Promise<void>(resolve => this.runtime.timers.soon(resolve));
       deleted += this.cleanupLog(log);
+      if (log.isTiered) local.push(this.deleteCopiedSegments(log));
     }
+    for (const count of local) deleted += await count;
     return deleted;
+  }
+
+  /**
+   * Applies the log start offset and the local retention to one tiered log now, for example after a copy has finished.
+   * It is cheap if there is nothing to delete, and does nothing before {@link startCleanup}. Never rejects.
+   */
+  async cleanupTieredLog(log: UnifiedLog): Promise<void> {
+    if (!this.cleansUp || !log.isTiered) return;
+    this.cleanupLog(log);
+    await this.deleteCopiedSegments(log);
+  }
+
+  private async deleteCopiedSegments(log: UnifiedLog): Promise<number> {
+    if (this.stopped || log.isOffline || !this.mayLoseRecords(log)) return 0;
+    try {
+      return await log.deleteCopiedSegments();
+    } catch (error) {
+      this.reportCleanupError(log, error);
+      return 0;
+    }
+  }
+
+  /** An error in one log does not stop the check of the others. */
+  private reportCleanupError(log: UnifiedLog, error: unknown): void {
+    if (error instanceof KafkaError) return;
+    this.logger.error('old segments of a log could not be deleted', { log: log.directory, error });
   }
 
   private cleanupLog(log: UnifiedLog): number {
@@ -533,9 +590,7 @@ export class LogManager {
       );
       return deleted;
     } catch (error) {
-      // An error in one log does not stop the check of the others.
-      if (!(error instanceof KafkaError))
-        this.logger.error('old segments of a log could not be deleted', { log: log.directory, error });
+      this.reportCleanupError(log, error);
       return 0;
     }
   }
@@ -550,6 +605,7 @@ export class LogManager {
     if (this.stopped) return;
     this.stopped = true;
     this.scheduler.shutdown();
+    this.environment.tier?.reads.close();
     await this.cleaner?.shutdown();
     await Promise.all(
       this.directories.all.map(async directory => {

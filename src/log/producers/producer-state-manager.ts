@@ -360,18 +360,36 @@ export class ProducerStateManager {
   }
 
   private writeSnapshot(): void {
-    const file = this.disk.openSync(this.snapshotPath(this.endOffset), 'write');
+    this.addSnapshot(this.endOffset, ProducerSnapshotFile.format(this.producers.values(), this.producers.size));
+    this.lastSnapshot = this.endOffset;
+  }
+
+  /** Writes `content` as the snapshot at `offset`. The state in memory stays as it is. */
+  addSnapshot(offset: Offset, content: Buffer): void {
+    const file = this.disk.openSync(this.snapshotPath(offset), 'write');
     try {
       // No fsync: an incomplete snapshot has a wrong checksum, and the state can be rebuilt from the log.
-      const content = ProducerSnapshotFile.format(this.producers.values(), this.producers.size);
       file.writeSync([content], 0);
       // Cut after the write: ext4 flushes a file that was truncated to 0 when it is closed, and the close waits.
       file.truncateSync(content.length);
     } finally {
       file.closeSync();
     }
-    if (!this.snapshots.includes(this.endOffset)) this.snapshots.push(this.endOffset);
-    this.lastSnapshot = this.endOffset;
+    if (this.snapshots.includes(offset)) return;
+    this.snapshots.splice(this.snapshots.findLastIndex(each => each < offset) + 1, 0, offset);
+  }
+
+  /** The content of the snapshot at `offset`; `undefined` if it is missing or damaged. */
+  readSnapshot(offset: Offset): Buffer | undefined {
+    if (!this.snapshots.includes(offset)) return undefined;
+    try {
+      const content = this.disk.readFileSync(this.snapshotPath(offset));
+      ProducerSnapshotFile.parse(content);
+      return content;
+    } catch (error) {
+      if (error instanceof CorruptSnapshotError || (error as { code?: string }).code === 'ENOENT') return undefined;
+      throw error;
+    }
   }
 
   /**
@@ -491,7 +509,7 @@ export class ProducerStateManager {
     this.snapshots.splice(slot, 1);
   }
 
-  private snapshotPath(offset: Offset): string {
+  snapshotPath(offset: Offset): string {
     return `${this.directory}/${offsetPrefix(offset)}${PRODUCER_SNAPSHOT_SUFFIX}`;
   }
 }

@@ -74,4 +74,8 @@ export interface FetchDataInfo {
   readonly sizeInBytes: number;
   /** Only with `txnCommitted`. May include transactions without any of the returned records. */
   readonly abortedTransactions: readonly AbortedTransaction[] | undefined;
+  /** Set if the records are on their way from the tier. There are no slices: read again when it has resolved. */
+  readonly pending?: Promise<void>;
+  /** The records come from the tier, so a wait does not add to them. */
+  readonly isRemote?: boolean;
 }

@@ -13,6 +13,7 @@ export const ListOffsetsTimestamp = {
   MAX_TIMESTAMP: -3,
   EARLIEST_LOCAL: -4,
   LATEST_TIERED: -5,
+  EARLIEST_PENDING_UPLOAD: -6,
 } as const;
 
 export interface TimestampAndOffset {
@@ -29,6 +30,7 @@ export interface OffsetLookupLog {
   readonly segments: LogSegments;
   readonly leaderEpochCache: LeaderEpochFileCache;
   readonly logStartOffset: Offset;
+  readonly localLogStartOffset: Offset;
   readonly logEndOffset: Offset;
   readonly highWatermark: Offset;
   readonly lastStableOffset: Offset;
@@ -46,18 +48,17 @@ export function* offsetByTimestamp(
   target: Timestamp,
   bound: Offset,
 ): ReadSteps<TimestampAndOffset | undefined> {
-  const { leaderEpochCache, logStartOffset } = log;
+  const { leaderEpochCache } = log;
   switch (target) {
     case ListOffsetsTimestamp.LATEST:
       return { timestamp: -1, offset: bound, leaderEpoch: leaderEpochCache.latestEpoch ?? -1 };
     case ListOffsetsTimestamp.EARLIEST:
-    case ListOffsetsTimestamp.EARLIEST_LOCAL:
-      return {
-        timestamp: -1,
-        offset: logStartOffset,
-        leaderEpoch: leaderEpochCache.epochForOffset(logStartOffset) ?? -1,
-      };
+    case ListOffsetsTimestamp.EARLIEST_LOCAL: {
+      const offset = target === ListOffsetsTimestamp.EARLIEST ? log.logStartOffset : log.localLogStartOffset;
+      return { timestamp: -1, offset, leaderEpoch: leaderEpochCache.epochForOffset(offset) ?? -1 };
+    }
     case ListOffsetsTimestamp.LATEST_TIERED:
+    case ListOffsetsTimestamp.EARLIEST_PENDING_UPLOAD:
       return { timestamp: -1, offset: -1, leaderEpoch: -1 };
   }
   const found =
@@ -147,6 +148,9 @@ export function legacyFetchOffsetsBefore(
   maxOffsets: number,
 ): Offset[] {
   const places: { offset: Offset; modifiedMs: number }[] = [];
+  // The remote part counts as one segment that is as old as the first local one.
+  if (log.logStartOffset < log.localLogStartOffset)
+    places.push({ offset: log.logStartOffset, modifiedMs: log.segments.first!.lastWrittenMs });
   for (const segment of log.segments.all) {
     const offset = max64(segment.baseOffset, log.logStartOffset);
     places.push({ offset, modifiedMs: segment.lastWrittenMs });

@@ -304,7 +304,7 @@ function skipBelow(records: Buffer, offset: Offset): number {
  * The end position of the batches of `records` from `from` on that fit into `maxBytes` and whose last offset is below
  * `maxOffset`. With `firstWhole` the first batch may be larger than `maxBytes`.
  */
-function cutAt(
+export function cutAt(
   records: Buffer,
   from: number,
   maxBytes: number,

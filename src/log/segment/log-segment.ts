@@ -67,8 +67,8 @@ export class LogSegment {
   /** The files have been renamed to `.deleted`, or removed. */
   deleted = false;
   /**
-   * A compacted segment has replaced this one. New reads must not use it, since files with its names may belong to the
-   * replacement. Reads that have begun continue with the open file.
+   * A compacted segment or the copy in the tier has replaced this one. New reads must not use it, since files with its
+   * names may belong to the replacement. Reads that have begun continue with the open file.
    */
   replaced = false;
   /**

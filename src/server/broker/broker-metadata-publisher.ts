@@ -113,10 +113,11 @@ export class BrokerMetadataPublisher implements MetadataPublisher {
       }
       if (isTieredTopic(own) === isTieredTopic(delta.image.configs.topic(topic.name))) continue;
       switched.push(topic);
-      if (!isTieredTopic(own)) continue;
+      if (!isTieredTopic(own) || this.targets.logManager.hasTier) continue;
       this.logger.warn(
-        'a topic has remote.storage.enable=true, and this version has no tiered storage: this broker does not lead or ' +
-          'follow it, and leaves its logs unchanged. Keep the value, and serve the topic with Apache Kafka',
+        'a topic has remote.storage.enable=true, and this broker has no tiered storage: it does not lead or follow the ' +
+          'topic, and leaves its logs unchanged. Keep the value, give the broker remote.log.storage.system.enable=true ' +
+          'and the store of the other brokers, and start it again',
         { topic: topic.name },
       );
     }

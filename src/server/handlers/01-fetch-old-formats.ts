@@ -64,8 +64,7 @@ export async function behindUnreadable(
       if (mayRead?.(each.topic) === false) return each;
       const partitions = await Promise.all(
         each.partitions.map(async wanted => {
-          const { partition, fetchOffset } = wanted;
-          return { ...wanted, fetchOffset: await readableFrom(each.topic, partition, fetchOffset, broker) };
+          return { ...wanted, fetchOffset: await readableFrom(each.topic, wanted, broker) };
         }),
       );
       return { ...each, partitions };
@@ -77,8 +76,7 @@ export async function behindUnreadable(
 /** Errors of the partition or its records are left to the read that follows. */
 async function readableFrom(
   topic: string,
-  partition: number,
-  fetchOffset: Offset,
+  { partition, fetchOffset, partitionMaxBytes }: FetchRequest['topics'][number]['partitions'][number],
   broker: BrokerServices,
 ): Promise<Offset> {
   const log = broker.replicaManager.partition(topic, partition)?.log;
@@ -87,7 +85,9 @@ async function readableFrom(
   try {
     for (let maxBytes = FIRST_LOOK_BYTES; ; maxBytes = NEXT_LOOKS_BYTES) {
       const before = offset;
-      const { slices } = log.read(offset, maxBytes, 'highWatermark', true);
+      // A look at the tier starts the download that the fetch gets, so it has the size of the fetch.
+      const size = offset < log.localLogStartOffset ? partitionMaxBytes : maxBytes;
+      const { slices } = log.read(offset, size, 'highWatermark', true);
       for (const slice of slices) {
         for (const batch of storedBatchesOf(await slice.load())) {
           if (isReadable(batch, offset)) return offset;

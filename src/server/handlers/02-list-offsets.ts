@@ -7,14 +7,13 @@ import type { Partition } from '../../replication/partition.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import { defineHandler } from './handler.ts';
 import type { RequestContext } from '../network/request-context.ts';
+import { awaitRemoteLookup } from './02-list-offsets-in-tier.ts';
 
 const CONSUMER = -1;
 /** The replica id of tools that compare replicas. */
 const DEBUGGING_CONSUMER = -2;
 const LATEST = -1;
 const MAX_TIMESTAMP = -3;
-/** The timestamp that asks for the first offset not yet in tiered storage, which does not exist here. */
-const EARLIEST_PENDING_UPLOAD = -6;
 const FIRST_VERSION_OF_LEADER_EPOCHS = 4;
 const FIRST_VERSION_OF_OFFSET_NOT_AVAILABLE = 5;
 /** The first version of ListOffsets that knows each special timestamp. */
@@ -24,7 +23,7 @@ const FIRST_VERSION_OF: ReadonlyMap<Timestamp, number> = new Map([
   [MAX_TIMESTAMP, 7],
   [-4, 8], // earliest on a local disk
   [-5, 9], // latest in tiered storage
-  [EARLIEST_PENDING_UPLOAD, 11],
+  [-6, 11], // earliest not yet in tiered storage
 ]);
 
 type RequestedPartition = ListOffsetsRequest['topics'][number]['partitions'][number];
@@ -67,6 +66,7 @@ export const listOffsetsHandler = defineHandler({
       }
     }
     const topics: { name: string; partitions: ListedPartition[] }[] = [];
+    const inTier: Promise<void>[] = [];
     let lookups = 0;
     for (const { name, partitions } of request.topics) {
       if (mayDescribe?.(name) === false) {
@@ -82,10 +82,22 @@ export const listOffsetsHandler = defineHandler({
         }
         if (readsRecords(timestamp) && ++lookups % LOOKUPS_PER_TURN === 0)
           await new Promise<void>(resolve => broker.runtime.timers.soon(resolve));
-        listed.push({ partitionIndex, ...(await listOne(context, request, name, wanted, broker)) });
+        const found = listOne(context, request, name, wanted, broker);
+        if (!readsTier(timestamp, broker.replicaManager.partition(name, partitionIndex)?.log)) {
+          listed.push({ partitionIndex, ...(await found) });
+          continue;
+        }
+        // The look-ups in the tier run side by side, so that their timeouts do not add up.
+        const slot = listed.push({ ...NONE, partitionIndex }) - 1;
+        inTier.push(
+          found.then(offset => {
+            listed[slot] = { partitionIndex, ...offset };
+          }),
+        );
       }
       topics.push({ name, partitions: listed });
     }
+    if (inTier.length > 0) await Promise.all(inTier);
     return { topics };
   },
   failure: (request, errorCode) => ({
@@ -103,6 +115,10 @@ function forbidden({ partitionIndex }: RequestedPartition): ListedPartition {
 /** Whether records must be read to find the offset. */
 function readsRecords(timestamp: Timestamp): boolean {
   return timestamp >= 0 || timestamp === MAX_TIMESTAMP;
+}
+
+function readsTier(timestamp: Timestamp, log: UnifiedLog | undefined): boolean {
+  return readsRecords(timestamp) && log?.isTiered === true;
 }
 
 /** A follower, or a tool that compares replicas, asks for the end of the log itself. */
@@ -133,9 +149,13 @@ async function listOne(
     if (context.apiVersion === 0) {
       return { ...NONE, oldStyleOffsets: segmentStarts(log, timestamp, wanted.maxNumOffsets) };
     }
-    if (timestamp === EARLIEST_PENDING_UPLOAD) return NONE;
     if (timestamp === LATEST && isolation !== 'logEnd') checkOffsetsAreKnown(context, partition, log);
-    const found = await log.fetchOffsetByTimestamp(timestamp, isolation);
+    let lookup = log.fetchOffsetByTimestamp(timestamp, isolation);
+    if (readsTier(timestamp, log)) {
+      const timeoutMs = request.timeoutMs > 0 ? request.timeoutMs : broker.config.long('remote.list.offsets.request.timeout.ms');
+      lookup = awaitRemoteLookup(lookup, partition, broker.runtime.timers, timeoutMs);
+    }
+    const found = await lookup;
     if (found === undefined) {
       if (isolation !== 'logEnd') checkOffsetsAreKnown(context, partition, log);
       return NONE;

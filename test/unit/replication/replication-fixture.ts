@@ -18,6 +18,10 @@ import { Errors, KafkaError } from '../../../src/protocol/errors.ts';
 import { FetchRequest, FetchResponse } from '../../../src/protocol/messages/01-fetch.ts';
 import { ListOffsetsRequest, ListOffsetsResponse } from '../../../src/protocol/messages/02-list-offsets.ts';
 import {
+  OffsetForLeaderEpochRequest,
+  OffsetForLeaderEpochResponse,
+} from '../../../src/protocol/messages/23-offset-for-leader-epoch.ts';
+import {
   AlterPartitionRequest,
   AlterPartitionResponse,
 } from '../../../src/protocol/messages/56-alter-partition.ts';
@@ -35,6 +39,9 @@ import { fetchHandler } from '../../../src/server/handlers/01-fetch.ts';
 import { NO_RATE_LIMITS } from '../../../src/server/quotas/connection-rates.ts';
 import { QuotaManagers } from '../../../src/server/quotas/quota-managers.ts';
 import { listOffsetsHandler } from '../../../src/server/handlers/02-list-offsets.ts';
+import { offsetForLeaderEpochHandler } from '../../../src/server/handlers/23-offset-for-leader-epoch.ts';
+import type { RemoteLog } from '../../../src/log/remote-log.ts';
+import type { UnifiedLog } from '../../../src/log/unified-log.ts';
 import { LOG_CONFIG } from '../log/log-fixture.ts';
 import { brokerConfig } from '../../support/broker-config.ts';
 import { ManualRuntime } from '../../support/manual-runtime.ts';
@@ -43,7 +50,7 @@ import { MemoryDisk } from '../../support/memory-disk.ts';
 export const TOPIC = 't';
 export const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAEA';
 const FETCH_VERSION = 17;
-const LIST_OFFSETS_VERSION = 10;
+const LIST_OFFSETS_VERSION = 11;
 const ALTER_PARTITION_VERSION = 3;
 
 export function registration(fields: Partial<PartitionRegistration> = {}): PartitionRegistration {
@@ -131,6 +138,8 @@ export class TestBroker {
       directoryIds: new Map(cluster.logDirs.map((dir, index) => [dir, directoryIdOf(index)])),
       defaultConfig: cluster.logConfig,
       minFreeBytes: () => cluster.minFreeBytes,
+      hasTier: cluster.remoteOf !== undefined,
+      remoteOf: log => cluster.remoteOf?.(log),
       verifiesTransactions: () => cluster.transactionVerifier !== undefined,
       onLogDirFailure: dir => this.replicaManager.onLogDirFailure(dir),
     });
@@ -209,9 +218,17 @@ export class TestBroker {
     return overTheWire(ListOffsetsResponse, version, answer as Input<typeof ListOffsetsResponse>);
   }
 
+  async offsetForLeaderEpoch(body: Input<typeof OffsetForLeaderEpochRequest>) {
+    const request = overTheWire(OffsetForLeaderEpochRequest, 4, body);
+    const context = { apiVersion: 4 } as unknown as RequestContext;
+    const answer = await offsetForLeaderEpochHandler.handle(context, request, this.services);
+    return overTheWire(OffsetForLeaderEpochResponse, 4, answer as Input<typeof OffsetForLeaderEpochResponse>);
+  }
+
   private get services(): BrokerServices {
     const { cluster, replicaManager } = this;
     return {
+      runtime: cluster.clock,
       config: cluster.config,
       metadata: () => this.image,
       quotas: this.quotas,
@@ -242,6 +259,8 @@ export class TestCluster {
   readonly logDirs: readonly string[];
   /** Transactions are verified where there is one. */
   transactionVerifier: TransactionVerifier | undefined;
+  /** The brokers have a tier if this is set before they start. */
+  remoteOf: ((log: UnifiedLog) => RemoteLog) | undefined;
   /** `log.dirs.min.free.bytes` */
   minFreeBytes = 0;
   /** Dynamic configuration of all brokers. */
@@ -411,6 +430,7 @@ export class TestCluster {
           return (await leader.fetch(body(FETCH_VERSION)))!;
         }),
       listOffsets: body => call(leader => leader.listOffsets(body)),
+      offsetForLeaderEpoch: body => call(leader => leader.offsetForLeaderEpoch(body)),
       close() {
         closed = true;
       },
