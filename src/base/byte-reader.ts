@@ -1,4 +1,5 @@
-import { int64FromHalves, type Int64 } from './int64.ts';
+import { readInt16BE, readInt32BE, readUInt32BE } from './big-endian.ts';
+import { type Int64, readInt64 } from './int64.ts';
 import { recentStrings } from './recent-strings.ts';
 import type { Uuid } from './uuid.ts';
 
@@ -54,8 +55,7 @@ export class ByteReader {
   }
 
   int16(): number {
-    const at = this.skip(2);
-    return ((this.buffer[at]! << 24) >> 16) | this.buffer[at + 1]!;
+    return readInt16BE(this.buffer, this.skip(2));
   }
 
   uint16(): number {
@@ -63,16 +63,15 @@ export class ByteReader {
   }
 
   int32(): number {
-    return int32At(this.buffer, this.skip(4));
+    return readInt32BE(this.buffer, this.skip(4));
   }
 
   uint32(): number {
-    return this.buffer.readUInt32BE(this.skip(4));
+    return readUInt32BE(this.buffer, this.skip(4));
   }
 
   int64(): Int64 {
-    const start = this.skip(8);
-    return int64FromHalves(int32At(this.buffer, start), int32At(this.buffer, start + 4) >>> 0);
+    return readInt64(this.buffer, this.skip(8));
   }
 
   float64(): number {
@@ -137,9 +136,4 @@ export class ByteReader {
     const start = this.skip(size);
     return this.buffer.subarray(start, start + size);
   }
-}
-
-/** As `readInt32BE`, without checking the bounds a second time. */
-function int32At(buffer: Buffer, at: number): number {
-  return (buffer[at]! << 24) | (buffer[at + 1]! << 16) | (buffer[at + 2]! << 8) | buffer[at + 3]!;
 }

@@ -1,3 +1,4 @@
+import { writeInt16BE, writeInt32BE } from './big-endian.ts';
 import { type Int64, writeInt64 } from './int64.ts';
 import { type Uuid, uuidToBytes, ZERO_UUID } from './uuid.ts';
 
@@ -64,7 +65,7 @@ export class ByteWriter {
 
   int16(value: number): void {
     const at = this.reserve(2);
-    this.buffer.writeInt16BE(value, at);
+    writeInt16BE(this.buffer, value, at);
   }
 
   uint16(value: number): void {
@@ -74,7 +75,7 @@ export class ByteWriter {
 
   int32(value: number): void {
     const at = this.reserve(4);
-    this.buffer.writeInt32BE(value, at);
+    writeInt32BE(this.buffer, value, at);
   }
 
   uint32(value: number): void {
@@ -168,7 +169,7 @@ export class ByteWriter {
   patchInt32(position: number, value: number): void {
     const first = this.done[0];
     if (first !== undefined) first.writeInt32BE(value, position);
-    else this.buffer.writeInt32BE(value, this.start + position);
+    else writeInt32BE(this.buffer, value, this.start + position);
   }
 
   private seal(): void {

@@ -1,3 +1,4 @@
+import { readInt32BE, readUInt32BE, writeInt32BE } from './big-endian.ts';
 import type { Flavor } from './flavor.ts';
 
 /**
@@ -82,15 +83,15 @@ export function compare64(a: Int64, b: Int64): number {
 
 /** Reads a big-endian signed 64-bit integer. The caller has checked that 8 bytes are there. */
 export function readInt64(buffer: Buffer, position: number): Int64 {
-  return int64FromHalves(buffer.readInt32BE(position), buffer.readUInt32BE(position + 4));
+  return int64FromHalves(readInt32BE(buffer, position), readUInt32BE(buffer, position + 4));
 }
 
 /** Writes a big-endian signed 64-bit integer. */
 export function writeInt64(buffer: Buffer, position: number, value: Int64): void {
   if (typeof value === 'number') {
     const hi = Math.floor(value / TWO_32);
-    buffer.writeInt32BE(hi, position);
-    buffer.writeUInt32BE(value - hi * TWO_32, position + 4);
+    writeInt32BE(buffer, hi, position);
+    writeInt32BE(buffer, (value - hi * TWO_32) | 0, position + 4);
   } else {
     buffer.writeBigInt64BE(value, position);
   }

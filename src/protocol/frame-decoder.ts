@@ -1,3 +1,4 @@
+import { readInt32BE } from '../base/big-endian.ts';
 import { MemoryReference, memoryPool } from '../base/counted-memory.ts';
 
 /** A frame whose length is negative or above the limit. Nothing after it can be read: the connection has to close. */
@@ -100,7 +101,7 @@ export class FrameDecoder {
 
   private pushLength(chunk: Buffer, at: number): number {
     if (this.lengthFilled === 0 && chunk.length - at >= LENGTH_BYTES) {
-      this.begin(chunk.readInt32BE(at));
+      this.begin(readInt32BE(chunk, at));
       return at + LENGTH_BYTES;
     }
     const size = Math.min(LENGTH_BYTES - this.lengthFilled, chunk.length - at);

@@ -1,3 +1,4 @@
+import { readInt16BE, readInt32BE, readUInt32BE, writeInt16BE, writeInt32BE } from '../base/big-endian.ts';
 import { MalformedError } from '../base/byte-reader.ts';
 import { crc32c } from '../base/crc32c.ts';
 import {
@@ -91,7 +92,7 @@ export class RecordBatch {
    */
   static at(buffer: Buffer, position: number, end: number = buffer.length): RecordBatch | undefined {
     if (end - position < HEADER_SIZE_UP_TO_MAGIC) return undefined;
-    const length = buffer.readInt32BE(position + BATCH_LENGTH_POSITION);
+    const length = readInt32BE(buffer, position + BATCH_LENGTH_POSITION);
     const magic = buffer.readInt8(position + MAGIC_POSITION);
     if (magic !== MAGIC_V2)
       throw new MalformedError(`magic ${magic} at ${position} where a v2 batch was expected`);
@@ -110,7 +111,7 @@ export class RecordBatch {
 
   /** In bytes, without base offset and length. */
   get batchLength(): number {
-    return this.buffer.readInt32BE(this.position + BATCH_LENGTH_POSITION);
+    return readInt32BE(this.buffer, this.position + BATCH_LENGTH_POSITION);
   }
 
   /** The total size of the batch in bytes. */
@@ -129,7 +130,7 @@ export class RecordBatch {
   }
 
   get partitionLeaderEpoch(): LeaderEpoch {
-    return this.buffer.readInt32BE(this.position + PARTITION_LEADER_EPOCH_POSITION);
+    return readInt32BE(this.buffer, this.position + PARTITION_LEADER_EPOCH_POSITION);
   }
 
   get magic(): number {
@@ -137,11 +138,11 @@ export class RecordBatch {
   }
 
   get crc(): number {
-    return this.buffer.readUInt32BE(this.position + CRC_POSITION);
+    return readUInt32BE(this.buffer, this.position + CRC_POSITION);
   }
 
   get attributes(): number {
-    return this.buffer.readInt16BE(this.position + ATTRIBUTES_POSITION);
+    return readInt16BE(this.buffer, this.position + ATTRIBUTES_POSITION);
   }
 
   /** The codec id. Ids 5 to 7 are invalid, and {@link isValid} does not check this. */
@@ -179,7 +180,7 @@ export class RecordBatch {
   }
 
   get lastOffsetDelta(): number {
-    return this.buffer.readInt32BE(this.position + LAST_OFFSET_DELTA_POSITION);
+    return readInt32BE(this.buffer, this.position + LAST_OFFSET_DELTA_POSITION);
   }
 
   /** Inclusive. Compaction preserves it, so the record at this offset may be gone. */
@@ -208,11 +209,11 @@ export class RecordBatch {
   }
 
   get producerEpoch(): number {
-    return this.buffer.readInt16BE(this.position + PRODUCER_EPOCH_POSITION);
+    return readInt16BE(this.buffer, this.position + PRODUCER_EPOCH_POSITION);
   }
 
   get baseSequence(): number {
-    return this.buffer.readInt32BE(this.position + BASE_SEQUENCE_POSITION);
+    return readInt32BE(this.buffer, this.position + BASE_SEQUENCE_POSITION);
   }
 
   get lastSequence(): number {
@@ -222,7 +223,7 @@ export class RecordBatch {
 
   /** The number of records the batch declares. */
   get count(): number {
-    return this.buffer.readInt32BE(this.position + RECORD_COUNT_POSITION);
+    return readInt32BE(this.buffer, this.position + RECORD_COUNT_POSITION);
   }
 
   computeCrc(): number {
@@ -246,14 +247,14 @@ export class RecordBatch {
 
   /** Sets the leader epoch; the checksum does not cover it. */
   setPartitionLeaderEpoch(epoch: LeaderEpoch): void {
-    this.buffer.writeInt32BE(epoch, this.position + PARTITION_LEADER_EPOCH_POSITION);
+    writeInt32BE(this.buffer, epoch, this.position + PARTITION_LEADER_EPOCH_POSITION);
   }
 
   /** Sets timestamp type and maximum, and the checksum with them. Does nothing where both are as wanted. */
   setMaxTimestamp(type: TimestampType, maxTimestamp: Timestamp): void {
     if (this.timestampType === type && this.maxTimestamp === maxTimestamp) return;
     const attributes = (this.attributes & ~TIMESTAMP_TYPE_MASK) | (type === 0 ? 0 : TIMESTAMP_TYPE_MASK);
-    this.buffer.writeInt16BE(attributes, this.position + ATTRIBUTES_POSITION);
+    writeInt16BE(this.buffer, attributes, this.position + ATTRIBUTES_POSITION);
     writeInt64(this.buffer, this.position + MAX_TIMESTAMP_POSITION, maxTimestamp);
     this.updateCrc();
   }

@@ -1,3 +1,4 @@
+import { readInt32BE } from '../../base/big-endian.ts';
 import { invariant } from '../../base/assert.ts';
 import { diff64, type LeaderEpoch, type Offset } from '../../base/int64.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
@@ -139,7 +140,7 @@ export class LogAppender {
     segment.lastStagedMs = nowMs;
     for (let at = 0; at < records.length; ) {
       updateProducerState(producerState, storedBatch(records, at), segment);
-      at += records.readInt32BE(at + BATCH_LENGTH_POSITION) + LOG_OVERHEAD;
+      at += readInt32BE(records, at + BATCH_LENGTH_POSITION) + LOG_OVERHEAD;
     }
     const pending = PendingAppend.staged(append, leaderEpoch, this.log.logStartOffset, segment, position);
     producerState.updateMapEndOffset(pending.endOffset);

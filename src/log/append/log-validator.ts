@@ -44,7 +44,7 @@ export type {
  */
 
 /** The first API version whose records must be v2 batches, and the first that may use zstd. */
-const PRODUCE_V2_RECORDS_VERSION = 3;
+export const PRODUCE_V2_RECORDS_VERSION = 3;
 const PRODUCE_ZSTD_VERSION = 7;
 
 /**
@@ -207,6 +207,11 @@ function validateBatch(batch: RecordBatch, append: ValidatedAppend): Buffer | un
   }
   const maxBytes = Math.max(append.maxDecompressedBytes, scanned?.plainBytes ?? 0);
   try {
+    if (compressionType === CompressionType.NONE && target === compressionType) {
+      // The most frequent case needs no view of the records, which costs as much as checking a few of them.
+      const look = lookAtRecords(batch, batch.cursor(), append);
+      if (look.sequential) return accept(batch, look, append, target);
+    }
     return withDecompressed(compressionType, batch.payload, maxBytes, plainRecords =>
       validateRecords(batch, plainRecords, append, target),
     );

@@ -1,4 +1,4 @@
-import { checkProducedRecords } from '../../log/append/log-validator.ts';
+import { checkProducedRecords, PRODUCE_V2_RECORDS_VERSION } from '../../log/append/log-validator.ts';
 import { isInternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { ProduceRequest, ProduceResponse } from '../../protocol/messages/00-produce.ts';
@@ -40,7 +40,7 @@ export const produceHandler = defineHandler({
       throw new KafkaError(Errors.INVALID_REQUIRED_ACKS, `acks is ${acks}: it may be -1 (all), 0 or 1`);
     }
     const entries = entriesOf(context, request, broker, rights);
-    if (context.apiVersion < FIRST_VERSION_OF_MAGIC_2)
+    if (context.apiVersion < PRODUCE_V2_RECORDS_VERSION)
       broker.replicaManager.traffic.produceConversions += entries.length;
     return new Promise((resolve, reject) => {
       const onComplete: AppendCallback = results => {
@@ -82,8 +82,6 @@ export const produceHandler = defineHandler({
     };
   },
 });
-
-const FIRST_VERSION_OF_MAGIC_2 = 3;
 
 /** The client id with which Apache Kafka allows writes to internal topics. */
 const ADMIN_CLIENT_ID = '__admin_client';

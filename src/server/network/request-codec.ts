@@ -1,3 +1,4 @@
+import { readInt16BE, readInt32BE } from '../../base/big-endian.ts';
 import { ByteReader, MalformedError, UNLIMITED_WEIGHT } from '../../base/byte-reader.ts';
 import { ByteWriter } from '../../base/byte-writer.ts';
 import { ApiKeys } from '../../protocol/api-keys.ts';
@@ -36,16 +37,16 @@ export function apiKeyOf(frame: Buffer): number {
   if (frame.length < FIXED_HEADER_BYTES) {
     throw new UnanswerableRequestError(`a request of ${frame.length} bytes has no header`);
   }
-  return frame.readInt16BE(0);
+  return readInt16BE(frame, 0);
 }
 
 /** Returns the API version of a request. {@link apiKeyOf} has checked the length of its header. */
 export function apiVersionOf(frame: Buffer): number {
-  return frame.readInt16BE(2);
+  return readInt16BE(frame, 2);
 }
 
 export function correlationIdOf(frame: Buffer): number {
-  return frame.readInt32BE(4);
+  return readInt32BE(frame, 4);
 }
 
 /** Whether the handler serves the version of the request. */
