@@ -12,7 +12,7 @@ fi
 export UV_THREADPOOL_SIZE="${UV_THREADPOOL_SIZE:-16}"
 # Records become garbage quickly, and a heap that starts larger is collected less often. A small young generation saves
 # up to 100 MB of memory.
-set -- node --initial-old-space-size=128 --max-semi-space-size=4 "$bin/odradek.mjs" server start "$@"
+set -- node --initial-old-space-size=128 --max-semi-space-size=8 "$bin/odradek.mjs" server start "$@"
 [ -n "$daemon" ] || exec "$@"
 node "$bin/ensure-built.mjs" || exit 1
 logs="${LOG_DIR:-$bin/../data/logs}"

@@ -41,5 +41,5 @@ EXPOSE 9092 9404
 HEALTHCHECK --interval=10s --timeout=5s --start-period=1h \
   CMD ["node", "-e", "fetch('http://localhost:9404/readyz').then(({ ok }) => process.exit(ok ? 0 : 1), () => process.exit(1))"]
 
-ENTRYPOINT ["node", "--initial-old-space-size=128", "--max-semi-space-size=4", "/opt/odradek/bin/odradek.mjs"]
+ENTRYPOINT ["node", "--initial-old-space-size=128", "--max-semi-space-size=8", "/opt/odradek/bin/odradek.mjs"]
 CMD ["server", "start", "/etc/odradek/server.properties"]
