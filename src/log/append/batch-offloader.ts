@@ -38,8 +38,8 @@ const NANOS_PER_BYTE: Readonly<Record<CompressionType, { decompress: number; com
 };
 const TYPICAL_RATIO = 4;
 
-/** The least work in one request that is worth a trip to a worker, which costs 0.1 to 0.2 ms of CPU time. */
-const WORK_MS_MIN = 0.4;
+/** The least work in one request that is worth a trip to a worker, which costs about 0.05 ms of CPU time. */
+const WORK_MS_MIN = 0.15;
 /** Workers take over when requests with offloadable batches need more than this share of the event loop's time. */
 const LOOP_SHARE_MAX = 0.25;
 /**
@@ -50,8 +50,6 @@ const EXCESS_MS_MAX = 20;
 
 /** The size of the shared memory that carries the batches of one request to a worker. */
 const SLOT_BYTES = 2 * 1024 * 1024;
-/** The most requests that are at the workers at once. The event loop checks the others itself. */
-const SLOTS_MAX = 16;
 /** A worker leaves the remaining batches of a request to the event loop after it has decompressed this many bytes. */
 const TASK_BYTES_MAX = 32 * 1024 * 1024;
 
@@ -66,6 +64,12 @@ export interface BatchJob {
 export interface ScanBatchesInput {
   readonly memory: SharedArrayBuffer;
   readonly batches: readonly { start: number; size: number; target: Recompression | undefined }[];
+}
+
+interface WaitingRequest {
+  readonly jobs: readonly BatchJob[];
+  /** Without a scan, the event loop checks the batches. */
+  readonly resolve: (scan?: Promise<void>) => void;
 }
 
 /** The job for a batch that goes to a topic with `config`; `undefined` if no codec has to run for it. */
@@ -85,16 +89,21 @@ export function batchJob(records: Buffer, config: ValidatorConfig): BatchJob | u
  * Moves the decompression, the scan and the recompression of produced batches to worker threads while the event loop is
  * busy with such work. The validator finds the results with `scannedBatch`. A worker only confirms valid batches: the
  * validator checks every other batch itself, so its answer does not depend on the load.
+ *
+ * While the workers are full, requests wait in a queue, and the event loop takes one of them in each of its turns. Short
+ * turns let it refill the workers in time, so all cores stay busy.
  */
 export class BatchOffloader {
-  private readonly runtime: Pick<Runtime, 'clock' | 'executor'>;
+  private readonly runtime: Pick<Runtime, 'clock' | 'executor' | 'timers'>;
   private readonly freeSlots: Uint8Array<SharedArrayBuffer>[] = [];
   private slotsInUse = 0;
+  private readonly waiting: WaitingRequest[] = [];
+  private isTurnScheduled = false;
   /** The estimated work beyond {@link LOOP_SHARE_MAX} of the time that has passed. */
   private excessMs = 0;
   private updatedMs = 0;
 
-  constructor(runtime: Pick<Runtime, 'clock' | 'executor'>) {
+  constructor(runtime: Pick<Runtime, 'clock' | 'executor' | 'timers'>) {
     this.runtime = runtime;
   }
 
@@ -103,15 +112,31 @@ export class BatchOffloader {
    * Promise rejects if the worker fails; the validator then checks the batches.
    */
   offload(jobs: readonly BatchJob[]): Promise<void> | undefined {
-    if (this.runtime.executor.isParallel !== true) return undefined;
+    const { parallelTasks = 0 } = this.runtime.executor;
+    if (parallelTasks === 0) return undefined;
     let workMs = 0;
     for (const job of jobs) workMs += job.workMs;
     if (workMs < WORK_MS_MIN) return undefined;
     this.addWork(workMs);
-    if (this.excessMs > EXCESS_MS_MAX)
-      return this.slotsInUse < SLOTS_MAX ? this.scanInWorker(jobs) : undefined;
-    this.freeSlots.length = 0;
-    return undefined;
+    if (this.excessMs <= EXCESS_MS_MAX) {
+      this.freeSlots.length = 0;
+      return undefined;
+    }
+    if (this.slotsInUse < parallelTasks) return this.scanInWorker(jobs);
+    return new Promise(resolve => {
+      this.waiting.push({ jobs, resolve });
+      this.scheduleTurn();
+    });
+  }
+
+  private scheduleTurn(): void {
+    if (this.isTurnScheduled || this.waiting.length === 0) return;
+    this.isTurnScheduled = true;
+    this.runtime.timers.soon(() => {
+      this.isTurnScheduled = false;
+      this.waiting.shift()?.resolve();
+      this.scheduleTurn();
+    });
   }
 
   private addWork(workMs: number): void {
@@ -143,6 +168,8 @@ export class BatchOffloader {
       this.freeSlots.push(slot);
     } finally {
       this.slotsInUse--;
+      const next = this.waiting.shift();
+      next?.resolve(this.scanInWorker(next.jobs));
     }
   }
 }
@@ -159,7 +186,7 @@ export function scanBatches({ memory, batches }: ScanBatchesInput): ScannedBatch
   let plainBytes = 0;
   for (const { start, size, target } of batches) {
     const records = new Uint8Array(memory, start, size);
-    const scanned = scanBatch({ records, maxDecompressedBytes: LARGE_BYTES, target });
+    const scanned = scanBatch({ records, maxDecompressedBytes: LARGE_BYTES, target, checksCrc: false });
     if (scanned?.scan === undefined) break;
     results.push(scanned);
     plainBytes += scanned.plainBytes;

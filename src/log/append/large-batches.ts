@@ -43,6 +43,8 @@ export interface ScanBatchInput {
   readonly records: Uint8Array;
   readonly maxDecompressedBytes: number;
   readonly target?: Recompression | undefined;
+  /** Default true, which saves the decompression of a damaged batch. The validator verifies the checksum in any case. */
+  readonly checksCrc?: boolean;
 }
 
 /** The result of scanning a batch in a worker. */
@@ -116,10 +118,11 @@ export function scanBatch({
   records,
   maxDecompressedBytes,
   target,
+  checksCrc = true,
 }: ScanBatchInput): ScannedBatch | undefined {
   try {
     const batch = RecordBatch.at(Buffer.from(records.buffer, records.byteOffset, records.byteLength), 0);
-    if (batch === undefined || !batch.isValid()) return undefined;
+    if (batch === undefined || (checksCrc && !batch.isValid())) return undefined;
     return withDecompressed(batch.compressionType, batch.payload, maxDecompressedBytes, plain => {
       const plainBytes = plain.length;
       const scan: RecordScan = { maxTimestampDelta: 0, minTimestampDelta: 0, nullKeys: false };

@@ -10,24 +10,28 @@ interface Pending {
 /** Background workers have a lower priority than the event loop; urgent ones have the same. */
 export type WorkerPriority = 'background' | 'urgent';
 
-/** Worker threads, started when there is work and no idle one, each with one task at a time. */
+/** Worker threads, started when there is work and no idle one. */
 export class WorkerPool {
   private readonly workersMax: number;
   private readonly priority: WorkerPriority;
-  private readonly idle: Worker[] = [];
-  private readonly busy = new Map<Worker, Pending>();
+  private readonly tasksPerWorker: number;
+  /** The tasks that each worker has got and not answered, by their ids. */
+  private readonly workers = new Map<Worker, Map<number, Pending>>();
   private readonly waiting: Pending[] = [];
   private nextId = 0;
   private closed = false;
 
-  constructor(workersMax: number, priority: WorkerPriority) {
+  /** With `tasksPerWorker` above 1, a worker finds its next task without waiting for the event loop. */
+  constructor(workersMax: number, priority: WorkerPriority, tasksPerWorker = 1) {
     this.workersMax = workersMax;
     this.priority = priority;
+    this.tasksPerWorker = tasksPerWorker;
   }
 
   run(location: TaskLocation, input: unknown): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      this.waiting.push({ request: { ...location, id: this.nextId++, input }, resolve, reject });
+      const request = { id: this.nextId++, module: location.module, export: location.export, input };
+      this.waiting.push({ request, resolve, reject });
       this.dispatch();
     });
   }
@@ -35,32 +39,45 @@ export class WorkerPool {
   async close(): Promise<void> {
     this.closed = true;
     for (const pending of this.waiting.splice(0)) pending.reject(new Error('the executor is closed'));
-    await Promise.all([...this.idle, ...this.busy.keys()].map(worker => worker.terminate()));
+    await Promise.all([...this.workers.keys()].map(worker => worker.terminate()));
   }
 
   private dispatch(): void {
     while (this.waiting.length > 0) {
-      const worker = this.idle.pop() ?? this.startWorker();
+      const worker = this.leastBusyWorker();
       if (worker === undefined) return;
+      const tasks = this.workers.get(worker)!;
       const pending = this.waiting.shift()!;
-      this.busy.set(worker, pending);
-      worker.ref();
+      if (tasks.size === 0) worker.ref();
+      tasks.set(pending.request.id, pending);
       worker.postMessage(pending.request);
     }
   }
 
-  private startWorker(): Worker | undefined {
-    if (this.busy.size + this.idle.length >= this.workersMax) return undefined;
+  /** An idle worker, else a new one, else the one with the fewest tasks; `undefined` if none can take a task. */
+  private leastBusyWorker(): Worker | undefined {
+    let best: Worker | undefined;
+    let fewest = this.tasksPerWorker;
+    for (const [worker, { size }] of this.workers) {
+      if (size >= fewest) continue;
+      best = worker;
+      fewest = size;
+    }
+    return fewest > 0 && this.workers.size < this.workersMax ? this.startWorker() : best;
+  }
+
+  private startWorker(): Worker {
     const worker = new Worker(new URL('./node-executor-worker.js', import.meta.url), {
       workerData: this.priority,
     });
+    const tasks = new Map<number, Pending>();
+    this.workers.set(worker, tasks);
     let failure: unknown;
     worker.on('message', (reply: TaskReply) => {
-      const pending = this.busy.get(worker);
-      this.busy.delete(worker);
-      this.idle.push(worker);
+      const pending = tasks.get(reply.id);
+      tasks.delete(reply.id);
       // An idle worker does not keep the process alive.
-      worker.unref();
+      if (tasks.size === 0) worker.unref();
       if ('error' in reply) pending?.reject(reply.error);
       else pending?.resolve(reply.output);
       this.dispatch();
@@ -69,11 +86,9 @@ export class WorkerPool {
       failure = error;
     });
     worker.on('exit', code => {
-      const pending = this.busy.get(worker);
-      this.busy.delete(worker);
-      const at = this.idle.indexOf(worker);
-      if (at >= 0) this.idle.splice(at, 1);
-      pending?.reject(failure ?? new Error(`a worker ended with code ${code} in the middle of a task`));
+      this.workers.delete(worker);
+      for (const pending of tasks.values())
+        pending.reject(failure ?? new Error(`a worker ended with code ${code} in the middle of a task`));
       if (!this.closed) this.dispatch();
     });
     return worker;

@@ -57,8 +57,13 @@ function validate(records: Buffer, config = configWith()): Buffer | string {
 function setUp(changes: Partial<Executor> = {}) {
   const time = { nowMs: 0 };
   const clock = { wallMs: () => NOW_MS, monotonicMs: () => time.nowMs };
-  const executor = { ...new ManualRuntime().executor, isParallel: true, ...changes };
-  return { time, offloader: new BatchOffloader({ clock, executor }) };
+  const executor = { ...new ManualRuntime().executor, parallelTasks: 16, ...changes };
+  const turns: (() => void)[] = [];
+  const timers = {
+    ...new ManualRuntime().timers,
+    soon: (callback: () => void) => turns.push(callback),
+  } as never;
+  return { time, turns, offloader: new BatchOffloader({ clock, executor, timers }) };
 }
 
 /** A job that counts as `workMs` of work; by default enough to go to a worker at once. */
@@ -106,6 +111,13 @@ describe('a batch that a worker has checked', () => {
     },
   );
 
+  test('is refused if its checksum is wrong', async () => {
+    const records = batch(LZ4);
+    records.writeUInt32BE(1, 17);
+    await setUp().offloader.offload([job(records)]);
+    expect(validate(records)).toMatch(/has the checksum 1 where/);
+  });
+
   test('is stored as the worker has compressed it, unless the configuration has changed since', async () => {
     const records = batch(LZ4);
     const config = configWith({ compressionType: 'gzip', compressionGzipLevel: 1 });
@@ -148,14 +160,36 @@ describe('the event loop checks batches itself', () => {
   });
 
   test('on a machine with one core', () => {
-    expect(setUp({ isParallel: false }).offloader.offload([job(batch(GZIP))])).toBeUndefined();
+    expect(setUp({ parallelTasks: 0 }).offloader.offload([job(batch(GZIP))])).toBeUndefined();
   });
 
-  test('while 16 requests are at the workers, but not after these have failed', async () => {
-    const { offloader } = setUp({ run: () => Promise.reject(new Error('the worker has ended')) });
-    const scans = Array.from({ length: 17 }, () => offloader.offload([job(batch(LZ4))]));
-    expect(scans.indexOf(undefined)).toBe(16);
-    await Promise.allSettled(scans);
+  test('one waiting request in each turn while the workers are full, and a free worker takes the next', async () => {
+    const { executor } = new ManualRuntime();
+    const running: (() => void)[] = [];
+    const run = (task: string, input: unknown) =>
+      new Promise(resolve => running.push(() => resolve(executor.run(task, input))));
+    const { offloader, turns } = setUp({ parallelTasks: 1, run });
+    const batches = Array.from({ length: 4 }, () => batch(LZ4));
+    const scans = batches.map(each => offloader.offload([job(each)]));
+    expect([running.length, turns.length]).toEqual([1, 1]);
+    turns.shift()!();
+    await scans[1];
+    running.shift()!();
+    await scans[0];
+    running.shift()!();
+    turns.shift()!();
+    await Promise.all(scans);
+    expect(batches.map(each => scannedBatch(each) !== undefined)).toEqual([true, false, true, false]);
+    expect([running.length, turns.length]).toEqual([0, 0]);
+  });
+
+  test('after a worker has failed, which frees its place', async () => {
+    const { offloader } = setUp({
+      parallelTasks: 1,
+      run: () => Promise.reject(new Error('the worker has ended')),
+    });
+    const scans = [offloader.offload([job(batch(LZ4))]), offloader.offload([job(batch(LZ4))])];
+    expect((await Promise.allSettled(scans)).map(({ status }) => status)).toEqual(['rejected', 'rejected']);
     await expect(offloader.offload([job(batch(LZ4))])).rejects.toThrow('the worker has ended');
   });
 });

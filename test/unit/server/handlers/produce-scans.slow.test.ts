@@ -27,7 +27,7 @@ async function runtimeWithWorkers(finished: string[]): Promise<NodeRuntime> {
   const { NodeExecutor } = await built('runtime/node/node-executor.js');
   const workers: Executor = new NodeExecutor((await built('server/worker-tasks.js')).WORKER_TASKS);
   const executor: Executor = {
-    isParallel: true,
+    parallelTasks: 16,
     async run(task, input) {
       const output = await workers.run(task, input);
       if (Array.isArray(output) && output.length > 0) finished.push(task);
