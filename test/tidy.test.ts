@@ -33,7 +33,7 @@ const OWN_FILES = '.';
 const INNER_RANKS: Readonly<Record<string, readonly (readonly string[])[]>> = {
   'src/client': [['connection'], ['cluster'], ['admin', 'producer', 'consumer'], ['reassignment', 'perf']],
   'src/findings': [[OWN_FILES], ['doctor', 'migration', 'why']],
-  'src/nodes': [[OWN_FILES], ['host'], ['format'], ['security', 'recovery']],
+  'src/nodes': [[OWN_FILES], ['host'], ['format'], ['security', 'recovery'], ['restore']],
   'src/tools': [['frame'], ['odradek', 'kafka', 'docs'], [OWN_FILES]],
   'src/tools/kafka': [['common'], ['dump'], ['metadata-shell'], [OWN_FILES]],
 };
@@ -46,6 +46,9 @@ const TOP_LEVEL = [
 
 const LINE_MAX = 120;
 const FILE_LINES_MAX = 900;
+
+/** The console's page is a program of its own, which runs in a browser. */
+const PAGE = 'src/console/page/';
 
 /** Effects that only src/runtime/node/ may have. */
 const EFFECTS: readonly RegExp[] = [
@@ -223,7 +226,7 @@ describe('imports', () => {
 });
 
 describe('sources', () => {
-  const pure = sources.filter(file => !file.path.startsWith('src/runtime/node/'));
+  const pure = sources.filter(({ path }) => !path.startsWith('src/runtime/node/') && !path.startsWith(PAGE));
 
   test('have effects through the runtime only', () => {
     for (const effect of EFFECTS) expect(found(pure, effect), String(effect)).toEqual([]);
@@ -251,6 +254,25 @@ describe('sources', () => {
       scripts.includes(path.replace(/^src/, 'dist').replace(/\.ts$/, '.js'));
     const dead = sources.map(file => file.path).filter(path => !imported.has(path) && !isEntry(path));
     expect(dead).toEqual([]);
+  });
+});
+
+describe("the console's page", () => {
+  const page = sources.filter(({ path }) => path.startsWith(PAGE));
+
+  test('imports only types from outside its folder, and no other source imports it', () => {
+    const wrong = sources.flatMap(file => {
+      const isPage = page.includes(file);
+      const code = isPage ? file.code.replace(/^import type [^;]*;/gm, '') : file.code;
+      return importsOf({ ...file, code })
+        .filter(path => path.startsWith(PAGE) !== isPage)
+        .map(path => `${file.path} imports ${path}`);
+    });
+    expect(wrong).toEqual([]);
+  });
+
+  test('never turns text into markup or style', () => {
+    expect(found(page, /innerHTML|outerHTML|insertAdjacentHTML|\bstyle=/i)).toEqual([]);
   });
 });
 
