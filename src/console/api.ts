@@ -39,8 +39,8 @@ export interface Routes {
 
   /** Browses and searches: without a condition, every record is a hit. */
   'POST /api/search': { request: SearchRequest; lines: SearchLine };
-  /** The records that arrive from now on, until the connection is closed. */
-  'POST /api/live': { request: RecordFilter & Formats; lines: LiveLine };
+  /** The records that arrive after `cursor`, a `liveCursor` of a search, or else from now on. It does not end. */
+  'POST /api/live': { request: RecordFilter & Formats & { cursor?: string }; lines: LiveLine };
   /** One record, with values of up to 1 MiB of text. */
   'GET /api/record': { request: RecordPlace & Formats; response: ShownRecord };
   /** A download of the bytes of a key or a value. */
@@ -245,7 +245,14 @@ export interface TopicRow {
 
 export interface Topic extends TopicRow {
   /** Offsets that only the remote tier has, and the bytes in that tier; `null` for a topic without a tier. */
-  tier: { remoteOnlyRecords: Long | null; remoteBytes: number | null } | null;
+  tier: {
+    remoteOnlyRecords: Long | null;
+    remoteBytes: number | null;
+    /** The size of the closed segments that are not copied yet. */
+    copyLagBytes: number | null;
+    /** Why copying or deleting does not go on. The question `tier` tells more. */
+    problem: string | null;
+  } | null;
 }
 
 export interface PartitionRow {
@@ -306,7 +313,10 @@ export interface RecordFilter {
 
 export interface SearchRequest extends RecordFilter, Formats {
   fromTime?: number;
+  /** Exclusive. */
   toTime?: number;
+  /** Looks only at the newest record of each key, and leaves out deleted keys. */
+  latestPerKey?: boolean;
   /** Both inclusive, in each partition. */
   fromOffset?: Long;
   toOffset?: Long;
@@ -334,12 +344,15 @@ export interface SearchProgress {
 /** The last line is `end` or `error`. A stream without one was broken off: resume with the last cursor. */
 export type SearchLine =
   | { type: 'record'; record: ShownRecord }
-  | ({ type: 'progress' } & SearchProgress)
+  /** The first line is of this type, and only it has `liveCursor`. */
+  | ({ type: 'progress'; liveCursor?: string } & SearchProgress)
   | ({
       type: 'end';
       outcome: 'complete' | 'stopped' | 'incomplete';
       /** Ranges that could not be read; `to` is exclusive. */
       unread: { partition: number; from: Long; to: Long; reason: string }[];
+      /** Sentences on the records that could not be decoded, and on those to which `where` does not apply. */
+      notes: string[];
     } & SearchProgress)
   | { type: 'error'; error: Problem };
 
@@ -372,6 +385,8 @@ export interface ShownBytes {
   bytes: number;
   /** `text` is only the beginning: 2,000 characters in a list. */
   cut: boolean;
+  /** The schema that has decoded the bytes, as `shop.Order (id 7)`. */
+  schema: string | null;
   /** Why the wanted format has failed. */
   problem: string | null;
 }
@@ -462,7 +477,8 @@ export type Question =
   | { question: 'isr'; topic: string; partition?: number }
   | { question: 'lso'; topic: string; partition: number }
   | { question: 'config'; key: string; topic?: string }
-  | { question: 'throttled'; client?: string };
+  | { question: 'throttled'; client?: string }
+  | { question: 'tier'; topic?: string };
 
 export interface Explanation {
   answers: string[];

@@ -7,7 +7,7 @@ const POOL_THREADS = 16;
 /** The initial heap in MB, as in `kafka-server-start.sh`: a heap that starts larger is collected less often. */
 const HEAP_START = 128;
 /** The semi-space in MB, as in `kafka-server-start.sh`: a small young generation saves memory. */
-const SEMI_SPACE = 4;
+const SEMI_SPACE = 8;
 
 export interface SupervisorOptions {
   /** The script of the `odradek` command, which each node runs. */
@@ -187,7 +187,8 @@ interface End {
   readonly signal: NodeJS.Signals | null;
 }
 
-function endOf(child: ChildProcess): Promise<End> {
+/** Resolves when a child has ended, or could not be started. */
+export function endOf(child: ChildProcess): Promise<End> {
   return new Promise(resolveEnd => {
     child.on('close', (code, signal) => {
       resolveEnd({
@@ -202,7 +203,8 @@ function endOf(child: ChildProcess): Promise<End> {
   });
 }
 
-function printLines(stream: NodeJS.ReadableStream, print: (line: string) => void): void {
+/** Calls `print` with each line of a child's output. */
+export function printLines(stream: NodeJS.ReadableStream, print: (line: string) => void): void {
   let rest = '';
   stream.setEncoding('utf8');
   stream.on('data', (chunk: string) => {

@@ -1,4 +1,5 @@
 import type { HostAndPort } from '../connection/network-client.ts';
+import { Errors } from '../../protocol/errors.ts';
 import {
   DescribeConfigsRequest,
   DescribeConfigsResponse,
@@ -77,6 +78,8 @@ interface DescribeOptions {
   readonly keys?: readonly string[];
   readonly synonyms?: boolean;
   readonly documentation?: boolean;
+  /** Leaves out a resource that is missing or denied, instead of rejecting. */
+  readonly skipsRefused?: boolean;
 }
 
 /** The configurations of resources of one type, by name. For a broker, `from` must be that broker's address. */
@@ -84,7 +87,7 @@ export async function describeConfigs(
   client: ClusterClient,
   type: ConfigType,
   names: readonly string[],
-  { from, keys, synonyms = false, documentation = false }: DescribeOptions = {},
+  { from, keys, synonyms = false, documentation = false, skipsRefused = false }: DescribeOptions = {},
 ): Promise<Map<string, readonly ConfigEntry[]>> {
   if (names.length === 0) return new Map();
   const { results } = await client.askAt(
@@ -102,10 +105,11 @@ export async function describeConfigs(
     },
     () => undefined,
   );
-  for (const { resourceName, errorCode, errorMessage } of results) {
+  const wanted = skipsRefused ? results.filter(({ errorCode }) => errorCode === Errors.NONE) : results;
+  for (const { resourceName, errorCode, errorMessage } of wanted) {
     failOn(`describe the configuration of ${resourceName}`, { errorCode, errorMessage });
   }
-  return new Map(results.map(({ resourceName, configs }) => [resourceName, configs]));
+  return new Map(wanted.map(({ resourceName, configs }) => [resourceName, configs]));
 }
 
 /** Returns the `keys` that are set on the resources themselves. For a broker, `from` must be its address. */

@@ -14,6 +14,7 @@ import { askCoordinator } from '../cluster/coordinator.ts';
 import { byTopic, comparePartitions, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 import { committedOffsets } from '../cluster/group-offsets.ts';
 import { assignedPartitions } from '../cluster/consumer-protocol.ts';
+import type { HostAndPort } from '../connection/network-client.ts';
 import { describeStreamsGroup } from './streams-groups.ts';
 
 export interface ListedGroup {
@@ -72,26 +73,25 @@ export interface GroupPosition extends TopicPartition {
 /** Lists all groups, sorted by id. It asks every broker, because each knows only the groups that it coordinates. */
 export async function listGroups(client: ClusterClient): Promise<ListedGroup[]> {
   const brokers = await client.brokers();
-  const answers = await Promise.all(
-    [...brokers.values()].map(broker =>
-      client.askAt(
-        broker,
-        'list the groups',
-        { request: ListGroupsRequest, response: ListGroupsResponse },
-        {},
-        topLevel,
-      ),
-    ),
+  const groups = await Promise.all([...brokers.values()].map(broker => listGroupsAt(client, broker)));
+  return groups.flat().sort((a, b) => (a.id < b.id ? -1 : 1));
+}
+
+/** Lists the groups that one broker coordinates. */
+export async function listGroupsAt(client: ClusterClient, broker: HostAndPort): Promise<ListedGroup[]> {
+  const { groups } = await client.askAt(
+    broker,
+    'list the groups',
+    { request: ListGroupsRequest, response: ListGroupsResponse },
+    {},
+    topLevel,
   );
-  const groups = answers.flatMap(({ groups: own }) =>
-    own.map(({ groupId, protocolType, groupState, groupType }) => ({
-      id: groupId,
-      protocolType,
-      state: groupState,
-      type: groupType === '' ? 'Classic' : groupType,
-    })),
-  );
-  return groups.sort((a, b) => (a.id < b.id ? -1 : 1));
+  return groups.map(({ groupId, protocolType, groupState, groupType }) => ({
+    id: groupId,
+    protocolType,
+    state: groupState,
+    type: groupType === '' ? 'Classic' : groupType,
+  }));
 }
 
 /** Whether the group is a consumer group, or has only committed offsets. */
@@ -123,11 +123,12 @@ export async function describeGroup(client: ClusterClient, id: string): Promise<
   }
 }
 
-function isOfOtherType(error: unknown): boolean {
+/** Whether a describe API has failed because the group is of another type, or does not exist. */
+export function isOfOtherType(error: unknown): boolean {
   return hasCode(error, OTHER_GROUP_TYPE);
 }
 
-async function describeClassicGroup(client: ClusterClient, id: string): Promise<DescribedGroup> {
+export async function describeClassicGroup(client: ClusterClient, id: string): Promise<DescribedGroup> {
   const answer = await askCoordinator(
     client,
     id,
@@ -155,7 +156,7 @@ async function describeClassicGroup(client: ClusterClient, id: string): Promise<
   };
 }
 
-async function describeConsumerGroup(client: ClusterClient, id: string): Promise<DescribedGroup> {
+export async function describeConsumerGroup(client: ClusterClient, id: string): Promise<DescribedGroup> {
   const { groups } = await askCoordinator(
     client,
     id,

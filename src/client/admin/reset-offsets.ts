@@ -3,6 +3,9 @@ import { KafkaError } from '../../protocol/errors.ts';
 import type { ClusterClient } from '../cluster/cluster-client.ts';
 import { EARLIEST, LATEST, listOffsets, type Position, positionsAt } from '../cluster/list-offsets.ts';
 import { partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
+import { commitOffsets, committedOffsets } from '../cluster/group-offsets.ts';
+import { findShareGroup, setShareOffsets, shareOffsets } from './share-groups.ts';
+import { parseTime } from '../../base/time-text.ts';
 import { ToolError } from '../../base/tool-error.ts';
 
 /** The target of an offset reset. */
@@ -14,6 +17,32 @@ export type ResetTarget =
   | { readonly kind: 'shift'; readonly by: number }
   /** The committed offset, or the end of the log if there is none. */
   | { readonly kind: 'current' };
+
+/** The texts that {@link parseResetTarget} understands, for messages. */
+export const RESET_TARGETS = 'beginning, end, an offset, a time, +N or -N';
+
+export function parseResetTarget(text: string): ResetTarget | undefined {
+  if (text === 'beginning' || text === 'earliest') return { kind: 'time', timestamp: EARLIEST };
+  if (text === 'end' || text === 'latest') return { kind: 'time', timestamp: LATEST };
+  if (/^[+-]\d{1,15}$/.test(text)) return { kind: 'shift', by: Number(text) };
+  if (/^\d{1,15}$/.test(text)) return { kind: 'offset', offset: Number(text) };
+  const timestamp = parseTime(text);
+  return timestamp === undefined ? undefined : { kind: 'time', timestamp };
+}
+
+/** Returns the offsets of a group of any type, keyed by {@link partitionKey}, and the function that sets them. */
+export async function resettableOffsets(client: ClusterClient, group: string) {
+  if ((await findShareGroup(client, group)) === undefined)
+    return { present: await committedOffsets(client, group), set: commitOffsets };
+  const offsets = await shareOffsets(client, group);
+  const present = new Map(
+    offsets.map(({ offset, ...each }) => [
+      partitionKey(each.topic, each.partition),
+      { ...each, offset: offset ?? 0 },
+    ]),
+  );
+  return { present, set: setShareOffsets };
+}
 
 /** Reads the current offsets of a group, by {@link partitionKey}. */
 export type PresentOffsets = () => Promise<ReadonlyMap<string, { readonly offset: Offset }>>;

@@ -234,6 +234,24 @@ export async function deleteTopics(client: ClusterClient, names: readonly string
   }
 }
 
+/** Deletes the topic with the given id, and never a later topic of the same name. */
+export async function deleteTopicById(
+  client: ClusterClient,
+  { name, id }: Pick<TopicState, 'name' | 'id'>,
+): Promise<void> {
+  const what = `delete topic ${name}`;
+  const { responses } = await client.ask(
+    what,
+    { request: DeleteTopicsRequest, response: DeleteTopicsResponse },
+    version => {
+      if (version < 6) throw new KafkaError(Errors.UNSUPPORTED_VERSION, 'the broker knows no topic ids');
+      return { topics: [{ name: null, topicId: id }], timeoutMs: REQUEST_TIMEOUT_MS };
+    },
+    () => undefined,
+  );
+  for (const response of responses) failOn(what, response);
+}
+
 function byName(a: { readonly name: string }, b: { readonly name: string }): number {
   if (a.name === b.name) return 0;
   return a.name < b.name ? -1 : 1;

@@ -81,6 +81,8 @@ export class ClusterClient {
   readonly runtime: Runtime;
   /** The addresses belong to controllers, which serve fewer APIs than brokers. */
   readonly asksControllers: boolean;
+  /** The longest time for which a request is retried. */
+  readonly retryTimeoutMs: number;
   /** True from the response to a metadata change until `awaitPropagation` is called. */
   hasChangedMetadata = false;
   private readonly client: NetworkClient;
@@ -94,10 +96,11 @@ export class ClusterClient {
     logger: Logger,
     bootstrap: readonly HostAndPort[],
     { tls, sasl }: ConnectionSecurity = {},
-    { asksControllers = false } = {},
+    { asksControllers = false, retryTimeoutMs = RETRY_TIMEOUT_MS } = {},
   ) {
     this.runtime = runtime;
     this.asksControllers = asksControllers;
+    this.retryTimeoutMs = retryTimeoutMs;
     this.addresses = [...bootstrap];
     this.client = new NetworkClient(runtime, logger, {
       clientId: CLIENT_ID,
@@ -106,6 +109,10 @@ export class ClusterClient {
       tls: tls && (() => tls),
       sasl,
     });
+  }
+
+  get isClosed(): boolean {
+    return this.closed;
   }
 
   close(): void {
@@ -124,7 +131,7 @@ export class ClusterClient {
     failure: (response: Infer<Res>) => Failure | undefined,
   ): Promise<Infer<Res>> {
     const untilFirstAnswer = new RetryTimer(this.runtime, FIRST_ANSWER_TIMEOUT_MS);
-    const retry = new RetryTimer(this.runtime, RETRY_TIMEOUT_MS, RETRY_MS);
+    const retry = new RetryTimer(this.runtime, this.retryTimeoutMs, RETRY_MS);
     for (let attempt = 0; ; attempt++) {
       const address = this.addresses[attempt % this.addresses.length]!;
       try {

@@ -56,14 +56,14 @@ export async function askCoordinator<Req extends Message, Res extends Message>(
   failure: (response: Infer<Res>) => Failure | undefined,
   { kind, ...options }: Partial<SendOptions> & { readonly kind?: CoordinatorKind } = {},
 ): Promise<Infer<Res>> {
-  const retry = new RetryTimer(client.runtime, RETRY_TIMEOUT_MS);
+  const retry = new RetryTimer(client.runtime, Math.min(RETRY_TIMEOUT_MS, client.retryTimeoutMs));
   for (;;) {
     try {
       const answer = await client.send(what, await findCoordinator(client, key, kind), api, body, options);
       failOn(what, failure(answer) ?? {});
       return answer;
     } catch (error) {
-      if (!hasCode(error, RETRIABLE) || retry.isExpired) throw error;
+      if (!hasCode(error, RETRIABLE) || retry.isExpired || client.isClosed) throw error;
     }
     await retry.pause();
   }

@@ -3,18 +3,13 @@ import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
 import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { heading, printJson, printTable } from '../../frame/output.ts';
-import { EARLIEST, LATEST } from '../../../client/cluster/list-offsets.ts';
 import { partitionNamed, partitionsNamed } from '../../../findings/partition-name.ts';
-import { parseTime } from '../../../base/time-text.ts';
 import { ToolError } from '../../frame/tool-context.ts';
 import { partitionKey } from '../../../client/cluster/topic-partition.ts';
-import { commitOffsets, committedOffsets } from '../../../client/cluster/group-offsets.ts';
 import { deleteGroup, describeGroup, groupPositions, listGroups } from '../../../client/admin/groups.ts';
-import { planReset, type ResetTarget } from '../../../client/admin/reset-offsets.ts';
+import { parseResetTarget, planReset, RESET_TARGETS, resettableOffsets } from '../../../client/admin/reset-offsets.ts';
 import {
   findShareGroup,
-  setShareOffsets,
-  shareOffsets,
   sharePositions,
 } from '../../../client/admin/share-groups.ts';
 
@@ -97,20 +92,6 @@ async function groupAndPositions(client: ClusterClient, id: string) {
   return { group, partitions: await groupPositions(client, group) };
 }
 
-/** Returns the offsets of a group of any type, keyed by {@link partitionKey}, and the function that sets them. */
-async function offsetsOf(client: ClusterClient, group: string) {
-  if ((await findShareGroup(client, group)) === undefined)
-    return { present: await committedOffsets(client, group), set: commitOffsets };
-  const offsets = await shareOffsets(client, group);
-  const present = new Map(
-    offsets.map(({ offset, ...each }) => [
-      partitionKey(each.topic, each.partition),
-      { ...each, offset: offset ?? 0 },
-    ]),
-  );
-  return { present, set: setShareOffsets };
-}
-
 function totalLag(lags: readonly (Int64 | undefined)[]): number {
   return lags.reduce<number>((sum, lag) => sum + Number(lag ?? 0), 0);
 }
@@ -139,9 +120,10 @@ const reset = command({
   },
   async run(context, args) {
     const { group } = args;
-    const target = targetOf(args.to);
+    const target = parseResetTarget(args.to);
+    if (target === undefined) throw new ToolError(`--to ${args.to}: it must be ${RESET_TARGETS}`);
     const plan = await withCluster(context, args, async client => {
-      const { present, set } = await offsetsOf(client, group);
+      const { present, set } = await resettableOffsets(client, group);
       const partitions =
         args.topic.length === 0
           ? [...present.values()]
@@ -169,16 +151,6 @@ const reset = command({
     return 0;
   },
 });
-
-function targetOf(text: string): ResetTarget {
-  if (text === 'beginning' || text === 'earliest') return { kind: 'time', timestamp: EARLIEST };
-  if (text === 'end' || text === 'latest') return { kind: 'time', timestamp: LATEST };
-  if (/^[+-]\d{1,15}$/.test(text)) return { kind: 'shift', by: Number(text) };
-  if (/^\d{1,15}$/.test(text)) return { kind: 'offset', offset: Number(text) };
-  const timestamp = parseTime(text);
-  if (timestamp !== undefined) return { kind: 'time', timestamp };
-  throw new ToolError(`--to ${text}: it must be beginning, end, an offset, a time, +N or -N`);
-}
 
 /** Rewrites `topic-0` and `topic/0` as `topic:0`. */
 function withColons(client: ClusterClient, words: readonly string[]): Promise<string[]> {
