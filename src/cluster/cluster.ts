@@ -105,6 +105,11 @@ export interface ClusterOptions {
    * number gives that many dedicated controllers, with the ids 101, 102 and so on.
    */
   readonly controllers?: 'combined' | number;
+  /**
+   * Gives the brokers tiered storage, with {@link Cluster.tierDirectory} as the store. A topic uses it if it has
+   * `remote.storage.enable`. Default: false.
+   */
+  readonly tiered?: boolean;
   /** Rack names, assigned to the brokers round-robin. */
   readonly racks?: readonly string[];
   /** Keys of `server.properties` for every node. They override the defaults of {@link createCluster}. */
@@ -149,6 +154,8 @@ export interface Cluster {
   readonly bootstrapServers: string;
   /** The certificate that clients must trust (PEM); `undefined` without `security`. */
   readonly ca: string | undefined;
+  /** The directory that stands in for the bucket; `undefined` without `tiered`. All brokers share it. */
+  readonly tierDirectory: string | undefined;
   /**
    * Returns the client settings for one of the users of `security`, by default `admin`. Without `security` it returns
    * the settings of a plaintext connection.

@@ -96,6 +96,7 @@ export async function createCluster(options: ClusterOptions = {}): Promise<Clust
 
 class LocalCluster implements Cluster {
   readonly clusterId: string;
+  readonly tierDirectory: string | undefined;
   private readonly runtime: Runtime = new NodeRuntime({ tasks: WORKER_TASKS });
   private readonly logger: Logger;
   private readonly network: FaultNetwork;
@@ -114,6 +115,7 @@ class LocalCluster implements Cluster {
     this.network = new FaultNetwork(this.runtime, HOST);
     this.isTemporary = directory === undefined;
     this.directory = resolve(directory ?? join(tmpdir(), `odradek-cluster-${randomUuid(random)}`));
+    this.tierDirectory = options.tiered === true ? join(this.directory, 'tier') : undefined;
     this.makeDirectory();
     const earlier = readMetaProperties(this.runtime.disk, nodeDirectory(this.directory, FIRST_BROKER_ID));
     this.clusterId = earlier?.clusterId ?? randomUuid(random);
@@ -147,7 +149,7 @@ class LocalCluster implements Cluster {
       );
     }
     try {
-      this.runtime.disk.makeDirectorySync(this.directory);
+      this.runtime.disk.makeDirectorySync(this.tierDirectory ?? this.directory);
     } catch (error) {
       throw new Error(`directory: '${this.directory}' cannot be used: ${(error as Error).message}`);
     }
@@ -186,7 +188,7 @@ class LocalCluster implements Cluster {
       const directory = nodeDirectory(this.directory, node.id);
       const chosen = propertiesOf(
         { node, client, internal, controller },
-        { voters, directory, brokers, security: security?.properties },
+        { voters, directory, brokers, security: security?.properties, tierDirectory: this.tierDirectory },
       );
       const { config } = loadKafkaConfig({
         file: undefined,

@@ -1,5 +1,5 @@
 import type { ClusterOptions } from './cluster.ts';
-import { checkOptions } from './option-check.ts';
+import { checkOptions, shown } from './option-check.ts';
 
 export const HOST = '127.0.0.1';
 /** The name of the listener for clients. */
@@ -14,6 +14,7 @@ const FIRST_CONTROLLER_ID = 101;
 const NODES_MAX = 100;
 const COMBINED_CONTROLLERS_MAX = 5;
 const PORT_MAX = 65_535;
+const STORE_KEY = 'remote.log.storage.url';
 /** The keys of {@link ClusterOptions}. */
 const OPTIONS: readonly (keyof ClusterOptions)[] = [
   'brokers',
@@ -21,6 +22,7 @@ const OPTIONS: readonly (keyof ClusterOptions)[] = [
   'topics',
   'security',
   'controllers',
+  'tiered',
   'racks',
   'properties',
   'logger',
@@ -40,6 +42,15 @@ const TIMINGS: Readonly<Record<string, string>> = {
   'replica.socket.timeout.ms': '3000',
   'replica.fetch.backoff.ms': '50',
   'group.initial.rebalance.delay.ms': '0',
+};
+
+/** With `tiered`: segments are copied, deleted and tried again within a fraction of a second. */
+const TIER_PROPERTIES: Readonly<Record<string, string>> = {
+  'remote.log.storage.system.enable': 'true',
+  'remote.log.manager.task.interval.ms': '100',
+  'remote.log.manager.task.retry.backoff.ms': '50',
+  'remote.log.manager.task.retry.backoff.max.ms': '500',
+  'rlmm.config.remote.log.metadata.topic.num.partitions': '4',
 };
 
 /** The keys that {@link createCluster} sets itself, and that `properties` may not override. */
@@ -70,7 +81,7 @@ export interface PlannedNode {
 /** Checks the options and returns the nodes of the cluster. Throws RangeError. */
 export function planNodes(options: ClusterOptions): PlannedNode[] {
   checkOptions('createCluster', options, OPTIONS);
-  const { brokers = 3, controllers = 'combined', racks = [], properties = {}, port } = options;
+  const { brokers = 3, controllers = 'combined', racks = [], properties = {}, port, tiered = false } = options;
   if (!Number.isInteger(brokers) || brokers < 1 || brokers > NODES_MAX) {
     throw new RangeError(`brokers: ${brokers}: a cluster has between 1 and ${NODES_MAX} brokers`);
   }
@@ -85,8 +96,9 @@ export function planNodes(options: ClusterOptions): PlannedNode[] {
   if (port !== undefined && !(Number.isInteger(port) && port >= 1 && port <= PORT_MAX)) {
     throw new RangeError(`port: ${String(port)}: it is a number between 1 and ${PORT_MAX}`);
   }
+  if (typeof tiered !== 'boolean') throw new RangeError(`tiered: ${shown(tiered)}: it is true or false`);
   for (const key of Object.keys(properties)) {
-    if (CHOSEN_KEYS.has(key)) {
+    if (CHOSEN_KEYS.has(key) || (tiered && key === STORE_KEY)) {
       throw new RangeError(
         `properties: ${key} is chosen by createCluster, which has options for what may be chosen`,
       );
@@ -132,12 +144,14 @@ interface NodeSurroundings {
   readonly brokers: number;
   /** Keys for TLS, logins and ACLs; `undefined` for a plaintext cluster. */
   readonly security: Readonly<Record<string, string>> | undefined;
+  /** The directory of the tier; `undefined` for a cluster without one. */
+  readonly tierDirectory: string | undefined;
 }
 
 /** The configuration keys that {@link createCluster} sets for a node. */
 export function propertiesOf(
   { node, client, internal, controller }: NodePorts,
-  { voters, directory, brokers, security }: NodeSurroundings,
+  { voters, directory, brokers, security, tierDirectory }: NodeSurroundings,
 ): [string, string][] {
   const isSecured = security !== undefined;
   const clientName = clientListener(isSecured);
@@ -174,6 +188,7 @@ export function propertiesOf(
     'transaction.state.log.min.isr': minInSync,
     ...TIMINGS,
     ...security,
+    ...(tierDirectory === undefined ? {} : { ...TIER_PROPERTIES, [STORE_KEY]: tierDirectory }),
   };
   if (node.isBroker) properties['inter.broker.listener.name'] = INTERNAL_LISTENER;
   if (node.rack !== undefined) properties['broker.rack'] = node.rack;

@@ -133,6 +133,12 @@ export class BrokerLifecycleManager implements MetadataPublisher {
     return this.state === 'RUNNING' || this.state === 'CONTROLLED_SHUTDOWN';
   }
 
+  /** Whether the broker is unfenced, and a controller has answered within the session. Otherwise it may be replaced. */
+  get hasSession(): boolean {
+    const silenceMs = this.runtime.clock.monotonicMs() - this.answeredMs;
+    return this.state === 'RUNNING' && silenceMs < this.options.sessionTimeoutMs;
+  }
+
   /** A description of the step that the start is waiting for; `undefined` after the start. */
   get waitsFor(): string | undefined {
     if (this.isRunning || this.state === 'EXPELLED' || this.state === 'STOPPED') return undefined;

@@ -3,12 +3,14 @@ import type { SegmentCatalog } from '../../tiered/catalog/segment-catalog.ts';
 import type { SegmentStore } from '../../tiered/layout/segment-store.ts';
 import type { Lineage } from '../../tiered/lineage.ts';
 import type { PartitionTierStatus, TierTotals, UnknownTopic } from '../../tiered/manager/tier-status.ts';
+import type { RemoteReader } from '../../tiered/read/remote-reader.ts';
 
 /** The tiered storage of a running broker, for request handlers, metrics and the backup. */
 export interface BrokerTier {
   readonly store: SegmentStore;
   readonly catalog: SegmentCatalog;
   readonly totals: TierTotals;
+  readonly readerStats: RemoteReader['stats'];
   /** Why the check of the store has failed, as a sentence for the operator; `undefined` if it has not failed. */
   readonly storeProblem: string | undefined;
   /** Whether the broker writes and deletes nothing in the store, because its cluster was restored from there. */

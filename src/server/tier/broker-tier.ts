@@ -1,0 +1,122 @@
+import { isStoreReadOnly } from '../../backup/store-read-only.ts';
+import type { NetworkClient } from '../../client/connection/network-client.ts';
+import type { TierConfig } from '../../config/tier-config.ts';
+import type { RemoteLog } from '../../log/remote-log.ts';
+import type { UnifiedLog } from '../../log/unified-log.ts';
+import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
+import type { MetadataImage } from '../../metadata/metadata-image.ts';
+import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
+import type { TopicCatalog } from '../../tiered/catalog/topic-catalog.ts';
+import { openSegmentStore } from '../../tiered/layout/open-segment-store.ts';
+import type { SegmentStore } from '../../tiered/layout/segment-store.ts';
+import type { Lineage } from '../../tiered/lineage.ts';
+import { RemoteLogManager } from '../../tiered/manager/remote-log-manager.ts';
+import { StoreWatch } from '../../tiered/manager/store-watch.ts';
+import type { PartitionTierStatus, TierTotals, UnknownTopic } from '../../tiered/manager/tier-status.ts';
+import { RemoteReader } from '../../tiered/read/remote-reader.ts';
+import type { BrokerServices } from '../broker-services.ts';
+import { createSegmentCatalog } from './catalog-of-broker.ts';
+import type { BrokerTier } from './tier-services.ts';
+
+export interface RunningTierOptions {
+  /** Makes a client for the inter-broker listeners. */
+  readonly newClient: (purpose: string, maxFrameBytes: number) => NetworkClient;
+  /** Whether the controller has answered within the broker's session. */
+  readonly hasSession: () => boolean;
+}
+
+/**
+ * Joins the parts of tiered storage for one broker. A broker without a tier never loads this module. Neither the start nor
+ * the stop of a broker waits for the store, and a broker whose store fails is still ready: it serves its local records,
+ * and all brokers share the store, so none of them would serve better.
+ */
+export class RunningTier implements BrokerTier, MetadataPublisher {
+  readonly name = 'tier';
+  readonly store: SegmentStore;
+  readonly catalog: TopicCatalog;
+  private readonly services: BrokerServices;
+  private readonly reader: RemoteReader;
+  private readonly manager: RemoteLogManager;
+  private readonly storeWatch: StoreWatch;
+
+  /** Does no I/O with the store or with other brokers. */
+  constructor(services: BrokerServices, tierConfig: TierConfig, { newClient, hasSession }: RunningTierOptions) {
+    const { runtime, logManager } = services;
+    const logger = services.logger.child('tier');
+    const config = () => services.config;
+    const isReadOnly = () => this.isReadOnly;
+    const store = openSegmentStore(runtime, tierConfig, { isReadOnly });
+    this.services = services;
+    this.store = store;
+    this.catalog = createSegmentCatalog(services, { newClient, hasBackup: false });
+    this.reader = new RemoteReader(runtime, logger, { store, config });
+    const shared = { runtime, logger, config, store, isReadOnly };
+    this.storeWatch = new StoreWatch(shared);
+    this.manager = new RemoteLogManager({
+      ...shared,
+      brokerId: services.nodeId,
+      clusterId: services.clusterId,
+      directory: services.config.metadataLogDir,
+      catalog: this.catalog,
+      reader: this.reader,
+      replicas: services.replicaManager,
+      hasSession,
+      cleanUp: log => void logManager.cleanupTieredLog(log),
+    });
+  }
+
+  get totals(): TierTotals {
+    return this.manager.totals;
+  }
+
+  get readerStats(): RemoteReader['stats'] {
+    return this.reader.stats;
+  }
+
+  get storeProblem(): string | undefined {
+    return this.storeWatch.problem;
+  }
+
+  get isReadOnly(): boolean {
+    return isStoreReadOnly(this.services.metadata());
+  }
+
+  get unknownTopics(): readonly UnknownTopic[] {
+    return this.manager.unknownTopics;
+  }
+
+  statusOf(log: UnifiedLog): PartitionTierStatus | undefined {
+    return this.manager.statusOf(log);
+  }
+
+  lineageOf(log: UnifiedLog): Lineage | undefined {
+    return this.manager.remoteOf(log)?.lineage;
+  }
+
+  remoteOf(log: UnifiedLog): RemoteLog | undefined {
+    return this.manager.remoteOf(log);
+  }
+
+  /** Must run after the replica manager has taken its roles from the same delta. */
+  onMetadataUpdate(delta: MetadataDelta, image: MetadataImage): void {
+    this.catalog.onMetadataUpdate(delta, image);
+    this.manager.onMetadataUpdate(delta, image);
+    this.storeWatch.onMetadataUpdate();
+  }
+
+  /** Call it when the controller has unfenced the broker. */
+  start(): void {
+    this.catalog.start();
+    this.storeWatch.start();
+    this.manager.start();
+  }
+
+  /** Must have ended before the replica manager stops. */
+  async stop(): Promise<void> {
+    this.manager.close();
+    this.storeWatch.close();
+    this.reader.close();
+    this.store.objects.close();
+    await this.catalog.close();
+  }
+}

@@ -1,0 +1,58 @@
+import { TokenBucket } from '../../base/token-bucket.ts';
+import type { KafkaConfig } from '../../config/kafka-config.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
+
+/** A wait is cut into steps of this length, so that a raised quota or a lost leadership takes effect soon. */
+const WAIT_STEP_MS = 500;
+
+/**
+ * Limits the bytes that a broker uploads (KIP-956). Apache Kafka waits before a segment and then sends all of it. Here
+ * each piece of an upload waits, so a burst is at most one window of the quota and one piece.
+ */
+export class CopyQuota {
+  /** The sum of all waits. */
+  throttledMs = 0;
+  private readonly runtime: Runtime;
+  private readonly config: () => KafkaConfig;
+  private readonly bucket: TokenBucket;
+  /** Settles when the latest caller has had its turn. */
+  private queue: Promise<unknown> = Promise.resolve();
+  private endWait: (() => void) | undefined;
+
+  constructor(runtime: Runtime, config: () => KafkaConfig) {
+    this.runtime = runtime;
+    this.config = config;
+    const sampleMs = config().int('remote.log.manager.copy.quota.window.size.seconds') * 1_000;
+    this.bucket = new TokenBucket({ samples: 1, sampleMs });
+  }
+
+  /** Resolves when `bytes` may be sent. Callers are served in order. Rejects as soon as `check` throws. */
+  take(bytes: number, check: () => void): Promise<void> {
+    const turn = this.queue.then(() => this.waitAndTake(bytes, check));
+    this.queue = turn.catch(() => {});
+    return turn;
+  }
+
+  /** Lets the waiting caller run its `check` now. */
+  interrupt(): void {
+    this.endWait?.();
+  }
+
+  private async waitAndTake(bytes: number, check: () => void): Promise<void> {
+    for (;;) {
+      check();
+      const rate = this.config().long('remote.log.manager.copy.max.bytes.per.second');
+      const nowMs = this.runtime.clock.monotonicMs();
+      const waitMs = Math.min(this.bucket.throttleMs(rate, nowMs), WAIT_STEP_MS);
+      if (waitMs === 0) return this.bucket.record(bytes, nowMs, rate);
+      this.throttledMs += waitMs;
+      await new Promise<void>(resolve => {
+        const timer = this.runtime.timers.after(waitMs, resolve);
+        this.endWait = () => {
+          timer.cancel();
+          resolve();
+        };
+      });
+    }
+  }
+}

@@ -1,0 +1,110 @@
+import { type LeaderEpoch, min64, type Offset } from '../../base/int64.ts';
+import type { Uuid } from '../../base/uuid.ts';
+import type { UnifiedLog } from '../../log/unified-log.ts';
+import type { ReplicaRemoteLog } from '../read/replica-remote-log.ts';
+import type { RemoteSegment } from '../remote-segment.ts';
+
+/** A replica on this broker, as the manager sees it. */
+export interface TierReplica {
+  readonly log: UnifiedLog | undefined;
+  readonly isLeader: boolean;
+  readonly leaderEpoch: LeaderEpoch;
+  /** The followers of a leader. Their log start offset is -1 until they have fetched. */
+  readonly remoteReplicas: Iterable<{ readonly brokerId: number; readonly logStartOffset: Offset }>;
+  readonly partitionState: { readonly maximalIsr: readonly number[] };
+  addHighWatermarkListener(listener: () => void): void;
+  removeHighWatermarkListener(listener: () => void): void;
+}
+
+/** Ends a step that is no longer wanted: the role, the log or the configuration has changed. It is no failure. */
+export class Superseded extends Error {
+  constructor() {
+    super('the step is no longer wanted');
+    this.name = 'Superseded';
+  }
+}
+
+/** The kinds of work that can have a problem, in the order in which problems are shown. */
+export const WORK_KINDS = ['catalog', 'history', 'copy', 'deletion'] as const;
+export type WorkKind = (typeof WORK_KINDS)[number];
+
+/** One replica with one log, in one role and one leader epoch. All work of the manager belongs to one term. */
+export class ReplicaTerm {
+  readonly log: UnifiedLog;
+  readonly remote: ReplicaRemoteLog;
+  readonly isLeader: boolean;
+  /** Monotonic clock. */
+  readonly beganMs: number;
+  /** Whether the catalog has all that was written before the term began. */
+  isCaughtUp = false;
+  /** A segment whose objects are stored, and whose COPY_FINISHED is not confirmed yet. */
+  uploaded: { readonly segment: RemoteSegment; mayBeFinished: boolean } | undefined;
+  /** The attempts of this term for which COPY_FINISHED is never sent. */
+  failedUploads: readonly Uuid[] = [];
+  /** The log start offset at which the history could not be completed. Another attempt would have the same result. */
+  historyStuckAt: Offset | undefined;
+  /** Sentences for the operator. */
+  readonly problems: { [Kind in WorkKind]?: string | undefined } = {};
+  private readonly replica: TierReplica;
+  private readonly leaderEpoch: LeaderEpoch;
+  private readonly onHighWatermark: () => void;
+  private isEnded = false;
+
+  /** `onSegmentStable` is called inside an append, when the last stable offset has passed the end of a segment. */
+  constructor(
+    replica: TierReplica,
+    remote: ReplicaRemoteLog,
+    nowMs: number,
+    onSegmentStable: (replica: TierReplica) => void,
+  ) {
+    const log = replica.log!;
+    this.replica = replica;
+    this.log = log;
+    this.remote = remote;
+    this.isLeader = replica.isLeader;
+    this.leaderEpoch = replica.leaderEpoch;
+    this.beganMs = nowMs;
+    let reported = log.lastStableOffset;
+    this.onHighWatermark = () => {
+      const next = log.segments.higher(reported);
+      if (next === undefined || next.baseOffset > log.lastStableOffset) return;
+      reported = log.lastStableOffset;
+      onSegmentStable(replica);
+    };
+    if (this.isLeader) replica.addHighWatermarkListener(this.onHighWatermark);
+  }
+
+  get isCurrent(): boolean {
+    const { replica, log } = this;
+    const isSameRole = replica.isLeader === this.isLeader && replica.leaderEpoch === this.leaderEpoch;
+    return !this.isEnded && isSameRole && replica.log === log && !log.isOffline;
+  }
+
+  /** The name of the partition, for messages. */
+  get name(): string {
+    return `${this.remote.partition.topic}-${this.remote.partition.partition}`;
+  }
+
+  /**
+   * The lowest log start offset of the in-sync replicas. A leader that was replaced without knowing it gets no fetches, so
+   * this offset stands still there.
+   */
+  get agreedStart(): Offset {
+    const { maximalIsr } = this.replica.partitionState;
+    let start = this.log.logStartOffset;
+    for (const { brokerId, logStartOffset } of this.replica.remoteReplicas) {
+      if (maximalIsr.includes(brokerId)) start = min64(start, logStartOffset);
+    }
+    return start;
+  }
+
+  /** Throws {@link Superseded} if the term is over. Call it after every `await`. */
+  check(): void {
+    if (!this.isCurrent) throw new Superseded();
+  }
+
+  end(): void {
+    this.isEnded = true;
+    this.replica.removeHighWatermarkListener(this.onHighWatermark);
+  }
+}

@@ -1,0 +1,33 @@
+import type { Logger } from '../../base/logger.ts';
+import type { KafkaConfig } from '../../config/kafka-config.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
+import type { SegmentCatalog } from '../catalog/segment-catalog.ts';
+import type { SegmentStore } from '../layout/segment-store.ts';
+import type { TierTotals } from './tier-status.ts';
+
+/** The number of rounds after which an upload of a former leader counts as ended. */
+const GRACE_ROUNDS = 4;
+
+/** The surroundings that all parts of the manager share. */
+export interface TierContext {
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  readonly brokerId: number;
+  readonly config: () => KafkaConfig;
+  readonly store: SegmentStore;
+  readonly catalog: SegmentCatalog;
+  /** Whether the store belongs to the cluster from which this one was restored. */
+  readonly isReadOnly: () => boolean;
+  /** Whether the controller has answered within the broker's session. Otherwise the metadata may be old. */
+  readonly hasSession: () => boolean;
+  readonly totals: Record<Exclude<keyof TierTotals, 'copyThrottledMs'>, number>;
+}
+
+export function roundMs({ config }: TierContext): number {
+  return Math.min(config().long('remote.log.manager.task.interval.ms'), 0x7fff_ffff);
+}
+
+/** The time that a broker gets to notice that it no longer leads, and to end its upload. */
+export function graceMs(context: TierContext): number {
+  return GRACE_ROUNDS * roundMs(context);
+}
