@@ -20,6 +20,7 @@ export class MemoryCatalog implements SegmentCatalog {
   readonly records: CatalogRecord[] = [];
   /** While false, {@link of} returns `undefined` and the asynchronous methods reject. */
   isLoaded = true;
+  readonly isStarting = false;
   /** Runs before each write. It may wait, or throw so that the write fails without effect. */
   beforeWrite: ((records: readonly CatalogRecord[]) => void | Promise<void>) | undefined;
   /** Runs after each write. If it throws, the write has taken effect and its answer is lost. */

@@ -9,7 +9,7 @@ import { metadataVersionOf } from '../../metadata/metadata-version.ts';
 import { brokerFindings } from './broker-findings.ts';
 import type { ClusterSurvey } from './cluster-survey.ts';
 import { type MigrationFinding, orUnknown } from './finding.ts';
-import { someOf } from './obstacle.ts';
+import { someOf } from '../some-of.ts';
 import { pauses, unsettled } from './stop-obstacles.ts';
 
 const TOPICS_PER_REQUEST = 500;

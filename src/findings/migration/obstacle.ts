@@ -13,8 +13,6 @@ export interface Obstacle {
   readonly names: readonly string[];
 }
 
-const NAMES_MAX = 5;
-
 /** Refusals that a later attempt would get too, with what to do about them. */
 const LASTING: ReadonlyMap<number, string> = new Map([
   [Errors.CLUSTER_AUTHORIZATION_FAILED, 'log in as a user with Describe and DescribeConfigs on the cluster'],
@@ -34,10 +32,4 @@ export function obstacleOf(error: unknown): Obstacle {
   return advice === undefined
     ? { kind: 'wait', reason: error.message, names: [] }
     : { kind: 'unknown', reason: `${error.message}; ${advice}`, names: [] };
-}
-
-/** `a, b, c, d, e and 7 more` */
-export function someOf(names: readonly string[]): string {
-  const rest = names.length - NAMES_MAX;
-  return names.slice(0, NAMES_MAX).join(', ') + (rest > 0 ? ` and ${rest} more` : '');
 }

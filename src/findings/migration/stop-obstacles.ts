@@ -2,7 +2,8 @@ import type { PartitionDescription } from '../../client/admin/topics.ts';
 import { partitionKey } from '../../client/cluster/topic-partition.ts';
 import { keepsMajority, partitionsThatNeed, replicasBehind, withoutBrokers } from '../stop-safety.ts';
 import type { ClusterSurvey } from './cluster-survey.ts';
-import { type Obstacle, someOf } from './obstacle.ts';
+import { someOf } from '../some-of.ts';
+import type { Obstacle } from './obstacle.ts';
 
 /**
  * Lists the reasons not to stop node `id` now; it may be stopped if there are none. All other nodes must be in sync.

@@ -34,4 +34,6 @@ export interface SegmentCatalog {
   updateDeletion(partition: TopicIdPartition, state: PartitionDeletion): Promise<void>;
   /** Why the catalog is not up to date, as a sentence for the operator; `undefined` if it is. */
   readonly problem: string | undefined;
+  /** True from the broker's start until every part of the catalog is loaded or has failed to load. */
+  readonly isStarting: boolean;
 }

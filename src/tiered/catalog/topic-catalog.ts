@@ -35,6 +35,7 @@ export interface TopicCatalogOptions {
 
 /** The catalog in `__remote_log_metadata`. It creates that topic when the first tiered topic exists. */
 export class TopicCatalog implements SegmentCatalog {
+  isStarting = true;
   private readonly runtime: Runtime;
   private readonly logger: Logger;
   private readonly limitedLogger: LimitedLogger;
@@ -233,7 +234,7 @@ export class TopicCatalog implements SegmentCatalog {
     const topic = this.image.topics.topic(TOPIC);
     this.reader.follow(topic);
     if (topic === undefined && this.isNeeded && !this.isCreating) void this.createTopic();
-    this.watchProblems();
+    this.onProgress();
   }
 
   private async createTopic(): Promise<void> {
@@ -249,6 +250,7 @@ export class TopicCatalog implements SegmentCatalog {
   }
 
   private onProgress(): void {
+    this.isStarting &&= this.reader.cursors.some(({ isLoaded, failure }) => !isLoaded && failure === undefined);
     if (!this.isRepairing && this.nextToRepair() !== undefined) void this.repair();
     this.watchProblems();
   }

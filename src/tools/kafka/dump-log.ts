@@ -31,7 +31,7 @@ const OPTIONS = {
   'transaction-log-decoder': { describe: 'Records are those of __transaction_state.' },
   'share-group-state-decoder': { describe: 'Records are those of __share_group_state.' },
   'cluster-metadata-decoder': { describe: 'Records are those of the metadata log.' },
-  'remote-log-metadata-decoder': { describe: 'Not there.' },
+  'remote-log-metadata-decoder': { describe: 'Records are those of __remote_log_metadata.' },
   'key-decoder-class': { argument: 'class', isOptional: true, describe: `Only ${STRING_DECODER}.` },
   'value-decoder-class': { argument: 'class', isOptional: true, describe: `Only ${STRING_DECODER}.` },
   'skip-record-metadata': { describe: 'Print only keys and values of records.' },
@@ -74,7 +74,7 @@ async function textsOf(options: Options): Promise<RecordReader | undefined> {
     if (decoder !== STRING_DECODER) throw new ToolError(`--${name}: only ${STRING_DECODER} is there`);
   }
   if (options.has('remote-log-metadata-decoder')) {
-    throw new ToolError('--remote-log-metadata-decoder: records of __remote_log_metadata cannot be read');
+    return (await import('./dump/remote-metadata-texts.ts')).remoteMetadataTexts;
   }
   const readers = await import('./dump/record-texts.ts');
   if (options.has('offsets-decoder')) return readers.groupTexts;

@@ -8,12 +8,14 @@ import {
   listTopics,
   type TopicPartitionState,
 } from '../../../client/admin/topics.ts';
+import { describeTopicTier } from '../../../client/admin/tier.ts';
 import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { heading, printJson, printTable } from '../../frame/output.ts';
 import { ToolError } from '../../frame/tool-context.ts';
 import { keyValues } from '../../frame/key-values.ts';
 import { checkLimits, MOVE_OPTIONS } from '../cluster/move-limits.ts';
+import { printTier } from './print-tier.ts';
 
 const TOPICS = { topics: { type: 'string', array: true, demandOption: true, describe: 'Names' } } as const;
 
@@ -66,20 +68,22 @@ function stateOf(topic: { readonly withoutLeader: number; readonly underReplicat
 
 const describe = command({
   usage: 'describe <topics..>',
-  summary: 'show the partitions of topics, and what is set in their configurations',
+  summary: 'show the partitions of topics, their part in tiered storage, and what is set in their configurations',
   positionals: TOPICS,
   options: READ_OPTIONS,
   async run(context, args) {
-    const { topics, configs } = await withCluster(context, args, async client => ({
-      topics: await describeTopics(client, args.topics),
-      configs: await describeConfigs(client, ConfigType.topic, args.topics),
-    }));
-    const described = topics.map(topic => ({
-      ...topic,
-      configs: Object.fromEntries(
-        (configs.get(topic.name) ?? []).filter(isSet).map(({ name, value }) => [name, value]),
-      ),
-    }));
+    const described = await withCluster(context, args, async client => {
+      const topics = await describeTopics(client, args.topics);
+      const entries = await describeConfigs(client, ConfigType.topic, args.topics);
+      return Promise.all(
+        topics.map(async topic => {
+          const own = (entries.get(topic.name) ?? []).filter(isSet);
+          const configs = Object.fromEntries(own.map(({ name, value }) => [name, value]));
+          const isTiered = configs['remote.storage.enable']?.trim().toLowerCase() === 'true';
+          return { ...topic, configs, tier: isTiered ? await describeTopicTier(client, topic) : undefined };
+        }),
+      );
+    });
     if (args.json) {
       printJson(context, described);
       return 0;
@@ -99,6 +103,7 @@ const describe = command({
           partitionState(each),
         ]),
       );
+      if (topic.tier !== undefined) printTier(context, topic.name, topic.tier);
     }
     return 0;
   },

@@ -12,6 +12,8 @@ import { whyGroup } from '../../../findings/why/why-group.ts';
 import { whyLag } from '../../../findings/why/why-lag.ts';
 import { whyLso } from '../../../findings/why/why-lso.ts';
 import { whyThrottled } from '../../../findings/why/why-throttled.ts';
+import { whyTier } from '../../../findings/why/why-tier.ts';
+import { bytesText } from '../../frame/text-table.ts';
 import { whyIsr, whyTopic } from '../../../findings/why/why-topic.ts';
 
 async function explain(
@@ -109,4 +111,13 @@ const config = command({
     explain(context, args, (client, suggest) => whyConfig(client, args.key, args.topic, suggest)),
 });
 
-export const WHY_COMMANDS: readonly Command[] = [group, lag, lso, isr, throttled, topic, config];
+const tier = command({
+  usage: 'tier [topic]',
+  summary: 'what keeps tiered storage or the backup from working, and how much is in the store',
+  positionals: { topic: { type: 'string', describe: 'Name; all topics if left out' } },
+  options: READ_OPTIONS,
+  run: (context, args) =>
+    explain(context, args, (client, suggest) => whyTier(client, args.topic, suggest, bytesText)),
+});
+
+export const WHY_COMMANDS: readonly Command[] = [group, lag, lso, isr, throttled, topic, config, tier];

@@ -1,0 +1,183 @@
+import { durationText } from '../../base/time-text.ts';
+import { type BrokerTierReport, describeTier } from '../../client/admin/tier.ts';
+import { describeTopics } from '../../client/admin/topics.ts';
+import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
+import { partitionKey } from '../../client/cluster/topic-partition.ts';
+import { Errors, errorName } from '../../protocol/errors.ts';
+import type { DescribeTierResponse } from '../../protocol/messages/30001-describe-tier.ts';
+import { someOf } from '../some-of.ts';
+import type { Suggest } from '../suggest.ts';
+import { distinct, type Explanation } from './explanation.ts';
+
+/** A restore is meant to lose two minutes at most. */
+const BACKUP_AGE_MAX_MS = 120_000;
+/** One closed segment waits for its upload in any busy partition. */
+const USUAL_COPY_LAG_SEGMENTS = 1;
+
+type TierPartition = DescribeTierResponse['partitions'][number];
+type SizeText = (bytes: number) => string;
+
+interface Reason {
+  readonly answer: string;
+  readonly advice?: string;
+}
+
+/** Explains what keeps tiered storage or the backup from working, for one topic or for all. */
+export async function whyTier(
+  client: ClusterClient,
+  topic: string | undefined,
+  suggest: Suggest,
+  sizeText: SizeText,
+): Promise<Explanation> {
+  // Rejects for a topic that does not exist.
+  if (topic !== undefined) await describeTopics(client, [topic]);
+  return explainTier(await describeTier(client, topic), topic, suggest, sizeText);
+}
+
+export function explainTier(
+  reports: readonly BrokerTierReport[],
+  topic: string | undefined,
+  suggest: Suggest,
+  sizeText: SizeText,
+): Explanation {
+  const tiers = reports.flatMap(({ state }) => (state?.noTierReason === null ? [state] : []));
+  const partitions = tiers.flatMap(state => state.partitions);
+  const reasons = [
+    ...brokerReasons(reports, suggest),
+    ...partitionReasons(partitions, tiers, suggest, sizeText),
+    ...unknownTopicReasons(tiers, sizeText),
+  ];
+  const answers = reasons.map(({ answer }) => answer);
+  if (tiers.length > 0) {
+    if (reasons.length === 0) answers.push('Tiered storage works: no broker reports a problem.');
+    answers.push(sizeSummary(tiers, partitions, topic, sizeText), backupSummary(tiers));
+  }
+  return { answers, advice: distinct(reasons.map(({ advice }) => advice)) };
+}
+
+/** Brokers with the same trouble share one sentence. */
+function brokerReasons(reports: readonly BrokerTierReport[], suggest: Suggest): Reason[] {
+  const merged = new Map<string, { reason: Reason; brokers: number[] }>();
+  for (const report of reports) {
+    for (const reason of reasonsOfBroker(report, suggest)) {
+      const brokers = merged.get(reason.answer)?.brokers ?? [];
+      merged.set(reason.answer, { reason, brokers: [...brokers, report.broker] });
+    }
+  }
+  return Array.from(merged.values(), ({ reason, brokers }) => ({
+    ...reason,
+    answer: `${brokers.length === 1 ? 'Broker' : 'Brokers'} ${brokers.join(', ')}: ${sentence(reason.answer)}`,
+  }));
+}
+
+function* reasonsOfBroker({ state, error }: BrokerTierReport, suggest: Suggest): Generator<Reason> {
+  if (state === undefined) {
+    yield error.code === Errors.UNSUPPORTED_VERSION
+      ? { answer: 'Apache Kafka and older versions do not report on their tier' }
+      : { answer: `no answer (${errorName(error.code)})` };
+    return;
+  }
+  if (state.noTierReason !== null) {
+    yield {
+      answer: `there is no tiered storage: ${state.noTierReason}`,
+      advice: 'Set remote.log.storage.system.enable=true and remote.log.storage.url, and restart (docs/TIERED-STORAGE.md).',
+    };
+  }
+  if (state.storeProblem !== null) {
+    yield {
+      answer: `the store cannot be used: ${state.storeProblem}`,
+      advice: 'Repair the store or the way to it; the brokers keep trying. Watch their disks: uncopied segments stay there.',
+    };
+  }
+  if (state.readProblem !== null) yield { answer: `a read from the store has failed: ${state.readProblem}` };
+  if (state.catalogProblem !== null) {
+    yield {
+      answer: `the catalog of remote segments is late: ${state.catalogProblem}`,
+      advice: `The catalog is a topic. See whether it lacks a broker: ${suggest('odradek why isr', ['__remote_log_metadata'])}`,
+    };
+  }
+  if (state.isReadOnly) {
+    yield {
+      answer: 'the cluster was restored from the store, and copies, deletes and backs up nothing there',
+      advice: `When the original cluster is stopped for good, run with the file of a broker: ${suggest('odradek cluster take-over', ['server.properties'])}`,
+    };
+  }
+  if (state.backupAgeMs > BACKUP_AGE_MAX_MS || state.backupProblem !== null) {
+    const why = state.backupProblem === null ? '' : `: ${state.backupProblem}`;
+    yield { answer: `a restore would lose the last ${durationText(Number(state.backupAgeMs))}${why}` };
+  }
+}
+
+function* partitionReasons(
+  partitions: readonly TierPartition[],
+  tiers: readonly DescribeTierResponse[],
+  suggest: Suggest,
+  sizeText: SizeText,
+): Generator<Reason> {
+  const byProblem = new Map<string, TierPartition[]>();
+  for (const each of partitions) {
+    const problem = each.problem ?? (each.isLoaded ? null : 'the leader does not know the remote segments yet');
+    if (problem === null) continue;
+    if (!byProblem.has(problem)) byProblem.set(problem, []);
+    byProblem.get(problem)!.push(each);
+  }
+  for (const [problem, own] of byProblem) yield { answer: `${namesOf(own)}: ${sentence(problem)}` };
+  const lagging = partitions
+    .filter(({ copyLagSegments }) => copyLagSegments > USUAL_COPY_LAG_SEGMENTS)
+    .sort((a, b) => Number(b.copyLagBytes) - Number(a.copyLagBytes));
+  const [worst] = lagging;
+  if (worst === undefined) return;
+  const segments = sum(lagging, each => each.copyLagSegments);
+  const answer = `Copying is ${sizeText(sum(lagging, each => each.copyLagBytes))} in ${segments} segments behind: ${namesOf(lagging)}.`;
+  const isExplained = worst.problem !== null || tiers.some(each => each.isReadOnly || each.storeProblem !== null);
+  const advice =
+    'Segments wait for remote.copy.lag.ms and remote.copy.lag.bytes of the topic, for the quota ' +
+    'remote.log.manager.copy.max.bytes.per.second, and for open transactions: ' +
+    suggest('odradek why lso', [`${worst.topic}/${worst.partition}`]);
+  yield isExplained ? { answer } : { answer, advice };
+}
+
+function unknownTopicReasons(tiers: readonly DescribeTierResponse[], sizeText: SizeText): Reason[] {
+  const byId = new Map(tiers.flatMap(state => state.unknownTopics).map(each => [each.topicId, each]));
+  return Array.from(byId.values(), ({ topic, topicId, remoteBytes, remoteSegments }) => ({
+    answer:
+      `The store keeps ${sizeText(Number(remoteBytes))} in ${remoteSegments} segments of a topic ${topic} with the id ` +
+      `${topicId}. The cluster does not know that id, and no broker has seen the topic deleted.`,
+    advice: 'The objects of an unknown topic have its name and id in their keys. Remove them by hand if nobody needs them.',
+  }));
+}
+
+function sizeSummary(
+  tiers: readonly DescribeTierResponse[],
+  partitions: readonly TierPartition[],
+  topic: string | undefined,
+  sizeText: SizeText,
+): string {
+  if (partitions.length === 0) {
+    const subject = topic === undefined ? 'a tiered partition' : `a tiered partition of ${topic}`;
+    return `No broker with a tier leads ${subject}. A topic is tiered if it has remote.storage.enable=true.`;
+  }
+  const stores = distinct(tiers.map(({ store }) => store || undefined)).join(', ') || 'The store';
+  const bytes = sizeText(sum(partitions, each => each.remoteBytes));
+  const segments = sum(partitions, each => each.remoteSegments);
+  return `${stores} holds ${bytes} in ${segments} segments of ${namesOf(partitions)}.`;
+}
+
+function backupSummary(tiers: readonly DescribeTierResponse[]): string {
+  const ages = tiers.map(({ backupAgeMs }) => Number(backupAgeMs)).filter(ageMs => ageMs >= 0);
+  if (ages.length === 0) return 'No backup is made (docs/BACKUP.md).';
+  const lacking = ages.length < tiers.length ? `, and ${tiers.length - ages.length} of the brokers make none` : '';
+  return `The backup is ${durationText(Math.max(...ages))} old${lacking}.`;
+}
+
+function namesOf(partitions: readonly TierPartition[]): string {
+  return someOf(partitions.map(({ topic, partition }) => partitionKey(topic, partition)));
+}
+
+function sum<T>(items: readonly T[], amountOf: (item: T) => number | bigint): number {
+  return items.reduce((total, item) => total + Number(amountOf(item)), 0);
+}
+
+function sentence(text: string): string {
+  return text.endsWith('.') ? text : `${text}.`;
+}

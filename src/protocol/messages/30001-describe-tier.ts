@@ -1,0 +1,70 @@
+import { array, f, message, struct, type Infer } from '../schema.ts';
+
+/**
+ * An Odradek-only API that tells the state of one broker's tiered storage and backup, for `odradek topic describe` and
+ * `odradek why tier`. Apache Kafka has these figures only as metrics.
+ */
+export const DescribeTierRequest = message(
+  'DescribeTierRequest',
+  { kind: 'request', apiKey: 30_001, versions: '0', flexible: '0+', listeners: ['broker'] },
+  {
+    /** Null for all topics. */
+    topic: f('string', '0+', { nullable: '0+', default: null, entityType: 'topicName' }),
+  },
+);
+export type DescribeTierRequest = Infer<typeof DescribeTierRequest>;
+
+/** A sentence for the operator; null if there is nothing to say. */
+const SENTENCE = f('string', '0+', { nullable: '0+', default: null });
+
+export const DescribeTierResponse = message(
+  'DescribeTierResponse',
+  { kind: 'response', apiKey: 30_001, versions: '0', flexible: '0+' },
+  {
+    throttleTimeMs: f('int32', '0+'),
+    errorCode: f('int16', '0+'),
+    errorMessage: SENTENCE,
+    /** Why the broker has no tier; null if it has one. */
+    noTierReason: SENTENCE,
+    /** `s3://bucket` or a directory. */
+    store: f('string', '0+'),
+    storeProblem: SENTENCE,
+    catalogProblem: SENTENCE,
+    /** The error of a recent read from the store. */
+    readProblem: SENTENCE,
+    isReadOnly: f('bool', '0+'),
+    /** The time since the broker's newest complete backup; -1 if it makes no backups. */
+    backupAgeMs: f('int64', '0+', { default: -1 }),
+    backupProblem: SENTENCE,
+    /** Topic ids that have remote segments and that the cluster does not know. */
+    unknownTopics: f(
+      array(
+        struct('UnknownTierTopic', {
+          topic: f('string', '0+'),
+          topicId: f('uuid', '0+'),
+          remoteBytes: f('int64', '0+'),
+          remoteSegments: f('int32', '0+'),
+        }),
+      ),
+      '0+',
+    ),
+    /** The partitions that the broker leads and that are tiered or have remote segments. */
+    partitions: f(
+      array(
+        struct('TierPartition', {
+          topic: f('string', '0+', { entityType: 'topicName' }),
+          partition: f('int32', '0+'),
+          /** False until the broker knows the remote segments. All numbers are 0 until then. */
+          isLoaded: f('bool', '0+'),
+          remoteBytes: f('int64', '0+'),
+          remoteSegments: f('int32', '0+'),
+          copyLagBytes: f('int64', '0+'),
+          copyLagSegments: f('int32', '0+'),
+          problem: SENTENCE,
+        }),
+      ),
+      '0+',
+    ),
+  },
+);
+export type DescribeTierResponse = Infer<typeof DescribeTierResponse>;
