@@ -1,4 +1,5 @@
-import { add64, max64, type Offset } from '../base/int64.ts';
+import { countWhile } from '../base/count-while.ts';
+import { add64, max64, min64, type Offset } from '../base/int64.ts';
 import type { EpochEntry } from '../log/leader-epoch-file-cache.ts';
 import type { LastCopied } from '../log/remote-log.ts';
 import { type RemoteSegment, SegmentState } from './remote-segment.ts';
@@ -31,24 +32,12 @@ export function isInLineage(segment: RemoteSegment, { epochs, logEndOffset }: Re
 
 /** The epoch of the record at `offset`; `undefined` below the first entry. */
 export function epochAt(epochs: readonly EpochEntry[], offset: Offset): number | undefined {
-  return epochs[countWhile(epochs, ({ startOffset }) => startOffset <= offset) - 1]?.epoch;
+  return epochs[countWhile(epochs.length, slot => epochs[slot]!.startOffset <= offset) - 1]?.epoch;
 }
 
 /** Leaves out the epochs in which no record was written. `endOffset` is exclusive. */
 function withRecords(epochs: readonly EpochEntry[], endOffset: Offset): EpochEntry[] {
   return epochs.filter(({ startOffset }, slot) => startOffset < (epochs[slot + 1]?.startOffset ?? endOffset));
-}
-
-/** The number of leading items for which `holds` is true. It must be false for all items after them. */
-function countWhile<T>(items: readonly T[], holds: (item: T) => boolean): number {
-  let low = 0;
-  let high = items.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (holds(items[middle]!)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 /** The finished remote segments that hold records of one replica. */
@@ -57,6 +46,9 @@ export class Lineage {
   readonly segments: readonly RemoteSegment[];
   /** The segments that no other one contains. Their start offsets and their end offsets both increase. */
   readonly chain: readonly RemoteSegment[];
+
+  /** The lowest end offset of a segment that is left out because the replica does not reach it. */
+  private readonly nextEndOffset: Offset | undefined;
 
   /** `all` is sorted by start offset. */
   constructor(all: readonly RemoteSegment[], history: ReplicaHistory) {
@@ -69,6 +61,14 @@ export class Lineage {
       chain.push(segment);
     }
     this.chain = chain;
+    for (const { endOffset } of all) {
+      if (endOffset >= history.logEndOffset) this.nextEndOffset = min64(endOffset, this.nextEndOffset ?? endOffset);
+    }
+  }
+
+  /** Whether the same epochs give the same lineage with another log end offset. */
+  holdsFor(logEndOffset: Offset): boolean {
+    return logEndOffset > (this.chain.at(-1)?.endOffset ?? -1) && logEndOffset <= (this.nextEndOffset ?? logEndOffset);
   }
 
   get lastCopied(): LastCopied | undefined {
@@ -78,7 +78,7 @@ export class Lineage {
 
   /** The slot in {@link chain} of the first segment that ends at or above `offset`. It may start above `offset`. */
   slotFrom(offset: Offset): number {
-    return countWhile(this.chain, ({ endOffset }) => endOffset < offset);
+    return countWhile(this.chain.length, slot => this.chain[slot]!.endOffset < offset);
   }
 
   /** The first offset at or above `from` that no segment has. */
