@@ -1,5 +1,6 @@
 import { nearest } from './edit-distance.ts';
 import { type KeyDefinition, type KeyStatus, noEffect } from './key-definition.ts';
+import { BACKUP_KEYS } from './keys/backup-keys.ts';
 import { GROUP_KEYS } from './keys/group-keys.ts';
 import { LISTENER_KEYS } from './keys/listener-keys.ts';
 import { LOG_KEYS } from './keys/log-keys.ts';
@@ -25,6 +26,7 @@ export const BROKER_KEY_GROUPS: readonly {
   { title: 'Transactions', keys: TRANSACTION_KEYS },
   { title: 'Share groups', keys: SHARE_KEYS },
   { title: 'Tiered storage', keys: REMOTE_STORAGE_KEYS },
+  { title: 'Backup', keys: BACKUP_KEYS },
   { title: 'Quotas, metrics, sources of values', keys: OPERATION_KEYS },
   { title: 'Security', keys: SECURITY_KEYS },
 ];

@@ -18,6 +18,7 @@ import { useMisreadDirectories } from './misread-directories.ts';
 import { misspeltKeyOf } from './misspelt-key.ts';
 import type { PropertiesFile, PropertyEntry } from './properties-file.ts';
 import { withoutSecrets } from './secret-text.ts';
+import { checkTierConfig, PREFIX_KEYS } from './tier-config.ts';
 import { unreadListenerKeys } from './unread-listener-keys.ts';
 import { valueHabit } from './value-habits.ts';
 import { linesForZookeeperFile } from './zookeeper-file.ts';
@@ -88,9 +89,10 @@ export function inspectKafkaConfig(input: ConfigInput): ConfigReport {
       });
     }
   }
+  const tierPrefixes = PREFIX_KEYS.map(key => entries.get(key)!.text!);
   for (const [name, raw] of given) {
     entries.set(name, { ...raw, value: raw.text });
-    judgeOther(name, raw, problems, warnings);
+    if (!tierPrefixes.some(prefix => name.startsWith(prefix))) judgeOther(name, raw, problems, warnings);
   }
 
   if (input.machine !== undefined) {
@@ -101,7 +103,9 @@ export function inspectKafkaConfig(input: ConfigInput): ConfigReport {
   // Check relations between keys only if each key is valid by itself.
   const config = problems.length === 0 ? new KafkaConfig(entries, { ...input, jaasFile }) : undefined;
   if (config !== undefined) {
-    problems.push(...checkKafkaConfig(config));
+    const tier = checkTierConfig(config);
+    problems.push(...checkKafkaConfig(config), ...tier.problems);
+    warnings.push(...tier.warnings);
     for (const { key, reason } of unreadListenerKeys(config)) {
       warnings.push({ key, source: config.source(key), message: `has no effect: ${reason}` });
     }

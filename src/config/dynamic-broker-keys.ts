@@ -1,24 +1,24 @@
 import { INT64_MAX } from '../base/int64.ts';
 import { BROKER_KEYS, OAUTHBEARER_KEYS, recognizeBrokerKey } from './broker-keys.ts';
-import { type KeyDefinition, long } from './key-definition.ts';
+import { type KeyDefinition, long, string } from './key-definition.ts';
 import { atLeast } from './validators.ts';
 
-/** Dynamic-only broker keys, which no file may set: the byte rate limits for moving replicas. */
+const RATE = { check: atLeast(0) };
+
+/** Dynamic-only broker keys, which no file may set. */
 export const DYNAMIC_BROKER_KEYS: ReadonlyMap<string, KeyDefinition> = new Map(
   [
-    ['leader.replication.throttled.rate', 'Bytes/s that a leader sends to throttled replicas at most.'],
-    [
-      'follower.replication.throttled.rate',
-      'Bytes/s that a follower fetches for throttled replicas at most.',
-    ],
-    [
-      'replica.alter.log.dirs.io.max.bytes.per.second',
-      'Bytes/s that replicas moving between directories copy at most.',
-    ],
-  ].map(([name, documentation]) => {
-    const key = long(name!, INT64_MAX, 'MEDIUM', documentation!, { check: atLeast(0) });
-    return [name!, { ...key, updateMode: 'cluster-wide' }];
-  }),
+    long('leader.replication.throttled.rate', INT64_MAX, 'MEDIUM', 'Bytes/s that a leader sends to throttled replicas at most.', RATE),
+    long('follower.replication.throttled.rate', INT64_MAX, 'MEDIUM', 'Bytes/s that a follower fetches for throttled replicas at most.', RATE),
+    long('replica.alter.log.dirs.io.max.bytes.per.second', INT64_MAX, 'MEDIUM', 'Bytes/s that replicas moving between directories copy at most.', RATE),
+    string(
+      'backup.restored.from',
+      null,
+      'MEDIUM',
+      'Set by odradek cluster restore. While it is set, the cluster writes and deletes nothing in the store; odradek ' +
+        'cluster take-over removes it.',
+    ),
+  ].map(key => [key.name, { ...key, updateMode: 'cluster-wide' }]),
 );
 
 /** The definition of the broker key `name`, static or dynamic-only. */
@@ -52,8 +52,12 @@ export function runningBrokerKey(name: string): KeyDefinition | undefined {
   return recognized.definition;
 }
 
-/** Whether the key belongs to a feature that this version lacks. Its value is only stored and shown. */
+/**
+ * Whether a dynamic value of the key is only stored and shown: the key belongs to a feature that this version lacks, or
+ * to a plug-in of tiered storage, whose keys count only in the node's file.
+ */
 export function isKeyWithoutEffect(name: string): boolean {
+  if (/^(rsm|rlmm)\.config\../.test(name)) return true;
   const recognized = recognizeBrokerKey(name);
   return recognized.kind === 'other' && recognized.status.kind === 'no-effect';
 }

@@ -233,6 +233,11 @@ export class KafkaConfig {
     return resolve(this.surroundings.workingDirectory, path);
   }
 
+  /** A variable of the environment; `undefined` if it is not set or empty. */
+  variable(name: string): string | undefined {
+    return this.surroundings.machine?.environment[name]?.trim() || undefined;
+  }
+
   /** The value as text; `null` if unset. Also works for unknown keys that were given. */
   text(name: string): string | null {
     return this.entries.get(name)?.text ?? null;

@@ -63,7 +63,7 @@ export interface LogConfig {
   readonly durability: 'page-cache' | 'fsync';
   /**
    * The topic keys whose stored value cannot be read. While there is one, the log is not compacted, and
-   * {@link retentionMs} and {@link retentionBytes} are -1. An unreadable `cleanup.policy` is empty.
+   * its total and local retention are -1. An unreadable `cleanup.policy` is empty.
    */
   readonly unreadableKeys: readonly string[];
 }

@@ -68,9 +68,12 @@ const CLIENT_KEYS: ReadonlySet<string> = new Set(
 /** Prefixes of keys that belong to plugins, other components or other products. */
 const PREFIXES: readonly { readonly prefix: string; readonly status: KeyStatus }[] = [
   { prefix: 'zookeeper.', status: noEffect('Apache Kafka 4 no longer has it: it was for ZooKeeper') },
-  { prefix: 'rsm.config.', status: noEffect('this version has no tiered storage') },
-  { prefix: 'rlmm.config.', status: noEffect('this version has no tiered storage') },
-  { prefix: 'remote.log.metadata.', status: noEffect('this version has no tiered storage') },
+  { prefix: 'rsm.config.', status: { kind: 'supported' } },
+  { prefix: 'rlmm.config.', status: { kind: 'supported' } },
+  {
+    prefix: 'remote.log.metadata.',
+    status: noEffect('the keys for __remote_log_metadata begin with rlmm.config.remote'),
+  },
   { prefix: 'metrics.context.', status: noEffect('metrics are published by metrics.listener') },
   { prefix: 'kafka.csv.metrics.', status: noEffect('metrics are published by metrics.listener') },
   { prefix: 'config.providers.', status: { kind: 'supported' } },

@@ -4,6 +4,7 @@ import type { KafkaConfig } from './kafka-config.ts';
 import type { ConfigValue } from './validators.ts';
 import type { LogCompressionType, LogConfig } from './log-config.ts';
 import { parseStoredValue } from './stored-value.ts';
+import { tierConfigOf, whyNoTier } from './tier-config.ts';
 import { TOPIC_KEYS, type TopicKeyDefinition } from './topic-keys.ts';
 
 /**
@@ -16,9 +17,6 @@ export function validateTopicConfig(name: string, value: string | null): string 
   if (value === null) return undefined;
   const parsed = parseConfigValue(key, value);
   if (!parsed.ok) return `Invalid value ${value} for configuration ${name}: it ${parsed.problem}`;
-  if (key.status.kind === 'refused' && value.trim().toLowerCase() !== key.defaultText) {
-    return `Invalid value ${value} for configuration ${name}: ${key.status.reason}`;
-  }
   return undefined;
 }
 
@@ -43,11 +41,57 @@ export function validateTopicConfigs(
     );
   }
   const values = broker === undefined ? undefined : logConfigOf(broker, configs);
+  if (broker !== undefined && isTieredTopic(configs)) {
+    const problem = tieredTopicProblem(broker, configs);
+    // A conflict that was there before must not prevent a change of another key.
+    const isOld = isTieredTopic(stored) && problem === tieredTopicProblem(broker, stored);
+    if (problem !== undefined && !isOld) return problem;
+    const obstacle = isTieredTopic(stored) ? undefined : obstacleToTiering(broker);
+    if (obstacle !== undefined) return obstacle;
+  }
   const lag = (name: string): number => Number(configs.get(name) ?? TOPIC_KEYS.get(name)!.defaultText);
   const shortest = values?.minCompactionLagMs ?? lag('min.compaction.lag.ms');
   const longest = values?.maxCompactionLagMs ?? lag('max.compaction.lag.ms');
   if (shortest > longest) {
     return `min.compaction.lag.ms, ${shortest}, must not be more than max.compaction.lag.ms, ${longest}`;
+  }
+  return undefined;
+}
+
+/** Why the active controller allows no new tiered topic. A node that is only a controller needs no store. */
+function obstacleToTiering(node: KafkaConfig): string | undefined {
+  if (!node.processRoles.has('broker') && node.boolean('remote.log.storage.system.enable')) return undefined;
+  const reason = whyNoTier(node);
+  return (
+    reason &&
+    `remote.storage.enable cannot be true: node ${node.nodeId} has no tiered storage (${reason}). All nodes need ` +
+      'remote.log.storage.system.enable=true, and brokers need a store, such as remote.log.storage.url'
+  );
+}
+
+/** The conflicts between the values of a tiered topic that Apache Kafka refuses (KIP-405, KIP-950, KIP-1241). */
+function tieredTopicProblem(broker: KafkaConfig, own: ReadonlyMap<string, string>): string | undefined {
+  if ((topicValue(broker, own, 'cleanup.policy') as readonly string[]).includes('compact')) {
+    return 'remote.storage.enable cannot be true with cleanup.policy=compact: remote segments are never compacted';
+  }
+  for (const unit of ['bytes', 'ms']) {
+    const [total, local, lag] = ['retention', 'local.retention', 'remote.copy.lag'].map(
+      name => topicValue(broker, own, `${name}.${unit}`) as number,
+    ) as [number, number, number];
+    if (total > -1 && (local === -1 || local > total)) {
+      const shown = local === -1 ? '-1 (no limit)' : local;
+      return `local.retention.${unit}, ${shown}, must not be more than retention.${unit}, ${total}`;
+    }
+    if (isTrue(own, 'remote.log.copy.disable') && local !== -2 && local !== total) {
+      return (
+        `With remote.log.copy.disable=true, local.retention.${unit} must be -2 or equal to retention.${unit}: new ` +
+        'records stay on the disk until they expire'
+      );
+    }
+    const kept = local === -2 ? total : local;
+    if (kept > -1 && lag > kept) {
+      return `remote.copy.lag.${unit}, ${lag}, must not be more than the local retention, ${kept}`;
+    }
   }
   return undefined;
 }
@@ -66,7 +110,7 @@ export function topicDefaultText(broker: KafkaConfig, key: TopicKeyDefinition): 
   return key.defaultText ?? null;
 }
 
-/** Whether a topic with these values of its own has records in tiered storage, which this version cannot reach. */
+/** Whether a topic with these values of its own keeps records in tiered storage. */
 export function isTieredTopic(own: ReadonlyMap<string, string>): boolean {
   return isTrue(own, 'remote.storage.enable');
 }
@@ -103,25 +147,28 @@ export function unreadableTopicKeys(
   return unreadable;
 }
 
+/** The topic's own value if it can be read, and else the broker's. */
+function topicValue(broker: KafkaConfig, own: ReadonlyMap<string, string>, name: string): ConfigValue {
+  const key = TOPIC_KEYS.get(name)!;
+  const given = own.get(name);
+  if (given !== undefined) {
+    const parsed = parseStoredValue(key, given);
+    if (parsed.ok) return parsed.value;
+  }
+  const parsed = parseStoredValue(key, topicDefaultText(broker, key));
+  // A broker's value applies even outside the topic key's limits (log.flush.interval.ms has none).
+  return parsed.ok ? parsed.value : Number(topicDefaultText(broker, key));
+}
+
 /**
  * The configuration of a log: `overrides` are the topic's own values, the broker gives the rest. The broker's value
  * also replaces one that cannot be read, but then no record is deleted: see {@link LogConfig.unreadableKeys}.
  */
 export function logConfigOf(broker: KafkaConfig, overrides: ReadonlyMap<string, string>): LogConfig {
-  const value = (name: string): ConfigValue => {
-    const key = TOPIC_KEYS.get(name)!;
-    const given = overrides.get(name);
-    if (given !== undefined) {
-      const parsed = parseStoredValue(key, given);
-      if (parsed.ok) return parsed.value;
-    }
-    const parsed = parseStoredValue(key, topicDefaultText(broker, key));
-    // A broker's value applies even outside the topic key's limits (log.flush.interval.ms has none).
-    return parsed.ok ? parsed.value : Number(topicDefaultText(broker, key));
-  };
+  const value = (name: string): ConfigValue => topicValue(broker, overrides, name);
   const unreadableKeys = [...unreadableTopicKeys(broker, overrides).keys()];
   const remoteStorageEnable = isTieredTopic(overrides);
-  const keepsAll = unreadableKeys.length > 0 || remoteStorageEnable;
+  const keepsAll = unreadableKeys.length > 0 || (remoteStorageEnable && tierConfigOf(broker) === undefined);
   const policy = unreadableKeys.includes('cleanup.policy') ? [] : value('cleanup.policy');
   const number = (name: string): number => value(name) as number;
   return {
@@ -133,8 +180,8 @@ export function logConfigOf(broker: KafkaConfig, overrides: ReadonlyMap<string, 
     flushMs: number('flush.ms'),
     retentionBytes: keepsAll ? -1 : number('retention.bytes'),
     retentionMs: keepsAll ? -1 : Math.max(-1, number('retention.ms')),
-    localRetentionBytes: number('local.retention.bytes'),
-    localRetentionMs: number('local.retention.ms'),
+    localRetentionBytes: keepsAll ? -1 : number('local.retention.bytes'),
+    localRetentionMs: keepsAll ? -1 : number('local.retention.ms'),
     remoteStorageEnable,
     remoteCopyDisable: value('remote.log.copy.disable') === true,
     remoteDeleteOnDisable: value('remote.log.delete.on.disable') === true,

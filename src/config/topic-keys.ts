@@ -1,5 +1,5 @@
 import { BROKER_KEYS } from './broker-keys.ts';
-import { boolean, int, type KeyDefinition, list, noEffect, refused } from './key-definition.ts';
+import { boolean, int, type KeyDefinition, list } from './key-definition.ts';
 import { atLeast, throttledReplicas } from './validators.ts';
 
 /** A configuration key of a topic. */
@@ -18,8 +18,6 @@ function like(name: string, brokerKey: string, changes: Partial<KeyDefinition> =
 function own(definition: KeyDefinition): TopicKeyDefinition {
   return { ...definition, updateMode: 'cluster-wide', brokerKey: undefined };
 }
-
-const NO_TIERED_STORAGE = 'this version has no tiered storage';
 
 const TOPIC_KEY_LIST: readonly TopicKeyDefinition[] = [
   like('cleanup.policy', 'log.cleanup.policy'),
@@ -80,19 +78,19 @@ const TOPIC_KEY_LIST: readonly TopicKeyDefinition[] = [
   like('remote.copy.lag.bytes', 'log.remote.copy.lag.bytes'),
   like('remote.copy.lag.ms', 'log.remote.copy.lag.ms'),
   own(
-    boolean('remote.log.copy.disable', false, 'MEDIUM', 'Whether copying to tiered storage is stopped.', {
-      status: noEffect(NO_TIERED_STORAGE),
-    }),
+    boolean(
+      'remote.log.copy.disable',
+      false,
+      'MEDIUM',
+      'Whether copying to tiered storage is stopped. The stored segments are still read, and expire.',
+    ),
   ),
   own(
     boolean(
       'remote.log.delete.on.disable',
       false,
       'MEDIUM',
-      'Whether tiered records go when tiered storage is left.',
-      {
-        status: noEffect(NO_TIERED_STORAGE),
-      },
+      'Whether the records in tiered storage are deleted while remote.storage.enable is false.',
     ),
   ),
   own(
@@ -101,9 +99,6 @@ const TOPIC_KEY_LIST: readonly TopicKeyDefinition[] = [
       false,
       'MEDIUM',
       'Whether old segments of the topic go to tiered storage.',
-      {
-        status: refused(NO_TIERED_STORAGE),
-      },
     ),
   ),
   like('retention.bytes', 'log.retention.bytes'),

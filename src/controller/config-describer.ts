@@ -9,6 +9,7 @@ import { brokerKey, runningBrokerKey } from '../config/dynamic-broker-keys.ts';
 import type { ConfigSource, KafkaConfig } from '../config/kafka-config.ts';
 import type { KeyDefinition, KeyType } from '../config/key-definition.ts';
 import { NOT_APPLIED_NOTE } from '../config/stored-value.ts';
+import { whyNoTier } from '../config/tier-config.ts';
 import {
   DELETION_BROKER_KEYS,
   isTieredTopic,
@@ -87,8 +88,12 @@ export function describeTopicConfigs(
   const notes = new Map<string, string>();
   for (const [name, reason] of unreadableTopicKeys(broker, own))
     notes.set(name, `${reason}. The topic is ${SUSPENDED}`);
-  if (isTieredTopic(own)) {
-    notes.set('remote.storage.enable', 'this version has no tiered storage, and does not serve the topic');
+  const reason = isTieredTopic(own) ? whyNoTier(broker) : undefined;
+  if (reason !== undefined) {
+    notes.set(
+      'remote.storage.enable',
+      `this broker has no tiered storage, and does not serve the topic (${reason})`,
+    );
   }
   return withNotes(described, notes);
 }

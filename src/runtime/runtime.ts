@@ -112,6 +112,11 @@ export interface Disk {
   /** `undefined` if there is nothing at `path`. */
   statSync(path: string): DiskStat | undefined;
   readDirectorySync(path: string): DiskEntry[];
+  /** {@link statSync} and {@link readDirectorySync} off the event loop. A disk that never blocks may lack them. */
+  stat?(path: string): Promise<DiskStat | undefined>;
+  readDirectory?(path: string): Promise<DiskEntry[]>;
+  /** Removes a directory only if it is empty, as one step. Left out where empty directories do no harm. */
+  removeEmptyDirectory?(path: string): Promise<void>;
   /** Creates a directory and its missing parents. */
   makeDirectorySync(path: string): void;
   /** One new directory: ENOENT if its parent is missing, EEXIST if `path` exists. */
@@ -261,13 +266,19 @@ export interface Network {
 export interface HttpRequest {
   /** `http:` or `https:`. */
   readonly url: string;
-  readonly method: 'GET' | 'POST';
+  readonly method: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'DELETE';
   readonly headers: Readonly<Record<string, string>>;
-  readonly body?: string | undefined;
+  /** The caller must not change it until the promise has settled, and may reuse its memory then. */
+  readonly body?: string | Uint8Array | undefined;
   /** From the call to the last byte of the answer. */
   readonly timeoutMs: number;
   /** The largest body of an answer. */
   readonly maxBytes: number;
+  /** Takes the body of an answer with a status 2xx, and is its limit. It is not written after the promise has settled. */
+  readonly target?: Buffer | undefined;
+  /** Whether the request may use an open connection, and leave one. It then may fail on a connection that just closed. */
+  readonly keepsAlive?: boolean | undefined;
+  readonly signal?: AbortSignal | undefined;
   /** For `https:`. Left out: the server needs a certificate of a public authority. */
   readonly tls?: TlsSettings | undefined;
 }
@@ -276,12 +287,15 @@ export interface HttpAnswer {
   readonly status: number;
   /** The header `Location`, if the answer has one. */
   readonly location?: string | undefined;
+  /** By their names in lower case. */
+  readonly headers?: ReadonlyMap<string, string> | undefined;
+  /** A view of the request's `target`, if the body went there. */
   readonly body: Buffer;
 }
 
 /** An HTTP client. Redirects are not followed, but returned like any other response. */
 export interface HttpClient {
-  /** Rejects if there is no whole answer in time, or if it is too large. */
+  /** Rejects if there is no whole answer in time, or with the code EMSGSIZE if it is too large. */
   ask(request: HttpRequest): Promise<HttpAnswer>;
 }
 
@@ -330,8 +344,8 @@ export type ExecutorTask = (input: never, effects: TaskEffects) => unknown;
 
 /** Work off the event loop. */
 export interface Executor {
-  /** True if tasks can run on another core than the event loop, so that moving work there raises the throughput. */
-  readonly isParallel?: boolean;
+  /** The number of short tasks that keeps the other cores busy. 0 or absent if moving work there gains nothing. */
+  readonly parallelTasks?: number;
   /**
    * Runs a registered task in a worker (Node) or at a later moment of the same loop (simulator). `input` and output
    * are structured-cloneable; a `SharedArrayBuffer` in them is shared, not copied.

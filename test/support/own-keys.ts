@@ -1,6 +1,11 @@
 /** Keys that Apache Kafka does not have. */
 export const OWN_KEYS = [
   'alter.config.policy',
+  'backup.exclude.topics',
+  'backup.history.ms',
+  'backup.interval.ms',
+  'backup.key',
+  'backup.key.file',
   'broker.crash.detection.enable',
   'create.topic.policy',
   'group.streams.num.warmup.replicas',
@@ -10,6 +15,7 @@ export const OWN_KEYS = [
   'log.durability',
   'metrics.listener',
   'quota.divisor',
+  'remote.log.storage.url',
   'bootstrap.listeners',
   'batch.decompressed.max.bytes',
   'socket.request.max.entries',

@@ -11,7 +11,7 @@ import {
   noEffect,
   string,
 } from '../key-definition.ts';
-import { INTERNAL, NO_TIERED_STORAGE, THREADS } from './statuses.ts';
+import { INTERNAL, THREADS } from './statuses.ts';
 
 const COMPRESSION_TYPES = ['uncompressed', 'zstd', 'lz4', 'snappy', 'gzip', 'producer'] as const;
 
@@ -249,18 +249,15 @@ export const LOG_KEYS: readonly KeyDefinition[] = [
     'log.local.retention.ms',
     -2,
     'MEDIUM',
-    'Age in ms of records kept here when they are also in tiered storage.',
-    {
-      check: atLeast(-2),
-      ...NO_TIERED_STORAGE,
-    },
+    'Age in ms after which records that are in tiered storage leave the disk. -1: never. -2: as the total retention.',
+    { check: atLeast(-2) },
   ),
   long(
     'log.local.retention.bytes',
     -2,
     'MEDIUM',
-    'Bytes of a partition kept here when they are also in tiered storage.',
-    { check: atLeast(-2), ...NO_TIERED_STORAGE },
+    'Bytes of a tiered partition that stay on the disk. -1: all. -2: as the total retention.',
+    { check: atLeast(-2) },
   ),
   boolean('log.cleaner.enable', true, 'MEDIUM', 'Whether logs with the policy compact are compacted.', {}),
   int(

@@ -9,62 +9,86 @@ import {
   noEffect,
   string,
 } from '../key-definition.ts';
-import { NO_TIERED_STORAGE } from './statuses.ts';
+import { NO_JAVA, THREADS } from './statuses.ts';
 
-const POSITIVE = { check: atLeast(1), ...NO_TIERED_STORAGE };
+const POSITIVE = { check: atLeast(1) };
 const INNER = { internal: true, ...POSITIVE };
+const NO_SAMPLES = { status: noEffect('the limit is kept by pauses, without samples') };
+const CLASS_PATH = { status: noEffect(NO_JAVA) };
 
-/** Tiered storage. */
+/** The class of Apache Kafka that keeps the metadata of remote segments in `__remote_log_metadata`. */
+export const TOPIC_BASED_CATALOG =
+  'org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager';
+
+/** Tiered storage. The keys after `rsm.config.` and `rlmm.config.` are in `store-keys`. */
 export const REMOTE_STORAGE_KEYS: readonly KeyDefinition[] = [
   boolean(
     'remote.log.storage.system.enable',
     false,
     'MEDIUM',
-    'Whether old segments may go to tiered storage.',
-    {
-      status: noEffect(
-        'this version has no tiered storage. Topics with remote.storage.enable=true are not served, and their logs ' +
-          'are left unchanged. Keep this value: Apache Kafka needs it to serve them',
-      ),
-    },
+    'Whether topics may keep old segments in tiered storage. Controllers need it too, and brokers also need a store.',
   ),
-  string('remote.log.storage.manager.class.name', null, 'MEDIUM', 'The class that stores segments.', {
-    check: nonEmpty,
-    ...NO_TIERED_STORAGE,
-  }),
-  string('remote.log.storage.manager.class.path', null, 'MEDIUM', 'Where that class is.', NO_TIERED_STORAGE),
+  string(
+    'remote.log.storage.url',
+    null,
+    'MEDIUM',
+    'The store: s3://bucket, s3://bucket/prefix, or a directory that all brokers share.',
+    { check: nonEmpty },
+  ),
+  string(
+    'remote.log.storage.manager.class.name',
+    null,
+    'MEDIUM',
+    "The store, in a file of Apache Kafka: Aiven's RemoteStorageManager or LocalTieredStorage. Both are built in.",
+    { check: nonEmpty },
+  ),
+  string(
+    'remote.log.storage.manager.class.path',
+    null,
+    'MEDIUM',
+    "The path of the store's class.",
+    CLASS_PATH,
+  ),
   string(
     'remote.log.storage.manager.impl.prefix',
     'rsm.config.',
     'MEDIUM',
-    'The prefix of keys for that class.',
+    "The prefix of the store's keys.",
     {
       check: nonEmpty,
-      ...NO_TIERED_STORAGE,
     },
   ),
   string(
     'remote.log.metadata.manager.class.name',
-    'org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager',
+    TOPIC_BASED_CATALOG,
     'MEDIUM',
-    'The class that keeps track of stored segments.',
-    { check: nonEmpty, ...NO_TIERED_STORAGE },
+    'The class that keeps track of stored segments. With another value the broker has no tiered storage.',
+    { check: nonEmpty },
   ),
-  string('remote.log.metadata.manager.class.path', null, 'MEDIUM', 'Where that class is.', NO_TIERED_STORAGE),
+  string(
+    'remote.log.metadata.manager.class.path',
+    null,
+    'MEDIUM',
+    'The path of the class for metadata.',
+    CLASS_PATH,
+  ),
   string(
     'remote.log.metadata.manager.impl.prefix',
     'rlmm.config.',
     'MEDIUM',
-    'The prefix of keys for that class.',
+    'The prefix of the keys for __remote_log_metadata.',
+    { check: nonEmpty },
+  ),
+  string(
+    'remote.log.metadata.manager.listener.name',
+    null,
+    'MEDIUM',
+    'The listener for __remote_log_metadata.',
     {
       check: nonEmpty,
-      ...NO_TIERED_STORAGE,
+      status: noEffect('brokers reach the topic as they reach each other'),
     },
   ),
-  string('remote.log.metadata.manager.listener.name', null, 'MEDIUM', 'The listener that it uses.', {
-    check: nonEmpty,
-    ...NO_TIERED_STORAGE,
-  }),
   int(
     'remote.log.metadata.custom.metadata.max.bytes',
     128,
@@ -72,31 +96,42 @@ export const REMOTE_STORAGE_KEYS: readonly KeyDefinition[] = [
     'Most bytes that the store adds to a segment.',
     {
       check: atLeast(0),
-      ...NO_TIERED_STORAGE,
+      status: noEffect('the built-in stores add nothing'),
     },
   ),
   long(
     'remote.log.index.file.cache.total.size.bytes',
     1073741824,
     'LOW',
-    'Bytes of indexes of stored segments kept here.',
+    'Most bytes of memory for the indexes of remote segments. A broker never uses more than 32 MiB.',
     POSITIVE,
   ),
-  long('remote.log.index.file.cache.ttl.ms', 900000, 'LOW', 'Time in ms that such an index is kept unused.', {
+  long('remote.log.index.file.cache.ttl.ms', 900000, 'LOW', 'Time in ms for which an unused index of a remote segment is kept.', {
     check: atLeast(-1),
     internal: true,
-    ...NO_TIERED_STORAGE,
   }),
-  int('remote.log.manager.thread.pool.size', 2, 'MEDIUM', 'Threads of tiered storage.', POSITIVE),
-  int('remote.log.manager.copier.thread.pool.size', 10, 'MEDIUM', 'Threads that copy segments.', POSITIVE),
+  int('remote.log.manager.thread.pool.size', 2, 'MEDIUM', 'Threads of tiered storage.', {
+    ...POSITIVE,
+    ...THREADS,
+  }),
+  int(
+    'remote.log.manager.copier.thread.pool.size',
+    10,
+    'MEDIUM',
+    'Most segments that a broker uploads at once.',
+    POSITIVE,
+  ),
   int(
     'remote.log.manager.expiration.thread.pool.size',
     10,
     'MEDIUM',
-    'Threads that remove stored segments.',
+    'Most deletions in the store that a broker runs at once.',
     POSITIVE,
   ),
-  int('remote.log.manager.follower.thread.pool.size', 2, 'MEDIUM', 'Threads for followers.', POSITIVE),
+  int('remote.log.manager.follower.thread.pool.size', 2, 'MEDIUM', 'Threads for followers.', {
+    ...POSITIVE,
+    ...THREADS,
+  }),
   long(
     'remote.log.manager.task.interval.ms',
     30000,
@@ -115,50 +150,52 @@ export const REMOTE_STORAGE_KEYS: readonly KeyDefinition[] = [
     'remote.log.manager.task.retry.backoff.max.ms',
     30000,
     'LOW',
-    'The longest that this time grows to.',
+    'Longest time in ms before a failed round is tried again.',
     INNER,
   ),
-  double('remote.log.manager.task.retry.jitter', '0.2', 'LOW', 'The random share of this time.', {
+  double('remote.log.manager.task.retry.jitter', '0.2', 'LOW', 'The random share of the time before a failed round is tried again.', {
     check: between(0, 0.5),
     internal: true,
-    ...NO_TIERED_STORAGE,
   }),
   long(
     'remote.log.manager.copy.max.bytes.per.second',
     LONG_MAX,
     'MEDIUM',
-    'Most bytes a second to the store.',
+    'Most bytes a second that a broker uploads.',
     POSITIVE,
   ),
-  int('remote.log.manager.copy.quota.window.num', 11, 'MEDIUM', 'Samples kept for that limit.', POSITIVE),
+  int('remote.log.manager.copy.quota.window.num', 11, 'MEDIUM', 'Samples kept for the limit on uploads.', {
+    ...POSITIVE,
+    ...NO_SAMPLES,
+  }),
   int(
     'remote.log.manager.copy.quota.window.size.seconds',
     1,
     'MEDIUM',
-    'Length in seconds of each of these samples.',
+    'The seconds of unused quota that uploads may save up for a burst.',
     POSITIVE,
   ),
   long(
     'remote.log.manager.fetch.max.bytes.per.second',
     LONG_MAX,
     'MEDIUM',
-    'Most bytes a second from the store.',
+    'Most bytes a second that a broker downloads.',
     POSITIVE,
   ),
-  int('remote.log.manager.fetch.quota.window.num', 11, 'MEDIUM', 'Samples kept for that limit.', POSITIVE),
+  int('remote.log.manager.fetch.quota.window.num', 11, 'MEDIUM', 'Samples kept for the limit on downloads.', POSITIVE),
   int(
     'remote.log.manager.fetch.quota.window.size.seconds',
     1,
     'MEDIUM',
-    'Length in seconds of each of these samples.',
+    'Length in seconds of each sample for the limit on downloads.',
     POSITIVE,
   ),
-  int('remote.log.reader.threads', 10, 'MEDIUM', 'Threads that read from the store.', POSITIVE),
+  int('remote.log.reader.threads', 10, 'MEDIUM', 'Threads that read from the store.', { ...POSITIVE, ...THREADS }),
   int(
     'remote.log.reader.max.pending.tasks',
     100,
     'MEDIUM',
-    'Reads that may wait for such a thread.',
+    'Most downloads from the store that run at once.',
     POSITIVE,
   ),
   int(
@@ -180,13 +217,13 @@ export const REMOTE_STORAGE_KEYS: readonly KeyDefinition[] = [
     -1,
     'MEDIUM',
     'Bytes of newer records after which a full segment is copied to the store. -1: as long as it stays here.',
-    { check: atLeast(-1), ...NO_TIERED_STORAGE },
+    { check: atLeast(-1) },
   ),
   long(
     'log.remote.copy.lag.ms',
     0,
     'MEDIUM',
     'Age in ms at which a full segment is copied to the store. 0: at once. -1: as long as it stays here.',
-    { check: atLeast(-1), ...NO_TIERED_STORAGE },
+    { check: atLeast(-1) },
   ),
 ];

@@ -42,6 +42,5 @@ export const STATE_PERSISTER: Status = {
   ),
 };
 export const ONE_ASSIGNOR: Status = { status: noEffect('share groups have one assignor, simple') };
-export const NO_TIERED_STORAGE: Status = { status: noEffect('this version has no tiered storage') };
 export const NO_JAVA = 'classes for the Java virtual machine cannot be loaded';
 export const JAVA_CLASS: Status = { status: refused(NO_JAVA) };

@@ -1,6 +1,6 @@
 import { atLeast, oneOf } from '../validators.ts';
 import { boolean, className, int, type KeyDefinition, long, refused, string } from '../key-definition.ts';
-import { NO_JAVA, NO_PURGATORY, NO_TIERED_STORAGE, SYSTEM_BUFFERS } from './statuses.ts';
+import { NO_JAVA, NO_PURGATORY, SYSTEM_BUFFERS } from './statuses.ts';
 
 /** The creation of topics, and how they are replicated. */
 export const TOPIC_AND_REPLICATION_KEYS: readonly KeyDefinition[] = [
@@ -125,7 +125,6 @@ export const TOPIC_AND_REPLICATION_KEYS: readonly KeyDefinition[] = [
     false,
     'MEDIUM',
     'Whether a new follower begins where tiered storage ends.',
-    NO_TIERED_STORAGE,
   ),
   int(
     'fetch.purgatory.purge.interval.requests',

@@ -1,6 +1,15 @@
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { Disk, DiskEntry, DiskFile, DiskLock, DiskSpace, DiskStat, OpenMode } from '../runtime.ts';
+import type {
+  Disk,
+  DiskEntry,
+  DiskError,
+  DiskFile,
+  DiskLock,
+  DiskSpace,
+  DiskStat,
+  OpenMode,
+} from '../runtime.ts';
 import { takeLock } from './node-disk-lock.ts';
 import { NodeDiskFile } from './node-disk-file.ts';
 
@@ -55,12 +64,26 @@ export class NodeDisk implements Disk {
 
   statSync(path: string): DiskStat | undefined {
     const stat = fs.statSync(path, { throwIfNoEntry: false });
-    if (stat === undefined) return undefined;
-    return { isDirectory: stat.isDirectory(), size: stat.size, modifiedMs: Math.floor(stat.mtimeMs) };
+    return stat && statOf(stat);
+  }
+
+  stat(path: string): Promise<DiskStat | undefined> {
+    return fs.promises.stat(path).then(statOf, (error: DiskError) => {
+      if (error.code !== 'ENOENT') throw error;
+      return undefined;
+    });
   }
 
   readDirectorySync(path: string): DiskEntry[] {
-    return fs.readdirSync(path, { withFileTypes: true }).map(entry => ({
+    return this.entriesOf(path, fs.readdirSync(path, { withFileTypes: true }));
+  }
+
+  async readDirectory(path: string): Promise<DiskEntry[]> {
+    return this.entriesOf(path, await fs.promises.readdir(path, { withFileTypes: true }));
+  }
+
+  private entriesOf(path: string, entries: readonly fs.Dirent[]): DiskEntry[] {
+    return entries.map(entry => ({
       name: entry.name,
       isDirectory: entry.isSymbolicLink()
         ? (this.statSync(join(path, entry.name))?.isDirectory ?? false)
@@ -118,6 +141,10 @@ export class NodeDisk implements Disk {
     return fs.promises.rm(path, { force: true, recursive: true });
   }
 
+  removeEmptyDirectory(path: string): Promise<void> {
+    return fs.promises.rmdir(path);
+  }
+
   syncDirectorySync(path: string): void {
     // Windows has no handle of a directory that could be synced.
     if (process.platform === 'win32') return;
@@ -154,6 +181,10 @@ export class NodeDisk implements Disk {
 
 function permissionsOf(mode: OpenMode): number {
   return mode === 'create-private' ? 0o600 : 0o644;
+}
+
+function statOf(stat: fs.Stats): DiskStat {
+  return { isDirectory: stat.isDirectory(), size: stat.size, modifiedMs: Math.floor(stat.mtimeMs) };
 }
 
 function spaceOf({ blocks, bavail, bsize }: fs.StatsFs): DiskSpace {

@@ -33,9 +33,12 @@ export class NodeRuntime implements Runtime {
   readonly disk: Disk = new NodeDisk();
   readonly network: Network;
   readonly executor: Executor;
-  /** Loaded on first use: only nodes that validate an identity provider's tokens need it, at startup. */
+  /** Loaded on first use: only nodes with an identity provider or a bucket need it. */
   readonly http: HttpClient = {
-    ask: async request => new (await import('./node-http-client.ts')).NodeHttpClient().ask(request),
+    ask: async request => {
+      this.httpClient ??= import('./node-http-client.ts').then(({ NodeHttpClient }) => new NodeHttpClient());
+      return (await this.httpClient).ask(request);
+    },
   };
   /** Only nodes that publish metrics load it. */
   readonly httpServer: HttpServer = {
@@ -43,6 +46,7 @@ export class NodeRuntime implements Runtime {
       new (await import('./node-http-server.ts')).NodeHttpServer().listen(address, answer),
   };
   readonly process: ProcessStats = new NodeProcessStats();
+  private httpClient: Promise<HttpClient> | undefined;
 
   constructor(options: NodeRuntimeOptions = {}) {
     this.network = new NodeNetwork(options.onAcceptError);

@@ -24,6 +24,11 @@ export interface StoredObject {
   readonly sizeInBytes: number;
 }
 
+/** The order of a list. */
+export function byKey(a: StoredObject, b: StoredObject): number {
+  return a.key < b.key ? -1 : Number(a.key > b.key);
+}
+
 /**
  * A bucket or a directory. Keys have `/` between their parts. An object appears whole or not at all, and is durable
  * when `put` resolves. Every operation has a time limit, and rejects with {@link StoreError}.
@@ -43,6 +48,8 @@ export interface ObjectStore {
   remove(keys: readonly string[]): Promise<void>;
   /** Removes all objects and unfinished uploads whose keys start with `prefix`, which must end with `/`. */
   removeAll(prefix: string): Promise<void>;
+  /** Starts an upload in parts and aborts it, to test the rights for that. Left out if the store has no such uploads. */
+  tryUnfinishedUpload?(key: string): Promise<void>;
   /** Makes running operations fail, and closes the connections. */
   close(): void;
 }

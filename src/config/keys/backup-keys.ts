@@ -1,0 +1,30 @@
+import { int, type KeyDefinition, list, long, password, string } from '../key-definition.ts';
+import { atLeast, between, nonEmpty } from '../validators.ts';
+
+/** The backup in the store of the tier. Apache Kafka has none of these keys. */
+export const BACKUP_KEYS: readonly KeyDefinition[] = [
+  password(
+    'backup.key',
+    null,
+    'MEDIUM',
+    'The secret, of at least 32 characters, that encrypts the metadata in the backup. With it or backup.key.file, ' +
+      'each broker backs up its partitions to the store of the tier.',
+  ),
+  string('backup.key.file', null, 'MEDIUM', 'A file that holds backup.key.', { check: nonEmpty }),
+  int('backup.interval.ms', 30000, 'LOW', 'The time in ms between two backups of a broker.', {
+    check: between(100, 60000),
+  }),
+  long(
+    'backup.history.ms',
+    3600000,
+    'LOW',
+    'The time in ms for which objects that the newest backup does not need stay in the store. A restore can go back that far.',
+    { check: atLeast(1000) },
+  ),
+  list(
+    'backup.exclude.topics',
+    '',
+    'LOW',
+    'Topics whose records the backup leaves out. A name that ends with * stands for all names that begin so.',
+  ),
+];

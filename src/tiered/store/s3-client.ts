@@ -1,0 +1,242 @@
+import { setMaxListeners } from 'node:events';
+import { AwsV4Signer } from 'aws4fetch';
+import { formatTime } from '../../base/time-text.ts';
+import type { AwsCredentials, S3Config } from '../../config/s3-config.ts';
+import { decodeText } from '../../config/text-encoding.ts';
+import type { HttpAnswer, HttpRequest, Runtime, TlsSettings } from '../../runtime/runtime.ts';
+import { CredentialCache } from './aws-credentials.ts';
+import { StoreError } from './object-store.ts';
+import { type Refusal, refusalOf } from './s3-refusal.ts';
+
+const ATTEMPTS = 4;
+const FIRST_BACKOFF_MS = 100;
+/** An attempt may take this long, and longer by the time that its bytes need at {@link SLOWEST_BYTES_PER_MS}. */
+const ATTEMPT_MS = 10_000;
+const SLOWEST_BYTES_PER_MS = 200;
+/** The size limit of answers in XML. A page of a list has 1,000 keys of at most 1,024 bytes. */
+const XML_MAX_BYTES = 8 * 1024 * 1024;
+const CERTIFICATE_ERROR = /^(DEPTH_ZERO_)?SELF_SIGNED_CERT|^UNABLE_TO_(GET_ISSUER|VERIFY)/;
+
+export interface S3Request {
+  /** For messages: `read`, `write`, `list` or `delete`. */
+  readonly verb: string;
+  /** The right that the request needs. */
+  readonly right: string;
+  readonly method: HttpRequest['method'];
+  /** The object, or with {@link isForBucket} the key or prefix that messages name. */
+  readonly key: string;
+  readonly isForBucket?: boolean;
+  readonly query?: Readonly<Record<string, string>>;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** `md5` is in base64. The store refuses bytes that do not match it. */
+  readonly body?: { readonly bytes: Uint8Array; readonly md5: string };
+  readonly target?: Buffer;
+  /** The size limit of an object that is returned whole. */
+  readonly maxBytes?: number;
+  /** The bytes that the store handles for this request, if they are neither sent nor received. */
+  readonly workBytes?: number;
+  /** The root element of a complete answer. Some requests fail after their status 200 was sent. */
+  readonly root?: string;
+  /** Called before each attempt but the first. An earlier attempt may have taken effect. */
+  readonly onRetry?: () => void;
+}
+
+/** A failure with S3's name for it. */
+export class S3Error extends StoreError {
+  /** Empty if the store has not answered with a code. */
+  readonly code: string;
+
+  constructor({ failure, code }: Refusal, message: string) {
+    super(failure, message);
+    this.code = code;
+  }
+}
+
+/** Signs and sends the requests to one bucket, and repeats those that fail for a passing reason. */
+export class S3Client {
+  readonly name: string;
+  private readonly runtime: Runtime;
+  private readonly config: S3Config;
+  private readonly credentials: CredentialCache;
+  private readonly closing = new AbortController();
+  private signingKeys = new Map<string, ArrayBuffer>();
+  private tls: TlsSettings | undefined;
+
+  constructor(runtime: Runtime, config: S3Config) {
+    this.name = `s3://${config.bucket}`;
+    this.runtime = runtime;
+    this.config = config;
+    this.credentials = new CredentialCache(runtime, config.credentials, request =>
+      this.ask({ ...request, timeoutMs: 5000, maxBytes: 65_536 }),
+    );
+    // Each running request listens.
+    setMaxListeners(0, this.closing.signal);
+  }
+
+  /** Returns an answer with a status 2xx. The request's memory is no longer in use when the promise settles. */
+  async send(request: S3Request): Promise<HttpAnswer> {
+    const { clock, random } = this.runtime;
+    const deadlineMs = clock.monotonicMs() + (this.config.callTimeoutMs ?? Infinity);
+    for (let attempt = 1; ; attempt++) {
+      const outcome = await this.attempt(request, deadlineMs - clock.monotonicMs());
+      if ('status' in outcome) return outcome;
+      const backoffMs = FIRST_BACKOFF_MS * 3 ** (attempt - 1);
+      const pauseMs = backoffMs / 2 + random.below(backoffMs / 2);
+      const isLast = attempt === ATTEMPTS || clock.monotonicMs() + pauseMs >= deadlineMs;
+      if (!outcome.isPassing || isLast || this.closing.signal.aborted) {
+        throw new S3Error(outcome, this.problem(request, outcome.reason));
+      }
+      await this.pause(pauseMs);
+      request.onRetry?.();
+    }
+  }
+
+  problem({ verb, key }: Pick<S3Request, 'verb' | 'key'>, reason: string): string {
+    return `Cannot ${verb} ${this.name}/${key}: ${reason}`;
+  }
+
+  close(): void {
+    this.closing.abort();
+  }
+
+  private async attempt(request: S3Request, leftMs: number): Promise<HttpAnswer | Refusal> {
+    const { origin } = this.credentials;
+    let credentials: AwsCredentials;
+    try {
+      credentials = await this.credentials.current();
+    } catch (error) {
+      const reason = `there are no credentials from ${origin}: ${(error as Error).message}`;
+      return { failure: 'credentials', code: '', reason, isPassing: false };
+    }
+    const { method, body, target, maxBytes, workBytes, root } = request;
+    const bytes = workBytes ?? body?.bytes.length ?? target?.length ?? maxBytes ?? 0;
+    const limitMs =
+      this.config.attemptTimeoutMs ?? ATTEMPT_MS + Math.min(bytes, 2 ** 26) / SLOWEST_BYTES_PER_MS;
+    let answer: HttpAnswer;
+    try {
+      answer = await this.ask({
+        ...(await this.sign(request, credentials)),
+        method,
+        body: body?.bytes,
+        target,
+        timeoutMs: Math.ceil(Math.max(1, Math.min(limitMs, leftMs))),
+        maxBytes: maxBytes === undefined ? XML_MAX_BYTES : Math.max(maxBytes, 65_536),
+        keepsAlive: true,
+      });
+    } catch (error) {
+      return this.failureOf(error as Error & { code?: string }, request);
+    }
+    const isSuccess = answer.status >= 200 && answer.status < 300;
+    if (isSuccess && (root === undefined || hasRoot(answer.body, root))) return answer;
+    const { region, bucket } = this.config;
+    const refusal = refusalOf(answer, {
+      region,
+      bucket,
+      origin,
+      right: request.right,
+      wallMs: this.runtime.clock.wallMs(),
+    });
+    if (refusal.failure !== 'credentials') return refusal;
+    this.credentials.forget();
+    const renewed = await this.credentials.current().catch(() => credentials);
+    return { ...refusal, isPassing: JSON.stringify(renewed) !== JSON.stringify(credentials) };
+  }
+
+  private failureOf(
+    { code = '', message }: Error & { code?: string },
+    { maxBytes, target }: S3Request,
+  ): Refusal {
+    const lasting = { failure: 'unavailable', code: '', isPassing: false } as const;
+    if (this.closing.signal.aborted) return { ...lasting, reason: 'the store is closed' };
+    if (code === 'EMSGSIZE' && maxBytes !== undefined) {
+      return { ...lasting, failure: 'damaged', reason: `it has more than ${maxBytes} bytes` };
+    }
+    if (code === 'EMSGSIZE' && target !== undefined)
+      return { ...lasting, reason: 'the store ignores the header Range' };
+    const reason = `${new URL(this.config.bucketUrl).origin}: ${message || code}`;
+    if (CERTIFICATE_ERROR.test(code)) {
+      return {
+        ...lasting,
+        reason: `${reason}. Name the certificate's authority with rsm.config.storage.s3.ca.file`,
+      };
+    }
+    return { ...lasting, reason, isPassing: true };
+  }
+
+  private async sign(
+    request: S3Request,
+    credentials: AwsCredentials,
+  ): Promise<Pick<HttpRequest, 'url' | 'headers'>> {
+    const { method, key, isForBucket, query = {}, body } = request;
+    const { bucketUrl, region } = this.config;
+    const path = isForBucket ? '' : `/${key.split('/').map(encode).join('/')}`;
+    const search = Object.entries(query).map(([name, value]) => `${name}=${encode(value)}`);
+    const url = bucketUrl + path + (search.length === 0 ? '' : `?${search.join('&')}`);
+    // The signer adds an entry for each day and each secret.
+    if (this.signingKeys.size > 4) this.signingKeys = new Map();
+    const signer = new AwsV4Signer({
+      method,
+      url,
+      headers: body === undefined ? { ...request.headers } : { ...request.headers, 'content-md5': body.md5 },
+      accessKeyId: credentials.accessKeyId,
+      secretAccessKey: credentials.secretAccessKey,
+      ...(credentials.sessionToken === undefined ? {} : { sessionToken: credentials.sessionToken }),
+      service: 's3',
+      region,
+      cache: this.signingKeys,
+      datetime: formatTime(this.runtime.clock.wallMs()).replace(/[:-]|\.\d+/g, ''),
+    });
+    return { url, headers: Object.fromEntries((await signer.sign()).headers) };
+  }
+
+  private async ask(request: HttpRequest): Promise<HttpAnswer> {
+    const { http, disk } = this.runtime;
+    const { caPath } = this.config;
+    if (http === undefined) throw new Error('this process cannot ask servers by HTTP');
+    if (caPath !== undefined && request.url.startsWith('https:')) {
+      this.tls ??= trusting(decodeText(disk.readFileSync(caPath)).text, caPath);
+    }
+    return http.ask({ ...request, tls: this.tls, signal: this.closing.signal });
+  }
+
+  private pause(ms: number): Promise<void> {
+    const { signal } = this.closing;
+    return new Promise(resolve => {
+      const end = (): void => {
+        timer.cancel();
+        signal.removeEventListener('abort', end);
+        resolve();
+      };
+      const timer = this.runtime.timers.after(ms, end);
+      signal.addEventListener('abort', end);
+    });
+  }
+}
+
+/** Whether the XML is a complete element `root`. An answer that was cut off must not pass as a shorter list. */
+function hasRoot(xml: Buffer, root: string): boolean {
+  return xml.includes(`</${root}>`) || new RegExp(`<${root}\\b[^>]*/>`).test(xml.toString('utf8', 0, 1024));
+}
+
+/** Percent-encodes as signature version 4 does. */
+function encode(text: string): string {
+  return encodeURIComponent(text).replace(
+    /[!'()*]/g,
+    each => `%${each.charCodeAt(0).toString(16).toUpperCase()}`,
+  );
+}
+
+function trusting(trustedCertificates: string, path: string): TlsSettings {
+  if (!trustedCertificates.includes('-----BEGIN CERTIFICATE-----'))
+    throw new Error(`${path} has no certificate in PEM`);
+  return {
+    privateKey: undefined,
+    certificateChain: undefined,
+    trustedCertificates,
+    minVersion: 'TLSv1.2',
+    maxVersion: 'TLSv1.3',
+    cipherSuites: undefined,
+    clientAuthentication: 'none',
+    checksServerName: true,
+  };
+}
