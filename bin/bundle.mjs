@@ -3,12 +3,15 @@
  * resolves, reads and compiles each module by itself: a node that starts from 600 modules needs twice the CPU time. If
  * there is no bundler for this machine, the command runs from its modules. Worker threads and programs that import the
  * package always do.
+ *
+ * Also builds the console's page from its sources: dist/console/page/app.js and the files beside it.
  */
-import { rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-const dist = join(dirname(dirname(fileURLToPath(import.meta.url))), 'dist');
+const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const dist = join(root, 'dist');
 const entry = join(dist, 'tools', 'odradek.js');
 const program = join(dist, 'program');
 
@@ -34,14 +37,13 @@ async function loadBundler() {
   try {
     return await import('rolldown');
   } catch (error) {
-    process.stderr.write(`odradek: starts will take longer, because the bundler does not load: ${error}\n`);
+    const effect = 'starts will take longer and the console has no page';
+    process.stderr.write(`odradek: ${effect}, because the bundler does not load: ${error}\n`);
     return undefined;
   }
 }
 
-rmSync(program, { recursive: true, force: true });
-const bundler = await loadBundler();
-if (bundler !== undefined) {
+async function bundleProgram(bundler) {
   const bundle = await bundler.rolldown({
     input: entry,
     platform: 'node',
@@ -66,3 +68,36 @@ loadProgram(fileURLToPath(new URL('../program', import.meta.url)), 'odradek.cjs'
 `,
   );
 }
+
+async function bundlePage(bundler) {
+  const source = join(root, 'src', 'console', 'page');
+  const page = join(dist, 'console', 'page');
+  rmSync(page, { recursive: true, force: true });
+  const bundle = await bundler.rolldown({ input: join(source, 'app.ts'), platform: 'browser' });
+  const { output } = await bundle.write({
+    dir: page,
+    format: 'esm',
+    minify: true,
+    postBanner: '/*! The licenses of the bundled packages are in licenses.txt. */',
+  });
+  writeFileSync(join(page, 'licenses.txt'), licensesOf(output[0].moduleIds));
+  for (const name of ['index.html', 'icon.svg']) copyFileSync(join(source, name), join(page, name));
+  const sheets = readdirSync(join(source, 'styles'))
+    .sort()
+    .map(name => readFileSync(join(source, 'styles', name), 'utf8'));
+  writeFileSync(join(page, 'app.css'), sheets.join('').replace(/\/\*.*?\*\/|\n\s*/gs, ' '));
+}
+
+/** The name, version and license text of each package that one of the modules belongs to. */
+function licensesOf(modulePaths) {
+  const folders = modulePaths.flatMap(path => path.match(/^.*node_modules[\\/][^\\/]+/) ?? []);
+  const notices = [...new Set(folders)].sort().map(folder => {
+    const { name, version } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+    return `${name} ${version}\n\n${readFileSync(join(folder, 'LICENSE'), 'utf8')}`;
+  });
+  return notices.join(`\n${'-'.repeat(80)}\n`);
+}
+
+rmSync(program, { recursive: true, force: true });
+const bundler = await loadBundler();
+if (bundler !== undefined) await Promise.all([bundleProgram(bundler), bundlePage(bundler)]);

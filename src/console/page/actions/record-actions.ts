@@ -1,0 +1,101 @@
+/* The dialogs that write records, and the one that exports them. */
+import { useState } from 'preact/hooks';
+import type { InputBytes, RecordPlace, Resend, SearchRequest, ShownRecord } from '../../api.ts';
+import { useFrame } from '../state/frame.ts';
+import { ask, downloadLink } from '../state/requests.ts';
+import { dialog } from '../ui/dialog.ts';
+import { assignments, type Choices, field, type Values } from '../ui/fields.ts';
+import { counted } from '../ui/format.ts';
+import { html, type View } from '../ui/html.ts';
+import { icon } from '../ui/icon.ts';
+import { pairs } from '../ui/parts.ts';
+
+/** The server's limit for one request to send records again. */
+export const RESEND_MAX = 100;
+
+const ENCODINGS: Choices = [
+  ['text', 'Text or JSON, as typed'],
+  ['base64', 'Bytes, typed in Base64'],
+  ['null', 'No value (a tombstone)'],
+];
+
+function writtenMessage(written: readonly RecordPlace[]): string {
+  const [{ topic, partition, offset }] = written as [RecordPlace];
+  if (written.length === 1) return `Wrote the record to ${topic}, partition ${partition}, offset ${offset}.`;
+  return `Wrote ${counted(written.length, 'record')} to ${[...new Set(written.map(place => place.topic))].join(', ')}.`;
+}
+
+export function ProduceDialog({ topic, partitions }: { topic: string; partitions: number }): View {
+  const { done } = useFrame();
+  const [encoding, setEncoding] = useState('text');
+  const run = async ({ key, value = '', headers, partition }: Values): Promise<void> => {
+    const bytes: InputBytes = encoding === 'base64' ? { base64: value.replace(/\s/g, '') } : value;
+    const record = {
+      key: key ?? null,
+      value: encoding === 'null' ? null : bytes,
+      headers: assignments(headers, 'Headers').map(({ name, value }) => ({ key: name, value })),
+      ...(partition && { partition: Number(partition) }),
+    };
+    done(writtenMessage((await ask('POST /api/produce', { topic, records: [record] })).written));
+  };
+  const onChange = (event: Event): void => setEncoding((event.target as HTMLSelectElement).value);
+  const body = html`${field({ name: 'key', label: 'Key', input: { placeholder: 'None' } })}
+    ${field({ name: 'value', label: 'Value', rows: 7, input: { disabled: encoding === 'null' } })}
+    <div class="fields">
+      ${field({ name: 'encoding', label: 'Kind of value', choices: ENCODINGS, input: { onChange } })}
+      ${field({ name: 'partition', label: 'Partition', input: { type: 'number', min: 0, max: partitions - 1, placeholder: 'Chosen by the key' } })}
+    </div>
+    ${field({ name: 'headers', label: 'Headers', rows: 2, hint: 'Optional. One name=value in each line.' })}`;
+  return dialog({ title: `Produce to ${topic}`, body, submit: { label: 'Produce', run } });
+}
+
+/** Writes records of one topic again. Dead letters go back to their origin, unless the user chooses another place. */
+export function ResendDialog({ records }: { records: readonly ShownRecord[] }): View {
+  const { done } = useFrame();
+  const { topic } = records[0]!;
+  const origins = [...new Set(records.map(({ origin }) => origin?.topic))];
+  const places: Choices = [
+    ...(origins.includes(undefined)
+      ? []
+      : [['origin', `Back to the origin: ${origins.join(', ')}`] as const]),
+    ['same', `The same partition of ${topic}`],
+    ['other', 'Another topic'],
+  ];
+  const [place, setPlace] = useState(places[0]![0]);
+  const run = async (values: Values): Promise<void> => {
+    // The oldest first, so that the records of a partition keep their order.
+    const ordered = records.toSorted((a, b) => Number(BigInt(a.offset) - BigInt(b.offset)));
+    const request: Resend = {
+      topic,
+      records: ordered.map(({ partition, offset }) => ({ partition, offset })),
+    };
+    if (place === 'origin') request.to = 'origin';
+    if (place === 'other') request.to = { topic: values.topic ?? '' };
+    done(writtenMessage((await ask('POST /api/resend', request)).written));
+  };
+  const onChange = (event: Event): void => setPlace((event.target as HTMLSelectElement).value);
+  const body = html`<p>
+      Key, value and headers are written again, byte for byte, with the present time. Consumers will get them as new
+      ${' '}records. Nothing is removed from ${topic}.
+    </p>
+    ${field({ name: 'place', label: 'Send to', choices: places, input: { onChange } })}
+    ${place === 'other' && field({ name: 'topic', label: 'Topic', input: { required: true } })}`;
+  return dialog({
+    title: `Send ${counted(records.length, 'record')} again`,
+    body,
+    submit: { label: 'Send', run },
+  });
+}
+
+export function exportDialog(request: SearchRequest, scope: string): View {
+  const download = (format: 'jsonl' | 'csv', label: string): View =>
+    html`<a class="button" download href=${downloadLink('GET /api/export', { search: JSON.stringify(request), format })}>
+      ${icon('download')}${label}
+    </a>`;
+  const body = html`<p>The file has ${scope}, not only those on this page.</p>
+    ${pairs([
+      [download('jsonl', 'JSON lines'), 'One record in each line, for programs.'],
+      [download('csv', 'CSV'), 'One record in each row, for spreadsheets.'],
+    ])}`;
+  return dialog({ title: `Export from ${request.topic}`, body });
+}

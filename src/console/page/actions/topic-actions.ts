@@ -1,0 +1,78 @@
+/* The dialogs that create, change and delete a topic. */
+import type { ConfigEntry, NewTopic, Topic } from '../../api.ts';
+import { useFrame } from '../state/frame.ts';
+import { navigate, topicLink } from '../state/place.ts';
+import { ask } from '../state/requests.ts';
+import { dialog } from '../ui/dialog.ts';
+import { assignments, checkbox, field, type Values } from '../ui/fields.ts';
+import { counted } from '../ui/format.ts';
+import { html, type View } from '../ui/html.ts';
+import { changeDialog } from './change-dialog.ts';
+
+export function CreateTopicDialog(): View {
+  const { done } = useFrame();
+  const run = async ({ topic = '', partitions, replicas, configs }: Values): Promise<void> => {
+    const request: NewTopic = { topic, configs: assignments(configs, 'Configuration') };
+    if (partitions !== undefined) request.partitions = Number(partitions);
+    if (replicas !== undefined) request.replicationFactor = Number(replicas);
+    const { message } = await ask('POST /api/create-topic', request);
+    navigate(topicLink(topic));
+    done(message);
+  };
+  const number = { type: 'number', min: 1, placeholder: "The cluster's default" };
+  const body = html`
+    ${field({ name: 'topic', label: 'Name', hint: 'Letters, digits, dots, hyphens and underscores.', input: { required: true } })}
+    <div class="fields">
+      ${field({ name: 'partitions', label: 'Partitions', input: number })}
+      ${field({ name: 'replicas', label: 'Replicas', input: number })}
+    </div>
+    ${field({
+      name: 'configs',
+      label: 'Configuration',
+      rows: 3,
+      hint: 'Optional. One key=value in each line.',
+      input: { placeholder: 'retention.ms=86400000\ncleanup.policy=compact' },
+    })}`;
+  return dialog({ title: 'Create a topic', body, submit: { label: 'Create', run } });
+}
+
+export function addPartitionsDialog({ name: topic, partitions }: Topic): View {
+  return changeDialog({
+    title: `Add partitions to ${topic}`,
+    verb: 'Add partitions',
+    form: field({
+      name: 'partitions',
+      label: 'Partitions in all',
+      initial: partitions + 1,
+      hint: `The topic has ${counted(partitions, 'partition')}. Partitions cannot be removed again.`,
+      input: { type: 'number', min: partitions + 1, required: true },
+    }),
+    change: values => ({ action: 'alter-topic', topic, partitions: Number(values.partitions) }),
+  });
+}
+
+export function changeConfigDialog(topic: string, { name, value, source, documentation }: ConfigEntry): View {
+  return changeDialog({
+    title: `Change the configuration of ${topic}`,
+    verb: 'Apply',
+    form: [
+      field({ name: 'value', label: name, initial: value ?? '', hint: documentation }),
+      source === 'own' && checkbox('reset', 'Remove the value, and use the default'),
+    ],
+    change: values => ({
+      action: 'alter-topic',
+      topic,
+      configs: [{ name, value: values.reset === undefined ? (values.value ?? '') : null }],
+    }),
+  });
+}
+
+export function deleteTopicDialog(topic: string): View {
+  return changeDialog({
+    title: `Delete ${topic}`,
+    verb: 'Delete the topic',
+    change: () => ({ action: 'delete-topic', topic }),
+    confirmation: topic,
+    next: '/topics',
+  });
+}

@@ -1,0 +1,165 @@
+import type { BrokerRow, Cluster, Disk, History, Quorum, Trouble } from '../../api.ts';
+import { groupLink, link } from '../state/place.ts';
+import { REFRESH_MS, useAnswer } from '../state/use-answer.ts';
+import { chart, useHistory } from '../ui/chart.ts';
+import { count, counted, duration, size, UNKNOWN } from '../ui/format.ts';
+import { fact, heading } from '../ui/heading.ts';
+import { html, type View } from '../ui/html.ts';
+import { icon } from '../ui/icon.ts';
+import { anchor, badge, card, figures, meter, muted, notice, prose } from '../ui/parts.ts';
+import { empty, loaded } from '../ui/states.ts';
+import { type Column, rowLink, table } from '../ui/table.ts';
+import { whyButton } from '../ui/why.ts';
+
+/** The cluster at a glance: first what is wrong, then its size, its traffic and its nodes. */
+export function ClusterView(): View {
+  const answer = useAnswer('GET /api/cluster', {}, REFRESH_MS);
+  const history = useHistory({});
+  const show = (cluster: Cluster): View => html`${troubles(cluster.troubles)}${totals(cluster)}
+    <div class="columns">
+      ${chart({ title: 'Throughput', measure: 'recordsPerSecond', history })}
+      ${chart({ title: 'Lag of all groups', measure: 'lag', history })}
+    </div>
+    ${history.data?.note && muted(history.data.note)}
+    ${card('Brokers', table('Brokers', BROKER_COLUMNS, cluster.brokers))}
+    <div class="columns">
+      ${card('Groups with the most lag', loaded(history, laggards), anchor('/groups', 'All groups'))}
+      ${quorum(cluster.quorum)}
+    </div>`;
+  return [
+    heading({ title: 'Cluster', facts: [answer.data ? answer.data.clusterId : '\u00a0'] }),
+    loaded(answer, show),
+  ];
+}
+
+function troubles(all: readonly Trouble[]): View {
+  if (all.length === 0) {
+    return notice(
+      'good',
+      html`<p><b>Nothing is wrong.</b> Every partition has a leader and all its replicas in sync.</p>`,
+    );
+  }
+  const items = all.map(({ severity, message, advice, why }) => {
+    const tone = severity === 'error' ? 'bad' : 'warn';
+    return html`<li>
+      ${icon(tone, tone)}<span class="unseen">${severity}</span>
+      <div>${prose(message)}${advice !== null && html`<div class="muted">${prose(advice)}</div>`}</div>
+      ${why !== null && html`<div class="push">${whyButton(why, 'Why?')}</div>`}
+    </li>`;
+  });
+  return card('Needs attention', html`<ul class="problems">${items}</ul>`);
+}
+
+function totals({ brokers, topics, partitions }: Cluster): View {
+  const down = brokers.filter(broker => broker.fenced).length;
+  const disks = brokers.flatMap(disksOf);
+  const toned = (tone: string, amount: number | null, what: string): View =>
+    Boolean(amount) && html`<span class=${tone}>${count(amount)} ${what}</span>`;
+  return figures([
+    { label: 'Brokers', value: count(brokers.length), note: toned('bad', down, 'down') || 'all up' },
+    { label: 'Topics', value: count(topics), note: anchor('/topics', 'Show all') },
+    {
+      label: 'Partitions',
+      value: count(partitions.total),
+      note:
+        toned('bad', partitions.offline, 'offline') ||
+        toned('warn', partitions.underReplicated, 'under-replicated') ||
+        toned('', partitions.reassigning, 'moving') ||
+        'all in sync',
+    },
+    {
+      label: 'On disk',
+      value: disks.length === 0 ? UNKNOWN : size(logBytes(disks)),
+      note: 'with all replicas',
+    },
+  ]);
+}
+
+export function disksOf({ disks }: BrokerRow): Disk[] {
+  return 'absent' in disks ? [] : disks;
+}
+
+function logBytes(disks: readonly Disk[]): number {
+  return disks.reduce((sum, disk) => sum + disk.logBytes, 0);
+}
+
+/** The share of the disk that is in use, from 0 to 1; 0 if the broker does not tell. */
+function usedShare({ totalBytes, usableBytes }: Disk): number {
+  return !totalBytes || usableBytes === null ? 0 : 1 - usableBytes / totalBytes;
+}
+
+export function diskSpace(disk: Disk | undefined): View {
+  if (disk?.error) return badge(disk.error, 'bad');
+  if (disk === undefined || disk.usableBytes === null) return UNKNOWN;
+  const share = usedShare(disk);
+  return meter(`${size(disk.usableBytes)} free`, share, share > 0.9 ? 'warn' : undefined);
+}
+
+export function brokerState({ fenced }: BrokerRow): View {
+  return fenced ? badge('Down', 'bad') : badge('Up', 'good');
+}
+
+const BROKER_COLUMNS: readonly Column<BrokerRow>[] = [
+  { title: 'Broker', cell: ({ id }) => rowLink(link('/broker', { id }), `Broker ${id}`) },
+  { title: 'State', cell: brokerState },
+  {
+    title: 'Address',
+    kind: 'text',
+    wide: true,
+    cell: ({ host, port, rack }) => [`${host}:${port}`, rack !== null && muted(` in ${rack}`)],
+  },
+  { title: 'Version', wide: true, cell: ({ version }) => version ?? UNKNOWN },
+  { title: 'Leaders', kind: 'number', cell: ({ leaders }) => count(leaders) },
+  { title: 'Replicas', kind: 'number', wide: true, cell: ({ replicas }) => count(replicas) },
+  {
+    title: 'Logs',
+    kind: 'number',
+    wide: true,
+    cell: ({ disks }) =>
+      'absent' in disks ? html`<span title=${disks.absent}>${UNKNOWN}</span>` : size(logBytes(disks)),
+  },
+  {
+    title: 'Fullest disk',
+    kind: 'number',
+    cell(broker) {
+      const disks = disksOf(broker).toSorted((a, b) => usedShare(b) - usedShare(a));
+      return diskSpace(disks.find(disk => disk.error !== null) ?? disks[0]);
+    },
+  },
+];
+
+function laggards(history: History): View {
+  const behind = history.laggards.filter(({ lag }) => lag !== '0').slice(0, 5);
+  if (behind.length === 0)
+    return empty('No group is behind', 'A group appears here when it has records left to read.');
+  const most = Number(behind[0]!.lag);
+  const columns: Column<(typeof behind)[number]>[] = [
+    { title: 'Group', kind: 'text', cell: ({ group }) => rowLink(groupLink(group), group) },
+    { title: 'Lag', kind: 'number', cell: ({ lag }) => meter(count(lag), Number(lag) / most) },
+  ];
+  return table('Groups with the most lag', columns, behind);
+}
+
+function quorum(found: Cluster['quorum']): View {
+  if ('absent' in found) return card('Quorum', empty('The quorum is not known', found.absent));
+  const columns: Column<Quorum['voters'][number]>[] = [
+    { title: 'Controller', cell: ({ id }) => `Node ${id}` },
+    {
+      title: 'Role',
+      cell({ id, silent }) {
+        if (id === found.leaderId) return badge('Leader', 'info');
+        return silent ? badge('Silent', 'bad') : badge('Follower');
+      },
+    },
+    { title: 'Behind', kind: 'number', cell: ({ lag }) => counted(lag, 'record') },
+    {
+      title: 'Last heard',
+      kind: 'number',
+      cell({ silentMs }) {
+        if (silentMs === null) return UNKNOWN;
+        return silentMs < 2000 ? 'just now' : `${duration(silentMs)} ago`;
+      },
+    },
+  ];
+  return card('Quorum', table('Quorum', columns, found.voters), muted(fact('Epoch', found.leaderEpoch)));
+}

@@ -1,0 +1,154 @@
+import { h } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Group, GroupPartitionRow, MemberRow } from '../../api.ts';
+import { deleteGroupDialog, resetOffsetsDialog } from '../actions/group-actions.ts';
+import { useFrame } from '../state/frame.ts';
+import { link, topicLink } from '../state/place.ts';
+import { REFRESH_MS, useAnswer } from '../state/use-answer.ts';
+import { chart, useHistory } from '../ui/chart.ts';
+import { count, ranges, UNKNOWN } from '../ui/format.ts';
+import { fact, heading, tabs } from '../ui/heading.ts';
+import { html, type View } from '../ui/html.ts';
+import { usePagedTable } from '../ui/paged-table.ts';
+import { anchor, button, muted, notice, prose } from '../ui/parts.ts';
+import { empty, loaded } from '../ui/states.ts';
+import { type Column, rowLink, table } from '../ui/table.ts';
+import { WhyCard, whyButton } from '../ui/why.ts';
+import { KINDS, lagCell, stateBadge } from './groups-view.ts';
+
+export function GroupView({ group }: { group: string }): View {
+  const { readOnly, open } = useFrame();
+  const answer = useAnswer('GET /api/group', { group }, REFRESH_MS);
+  const found = answer.data;
+  const facts = found && [
+    stateBadge(found.state),
+    fact('Lag', count(found.lag)),
+    fact('Members', count(found.members)),
+    fact('Kind', KINDS[found.kind]),
+    found.assignor && fact('Assignor', found.assignor),
+    found.epoch !== null && fact('Epoch', found.epoch),
+  ];
+  const actions = found && [
+    whyButton({ question: 'group', group }, 'What happened?'),
+    !readOnly && [
+      button('Delete', () => open(deleteGroupDialog(group)), { icon: 'trash' }),
+      button('Reset offsets', () => open(resetOffsetsDialog(found)), { icon: 'again' }),
+    ],
+  ];
+  return [
+    heading({ title: group || '(no name)', parent: ['Groups', '/groups'], facts, actions }),
+    loaded(answer, described => h(GroupBody, { group: described })),
+  ];
+}
+
+function GroupBody({ group }: { group: Group }): View {
+  const { id, lag, problem } = group;
+  const history = useHistory({ group: id });
+  // The card stays when the lag reaches 0, so that the page does not jump with every commit.
+  const [wasBehind, setBehind] = useState(false);
+  if (!wasBehind && Number(lag) > 0) setBehind(true);
+  return html`${problem !== null && notice('warn', prose(problem))}
+    <div class="columns">
+      ${chart({ title: 'Committed', measure: 'recordsPerSecond', history })}
+      ${chart({ title: 'Lag', measure: 'lag', history })}
+    </div>
+    ${tabs({ id }, [
+      { id: 'partitions', label: 'Partitions', view: () => h(GroupPartitions, { group: id }) },
+      { id: 'topics', label: 'Topics', view: () => groupTopics(group) },
+      { id: 'members', label: 'Members', view: () => h(GroupMembers, { group: id }) },
+    ])}
+    ${wasBehind && h(WhyCard, { question: { question: 'lag', group: id } })}`;
+}
+
+const noOffsets = (): View =>
+  empty('No offsets', 'The group has no partition assigned, and has committed nothing.');
+
+function GroupPartitions({ group }: { group: string }): View {
+  const columns = (rows: GroupPartitionRow[]): Column<GroupPartitionRow, 'partition' | 'lag'>[] => [
+    {
+      title: 'Partition',
+      kind: 'text',
+      sort: 'partition',
+      // The link shows the records that the group will read next.
+      cell: ({ topic, partition, committed }) =>
+        rowLink(
+          link('/topic', {
+            name: topic,
+            partitions: partition,
+            order: 'oldest',
+            fromOffset: committed ?? undefined,
+          }),
+          `${topic}-${partition}`,
+        ),
+    },
+    {
+      title: 'Read by',
+      kind: 'text',
+      wide: true,
+      cell: ({ member }) =>
+        member === null ? muted('Nobody') : [member.clientId, muted(` ${hostOf(member)}`)],
+    },
+    { title: 'Committed', kind: 'number', cell: ({ committed }) => count(committed) },
+    { title: 'End offset', kind: 'number', wide: true, cell: ({ endOffset }) => count(endOffset) },
+    { title: 'Lag', kind: 'number', sort: 'lag', cell: lagCell(rows) },
+  ];
+  return usePagedTable(
+    'GET /api/group-partitions',
+    { group },
+    { noun: 'partition', columns, none: noOffsets() },
+  );
+}
+
+function groupTopics({ lagByTopic }: Group): View {
+  const columns: Column<Group['lagByTopic'][number]>[] = [
+    { title: 'Topic', kind: 'text', cell: ({ topic }) => rowLink(topicLink(topic), topic) },
+    { title: 'Partitions', kind: 'number', cell: ({ partitions }) => count(partitions) },
+    { title: 'Lag', kind: 'number', cell: lagCell(lagByTopic) },
+  ];
+  return html`<div class="card">${lagByTopic.length === 0 ? noOffsets() : table('Topics', columns, lagByTopic)}</div>`;
+}
+
+/** Brokers put a slash before an address, as Java does. */
+function hostOf({ host }: { host: string }): string {
+  return host.replace(/^\//, '');
+}
+
+const MEMBER_COLUMNS: readonly Column<MemberRow, 'clientId'>[] = [
+  { title: 'Client', kind: 'text', sort: 'clientId', cell: ({ clientId }) => html`<b>${clientId}</b>` },
+  { title: 'Host', wide: true, cell: hostOf },
+  {
+    title: 'Member id',
+    kind: 'text',
+    wide: true,
+    cell: ({ memberId, instanceId }) => [
+      html`<code>${memberId}</code>`,
+      instanceId !== null && muted(` instance ${instanceId}`),
+    ],
+  },
+  {
+    title: 'Partitions',
+    kind: 'text',
+    cell: ({ assignment }) =>
+      assignment.length === 0
+        ? UNKNOWN
+        : assignment.map(
+            ({ topic, partitions }) =>
+              html`<div>${anchor(topicLink(topic), topic)} ${ranges(partitions)}</div>`,
+          ),
+  },
+];
+
+function GroupMembers({ group }: { group: string }): View {
+  return usePagedTable(
+    'GET /api/group-members',
+    { group },
+    {
+      noun: 'member',
+      columns: () => MEMBER_COLUMNS,
+      none: empty(
+        'No members',
+        'No consumer of this group is running. One that starts goes on from the committed offsets.',
+      ),
+    },
+  );
+}

@@ -1,0 +1,81 @@
+import type { GroupKind, GroupRow, Long } from '../../api.ts';
+import { groupLink, parameter, topicLink } from '../state/place.ts';
+import { queryPicker } from '../ui/fields.ts';
+import { count, UNKNOWN } from '../ui/format.ts';
+import { heading } from '../ui/heading.ts';
+import { html, type View } from '../ui/html.ts';
+import { icon } from '../ui/icon.ts';
+import { usePagedTable } from '../ui/paged-table.ts';
+import { anchor, badge, listed, meter, muted } from '../ui/parts.ts';
+import { empty } from '../ui/states.ts';
+import { type Column, rowLink } from '../ui/table.ts';
+
+export const KINDS: Record<GroupKind, string> = {
+  classic: 'Classic',
+  consumer: 'Consumer',
+  share: 'Share',
+  streams: 'Streams',
+};
+
+const STATES = [
+  'Stable',
+  'Empty',
+  'PreparingRebalance',
+  'CompletingRebalance',
+  'Assigning',
+  'Reconciling',
+  'NotReady',
+];
+
+export function stateBadge(state: string): View {
+  if (state === 'Stable') return badge(state, 'good');
+  return badge(state, state === 'Empty' ? undefined : 'warn');
+}
+
+/** A lag with a bar that compares it with the lags of the given rows. */
+export function lagCell(rows: readonly { lag: Long | null }[]): (row: { lag: Long | null }) => View {
+  const most = Math.max(...rows.map(({ lag }) => Number(lag)));
+  return ({ lag }) => meter(count(lag), Number(lag) / most);
+}
+
+export function groupColumns(rows: GroupRow[]): Column<GroupRow, 'id' | 'kind' | 'state'>[] {
+  const lag = lagCell(rows);
+  const flag = ({ problem }: GroupRow): View =>
+    problem !== null &&
+    html`<span class="flag" role="img" title=${problem} aria-label=${problem}>${icon('warn', 'warn')}</span>`;
+  return [
+    { title: 'Group', kind: 'text', sort: 'id', cell: ({ id }) => rowLink(groupLink(id), id || '(no name)') },
+    { title: 'State', sort: 'state', cell: ({ state }) => stateBadge(state) },
+    { title: 'Kind', sort: 'kind', wide: true, cell: ({ kind }) => KINDS[kind] },
+    { title: 'Topics', kind: 'text', wide: true, cell: topicsOf },
+    { title: 'Members', kind: 'number', wide: true, cell: ({ members }) => count(members) },
+    { title: 'Lag', kind: 'number', cell: row => [flag(row), lag(row)] },
+  ];
+}
+
+function topicsOf({ topics, topicCount }: GroupRow): View {
+  const first = topics.slice(0, 3).map(topic => anchor(topicLink(topic), topic));
+  if (first.length === 0) return UNKNOWN;
+  return [listed(first), topicCount > first.length && muted(` and ${count(topicCount - first.length)} more`)];
+}
+
+export function GroupsView(): View {
+  const [kind, state] = [parameter('kind') as GroupKind | undefined, parameter('state')];
+  const list = usePagedTable(
+    'GET /api/groups',
+    { ...(kind && { kind }), ...(state && { state }) },
+    {
+      noun: 'group',
+      columns: groupColumns,
+      tools: [
+        queryPicker('kind', 'Kind', [['', 'All kinds'], ...Object.entries(KINDS)]),
+        queryPicker('state', 'State', [['', 'All states'], ...STATES.map(name => [name, name] as const)]),
+      ],
+      none:
+        kind || state
+          ? empty('No group matches', 'Choose another kind or state.')
+          : empty('No groups yet', 'A group appears here when a consumer joins it or commits an offset.'),
+    },
+  );
+  return [heading({ title: 'Groups' }), list];
+}

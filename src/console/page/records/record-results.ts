@@ -1,0 +1,86 @@
+import { h } from 'preact';
+import { useState } from 'preact/hooks';
+import type { SearchRequest, ShownRecord } from '../../api.ts';
+import { exportDialog, RESEND_MAX, ResendDialog } from '../actions/record-actions.ts';
+import { useFrame } from '../state/frame.ts';
+import { changeQuery, parameter } from '../state/place.ts';
+import { useStateOf } from '../state/use-state-of.ts';
+import { counted } from '../ui/format.ts';
+import { html, type View } from '../ui/html.ts';
+import { button, iconButton, muted } from '../ui/parts.ts';
+import { failure, loading } from '../ui/states.ts';
+import { recordTable } from './record-table.ts';
+import { gaps, searchStatus } from './search-status.ts';
+import { joined, LIVE_MAX, type Live, type Search, useLive, useSearch } from './use-records.ts';
+
+interface RecordResultsProps {
+  readonly request: SearchRequest;
+  /** A search shows its progress and how it has ended; browsing shows only the records. */
+  readonly isSearch: boolean;
+  /** The controls on the left of the toolbar. */
+  readonly tools: View;
+  /** Shown if every record was read and none was found. */
+  readonly none: View;
+}
+
+/** The records of a request, with the means to get more, to follow the topic, to export, and to send again. */
+export function RecordResults({ request, isSearch, tools, none }: RecordResultsProps): View {
+  const { readOnly, open, revision } = useFrame();
+  const [reloads, setReloads] = useState(0);
+  const round = `${revision}-${reloads}`;
+  const canFollow = !(request.order || request.toTime || request.toOffset || request.latestPerKey);
+  const isLive = canFollow && parameter('live') !== undefined;
+  const search = useSearch(request, round);
+  const live = useLive(request, round, isLive ? search.liveCursor : undefined);
+  const hasGap = live.records.length >= LIVE_MAX || live.skipped > 0;
+  const records = hasGap ? live.records : joined(live.records, search.records);
+
+  const [ticked, setTicked] = useStateOf<readonly ShownRecord[]>(JSON.stringify(request) + round, []);
+  const change = (chosen: readonly ShownRecord[]): void => setTicked(chosen.slice(0, RESEND_MAX));
+
+  const reload = (): void => setReloads(reloads + 1);
+  const toggleLive = (): void => {
+    if (!isLive) reload();
+    changeQuery({ live: !isLive, open: undefined }, 'replace');
+  };
+  const scope = isSearch ? 'all hits of this search' : 'all records of the chosen partitions and range';
+  const needle =
+    request.text === undefined ? undefined : { text: request.text, ignoreCase: request.ignoreCase === true };
+  const isOver = search.end?.outcome === 'complete';
+
+  return html`<section class="card">
+    <div class="card-head row">
+      ${tools}
+      <div class="row push">
+        ${ticked.length > 0 && button(`Send ${ticked.length} again`, () => open(h(ResendDialog, { records: ticked })), { icon: 'again' })}
+        ${iconButton('again', 'Read again', reload)}
+        ${button('Export', () => open(exportDialog(request, scope)), { icon: 'download' })}
+        ${button('Live', toggleLive, { icon: isLive ? 'pause' : 'play', pressed: isLive, disabled: !canFollow })}
+      </div>
+    </div>
+    ${isSearch && searchStatus(search)}${gaps(search)}
+    ${search.problem && failure(search.problem, search.resume)}
+    ${isLive && (live.problem ? failure(live.problem, reload) : liveStatus(live))}
+    ${records.length > 0 && recordTable({ records, needle, selection: readOnly ? undefined : { records: ticked, change } })}
+    ${records.length === 0 && (isOver ? none : !isSearch && search.phase === 'running' && loading())}
+    ${records.length > 0 && footer(search, records.length, hasGap)}
+  </section>`;
+}
+
+function liveStatus({ isConnected, skipped }: Live): View {
+  return html`<div class="live row" role="status">
+    <i />${isConnected ? 'New records appear at the top.' : 'Connecting…'}
+    ${skipped > 0 && muted(`${counted(skipped, 'record')} came too fast to be shown.`)}
+  </div>`;
+}
+
+function footer({ phase, progress, end, resume }: Search, shown: number, hasGap: boolean): View {
+  if (hasGap)
+    return html`<div class="card-foot row">The newest ${counted(shown, 'record')} that arrived live.</div>`;
+  const isRunning = phase === 'running';
+  const hasMore = isRunning || (progress?.cursor && end?.outcome !== 'incomplete');
+  return html`<div class="card-foot row">
+    ${counted(shown, 'record')}${end?.outcome === 'complete' && '. There are no more.'}
+    ${hasMore && html`<button type="button" class="button push" aria-disabled=${isRunning} onClick=${() => isRunning || resume()}>Show more</button>`}
+  </div>`;
+}

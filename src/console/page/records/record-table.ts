@@ -1,0 +1,92 @@
+import { h } from 'preact';
+import { useMemo } from 'preact/hooks';
+import type { ShownRecord } from '../../api.ts';
+import { changeQuery, parameter } from '../state/place.ts';
+import { localTime, size, timeZone, UNKNOWN } from '../ui/format.ts';
+import { classes, html, type View } from '../ui/html.ts';
+import { icon } from '../ui/icon.ts';
+import { clickRow } from '../ui/table.ts';
+import { RecordDetail } from './record-detail.ts';
+import { type Needle, oneLine } from './shown-text.ts';
+import { idOf } from './use-records.ts';
+
+/** The records that the user has ticked. */
+export interface Selection {
+  readonly records: readonly ShownRecord[];
+  change(records: readonly ShownRecord[]): void;
+}
+
+interface RecordTableProps {
+  readonly records: readonly ShownRecord[];
+  readonly needle: Needle;
+  /** Without it, the rows have no boxes to tick. */
+  readonly selection: Selection | undefined;
+}
+
+/** One row for each record. The record that the parameter `open` names is shown in full below its row. */
+export function recordTable({ records, needle, selection }: RecordTableProps): View {
+  const open = parameter('open');
+  const ticked = new Set(selection?.records.map(idOf));
+  const tick = (label: string, isOn: boolean, next: () => readonly ShownRecord[]): View =>
+    html`<input type="checkbox" aria-label=${label} checked=${isOn} onChange=${() => selection?.change(next())} />`;
+  const rows = records.map(record => {
+    const id = idOf(record);
+    const toggled = (): ShownRecord[] =>
+      ticked.has(id)
+        ? selection!.records.filter(other => idOf(other) !== id)
+        : [...selection!.records, record];
+    const box = selection && tick(`Select ${placeOf(record)}`, ticked.has(id), toggled);
+    return h(RecordRow, { key: id, record, needle, box, isOpen: id === open });
+  });
+  const all = selection && tick('Select all', ticked.size > 0, () => (ticked.size > 0 ? [] : records));
+  return html`<table class="records" aria-label="Records">
+    <thead>
+      <tr>
+        ${all && html`<td class="tick">${all}</td>`}
+        <th class="time"><span>Time</span> <span class="wide">(${timeZone()})</span></th>
+        <th class="partition number wide">Partition</th>
+        <th class="offset number wide">Offset</th>
+        <th class="key wide">Key</th>
+        <th class="value">Value</th>
+        <th class="size number wide">Size</th>
+      </tr>
+    </thead>
+    <tbody onClick=${clickRow}>${rows}</tbody>
+  </table>`;
+}
+
+function placeOf({ partition, offset }: ShownRecord): string {
+  return `partition ${partition}, offset ${offset}`;
+}
+
+function RecordRow(props: { record: ShownRecord; needle: Needle; box: View; isOpen: boolean }): View {
+  const { record, needle, box, isOpen } = props;
+  // The same elements are not compared again, which keeps long and live lists quick.
+  const cells = useMemo(() => {
+    const { partition, offset, key, value } = record;
+    const problem = value?.problem ?? key?.problem;
+    return html`<td class="number wide">${partition}</td>
+      <td class="number wide" title=${offset}>${offset}</td>
+      <td class="mono wide">${oneLine(key, needle)}</td>
+      <td class="value mono">
+        ${problem && html`<span class="flag" role="img" aria-label="Not decoded" title=${problem}>${icon('warn', 'warn')}</span>`}
+        ${oneLine(value, needle)}
+      </td>
+      <td class="number muted wide">${size((key?.bytes ?? 0) + (value?.bytes ?? 0))}</td>`;
+  }, [record]);
+  const time = record.timestamp === null ? UNKNOWN : localTime(record.timestamp);
+  const [, date, clock = time] = time.match(/^(.* )(.*)$/) ?? [];
+  // Opening a record pauses the live list, which would push it out of sight.
+  const toggle = (): void => changeQuery({ open: !isOpen && idOf(record), live: undefined }, 'replace');
+  return html`<tr class=${classes(isOpen && 'open')}>
+      ${box && html`<td class="tick">${box}</td>`}
+      <td class="time">
+        <button type="button" data-row aria-expanded=${isOpen} onClick=${toggle}>
+          ${icon(isOpen ? 'down' : 'right')}<span><span class="muted wide">${date}</span>${clock}</span>
+          <span class="unseen">${placeOf(record)}</span>
+        </button>
+      </td>
+      ${cells}
+    </tr>
+    ${isOpen && html`<tr class="detail"><td colspan=${box ? 7 : 6}>${h(RecordDetail, { record, needle, isFromList: true })}</td></tr>`}`;
+}

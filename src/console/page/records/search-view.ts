@@ -1,0 +1,123 @@
+import { h } from 'preact';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useFrame } from '../state/frame.ts';
+import { link, navigate, parameter, topicLink } from '../state/place.ts';
+import { useAnswer } from '../state/use-answer.ts';
+import {
+  type Choices,
+  checkbox,
+  DIGITS,
+  field,
+  PARTITIONS,
+  submitted,
+  TIME,
+  type Values,
+} from '../ui/fields.ts';
+import { localTime, timeZone } from '../ui/format.ts';
+import { heading } from '../ui/heading.ts';
+import { html, type View } from '../ui/html.ts';
+import { anchor } from '../ui/parts.ts';
+import { empty } from '../ui/states.ts';
+import { RecordResults } from './record-results.ts';
+import { requestOf } from './search-request.ts';
+import { formatChoices, ORDERS } from './topic-records.ts';
+
+/** The conditions that are folded away until one of them is used. */
+const RARE = [
+  'key',
+  'header',
+  'partitions',
+  'fromTime',
+  'toTime',
+  'fromOffset',
+  'toOffset',
+  'order',
+  'keyFormat',
+  'valueFormat',
+  'uncommitted',
+  'latestPerKey',
+];
+
+export function SearchView(): View {
+  /** Counts the submits, so that the same search can be run twice. */
+  const [runs, setRuns] = useState(0);
+  const topic = parameter('topic');
+  const request = requestOf(topic ?? '');
+  const run = (values: Values): void => {
+    const ms = (time: string | undefined): number | undefined =>
+      time === undefined ? undefined : new Date(time).getTime();
+    navigate(link('/search', { ...values, fromTime: ms(values.fromTime), toTime: ms(values.toTime) }));
+    setRuns(runs + 1);
+  };
+  const results =
+    topic === undefined
+      ? html`<div class="card">
+          ${empty('Find any record', 'Choose a topic and say what to look for. The search reads all partitions to their end, and tells you if it could not.')}
+        </div>`
+      : h(RecordResults, {
+          key: runs,
+          request,
+          isSearch: true,
+          tools: html`<h2>Hits in ${anchor(topicLink(topic), topic)}</h2>`,
+          none: empty(
+            'No record matches',
+            'Loosen a condition, or include the records of open and aborted transactions.',
+          ),
+        });
+  return [heading({ title: 'Search' }), h(SearchForm, { run }), results];
+}
+
+/** The fields take their values from the URL, also after the browser's Back. */
+function SearchForm({ run }: { run: (values: Values) => void }): View {
+  const { formats } = useFrame();
+  const [typed, setTyped] = useState('');
+  const topics = useAnswer('GET /api/topics', { filter: typed, limit: 20 }).data?.rows ?? [];
+  const form = useRef<HTMLFormElement>(null);
+  useLayoutEffect(() => form.current!.reset(), [JSON.stringify(requestOf(parameter('topic') ?? ''))]);
+
+  const text = (name: string, label: string, input: Record<string, unknown>): View =>
+    field({ name, label, initial: parameter(name), input });
+  const time = (name: string, label: string): View => {
+    const ms = parameter(name);
+    return field({
+      name,
+      label: `${label} (${timeZone()})`,
+      initial: ms && localTime(ms).slice(0, 19),
+      input: TIME,
+    });
+  };
+  const choice = (name: string, label: string, choices: Choices): View =>
+    field({ name, label, initial: parameter(name), choices });
+  const onInput = (event: Event): void => setTyped((event.target as HTMLInputElement).value);
+  const isNew = parameter('topic') === undefined;
+
+  return html`<form class="card card-body stack" ref=${form} onSubmit=${submitted(run)}>
+    <div class="search-fields">
+      ${text('topic', 'Topic', { required: true, list: 'topics', onInput, 'data-find': isNew || undefined })}
+      ${text('text', 'Text', { placeholder: 'In key, value or headers', 'data-find': true })}
+      ${text('where', 'Expression', { class: 'mono', placeholder: 'value.amount > 100 && value.country == "DE"' })}
+      <button class="button primary">Search</button>
+    </div>
+    <datalist id="topics">${topics.map(({ name }) => html`<option value=${name} />`)}</datalist>
+    <details open=${RARE.some(name => parameter(name) !== undefined)}>
+      <summary>More conditions</summary>
+      <div class="stack">
+        <div class="fields five">
+          ${text('key', 'Key', { placeholder: 'The whole key' })}
+          ${text('header', 'Header', { placeholder: 'name or name=value' })}
+          ${text('partitions', 'Partitions', PARTITIONS)}
+          ${time('fromTime', 'From')}${time('toTime', 'To')}
+          ${text('fromOffset', 'From offset', DIGITS)}${text('toOffset', 'To offset', DIGITS)}
+          ${choice('order', 'Order', ORDERS)}
+          ${choice('keyFormat', 'Format of keys', formatChoices(formats))}
+          ${choice('valueFormat', 'Format of values', formatChoices(formats))}
+        </div>
+        <div class="row">
+          ${checkbox('ignoreCase', 'Ignore case in the text', isNew || parameter('ignoreCase') !== undefined)}
+          ${checkbox('latestPerKey', 'Only the newest record of each key', parameter('latestPerKey') !== undefined)}
+          ${checkbox('uncommitted', 'Include open and aborted transactions', parameter('uncommitted') !== undefined)}
+        </div>
+      </div>
+    </details>
+  </form>`;
+}

@@ -1,0 +1,75 @@
+/* Shows the text of a key or a value. JSON is indented and coloured token by token, so no number is ever parsed. */
+import type { ShownBytes } from '../../api.ts';
+import { html, type View } from '../ui/html.ts';
+import { muted } from '../ui/parts.ts';
+
+/** The text that a search has looked for. */
+export type Needle = { readonly text: string; readonly ignoreCase: boolean } | undefined;
+
+/** A string (perhaps cut off), a bracket or a separator, or a number or a word. */
+const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*(?:"|\\?$)|[{}[\],:]|[^\s"{}[\],:]+/gs;
+
+/** Longer texts get no colours and no marks: each of those is an element. */
+const DECORATED_MAX = 50_000;
+/** Deeper levels are not indented further, so that the text cannot grow with the square of its length. */
+const DEPTH_MAX = 16;
+/** A row has room for fewer characters than this. */
+const LINE_MAX = 240;
+/** A match further right than this may be outside the row. */
+const VISIBLE = 50;
+
+/** The beginning of the text in one line, or the part around the needle. */
+export function oneLine(shown: ShownBytes | null, needle: Needle): View {
+  if (shown === null) return muted('null');
+  if (shown.text === '') return muted('empty');
+  const at = indexIn(shown.text, needle);
+  if (at > VISIBLE) return ['…', marked(shown.text.slice(at - VISIBLE / 2, at + LINE_MAX), needle)];
+  const text = shown.text.slice(0, LINE_MAX);
+  if (!shown.json || at >= 0) return marked(text, needle);
+  const tokens = text.match(TOKEN) ?? [];
+  return tokens.map((token, index) => [
+    coloured(token, tokens[index + 1], undefined),
+    /^[,:]$/.test(token) && ' ',
+  ]);
+}
+
+/** The whole text, with one line for each field of JSON. */
+export function inFull({ text, json }: ShownBytes, needle: Needle): View {
+  const isDecorated = text.length <= DECORATED_MAX;
+  if (!json) return isDecorated ? marked(text, needle) : text;
+  const tokens = text.match(TOKEN) ?? [];
+  const opens = (token: string | undefined): boolean => token === '{' || token === '[';
+  const closes = (token: string | undefined): boolean => token === '}' || token === ']';
+  let depth = 0;
+  const parts = tokens.flatMap((token, index) => {
+    const next = tokens[index + 1];
+    if (opens(token)) depth++;
+    if (closes(next)) depth = Math.max(0, depth - 1);
+    let space = token === ':' ? ' ' : '';
+    if (token === ',' || opens(token) !== closes(next))
+      space = `\n${'  '.repeat(Math.min(depth, DEPTH_MAX))}`;
+    return [isDecorated ? coloured(token, next, needle) : token, space];
+  });
+  return isDecorated ? parts : parts.join('');
+}
+
+function coloured(token: string, next: string | undefined, needle: Needle): View {
+  if (/^[{}[\],:]$/.test(token)) return token;
+  const kind = token.startsWith('"') ? 'string' : 'literal';
+  return html`<span class="json-${next === ':' ? 'name' : kind}">${marked(token, needle)}</span>`;
+}
+
+function patternOf({ text, ignoreCase }: NonNullable<Needle>): RegExp {
+  return new RegExp(`(${text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')})`, ignoreCase ? 'iu' : 'u');
+}
+
+function indexIn(text: string, needle: Needle): number {
+  return needle === undefined ? -1 : text.search(patternOf(needle));
+}
+
+function marked(text: string, needle: Needle): View {
+  if (needle === undefined) return text;
+  return text
+    .split(patternOf(needle))
+    .map((part, index) => (index % 2 === 0 ? part : html`<mark>${part}</mark>`));
+}

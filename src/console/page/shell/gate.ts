@@ -1,0 +1,106 @@
+import { h } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import type { Problem, Session } from '../../api.ts';
+import { ask, problemOf, SESSION_ENDED } from '../state/requests.ts';
+import { field, submitted, type Values } from '../ui/fields.ts';
+import { html, type View } from '../ui/html.ts';
+import { button, notice } from '../ui/parts.ts';
+import { failure } from '../ui/states.ts';
+import { brand, Shell } from './shell.ts';
+
+/** Shows the console if there is a session, and otherwise the way to get one. The URL stays as it is meanwhile. */
+export function Gate(): View {
+  const [session, setSession] = useState<Session>();
+  const [problem, setProblem] = useState<Problem>();
+  const [hasEnded, setEnded] = useState(false);
+  const [isLinkPrinted, setLinkPrinted] = useState(false);
+  const [isBusy, setBusy] = useState(false);
+
+  const attempt = async (work: () => Promise<void>): Promise<void> => {
+    setProblem(undefined);
+    setBusy(true);
+    await work().catch(error => setProblem(problemOf(error)));
+    setBusy(false);
+  };
+  const enter = (): Promise<void> =>
+    attempt(async () => {
+      const token = new URLSearchParams(location.hash.slice(1)).get('token');
+      if (token !== null) history.replaceState(null, '', location.pathname + location.search);
+      let found = await ask('GET /api/session', {});
+      try {
+        if (found.active === null && token !== null) found = await ask('POST /api/login', { token });
+      } finally {
+        setSession(found);
+      }
+    });
+  const logIn = ({ user = '', password = '', mechanism }: Values): Promise<void> =>
+    attempt(async () => {
+      if (!isBusy)
+        setSession(await ask('POST /api/login', { user, password, ...(mechanism && { mechanism }) }));
+    });
+  const logOut = async (): Promise<void> => {
+    await ask('POST /api/logout', {});
+    setEnded(false);
+    setLinkPrinted(false);
+    await enter();
+  };
+  const printLink = (): Promise<void> =>
+    attempt(async () => {
+      await ask('POST /api/new-link', {});
+      setLinkPrinted(true);
+    });
+
+  useEffect(() => {
+    const onEnded = (): void => {
+      setEnded(true);
+      setLinkPrinted(false);
+      setSession(old => old && { ...old, active: null });
+    };
+    void enter();
+    addEventListener('hashchange', enter);
+    addEventListener(SESSION_ENDED, onEnded);
+    return () => {
+      removeEventListener('hashchange', enter);
+      removeEventListener(SESSION_ENDED, onEnded);
+    };
+  }, []);
+  useEffect(() => {
+    if (session?.active !== null) return;
+    document.title = 'Log in · Odradek';
+    document.querySelector('input')?.focus();
+  }, [session]);
+
+  if (session === undefined) return problem && framed(html`<h1>No connection</h1>${failure(problem, enter)}`);
+  if (session.active !== null) return h(Shell, { ...session.active, readOnly: session.readOnly, logOut });
+  const remark = problem ? failure(problem) : hasEnded && notice('info', 'Your session has ended.');
+  if (session.login === 'password') return framed(loginForm(session.mechanisms, remark, isBusy, logIn));
+  return framed(html`<h1>Open the printed link</h1>
+    <p class="muted">The console has printed a link in the terminal where it was started. Each link works once.</p>
+    ${remark}
+    <div role="status">${isLinkPrinted && notice('good', 'A new link is in that terminal now.')}</div>
+    ${button('Print a new link', printLink, { kind: 'primary' })}`);
+}
+
+function framed(content: View): View {
+  return html`<main class="gate"><div class="card stack"><div class="brand">${brand()}</div>${content}</div></main>`;
+}
+
+function loginForm(
+  mechanisms: string[],
+  remark: View,
+  isBusy: boolean,
+  logIn: (values: Values) => void,
+): View {
+  const password = { type: 'password', required: true, autocomplete: 'current-password' };
+  return html`<form class="stack" onSubmit=${submitted(logIn)}>
+    <div class="stack tight">
+      <h1>Log in</h1>
+      <p class="muted">Use your Kafka login. The cluster's ACLs decide what you can see and do.</p>
+    </div>
+    ${field({ name: 'user', label: 'User', input: { required: true, autocomplete: 'username', autocapitalize: 'none' } })}
+    ${field({ name: 'password', label: 'Password', input: password })}
+    ${mechanisms.length > 1 && field({ name: 'mechanism', label: 'Mechanism', choices: mechanisms.map(name => [name, name]) })}
+    ${remark}
+    <button class="button primary" aria-disabled=${isBusy}>Log in</button>
+  </form>`;
+}

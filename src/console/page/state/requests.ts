@@ -1,0 +1,93 @@
+/* Requests to the console's JSON API, typed by its table of routes. */
+import type { Problem, Routes } from '../../api.ts';
+import { link, type Query } from './place.ts';
+
+type RouteWith<Part extends string> = {
+  [Route in keyof Routes]: Part extends keyof Routes[Route] ? Route : never;
+}[keyof Routes];
+
+export type JsonRoute = RouteWith<'response'>;
+export type RequestOf<Route extends keyof Routes> = Routes[Route]['request'];
+export type ResponseOf<Route extends JsonRoute> = Routes[Route]['response'];
+
+/** The event on `window` that tells that the server no longer knows the session. */
+export const SESSION_ENDED = 'session-ended';
+
+class ApiError extends Error {
+  readonly problem: Problem;
+
+  constructor(problem: Problem) {
+    super(problem.message);
+    this.problem = problem;
+  }
+}
+
+/** The connection to the console's own process has failed or was broken off. */
+export const NO_ANSWER: Problem = {
+  code: 'unreachable',
+  message: 'The console does not answer.',
+  advice: 'Check that the process which serves this page is still running, then try again.',
+  kafkaError: null,
+};
+
+export function problemOf(error: unknown): Problem {
+  if (error instanceof ApiError) return error.problem;
+  return { code: 'internal', message: String(error), advice: 'Load the page again.', kafkaError: null };
+}
+
+/** An error for input that the page refuses before it sends anything. */
+export function badInput(message: string): Error {
+  return new ApiError({ code: 'bad-request', message, advice: null, kafkaError: null });
+}
+
+function unreachable(): never {
+  throw new ApiError(NO_ANSWER);
+}
+
+async function send(route: keyof Routes, request: object, signal: AbortSignal | null): Promise<Response> {
+  const [method, path] = route.split(' ') as [string, string];
+  const headers = { 'Content-Type': 'application/json' };
+  const sent =
+    method === 'GET'
+      ? fetch(link(path, request as Query), { signal })
+      : fetch(path, { method, headers, body: JSON.stringify(request), signal });
+  const response = await sent.catch(unreachable);
+  if (response.ok) return response;
+  const { error = NO_ANSWER } = (await response.json().catch(unreachable)) as { error?: Problem };
+  if (error.code === 'no-session') dispatchEvent(new Event(SESSION_ENDED));
+  throw new ApiError(error);
+}
+
+export async function ask<Route extends JsonRoute>(
+  route: Route,
+  request: RequestOf<Route>,
+  signal: AbortSignal | null = null,
+): Promise<ResponseOf<Route>> {
+  return (await send(route, request, signal)).json().catch(unreachable);
+}
+
+/** Calls `onLines` with the lines of each piece of the answer, until the answer ends or `signal` aborts it. */
+export async function stream<Route extends RouteWith<'lines'>>(
+  route: Route,
+  request: RequestOf<Route>,
+  signal: AbortSignal,
+  onLines: (lines: Routes[Route]['lines'][]) => void,
+): Promise<void> {
+  const response = await send(route, request, signal);
+  const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
+  let rest = '';
+  for (;;) {
+    const { done, value } = await reader.read().catch(unreachable);
+    if (done || signal.aborted) return;
+    const lines = (rest + value).split('\n');
+    rest = lines.pop()!;
+    onLines(lines.map(line => JSON.parse(line)));
+  }
+}
+
+export function downloadLink<Route extends RouteWith<'download'>>(
+  route: Route,
+  request: RequestOf<Route>,
+): string {
+  return link(route.split(' ')[1]!, request as object as Query);
+}

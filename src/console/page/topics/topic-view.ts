@@ -1,0 +1,93 @@
+import { h } from 'preact';
+import type { ConfigEntry, Topic } from '../../api.ts';
+import { ProduceDialog } from '../actions/record-actions.ts';
+import { changeConfigDialog, deleteTopicDialog } from '../actions/topic-actions.ts';
+import { groupColumns } from '../groups/groups-view.ts';
+import { TopicRecords } from '../records/topic-records.ts';
+import { useFrame } from '../state/frame.ts';
+import { REFRESH_MS, useAnswer } from '../state/use-answer.ts';
+import { configTable } from '../ui/config-table.ts';
+import { count, size } from '../ui/format.ts';
+import { fact, heading, tabs } from '../ui/heading.ts';
+import type { View } from '../ui/html.ts';
+import { usePagedTable } from '../ui/paged-table.ts';
+import { button, iconButton, notice, prose } from '../ui/parts.ts';
+import { empty, loaded } from '../ui/states.ts';
+import { WhyCard, whyButton } from '../ui/why.ts';
+import { TopicPartitions } from './topic-partitions.ts';
+import { healthBadge, keeping } from './topics-view.ts';
+
+export function TopicView({ topic }: { topic: string }): View {
+  const { readOnly, open } = useFrame();
+  const answer = useAnswer('GET /api/topic', { topic }, REFRESH_MS);
+  const found = answer.data;
+  const actions = found && [
+    found.tier !== null && whyButton({ question: 'tier', topic }, 'How is the tier?'),
+    found.health !== 'ok' && whyButton({ question: 'isr', topic }, 'Why out of sync?'),
+    !readOnly &&
+      !found.internal && [
+        button('Delete', () => open(deleteTopicDialog(topic)), { icon: 'trash' }),
+        button('Produce', () => open(h(ProduceDialog, { topic, partitions: found.partitions })), {
+          icon: 'send',
+          kind: 'primary',
+        }),
+      ],
+  ];
+  const show = (described: Topic): View =>
+    tabs({ name: topic }, [
+      { id: 'records', label: 'Records', view: () => h(TopicRecords, { topic: described }) },
+      { id: 'partitions', label: 'Partitions', view: () => h(TopicPartitions, { topic: described }) },
+      { id: 'groups', label: 'Groups', view: () => h(TopicGroups, { topic }) },
+      { id: 'config', label: 'Configuration', view: () => h(TopicConfig, { topic }) },
+    ]);
+  return [
+    heading({ title: topic, parent: ['Topics', '/topics'], facts: found && factsOf(found), actions }),
+    found?.tier?.problem && notice('warn', prose(found.tier.problem)),
+    loaded(answer, show),
+    answer.problem?.code === 'not-found' && h(WhyCard, { question: { question: 'topic', topic } }),
+  ];
+}
+
+function factsOf(topic: Topic): View[] {
+  const { tier } = topic;
+  return [
+    healthBadge(topic.health),
+    fact('Records', count(topic.records)),
+    fact(tier === null ? 'Size' : 'On disk', size(topic.bytes)),
+    tier !== null && tier.remoteBytes !== null && fact('In the tier', size(tier.remoteBytes)),
+    tier !== null && fact('Records only in the tier', count(tier.remoteOnlyRecords)),
+    Boolean(tier?.copyLagBytes) && fact('Not yet copied', size(tier!.copyLagBytes)),
+    fact('Partitions', count(topic.partitions)),
+    fact('Replicas', topic.replicationFactor),
+    fact('Retention', keeping(topic)),
+  ];
+}
+
+function TopicGroups({ topic }: { topic: string }): View {
+  return usePagedTable(
+    'GET /api/topic-groups',
+    { topic },
+    {
+      noun: 'group',
+      columns: rows =>
+        groupColumns(rows)
+          .filter(({ title }) => title !== 'Topics')
+          .map(({ sort, ...column }) => (sort === 'id' ? { ...column, sort } : column)),
+      none: empty(
+        'No group reads this topic',
+        'A group appears here when it has committed an offset in the topic.',
+      ),
+    },
+  );
+}
+
+function TopicConfig({ topic }: { topic: string }): View {
+  const { readOnly, open } = useFrame();
+  const tools = (entry: ConfigEntry): View => [
+    whyButton({ question: 'config', key: entry.name, topic }),
+    !readOnly &&
+      !entry.readOnly &&
+      iconButton('edit', `Change ${entry.name}`, () => open(changeConfigDialog(topic, entry))),
+  ];
+  return configTable(useAnswer('GET /api/topic-config', { topic }), tools);
+}

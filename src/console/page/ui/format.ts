@@ -1,0 +1,79 @@
+/* Numbers, sizes and times as text. A `Long` is never rounded, unless the name of the function says so. */
+import type { Long } from '../../api.ts';
+
+/** Stands for a value that is unknown or absent. */
+export const UNKNOWN = '–';
+
+export function count(value: number | Long | null): string {
+  return value === null ? UNKNOWN : BigInt(value).toLocaleString('en-US');
+}
+
+/** `1 record`, `2,000 records`. */
+export function counted(value: number | Long, noun: string): string {
+  return `${count(value)} ${noun}${Number(value) === 1 ? '' : 's'}`;
+}
+
+/** `0.4`, `950`, `12.3K`. */
+export function rounded(value: number): string {
+  return value.toLocaleString('en-US', { notation: 'compact', maximumSignificantDigits: 3 });
+}
+
+export function size(bytes: number | null): string {
+  if (bytes === null) return UNKNOWN;
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
+  let [value, unit] = [bytes, 0];
+  for (; value >= 1024 && unit < units.length - 1; unit++) value /= 1024;
+  return `${value.toFixed(unit === 0 || value >= 100 ? 0 : 1)} ${units[unit]}`;
+}
+
+const TIME_UNITS = [
+  ['year', 365 * 86_400_000],
+  ['day', 86_400_000],
+  ['hour', 3_600_000],
+  ['minute', 60_000],
+  ['second', 1000],
+] as const;
+
+/** A length of time, rounded, in the largest unit that fits. */
+export function duration(ms: number): string {
+  const [unit, length] = TIME_UNITS.find(([, length]) => ms >= length) ?? [];
+  if (unit === undefined) return `${Math.round(ms)} ms`;
+  const value = Number((ms / length).toFixed(1));
+  return `${value.toLocaleString('en-US')} ${unit}${value === 1 ? '' : 's'}`;
+}
+
+/** A value of `retention.ms`. */
+export function retention(ms: Long | null): string {
+  if (ms === null) return UNKNOWN;
+  return Number(ms) < 0 || Number(ms) > Number.MAX_SAFE_INTEGER ? 'forever' : duration(Number(ms));
+}
+
+/** `2026-01-31 08:00:00.000` in the browser's time zone. A time that no calendar has stays a number. */
+export function localTime(ms: number | Long): string {
+  const date = new Date(Number(ms));
+  if (!(date.getFullYear() >= 0 && date.getFullYear() <= 9999)) return String(ms);
+  const shifted = new Date(date.getTime() - date.getTimezoneOffset() * 60_000);
+  return shifted.toISOString().slice(0, 23).replace('T', ' ');
+}
+
+/** `08:00:00` in the browser's time zone. */
+export function clockTime(ms: number): string {
+  return localTime(ms).slice(11, 19);
+}
+
+/** The short name of the browser's time zone. */
+export function timeZone(): string {
+  const parts = new Intl.DateTimeFormat('en-US', { timeZoneName: 'short' }).formatToParts();
+  return parts.find(part => part.type === 'timeZoneName')!.value;
+}
+
+/** `0–3, 7` for 0, 1, 2, 3 and 7. */
+export function ranges(numbers: readonly number[]): string {
+  const runs: [number, number][] = [];
+  for (const number of numbers.toSorted((a, b) => a - b)) {
+    const last = runs.at(-1);
+    if (last?.[1] === number - 1) last[1] = number;
+    else runs.push([number, number]);
+  }
+  return runs.map(([from, to]) => (from === to ? from : `${from}–${to}`)).join(', ');
+}
