@@ -19,6 +19,11 @@ const METADATA_MAX_AGE_MS = 2_000;
  * beginning whenever the coordinator moves).
  */
 const SESSION_MS = 6_000;
+/**
+ * If a new coordinator answers JoinGroup with COORDINATOR_LOAD_IN_PROGRESS, kafkajs sends its heartbeats there, but its
+ * commits to the old coordinator for ever. So a consumer that cannot commit for this long joins the group anew.
+ */
+const STUCK_COMMIT_MS = 15_000;
 
 /**
  * What the Java, Go and Python programs named `traffic` do, with kafkajs and in this process: a producer of numbers, a
@@ -138,6 +143,19 @@ export class KafkajsProgram {
   private async consume(): Promise<void> {
     await this.consumer.connect();
     await this.consumer.subscribe({ topics: [this.settings.topic], fromBeginning: true });
+    await this.join();
+    while (!this.stopped) {
+      await sleep(COMMIT_EVERY_MS);
+      await this.commit();
+    }
+    await this.commit();
+    // A consumer that is told to stop while kafkajs makes new fetchers, because a broker has come back, spins for ever:
+    // by then it has seen them all.
+    await sleep(2 * METADATA_MAX_AGE_MS);
+    await this.consumer.disconnect();
+  }
+
+  private async join(): Promise<void> {
     await this.consumer.run({
       autoCommit: false,
       eachBatch: async ({ batch, resolveOffset, heartbeat }) => {
@@ -150,15 +168,6 @@ export class KafkajsProgram {
         await heartbeat();
       },
     });
-    while (!this.stopped) {
-      await sleep(COMMIT_EVERY_MS);
-      await this.commit();
-    }
-    await this.commit();
-    // A consumer that is told to stop while kafkajs makes new fetchers, because a broker has come back, spins for ever:
-    // by then it has seen them all.
-    await sleep(2 * METADATA_MAX_AGE_MS);
-    await this.consumer.disconnect();
   }
 
   private async commit(): Promise<void> {
@@ -168,9 +177,14 @@ export class KafkajsProgram {
     );
     if (positions.length === 0) return;
     try {
-      await this.consumer.commitOffsets(
+      const committing = this.consumer.commitOffsets(
         positions.map(([partition, offset]) => ({ topic, partition, offset: `${offset}` })),
       );
+      const stuck = sleep(STUCK_COMMIT_MS, 'stuck', { ref: false });
+      if ((await Promise.race([committing, stuck])) !== 'stuck') return;
+      this.say('note\tconsumer: a commit gets no answer, joins anew');
+      await this.consumer.stop();
+      await this.join();
     } catch (error) {
       // A commit that was not acknowledged binds nobody; it is sent again with the next.
       this.say(`note\tconsumer: ${error}`);
