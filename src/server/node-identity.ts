@@ -105,7 +105,9 @@ function mayHaveUnlistedDirectory(
   used: ReadonlySet<string>,
   formatted: ReadonlyMap<string, Uuid>,
 ): boolean {
-  const registered = registeredNodes(disk, metadataLogDir).get(nodeId);
+  const nodes = registeredNodes(disk, metadataLogDir);
+  if (nodes === undefined) return used.size === 0;
+  const registered = nodes.get(nodeId);
   if (registered === undefined) return false;
   // Before metadata.version 3.7 a registration has no directory ids.
   if (registered.length === 0) return used.size === 0;

@@ -104,15 +104,16 @@ function readOwners(disk: Disk, metadataLog: string): Map<number, Uuid | undefin
 
 /**
  * Returns the nodes that are registered in the metadata log of a node's `directory`, each with the ids of its log
- * directories. Controllers, and brokers before metadata.version 3.7, register no directories.
+ * directories. Controllers, and brokers before metadata.version 3.7, register no directories. Returns `undefined` if
+ * damage hides a part of the log.
  */
-export function registeredNodes(disk: Disk, directory: string): Map<number, readonly Uuid[]> {
+export function registeredNodes(disk: Disk, directory: string): Map<number, readonly Uuid[]> | undefined {
   const metadataLog = join(directory, METADATA_DIRECTORY);
   const files = metadataFiles(disk, metadataLog);
   const newestSnapshot = files.filter(name => !name.endsWith(LOG_SUFFIX)).slice(-1);
   const segments = files.filter(name => name.endsWith(LOG_SUFFIX));
   const nodes = new Map<number, readonly Uuid[]>();
-  readBatches(disk, metadataLog, [...newestSnapshot, ...segments], ({ records }) => {
+  const isWhole = readBatches(disk, metadataLog, [...newestSnapshot, ...segments], ({ records }) => {
     for (const value of records) {
       const { type, data } = decodeMetadataRecord(value);
       if (type === 'RegisterBrokerRecord') nodes.set(data.brokerId, data.logDirs);
@@ -121,32 +122,36 @@ export function registeredNodes(disk: Disk, directory: string): Map<number, read
         nodes.set(data.controllerId, []);
     }
   });
-  return nodes;
+  return isWhole ? nodes : undefined;
 }
 
-/** Reads each file up to its first damaged batch. */
+/** Reads each file up to its first damaged batch, and returns whether there was none. A crash may cut the last one. */
 function readBatches(
   disk: Disk,
   metadataLog: string,
   names: readonly string[],
   take: (batch: CommittedBatch) => void,
-): void {
+): boolean {
+  let isWhole = true;
   for (const name of names) {
     try {
       const file = disk.openSync(join(metadataLog, name), 'read');
       try {
-        scanBatches(file, 0, file.sizeSync(), batch => {
+        const { outcome } = scanBatches(file, 0, file.sizeSync(), batch => {
           if (!batch.isValid()) return false;
           take(decodeBatch(batch));
           return true;
         });
+        isWhole &&= outcome === 'end' || (outcome === 'incomplete' && name === names.at(-1));
       } finally {
         file.closeSync();
       }
     } catch {
       // The node that owns the log reports the damage when it starts.
+      isWhole = false;
     }
   }
+  return isWhole;
 }
 
 function noteOwners({ records, controlRecords }: CommittedBatch, { voters, nodes }: Owners): void {

@@ -60,12 +60,13 @@ export function refuseLostDirectories(
   const hasRun = ({ config }: SupervisedNode): boolean => {
     const present = directoriesOf(config).flatMap(path => formatted.get(path) ?? []);
     const directoryIds: readonly Uuid[] | undefined = registered?.get(config.nodeId);
+    if (registered === undefined) return true;
     if (formatted.has(config.metadataLogDir))
       return directoryIds?.some(id => present.every(({ directoryId }) => directoryId !== id)) === true;
     // Controllers can be added only to a quorum that still exists and keeps its voters in the metadata log.
     const isVoter =
       config.processRoles.has('controller') && (controller === undefined || config.quorumVoters.length > 0);
-    return isVoter || registered === undefined || directoryIds !== undefined || present.length > 0;
+    return isVoter || directoryIds !== undefined || present.length > 0;
   };
   const lost = incomplete.find(hasRun);
   if (lost === undefined) return earlier.clusterId;

@@ -100,11 +100,15 @@ describe('a log directory that was in use and is empty at a start', () => {
   });
 });
 
-test('a path that is new in log.dirs of a broker that has run is formatted', async () => {
+test.each([
+  ['is formatted', false],
+  ['is left alone if damage hides the directories that it has used', true],
+])('a path that is new in log.dirs of a broker that has run %s', async (_, isDamaged) => {
   const { first, second } = twoDirectories();
   const broker = await TestBroker.start({ properties: { 'log.dirs': first } });
   onTestFinished(() => broker.close());
   await broker.stop();
+  if (isDamaged) writeFileSync(join(first, '__cluster_metadata-0', `${'0'.repeat(20)}.log`), Buffer.alloc(99, 0xff), { flag: 'r+' });
   const { config } = loadKafkaConfig({
     file: undefined,
     overrides: Object.entries({
@@ -118,5 +122,5 @@ test('a path that is new in log.dirs of a broker that has run is formatted', asy
     hostName: 'localhost',
   });
   const { directoryIds } = loadIdentity(new NodeRuntime(), new MemoryLogger(), config);
-  expect([...directoryIds.keys()]).toEqual([first, second]);
+  expect([...directoryIds.keys()]).toEqual(isDamaged ? [first] : [first, second]);
 });

@@ -76,7 +76,7 @@ export function withEpoch(assignment: Assignment, epoch: number): AssignmentWith
   return assigned;
 }
 
-/** The same partitions with epoch 0, for a static member that has left and may return. */
+/** Returns `assigned` with epoch 0 for each partition, for a static member that has left and may return. */
 export function withoutEpochs(assigned: AssignmentWithEpochs): AssignmentWithEpochs {
   return new Map(
     Array.from(assigned, ([id, partitions]) => [
