@@ -158,14 +158,19 @@ export class LeaderEpochFileCache {
     const { earliest } = this;
     // Apache Kafka may list an epoch without records, with the start offset of the next one.
     const entries = history.filter(({ startOffset }, slot) => history[slot + 1]?.startOffset !== startOffset);
-    const older = entries.filter(({ startOffset }) => earliest === undefined || startOffset < earliest.startOffset);
+    const older = entries.filter(
+      ({ startOffset }) => earliest === undefined || startOffset < earliest.startOffset,
+    );
     const isOrdered = entries.every((entry, slot) => {
       const before = entries[slot - 1];
       return before === undefined || (entry.epoch > before.epoch && entry.startOffset > before.startOffset);
     });
-    const agrees = entries.slice(older.length).every(each => this.epochForOffset(each.startOffset) === each.epoch);
+    const agrees = entries
+      .slice(older.length)
+      .every(each => this.epochForOffset(each.startOffset) === each.epoch);
     const last = older.at(-1);
-    if (!isOrdered || !agrees || (last?.epoch ?? -1) > (earliest?.epoch ?? Number.POSITIVE_INFINITY)) return false;
+    if (!isOrdered || !agrees || (last?.epoch ?? -1) > (earliest?.epoch ?? Number.POSITIVE_INFINITY))
+      return false;
     if (last === undefined) return true;
     this.epochs = [...older, ...this.epochs.slice(last.epoch === earliest?.epoch ? 1 : 0)];
     this.changed = true;
@@ -177,7 +182,9 @@ export class LeaderEpochFileCache {
    * after a remote segment needs its epochs on disk first.
    */
   announce(entries: readonly EpochEntry[]): void {
-    this.announced = entries.filter(({ startOffset }, slot) => entries[slot + 1]?.startOffset !== startOffset);
+    this.announced = entries.filter(
+      ({ startOffset }, slot) => entries[slot + 1]?.startOffset !== startOffset,
+    );
     this.changed = true;
   }
 

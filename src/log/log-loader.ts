@@ -426,7 +426,8 @@ class LogLoader {
       (lastEpoch !== undefined && lastEpoch >= 0 && epochs.latestEpoch !== lastEpoch);
     if (suspect) {
       const firstBase = this.segments.first!.baseOffset;
-      const remote = logStartOffset < firstBase ? epochs.entries.filter(each => each.startOffset < firstBase) : [];
+      const remote =
+        logStartOffset < firstBase ? epochs.entries.filter(each => each.startOffset < firstBase) : [];
       const storedEpoch = epochs.epochForOffset(firstBase);
       epochs.clear();
       for (const segment of this.segments.all) {

@@ -65,4 +65,7 @@ export interface RemoteLog {
 }
 
 /** The part of a {@link RemoteLog} that reads records. */
-export type RemoteRecordSource = Pick<RemoteLog, 'mayRead' | 'read' | 'offsetByTimestamp' | 'offsetOfMaxTimestamp'>;
+export type RemoteRecordSource = Pick<
+  RemoteLog,
+  'mayRead' | 'read' | 'offsetByTimestamp' | 'offsetOfMaxTimestamp'
+>;

@@ -440,7 +440,10 @@ export class UnifiedLog implements LocalLogOwner {
   get hasAllEpochs(): boolean {
     const { logStartOffset, localLogStartOffset } = this;
     const { earliest } = this.leaderEpochCache;
-    return logStartOffset === localLogStartOffset || (earliest !== undefined && earliest.startOffset <= logStartOffset);
+    return (
+      logStartOffset === localLogStartOffset ||
+      (earliest !== undefined && earliest.startOffset <= logStartOffset)
+    );
   }
 
   /**

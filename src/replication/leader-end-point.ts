@@ -21,7 +21,9 @@ export interface LeaderEndPoint {
     onFrame: (frame: MemoryReference) => void,
   ): Promise<Infer<typeof FetchResponse>>;
   listOffsets(body: Input<typeof ListOffsetsRequest>): Promise<Infer<typeof ListOffsetsResponse>>;
-  offsetForLeaderEpoch(body: Input<typeof OffsetForLeaderEpochRequest>): Promise<Infer<typeof OffsetForLeaderEpochResponse>>;
+  offsetForLeaderEpoch(
+    body: Input<typeof OffsetForLeaderEpochRequest>,
+  ): Promise<Infer<typeof OffsetForLeaderEpochResponse>>;
   /** Rejects the requests in flight. */
   close(): void;
 }
@@ -64,7 +66,9 @@ export class RemoteLeaderEndPoint implements LeaderEndPoint {
     return this.client.send(this.addressOrThrow(), LIST_OFFSETS, body, { timeoutMs: this.timeoutMs() });
   }
 
-  async offsetForLeaderEpoch(body: Input<typeof OffsetForLeaderEpochRequest>): Promise<Infer<typeof OffsetForLeaderEpochResponse>> {
+  async offsetForLeaderEpoch(
+    body: Input<typeof OffsetForLeaderEpochRequest>,
+  ): Promise<Infer<typeof OffsetForLeaderEpochResponse>> {
     return this.client.send(this.addressOrThrow(), EPOCH_ENDS, body, { timeoutMs: this.timeoutMs() });
   }
 

@@ -68,7 +68,10 @@ export async function startFromTier(
   }
   const { remote } = log;
   if (remote === undefined || !log.isTiered) {
-    throw new KafkaError(Errors.REPLICA_NOT_AVAILABLE, 'the leader refers to the tier, which is not open here yet');
+    throw new KafkaError(
+      Errors.REPLICA_NOT_AVAILABLE,
+      'the leader refers to the tier, which is not open here yet',
+    );
   }
   const remoteState = await remote.stateAfter(last.offset, last.leaderEpoch);
   await log.settled();

@@ -162,7 +162,8 @@ export class LogDirectory {
     const offsetsNow = (): PartitionOffset[] => {
       for (const log of logsNow()) {
         const { logStartOffset } = log;
-        if (log.isTiered || logStartOffset !== log.segments.first!.baseOffset) written.push([log, logStartOffset]);
+        if (log.isTiered || logStartOffset !== log.segments.first!.baseOffset)
+          written.push([log, logStartOffset]);
         else log.checkpointedStartOffset = undefined;
       }
       return written.map(([{ topicPartition }, offset]) => ({ topicPartition, offset }));

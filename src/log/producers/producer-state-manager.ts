@@ -360,7 +360,10 @@ export class ProducerStateManager {
   }
 
   private writeSnapshot(): void {
-    this.addSnapshot(this.endOffset, ProducerSnapshotFile.format(this.producers.values(), this.producers.size));
+    this.addSnapshot(
+      this.endOffset,
+      ProducerSnapshotFile.format(this.producers.values(), this.producers.size),
+    );
     this.lastSnapshot = this.endOffset;
   }
 
@@ -387,7 +390,8 @@ export class ProducerStateManager {
       ProducerSnapshotFile.parse(content);
       return content;
     } catch (error) {
-      if (error instanceof CorruptSnapshotError || (error as { code?: string }).code === 'ENOENT') return undefined;
+      if (error instanceof CorruptSnapshotError || (error as { code?: string }).code === 'ENOENT')
+        return undefined;
       throw error;
     }
   }

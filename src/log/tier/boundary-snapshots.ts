@@ -37,7 +37,13 @@ export async function snapshotAt(
     .filter(each => each > log.logStartOffset && each < offset)
     .findLast(each => producerState.readSnapshot(each) !== undefined);
   const never = (): number => Number.POSITIVE_INFINITY;
-  const state = new ProducerStateManager(disk, logger, log.directory, from === undefined ? [] : [from], never);
+  const state = new ProducerStateManager(
+    disk,
+    logger,
+    log.directory,
+    from === undefined ? [] : [from],
+    never,
+  );
   state.truncateAndReload(log.logStartOffset, offset, runtime.clock.wallMs());
   const first = segments.floor(state.mapEndOffset) ?? segments.first!;
   const hasChanged = (): boolean => log.life !== life || first.deleted;
@@ -53,7 +59,11 @@ export async function snapshotAt(
 }
 
 /** Makes the snapshot at `offset` and its name durable. Rejects with a `DiskError`. */
-export async function syncSnapshot({ disk }: LogEnvironment, log: SnapshottedLog, offset: Offset): Promise<void> {
+export async function syncSnapshot(
+  { disk }: LogEnvironment,
+  log: SnapshottedLog,
+  offset: Offset,
+): Promise<void> {
   const file = disk.openSync(log.producerState.snapshotPath(offset), 'existing');
   try {
     await file.sync();

@@ -20,7 +20,8 @@ export interface LocalExcess {
 export function beyondLocalRetention(log: RetainedLog, remote: RemoteLog, nowMs: number): LocalExcess {
   const { config, segments } = log;
   const limitMs = config.localRetentionMs === AS_TOTAL ? config.retentionMs : config.localRetentionMs;
-  const limitBytes = config.localRetentionBytes === AS_TOTAL ? config.retentionBytes : config.localRetentionBytes;
+  const limitBytes =
+    config.localRetentionBytes === AS_TOTAL ? config.retentionBytes : config.localRetentionBytes;
   let excessBytes = limitBytes >= 0 ? log.sizeInBytes - limitBytes : 0;
   let upTo = segments.first!.baseOffset;
   let setting = `local.retention.ms=${limitMs}`;
@@ -40,7 +41,11 @@ export function beyondLocalRetention(log: RetainedLog, remote: RemoteLog, nowMs:
     excessBytes -= segment.writtenBytes;
     upTo = next;
   }
-  return { upTo, mustRoll, cause: { reason: 'they are in the tier, and the local copy has expired', setting } };
+  return {
+    upTo,
+    mustRoll,
+    cause: { reason: 'they are in the tier, and the local copy has expired', setting },
+  };
 }
 
 /** The time of the last write counts too, so that timestamps of the future do not keep a segment on the disk. */

@@ -22,7 +22,12 @@ export interface TieredLog extends CutLog, CopiedLog, RemotelyReadLog {
   readonly isFuture: boolean;
   readonly hasAllEpochs: boolean;
   readonly checkpointedStartOffset: Offset | undefined;
-  read(startOffset: Offset, maxBytes: number, isolation: FetchIsolation, minOneMessage: boolean): FetchDataInfo;
+  read(
+    startOffset: Offset,
+    maxBytes: number,
+    isolation: FetchIsolation,
+    minOneMessage: boolean,
+  ): FetchDataInfo;
   roll(): void;
 }
 
@@ -73,14 +78,18 @@ export class LogTier {
     const request = { startOffset, maxOffset, maxBytes, minOneMessage, onlyCommitted };
     if (startOffset >= maxOffset || (maxBytes <= 0 && !minOneMessage)) return withoutRecords(request);
     const found = reads.read(this.log, this.readableRemote(), request);
-    return 'continuesAt' in found ? this.log.read(found.continuesAt, maxBytes, isolation, minOneMessage) : found;
+    return 'continuesAt' in found
+      ? this.log.read(found.continuesAt, maxBytes, isolation, minOneMessage)
+      : found;
   }
 
   /** The remote log, or one that refuses all reads: without all epochs, a read would take missing segments for gaps. */
   private readableRemote(): RemoteRecordSource {
     const { remote, hasAllEpochs } = this.log;
     if (remote !== undefined && hasAllEpochs) return remote;
-    const reason = hasAllEpochs ? 'this broker has not opened the tier yet' : 'their leader epochs are not restored yet';
+    const reason = hasAllEpochs
+      ? 'this broker has not opened the tier yet'
+      : 'their leader epochs are not restored yet';
     const refuse = (): Promise<never> => Promise.reject(tierNotReadyError(reason));
     return { mayRead: true, read: refuse, offsetByTimestamp: refuse, offsetOfMaxTimestamp: refuse };
   }
@@ -94,10 +103,12 @@ export class LogTier {
     const { local, offsets, queries } = this.parts;
     local.checkOnline();
     if (target === ListOffsetsTimestamp.LATEST_TIERED) return latestTiered(log, log.remote);
-    if (target === ListOffsetsTimestamp.EARLIEST_PENDING_UPLOAD) return earliestPendingUpload(log, log.remote);
+    if (target === ListOffsetsTimestamp.EARLIEST_PENDING_UPLOAD)
+      return earliestPendingUpload(log, log.remote);
     const bound = offsets.upperBound(isolation);
     let found = await queries.fetchOffsetByTimestamp(target, 'logEnd');
-    if (log.logStartOffset < log.localLogStartOffset) found = await bestOfBoth(this.readableRemote(), target, found);
+    if (log.logStartOffset < log.localLogStartOffset)
+      found = await bestOfBoth(this.readableRemote(), target, found);
     return found !== undefined && found.offset < bound ? found : undefined;
   }
 
@@ -169,7 +180,10 @@ export class LogTier {
     if (log.checkpointedStartOffset === logStartOffset) return;
     await this.environment.tier?.writeLogStartOffsets(log.logDirectory);
     if ((log.checkpointedStartOffset ?? -1) >= logStartOffset) return;
-    throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `the log start offset of ${log.directory} cannot be written`);
+    throw new KafkaError(
+      Errors.KAFKA_STORAGE_ERROR,
+      `the log start offset of ${log.directory} cannot be written`,
+    );
   }
 
   // Histories that come from elsewhere.
@@ -182,7 +196,10 @@ export class LogTier {
       if (!log.leaderEpochCache.prepend(epochs.filter(({ startOffset }) => startOffset < log.logEndOffset))) {
         return false;
       }
-      cutter.maybeIncrementLogStartOffset(min64(logStartOffset, log.localLogStartOffset), 'the start of the tier');
+      cutter.maybeIncrementLogStartOffset(
+        min64(logStartOffset, log.localLogStartOffset),
+        'the start of the tier',
+      );
       log.leaderEpochCache.truncateFromStart(log.logStartOffset);
       await local.persistBesideSegments();
       await this.persistLogStartOffset();
@@ -232,7 +249,8 @@ export class LogTier {
         for (const step of steps) {
           await step();
           local.checkOnline();
-          if (!isWanted() || log.life !== life || log.stagedEndOffset !== logStartOffset) throw logChangedError();
+          if (!isWanted() || log.life !== life || log.stagedEndOffset !== logStartOffset)
+            throw logChangedError();
         }
       } catch (error) {
         // A truncation has removed both already, and another start may have put its own in their place.

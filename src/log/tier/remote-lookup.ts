@@ -24,11 +24,16 @@ export function latestTiered(log: RemoteLookupLog, remote: RemoteLog | undefined
     throw tierNotReadyError('this broker has not loaded the list of remote segments yet');
   }
   const last = remote?.lastCopied;
-  return last === undefined ? NO_OFFSET : { timestamp: -1, offset: last.offset, leaderEpoch: last.leaderEpoch };
+  return last === undefined
+    ? NO_OFFSET
+    : { timestamp: -1, offset: last.offset, leaderEpoch: last.leaderEpoch };
 }
 
 /** The answer for EARLIEST_PENDING_UPLOAD (KIP-1023); offset -1 while it is not known. */
-export function earliestPendingUpload(log: RemoteLookupLog, remote: RemoteLog | undefined): TimestampAndOffset {
+export function earliestPendingUpload(
+  log: RemoteLookupLog,
+  remote: RemoteLog | undefined,
+): TimestampAndOffset {
   const last = remote?.lastCopied;
   if (last === undefined && log.logStartOffset < log.localLogStartOffset) return NO_OFFSET;
   const offset = max64(add64(last?.offset ?? -1, 1), log.logStartOffset);

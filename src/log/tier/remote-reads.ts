@@ -104,7 +104,8 @@ export class RemoteReads {
     for (const download of this.downloads.get(log) ?? []) {
       const { request } = download;
       if (download.life !== log.life || download.servedUpTo === startOffset) this.drop(download);
-      else if (request.startOffset === startOffset && request.onlyCommitted === onlyCommitted) found = download;
+      else if (request.startOffset === startOffset && request.onlyCommitted === onlyCommitted)
+        found = download;
     }
     return found;
   }
@@ -145,7 +146,11 @@ export class RemoteReads {
       const data = await remote.read(download.request);
       if (data === undefined) this.end(download, { continuesAt }, 0);
       else if (data.sizeInBytes > 0) this.end(download, recordsOf(data), data.sizeInBytes);
-      else throw new KafkaError(Errors.REPLICA_NOT_AVAILABLE, 'the records are not committed on this replica yet');
+      else
+        throw new KafkaError(
+          Errors.REPLICA_NOT_AVAILABLE,
+          'the records are not committed on this replica yet',
+        );
     } catch (cause) {
       this.resize(download, READ_BYTES_MIN);
       const leftMs = startedMs + FAILURE_DELAY_MS - clock.monotonicMs();

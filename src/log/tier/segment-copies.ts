@@ -61,7 +61,11 @@ export async function openCopy(
   const epochs = below
     .filter((_entry, slot) => (below[slot + 1]?.startOffset ?? nextOffset) > start)
     .map(({ epoch, startOffset }) => ({ epoch, startOffset: max64(startOffset, start) }));
-  const indexes = { ...indexesOf(environment, log, segment), producerSnapshot, leaderEpochs: formatEpochs(below) };
+  const indexes = {
+    ...indexesOf(environment, log, segment),
+    producerSnapshot,
+    leaderEpochs: formatEpochs(below),
+  };
   return { ...describe(segment, nextOffset), epochs, indexes, ...holdOpen(log, segment) };
 }
 
@@ -106,7 +110,10 @@ function holdOpen(log: CopiedLog, segment: LogSegment): Pick<SegmentCopy, 'read'
       }
       if (log.life !== life) throw logChangedError();
       if (count === target.length) return;
-      throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `${segment.log.path} ends at ${position + count} bytes`);
+      throw new KafkaError(
+        Errors.KAFKA_STORAGE_ERROR,
+        `${segment.log.path} ends at ${position + count} bytes`,
+      );
     },
     close() {
       if (isOpen) segment.log.unpin();

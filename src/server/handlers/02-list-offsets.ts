@@ -152,7 +152,10 @@ async function listOne(
     if (timestamp === LATEST && isolation !== 'logEnd') checkOffsetsAreKnown(context, partition, log);
     let lookup = log.fetchOffsetByTimestamp(timestamp, isolation);
     if (readsTier(timestamp, log)) {
-      const timeoutMs = request.timeoutMs > 0 ? request.timeoutMs : broker.config.long('remote.list.offsets.request.timeout.ms');
+      const timeoutMs =
+        request.timeoutMs > 0
+          ? request.timeoutMs
+          : broker.config.long('remote.list.offsets.request.timeout.ms');
       lookup = awaitRemoteLookup(lookup, partition, broker.runtime.timers, timeoutMs);
     }
     const found = await lookup;

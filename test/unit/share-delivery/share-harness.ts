@@ -209,7 +209,7 @@ export class TestDeadLetters implements DeadLetterTopics {
 
 /** Share groups of one partition, with a clock that the test moves. */
 export class ShareWorld {
-  readonly runtime = new ManualRuntime();
+  readonly runtime: ManualRuntime;
   readonly logger = new MemoryLogger();
   readonly log = new TestLog();
   readonly persister = new MemoryPersister();
@@ -218,13 +218,15 @@ export class ShareWorld {
   maxSessions = 10;
   readonly manager: SharePartitionManager;
 
-  constructor() {
-    const { runtime, logger, persister } = this;
+  /** With `logs` the groups read those, and not {@link log}. */
+  constructor(runtime = new ManualRuntime(), logs?: ShareLogs) {
+    this.runtime = runtime;
+    const { logger, persister } = this;
     this.manager = new SharePartitionManager({
       runtime,
       logger,
       persister,
-      logs: this.log,
+      logs: logs ?? this.log,
       deadLetters: new DeadLetterQueue(runtime, logger, this.deadLetters),
       config: (): ShareDeliveryConfig => shareDeliveryConfig({ int: key => BROKER[key]! }, this.config, true),
       maxSessions: () => this.maxSessions,
