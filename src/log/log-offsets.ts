@@ -2,12 +2,11 @@ import { max64, min64, type Offset } from '../base/int64.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { FetchIsolation } from './read/fetch-data-info.ts';
 import type { ProducerStateManager } from './producers/producer-state-manager.ts';
-import type { LogSegments } from './segment/log-segments.ts';
 
 /** The log whose offsets these are. */
 interface WrittenLog {
   readonly logEndOffset: Offset;
-  readonly segments: LogSegments;
+  readonly segments: { readonly first: { readonly baseOffset: Offset } | undefined };
 }
 
 /**

@@ -10,7 +10,7 @@ import { batchOf, markerOf } from './log-fixture.ts';
 
 /** The offsets of a log whose end is moved by hand. */
 class Harness {
-  readonly log = { logEndOffset: 100 as Offset };
+  readonly log = { logEndOffset: 100 as Offset, segments: { first: { baseOffset: 0 } } };
   readonly producerState: ProducerStateManager;
   readonly offsets: LogOffsets;
 

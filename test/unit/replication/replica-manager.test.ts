@@ -114,6 +114,7 @@ describe('the replica manager', () => {
         brokerId,
         fetch: () => new Promise(() => {}),
         listOffsets: () => new Promise(() => {}),
+        offsetForLeaderEpoch: () => new Promise(() => {}),
         close() {},
       }),
       alterPartition: () => new Promise(() => {}),
