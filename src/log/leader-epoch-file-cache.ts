@@ -1,5 +1,5 @@
 import type { LeaderEpoch, Offset } from '../base/int64.ts';
-import { parseInt64 } from '../base/int64.ts';
+import { max64, parseInt64 } from '../base/int64.ts';
 import type { Disk } from '../runtime/runtime.ts';
 import { CheckpointFile, CorruptCheckpointError } from './directories/checkpoint-file.ts';
 import { type NextContent, ReplacedFile } from './disk/replaced-file.ts';
@@ -45,25 +45,7 @@ export class LeaderEpochFileCache {
   load(): void {
     this.epochs = [];
     if (!this.fileExists) return;
-    const read: EpochEntry[] = [];
-    for (const line of CheckpointFile.read(this.disk, this.path) ?? []) {
-      const [epochText, offsetText, ...rest] = line.trim().split(/\s+/);
-      const startOffset = offsetText === undefined ? undefined : parseInt64(offsetText);
-      const last = read.at(-1);
-      const ordered =
-        last === undefined || (Number(epochText) > last.epoch && startOffset! > last.startOffset);
-      if (
-        !/^\d{1,10}$/.test(epochText ?? '') ||
-        startOffset === undefined ||
-        startOffset < 0 ||
-        rest.length > 0 ||
-        !ordered
-      ) {
-        throw new CorruptCheckpointError(this.path, `'${line}' is not an entry in order`);
-      }
-      read.push({ epoch: Number(epochText), startOffset });
-    }
-    this.epochs = read;
+    this.epochs = entriesOf(CheckpointFile.read(this.disk, this.path) ?? [], this.path);
   }
 
   get entries(): readonly EpochEntry[] {
@@ -182,9 +164,7 @@ export class LeaderEpochFileCache {
    * after a remote segment needs its epochs on disk first.
    */
   announce(entries: readonly EpochEntry[]): void {
-    this.announced = entries.filter(
-      ({ startOffset }, slot) => entries[slot + 1]?.startOffset !== startOffset,
-    );
+    this.announced = entries;
     this.changed = true;
   }
 
@@ -238,7 +218,41 @@ export class LeaderEpochFileCache {
   }
 }
 
+/** The epochs that have records in [`from`, `to`). None of them starts below `from`. */
+export function epochsBetween(entries: readonly EpochEntry[], from: Offset, to: Offset): EpochEntry[] {
+  return entries
+    .map(({ epoch, startOffset }) => ({ epoch, startOffset: max64(startOffset, from) }))
+    .filter(({ startOffset }, slot, all) => startOffset < to && startOffset !== all[slot + 1]?.startOffset);
+}
+
 /** The content of a `leader-epoch-checkpoint` with `entries`. */
 export function formatEpochs(entries: readonly EpochEntry[]): Buffer {
   return CheckpointFile.format(entries.map(({ epoch, startOffset }) => `${epoch} ${startOffset}`));
+}
+
+/** Reads the content of a `leader-epoch-checkpoint`. Throws {@link CorruptCheckpointError}, which names it `name`. */
+export function parseEpochs(content: Buffer, name: string): EpochEntry[] {
+  return entriesOf(CheckpointFile.parse(content, name), name);
+}
+
+function entriesOf(lines: readonly string[], name: string): EpochEntry[] {
+  const read: EpochEntry[] = [];
+  for (const line of lines) {
+    const [epochText, offsetText, ...rest] = line.trim().split(/\s+/);
+    const startOffset = offsetText === undefined ? undefined : parseInt64(offsetText);
+    const last = read.at(-1);
+    const ordered =
+      last === undefined || (Number(epochText) > last.epoch && startOffset! > last.startOffset);
+    if (
+      !/^\d{1,10}$/.test(epochText ?? '') ||
+      startOffset === undefined ||
+      startOffset < 0 ||
+      rest.length > 0 ||
+      !ordered
+    ) {
+      throw new CorruptCheckpointError(name, `'${line}' is not an entry in order`);
+    }
+    read.push({ epoch: Number(epochText), startOffset });
+  }
+  return read;
 }

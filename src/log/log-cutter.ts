@@ -115,7 +115,6 @@ export class LogCutter {
     local.truncateFullyAndStartAt(offset);
     leaderEpochCache.clear();
     for (const { epoch, startOffset } of epochs) leaderEpochCache.assign(epoch, startOffset);
-    leaderEpochCache.truncateFromStart(offsets.logStartOffset);
     producerState.truncateAndReload(offsets.logStartOffset, offset, this.environment.runtime.clock.wallMs());
     offsets.updateFirstUnstableOffset();
     log.updateHighWatermark(offset);

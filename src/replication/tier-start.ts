@@ -1,4 +1,4 @@
-import { type LeaderEpoch, type Offset, sub64 } from '../base/int64.ts';
+import { type LeaderEpoch, max64, type Offset, sub64 } from '../base/int64.ts';
 import type { Logger } from '../base/logger.ts';
 import { ListOffsetsTimestamp } from '../log/read/log-offset-lookup.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
@@ -77,7 +77,7 @@ export async function startFromTier(
   await log.settled();
   if (!isWanted()) return;
   const { logEndOffset } = log;
-  await log.startAfter(remoteState, logStartOffset, isWanted);
+  await log.startAfter(remoteState, max64(logStartOffset, log.logStartOffset), isWanted);
   state.hasStartedFromTier = true;
   // The records that the leader gave in this epoch are gone, so a divergence is no contradiction.
   state.hasAppended = false;

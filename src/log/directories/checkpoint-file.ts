@@ -19,7 +19,11 @@ export const CheckpointFile = {
   /** Returns the entries; `undefined` if the file does not exist. Throws {@link CorruptCheckpointError}. */
   read(disk: Disk, path: string): string[] | undefined {
     if (disk.statSync(path) === undefined) return undefined;
-    const content = disk.readFileSync(path);
+    return CheckpointFile.parse(disk.readFileSync(path), path);
+  },
+
+  /** Returns the entries in `content`. Throws {@link CorruptCheckpointError}. */
+  parse(content: Buffer, path: string): string[] {
     // Kafka creates the file empty, before it writes the first entries.
     if (content.length === 0) return [];
     const lines = content.toString('utf8').split('\n');

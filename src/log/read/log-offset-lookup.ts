@@ -103,7 +103,8 @@ function* searchSegment(
   return found;
 }
 
-function firstRecord(
+/** The first record of `batch` at or above `startOffset` whose timestamp is >= `target`. */
+export function firstRecord(
   batch: RecordBatch,
   target: Timestamp,
   startOffset: Offset,

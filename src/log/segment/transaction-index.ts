@@ -3,7 +3,7 @@ import type { LogFile } from './file-handle-cache.ts';
 import { CorruptIndexError, IndexFile } from './index-file.ts';
 import type { ReadSteps } from './read-steps.ts';
 
-const ABORTED_TXN_BYTES = 34;
+export const ABORTED_TXN_BYTES = 34;
 
 export interface AbortedTxn {
   readonly producerId: ProducerId;
@@ -62,14 +62,7 @@ export class TransactionIndex {
   }
 
   entry(slot: number): AbortedTxn {
-    const at = slot * ABORTED_TXN_BYTES;
-    const { buffer } = this.index;
-    return {
-      producerId: readInt64(buffer, at + 2),
-      firstOffset: readInt64(buffer, at + 10),
-      lastOffset: readInt64(buffer, at + 18),
-      lastStableOffset: readInt64(buffer, at + 26),
-    };
+    return abortedTxnAt(this.index.buffer, slot * ABORTED_TXN_BYTES);
   }
 
   append(txn: AbortedTxn): void {
@@ -111,4 +104,14 @@ export class TransactionIndex {
   truncateTo(offset: Offset): void {
     this.index.truncateToEntries(this.firstEndingAtOrAfter(offset));
   }
+}
+
+/** The entry at position `at` of a transaction index. */
+export function abortedTxnAt(buffer: Buffer, at: number): AbortedTxn {
+  return {
+    producerId: readInt64(buffer, at + 2),
+    firstOffset: readInt64(buffer, at + 10),
+    lastOffset: readInt64(buffer, at + 18),
+    lastStableOffset: readInt64(buffer, at + 26),
+  };
 }

@@ -1,6 +1,6 @@
 import { min64, type Offset, type Timestamp } from '../../base/int64.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
-import type { EpochEntry } from '../leader-epoch-file-cache.ts';
+import { type EpochEntry, epochsBetween } from '../leader-epoch-file-cache.ts';
 import type { LocalLog } from '../local-log.ts';
 import type { CutLog, LogCutter } from '../log-cutter.ts';
 import type { LogEnvironment } from '../log-environment.ts';
@@ -231,7 +231,7 @@ export class LogTier {
     const { nextOffset } = state;
     return this.onDisk(async () => {
       const snapshot = checkedSnapshot(state.producerSnapshot, nextOffset);
-      const epochs = state.epochs.filter(({ startOffset }) => startOffset < nextOffset);
+      const epochs = epochsBetween(state.epochs, logStartOffset, nextOffset);
       cutter.truncateFullyAndStartAt(logStartOffset, logStartOffset);
       if (nextOffset <= logStartOffset) return;
       const { life } = log;

@@ -1,6 +1,6 @@
 import { max64, type Offset } from '../../base/int64.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
-import { formatEpochs, type LeaderEpochFileCache } from '../leader-epoch-file-cache.ts';
+import { epochsBetween, formatEpochs, type LeaderEpochFileCache } from '../leader-epoch-file-cache.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { collectAbortedTxns, type TransactionalLog } from '../read/aborted-transactions.ts';
 import { DiskBytes } from '../segment/disk-bytes.ts';
@@ -9,6 +9,9 @@ import type { LogSegment } from '../segment/log-segment.ts';
 import { runInTurns } from '../segment/read-steps.ts';
 import type { ClosedSegment, SegmentCopy, SegmentIndexFiles } from '../segment-copy.ts';
 import { logChangedError, type SnapshottedLog, snapshotAt } from './boundary-snapshots.ts';
+
+/** A segment that this process has written so lately is copied without a check: its batches were checked then. */
+const TRUSTED_MS = 600_000;
 
 /** The log whose segments are copied. */
 export interface CopiedLog extends SnapshottedLog, TransactionalLog {
@@ -50,6 +53,8 @@ export async function openCopy(
   let producerSnapshot: Buffer;
   try {
     producerSnapshot = await snapshotAt(environment, log, nextOffset);
+    const writtenMsAgo = environment.runtime.clock.wallMs() - (segment.lastStagedMs ?? 0);
+    if (!isGone() && writtenMsAgo > TRUSTED_MS) await checkBatches(segment);
     if (!isGone()) await runInTurns(segment.indexes.prepareSteps(), 0);
   } catch (error) {
     if (isGone()) return undefined;
@@ -57,16 +62,27 @@ export async function openCopy(
   }
   if (isGone()) return undefined;
   const below = log.leaderEpochCache.entries.filter(({ startOffset }) => startOffset < nextOffset);
-  const start = max64(baseOffset, log.logStartOffset);
-  const epochs = below
-    .filter((_entry, slot) => (below[slot + 1]?.startOffset ?? nextOffset) > start)
-    .map(({ epoch, startOffset }) => ({ epoch, startOffset: max64(startOffset, start) }));
+  const epochs = epochsBetween(below, max64(baseOffset, log.logStartOffset), nextOffset);
   const indexes = {
     ...indexesOf(environment, log, segment),
     producerSnapshot,
     leaderEpochs: formatEpochs(below),
   };
   return { ...describe(segment, nextOffset), epochs, indexes, ...holdOpen(log, segment) };
+}
+
+/** Throws CORRUPT_MESSAGE. A damaged copy in the tier would let the other replicas delete their sound ones. */
+async function checkBatches(segment: LogSegment): Promise<void> {
+  const { outcome, position } = await runInTurns(
+    segment.scanSteps(0, segment.writtenBytes, batch => batch.isValid()),
+    0,
+  );
+  if (outcome === 'end') return;
+  throw new KafkaError(
+    Errors.CORRUPT_MESSAGE,
+    `${segment.log.path} is damaged at position ${position}, so it is not copied: let another replica lead the ` +
+      'partition, or give the segment up by deleting the records below the next one',
+  );
 }
 
 function indexesOf(

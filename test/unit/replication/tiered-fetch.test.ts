@@ -88,7 +88,7 @@ describe('a fetch of remote offsets', () => {
     const served: number[] = [];
     let fetch = await begin(cluster, [0, 0, 0, 0, 0], { maxBytes, sessionEpoch: 0 });
     const { sessionId } = fetch.answer!;
-    for (let sessionEpoch = 1; served.length < 8; sessionEpoch++) {
+    for (let sessionEpoch = 1; served.length < 9; sessionEpoch++) {
       const full = fetch.answer!.responses.flatMap(each => each.partitions).filter(each => each.records!.length > 0);
       expect(full.map(({ records }) => records!.length <= maxBytes)).toEqual([true]);
       const partition = full[0]!.partitionIndex;
@@ -97,7 +97,8 @@ describe('a fetch of remote offsets', () => {
       const topics = [{ topicId: TOPIC_ID, partitions: [{ partition, fetchOffset, partitionMaxBytes: MIB }] }];
       fetch = await begin(cluster, [], { maxBytes, sessionId, sessionEpoch, topics });
     }
-    expect(served.sort()).toEqual([1, 1, 2, 2, 3, 3, 4, 4]);
+    // The fetch that opens the session does not change the order.
+    expect(served).toEqual([1, 1, 2, 3, 4, 1, 2, 3, 4]);
   });
 
   it('case 15: holds at most 64 MiB for downloads, and starts the others when there is room', async () => {
