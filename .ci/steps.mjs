@@ -25,8 +25,10 @@ const CORE = sources(
   ...['base', 'runtime', 'config', 'compression', 'protocol', 'record', 'log', 'raft', 'metadata', 'client'],
   ...['controller', 'replication', 'coordinator', 'server'],
 );
-const BROKER = [...CORE, ...sources('security', 'share-delivery')];
-const PRODUCT = [...BROKER, ...sources('nodes', 'findings', 'tools', 'cluster'), 'bin/', 'config/'];
+const BROKER = [...CORE, ...sources('security', 'share-delivery', 'tiered', 'backup')];
+/** The programs around the broker. */
+const PROGRAMS = sources('nodes', 'findings', 'decoding', 'search', 'console', 'tools', 'cluster');
+const PRODUCT = [...BROKER, ...PROGRAMS, 'bin/', 'config/'];
 /** Checks with real programs share the helpers of these folders. */
 const DRIVERS = tests('clients', 'oracle', 'failover');
 
@@ -37,6 +39,7 @@ const FIRST_CLIENTS = ['kafkajs', 'kcat', 'java-client', 'franz-go'].map(
 
 const GATE_SIMULATION_SEEDS = 15;
 const FULL_SIMULATION_SEEDS = 35;
+const TIERED_SIMULATION_SEEDS = 100;
 
 /** @type {readonly Omit<Step, 'isGate'>[]} */
 const GATE = [
@@ -82,7 +85,7 @@ const GATE = [
     summary: 'the package, installed outside the checkout',
     limitMinutes: 10,
     concerns: [
-      ...sources('nodes', 'findings', 'tools', 'cluster'),
+      ...PROGRAMS,
       'bin/',
       'config/',
       'test/released/package-install',
@@ -162,6 +165,22 @@ const FULL = [
     }),
   },
   {
+    name: 'tiered',
+    summary: `the tier with S3 servers and with Apache Kafka, the restore, and ${TIERED_SIMULATION_SEEDS} seeds of the simulator`,
+    limitMinutes: 25,
+    concerns: [...BROKER, ...sources('nodes'), ...tests('tiered', 'simulation')],
+    ...checks({ paths: ['test/tiered/'] }, (run, seed) => simulate(run, seed, TIERED_SIMULATION_SEEDS, '--tiered')),
+  },
+  {
+    name: 'console',
+    summary: 'the console in a browser and over HTTP, and the decoders with the serializers of real clients',
+    limitMinutes: 15,
+    concerns: [...PROGRAMS, ...sources('client', 'runtime'), ...tests('console'), 'bin/'],
+    ...checks({ paths: ['test/console/'] }, run =>
+      run('npm', ['run', 'check', '--', 'test/console/browser'], { env: { TARGET: 'apache-kafka-4.4.0' } }),
+    ),
+  },
+  {
     name: 'more-simulation',
     summary: `${FULL_SIMULATION_SEEDS} more seeds of the simulator`,
     limitMinutes: 20,
@@ -214,15 +233,22 @@ const VITEST = ['--no-install', 'vitest', 'run', '--config', 'test/vitest.config
  * The part of a step that runs `*.check.ts` files.
  *
  * @param {Checks} selection
+ * @param {Step['run']} [afterwards]
  */
-function checks(selection) {
+function checks(selection, afterwards) {
   const { paths, without = [], env = {} } = selection;
   const args = ['run', 'check', '--', ...paths, ...without.flatMap(file => ['--exclude', file])];
-  return { checks: selection, run: run => run('npm', args, { env }) };
+  return {
+    checks: selection,
+    run: async (run, seed) => {
+      await run('npm', args, { env });
+      await afterwards?.(run, seed);
+    },
+  };
 }
 
-function simulate(run, firstSeed, count) {
-  return run('npm', ['run', 'simulate', '--', '--seeds', `${firstSeed}..${firstSeed + count - 1}`]);
+function simulate(run, firstSeed, count, ...flags) {
+  return run('npm', ['run', 'simulate', '--', ...flags, '--seeds', `${firstSeed}..${firstSeed + count - 1}`]);
 }
 
 /**

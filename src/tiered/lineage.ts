@@ -52,7 +52,9 @@ export class Lineage {
 
   /** `all` is sorted by start offset. */
   constructor(all: readonly RemoteSegment[], history: ReplicaHistory) {
-    this.segments = all.filter(each => each.state === SegmentState.COPY_FINISHED && isInLineage(each, history));
+    this.segments = all.filter(
+      each => each.state === SegmentState.COPY_FINISHED && isInLineage(each, history),
+    );
     const chain: RemoteSegment[] = [];
     for (const segment of this.segments) {
       const last = chain.at(-1);
@@ -62,13 +64,17 @@ export class Lineage {
     }
     this.chain = chain;
     for (const { endOffset } of all) {
-      if (endOffset >= history.logEndOffset) this.nextEndOffset = min64(endOffset, this.nextEndOffset ?? endOffset);
+      if (endOffset >= history.logEndOffset)
+        this.nextEndOffset = min64(endOffset, this.nextEndOffset ?? endOffset);
     }
   }
 
   /** Whether the same epochs give the same lineage with another log end offset. */
   holdsFor(logEndOffset: Offset): boolean {
-    return logEndOffset > (this.chain.at(-1)?.endOffset ?? -1) && logEndOffset <= (this.nextEndOffset ?? logEndOffset);
+    return (
+      logEndOffset > (this.chain.at(-1)?.endOffset ?? -1) &&
+      logEndOffset <= (this.nextEndOffset ?? logEndOffset)
+    );
   }
 
   get lastCopied(): LastCopied | undefined {

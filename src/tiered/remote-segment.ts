@@ -14,7 +14,12 @@ export interface TopicIdPartition {
  *
  *     COPY_STARTED -> COPY_FINISHED -> DELETE_STARTED -> DELETE_FINISHED,  COPY_STARTED -> DELETE_STARTED
  */
-export const SegmentState = { COPY_STARTED: 0, COPY_FINISHED: 1, DELETE_STARTED: 2, DELETE_FINISHED: 3 } as const;
+export const SegmentState = {
+  COPY_STARTED: 0,
+  COPY_FINISHED: 1,
+  DELETE_STARTED: 2,
+  DELETE_FINISHED: 3,
+} as const;
 export type SegmentState = (typeof SegmentState)[keyof typeof SegmentState];
 
 /** One attempt to copy a segment to the tier. */

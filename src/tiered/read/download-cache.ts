@@ -47,7 +47,11 @@ export class DownloadCache<Value> {
   }
 
   /** Passes the value of `key` to `take`. The value may be released as soon as `take` has returned. */
-  async use<Result>(key: string, download: () => Promise<Value>, take: (value: Value) => Result): Promise<Result> {
+  async use<Result>(
+    key: string,
+    download: () => Promise<Value>,
+    take: (value: Value) => Result,
+  ): Promise<Result> {
     const entry = this.entries.get(key) ?? this.start(key, download, 0);
     this.entries.delete(key);
     this.entries.set(key, entry);

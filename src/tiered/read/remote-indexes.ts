@@ -31,7 +31,12 @@ export function isPlausibleIndex(kind: IndexKind, index: Buffer, segment: Remote
       return everyEntry(index, ABORTED_TXN_BYTES, at => {
         const { firstOffset, lastOffset } = abortedTxnAt(index, at);
         const isOrdered = at === 0 || lastOffset > abortedTxnAt(index, at - ABORTED_TXN_BYTES).lastOffset;
-        return index.readInt16BE(at) === 0 && isOrdered && firstOffset <= lastOffset && lastOffset <= segment.endOffset;
+        return (
+          index.readInt16BE(at) === 0 &&
+          isOrdered &&
+          firstOffset <= lastOffset &&
+          lastOffset <= segment.endOffset
+        );
       });
     default:
       return true;
@@ -57,13 +62,22 @@ export function positionBelow(offsets: Buffer, { startOffset }: RemoteSegment, o
 }
 
 /** An offset below which all records of the segment have timestamps lower than `target`. */
-export function offsetBelowTimestamp(times: Buffer, { startOffset }: RemoteSegment, target: Timestamp): Offset {
+export function offsetBelowTimestamp(
+  times: Buffer,
+  { startOffset }: RemoteSegment,
+  target: Timestamp,
+): Offset {
   const end = bytesWhile(times, TIME_INDEX_ENTRY_BYTES, at => readInt64(times, at) < target);
   return end === 0 ? startOffset : add64(startOffset, times.readInt32BE(end - 4));
 }
 
 /** The aborted transactions whose markers are at or above `offset`, in the order of the markers. */
 export function* abortedFrom(transactions: Buffer, offset: Offset): Generator<AbortedTxn> {
-  const start = bytesWhile(transactions, ABORTED_TXN_BYTES, at => abortedTxnAt(transactions, at).lastOffset < offset);
-  for (let at = start; at < transactions.length; at += ABORTED_TXN_BYTES) yield abortedTxnAt(transactions, at);
+  const start = bytesWhile(
+    transactions,
+    ABORTED_TXN_BYTES,
+    at => abortedTxnAt(transactions, at).lastOffset < offset,
+  );
+  for (let at = start; at < transactions.length; at += ABORTED_TXN_BYTES)
+    yield abortedTxnAt(transactions, at);
 }

@@ -15,9 +15,16 @@ export async function firstInSegment(
   from: Offset,
 ): Promise<TimestampAndOffset | undefined> {
   const times = await reader.index(segment, 'times');
-  const start = max64(from, times === undefined ? segment.startOffset : offsetBelowTimestamp(times, segment, target));
+  const start = max64(
+    from,
+    times === undefined ? segment.startOffset : offsetBelowTimestamp(times, segment, target),
+  );
   const cursor = await SegmentCursor.before(reader, segment, start);
-  for (let read = await cursor.next(CHUNK_BYTES / 16); read !== undefined; read = await cursor.next(CHUNK_BYTES)) {
+  for (
+    let read = await cursor.next(CHUNK_BYTES / 16);
+    read !== undefined;
+    read = await cursor.next(CHUNK_BYTES)
+  ) {
     try {
       for (const batch of read.batches) {
         if (batch.maxTimestamp < target || batch.lastOffset < from) continue;
@@ -56,7 +63,9 @@ export async function abortedTransactionsOf(
     const known = segmentWith(next);
     const segment = known instanceof Promise ? await known : known;
     const index = segment.isTxnIndexEmpty ? undefined : await reader.index(segment, 'transactions');
-    for (const { producerId, firstOffset, lastStableOffset } of index === undefined ? [] : abortedFrom(index, next)) {
+    for (const { producerId, firstOffset, lastStableOffset } of index === undefined
+      ? []
+      : abortedFrom(index, next)) {
       if (firstOffset < to) found.push({ producerId, firstOffset });
       if (lastStableOffset >= to) return found;
     }

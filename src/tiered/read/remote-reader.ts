@@ -60,9 +60,14 @@ export class RemoteReader {
     this.runtime = runtime;
     this.logger = new LimitedLogger(logger, () => runtime.clock.monotonicMs(), LOG_PERIOD_MS);
     this.options = options;
-    this.segments = new DownloadCache(runtime, { bytesMax: () => OPEN_SEGMENTS_MAX, unusedMsMax, sizeOf: () => 1 });
+    this.segments = new DownloadCache(runtime, {
+      bytesMax: () => OPEN_SEGMENTS_MAX,
+      unusedMsMax,
+      sizeOf: () => 1,
+    });
     this.indexes = new DownloadCache(runtime, {
-      bytesMax: () => Math.min(INDEXES_BYTES_MAX, config().long('remote.log.index.file.cache.total.size.bytes')),
+      bytesMax: () =>
+        Math.min(INDEXES_BYTES_MAX, config().long('remote.log.index.file.cache.total.size.bytes')),
       unusedMsMax,
       sizeOf: index => ENTRY_BYTES + (index?.length ?? 0),
     });
@@ -72,10 +77,13 @@ export class RemoteReader {
       sizeOf: chunk => ENTRY_BYTES + chunk.bytes.length,
       release: chunk => chunk.release(),
     });
-    this.rate = new SampledRate({
-      samples: config().int('remote.log.manager.fetch.quota.window.num'),
-      sampleMs: config().int('remote.log.manager.fetch.quota.window.size.seconds') * 1_000,
-    }, 'elapsed');
+    this.rate = new SampledRate(
+      {
+        samples: config().int('remote.log.manager.fetch.quota.window.num'),
+        sampleMs: config().int('remote.log.manager.fetch.quota.window.size.seconds') * 1_000,
+      },
+      'elapsed',
+    );
   }
 
   get stats(): RemoteReadStats {
@@ -110,7 +118,8 @@ export class RemoteReader {
       const isOfObject = error.failure === 'damaged' || error.failure === 'not-found';
       const key = isOfObject ? `${error.failure} ${topic}-${partition}` : error.failure;
       const fields = { topic, partition, reason: error.message };
-      if (!this.isClosed) this.logger.warn(key, 'records cannot be read from the tier: clients retry', fields);
+      if (!this.isClosed)
+        this.logger.warn(key, 'records cannot be read from the tier: clients retry', fields);
       throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, error.message);
     } finally {
       this.counts.running--;
@@ -125,7 +134,8 @@ export class RemoteReader {
       const start = position - slot * CHUNK_BYTES;
       return chunk.bytes.subarray(Math.max(0, start), start + length);
     };
-    if (first === last) return await this.useChunk(segment, first, chunk => new MemoryReference(part(chunk, first)));
+    if (first === last)
+      return await this.useChunk(segment, first, chunk => new MemoryReference(part(chunk, first)));
     // After a failure this memory is not released, because other chunks may still be copied into it.
     const whole = memoryPool.take(length);
     const copies = Array.from({ length: last - first + 1 }, (_, index) => {
@@ -190,7 +200,11 @@ export class RemoteReader {
 
   private open(segment: RemoteSegment): Promise<OpenSegment> {
     if (this.isClosed) return Promise.reject(new StoreError('unavailable', 'the broker is stopping'));
-    return this.segments.use(segment.id, () => this.options.store.open(segment), open => open);
+    return this.segments.use(
+      segment.id,
+      () => this.options.store.open(segment),
+      open => open,
+    );
   }
 
   private useChunk<Result>(

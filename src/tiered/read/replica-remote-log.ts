@@ -36,7 +36,9 @@ export class ReplicaRemoteLog implements RemoteLog {
   private readonly log: UnifiedLog;
   private readonly catalog: SegmentCatalog;
   private readonly reader: RemoteReader;
-  private known: (ReplicaHistory & { readonly all: PartitionSegments; readonly lineage: Lineage }) | undefined;
+  private known:
+    | (ReplicaHistory & { readonly all: PartitionSegments; readonly lineage: Lineage })
+    | undefined;
   private hints: Map<Offset, ReadHint> | undefined;
 
   /** `log` must have a topic id. */
@@ -85,7 +87,8 @@ export class ReplicaRemoteLog implements RemoteLog {
     const { startOffset, maxBytes } = request;
     return this.run(startOffset, async () => {
       const hint = this.hints?.get(startOffset);
-      const aheadBytes = hint === undefined ? 0 : Math.min(AHEAD_BYTES_MAX, 2 * Math.max(hint.aheadBytes, CHUNK_BYTES));
+      const aheadBytes =
+        hint === undefined ? 0 : Math.min(AHEAD_BYTES_MAX, 2 * Math.max(hint.aheadBytes, CHUNK_BYTES));
       for (let offset = startOffset; offset < this.log.localLogStartOffset; ) {
         const segment = await this.segmentWith(offset);
         const place = hint?.segmentId === segment.id ? { position: hint.position, offset } : undefined;
@@ -93,10 +96,14 @@ export class ReplicaRemoteLog implements RemoteLog {
           place === undefined
             ? await SegmentCursor.before(this.reader, segment, offset)
             : new SegmentCursor(this.reader, segment, place);
-        for (let read: CheckedBatches | undefined; (read = await cursor.next(Math.max(maxBytes, STEP_BYTES_MIN))); ) {
+        for (
+          let read: CheckedBatches | undefined;
+          (read = await cursor.next(Math.max(maxBytes, STEP_BYTES_MIN)));
+        ) {
           try {
             const wanted = read.batches.filter(batch => batch.lastOffset >= offset);
-            if (wanted.length > 0) return await this.answer(request, segment, read, fitting(wanted, request), aheadBytes);
+            if (wanted.length > 0)
+              return await this.answer(request, segment, read, fitting(wanted, request), aheadBytes);
           } finally {
             read.memory.release();
           }
@@ -118,13 +125,21 @@ export class ReplicaRemoteLog implements RemoteLog {
     const empty = withoutRecords(request);
     if (batches.length === 0) return empty;
     const { end, nextOffset } = batches.at(-1)!;
-    this.remember(request.startOffset, nextOffset, { segmentId: segment.id, position: position + end, aheadBytes });
+    this.remember(request.startOffset, nextOffset, {
+      segmentId: segment.id,
+      position: position + end,
+      aheadBytes,
+    });
     const lineage = this.loadedLineage();
     const slot = lineage.slotFrom(segment.endOffset);
-    if (lineage.chain[slot]?.id === segment.id) reader.readAhead(lineage.chain, slot, position + end, aheadBytes);
+    if (lineage.chain[slot]?.id === segment.id)
+      reader.readAhead(lineage.chain, slot, position + end, aheadBytes);
     const needsAborted = request.onlyCommitted && batches.some(batch => batch.isTransactional);
     const abortedTransactions = needsAborted
-      ? await abortedTransactionsOf(reader, log, offset => this.segmentWith(offset), [request.startOffset, nextOffset])
+      ? await abortedTransactionsOf(reader, log, offset => this.segmentWith(offset), [
+          request.startOffset,
+          nextOffset,
+        ])
       : empty.abortedTransactions;
     const slice = new LoadedSlice(memory.bytes.subarray(batches[0]!.position, end));
     reader.countRead(slice.sizeInBytes);
@@ -145,7 +160,10 @@ export class ReplicaRemoteLog implements RemoteLog {
       for (let next: Offset = 0; (next = max64(next, log.logStartOffset)) < log.localLogStartOffset; ) {
         const known = this.segmentWith(next);
         const segment = known instanceof Promise ? await known : known;
-        const found = segment.maxTimestamp < target ? undefined : await firstInSegment(this.reader, segment, target, next);
+        const found =
+          segment.maxTimestamp < target
+            ? undefined
+            : await firstInSegment(this.reader, segment, target, next);
         if (found !== undefined) return found;
         next = add64(segment.endOffset, 1);
       }
@@ -177,10 +195,20 @@ export class ReplicaRemoteLog implements RemoteLog {
         if (first === undefined || segment.endOffset < first.endOffset) first = segment;
       }
       if (first === undefined) {
-        throw new StoreError('not-found', `no remote segment has offset ${offset} in leader epoch ${leaderEpoch}`);
+        throw new StoreError(
+          'not-found',
+          `no remote segment has offset ${offset} in leader epoch ${leaderEpoch}`,
+        );
       }
-      const [epochs, snapshot] = await Promise.all([this.epochsOf(first), reader.index(first, 'producerSnapshot')]);
-      return { nextOffset: add64(first.endOffset, 1), epochs, producerSnapshot: snapshot?.length ? snapshot : undefined };
+      const [epochs, snapshot] = await Promise.all([
+        this.epochsOf(first),
+        reader.index(first, 'producerSnapshot'),
+      ]);
+      return {
+        nextOffset: add64(first.endOffset, 1),
+        epochs,
+        producerSnapshot: snapshot?.length ? snapshot : undefined,
+      };
     });
   }
 
@@ -214,7 +242,10 @@ export class ReplicaRemoteLog implements RemoteLog {
 
   private notLoadedError(): KafkaError {
     const reason = this.catalog.problem ?? 'they are being read';
-    return new KafkaError(Errors.REPLICA_NOT_AVAILABLE, `this broker does not know the remote segments yet: ${reason}`);
+    return new KafkaError(
+      Errors.REPLICA_NOT_AVAILABLE,
+      `this broker does not know the remote segments yet: ${reason}`,
+    );
   }
 
   private catchUp(): Promise<void> {
@@ -244,9 +275,13 @@ export class ReplicaRemoteLog implements RemoteLog {
 }
 
 /** The leading batches that a read may return. */
-function fitting(batches: readonly RecordBatch[], { maxBytes, maxOffset, minOneMessage }: RemoteRead): RecordBatch[] {
+function fitting(
+  batches: readonly RecordBatch[],
+  { maxBytes, maxOffset, minOneMessage }: RemoteRead,
+): RecordBatch[] {
   const start = batches[0]!.position;
   return batches.filter(
-    (batch, slot) => batch.lastOffset < maxOffset && (batch.end - start <= maxBytes || (slot === 0 && minOneMessage)),
+    (batch, slot) =>
+      batch.lastOffset < maxOffset && (batch.end - start <= maxBytes || (slot === 0 && minOneMessage)),
   );
 }

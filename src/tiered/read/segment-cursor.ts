@@ -75,14 +75,19 @@ export class SegmentCursor {
     if (left <= 0) return undefined;
     for (let wanted = bytes; ; ) {
       // The base offset of the following batch helps to check the last one.
-      const memory = await reader.bytesOf(segment, position, Math.min(wanted + HEADER_SIZE_UP_TO_MAGIC, left));
+      const memory = await reader.bytesOf(
+        segment,
+        position,
+        Math.min(wanted + HEADER_SIZE_UP_TO_MAGIC, left),
+      );
       const batches: RecordBatch[] = [];
       try {
         this.check(memory.bytes, memory.bytes.length === left, batches);
         if (batches.length === 0) wanted = sizeOfFirst(memory.bytes, wanted, left);
       } catch (error) {
         if (!(error instanceof MalformedError)) throw error;
-        if (batches.length === 0) throw await reader.damaged(segment, `at position ${position}, ${error.message}`);
+        if (batches.length === 0)
+          throw await reader.damaged(segment, `at position ${position}, ${error.message}`);
       }
       const last = batches.at(-1);
       if (last !== undefined) {
@@ -98,19 +103,26 @@ export class SegmentCursor {
     const { endOffset, epochs } = this.segment;
     const end = isToEnd ? bytes.length : bytes.length - HEADER_SIZE_UP_TO_MAGIC;
     let expected = this.place.offset;
-    for (let batch = storedBatchAt(bytes, 0, end); batch !== undefined; batch = storedBatchAt(bytes, batch.end, end)) {
+    for (
+      let batch = storedBatchAt(bytes, 0, end);
+      batch !== undefined;
+      batch = storedBatchAt(bytes, batch.end, end)
+    ) {
       if (!batch.isValid()) throw new MalformedError('a batch has a wrong checksum');
       // The checksum covers neither the base offset nor the leader epoch. A gap is real only if the next batch agrees.
       const { baseOffset } = batch;
       const isInSegment = baseOffset >= expected && baseOffset <= endOffset && batch.lastOffset <= endOffset;
       const hasNext = batch.end + LOG_OVERHEAD <= bytes.length;
-      const overlapsNext = isInSegment && baseOffset > expected && hasNext && readInt64(bytes, batch.end) <= batch.lastOffset;
+      const overlapsNext =
+        isInSegment && baseOffset > expected && hasNext && readInt64(bytes, batch.end) <= batch.lastOffset;
       if (!isInSegment || overlapsNext || !isConsistent(batch)) {
         throw new MalformedError(`a batch has the offset ${baseOffset}, where ${expected} was expected`);
       }
       const epoch = batch.partitionLeaderEpoch;
       if (epoch < -1 || epoch > (epochAt(epochs, baseOffset) ?? epoch)) {
-        throw new MalformedError(`a batch has the leader epoch ${epoch}, which the segment does not have there`);
+        throw new MalformedError(
+          `a batch has the leader epoch ${epoch}, which the segment does not have there`,
+        );
       }
       checked.push(batch);
       expected = batch.nextOffset;

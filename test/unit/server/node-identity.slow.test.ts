@@ -108,7 +108,10 @@ test.each([
   const broker = await TestBroker.start({ properties: { 'log.dirs': first } });
   onTestFinished(() => broker.close());
   await broker.stop();
-  if (isDamaged) writeFileSync(join(first, '__cluster_metadata-0', `${'0'.repeat(20)}.log`), Buffer.alloc(99, 0xff), { flag: 'r+' });
+  if (isDamaged)
+    writeFileSync(join(first, '__cluster_metadata-0', `${'0'.repeat(20)}.log`), Buffer.alloc(99, 0xff), {
+      flag: 'r+',
+    });
   const { config } = loadKafkaConfig({
     file: undefined,
     overrides: Object.entries({

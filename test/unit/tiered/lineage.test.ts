@@ -7,27 +7,49 @@ import { ORDERS, segmentOf } from './catalog/catalog-fixture.ts';
 /** The entries for a log that has `epochs[offset]` at each offset, from `start` on. */
 function entriesOf(epochs: readonly number[], start = 0) {
   return epochs.flatMap((epoch, startOffset) =>
-    startOffset === start || (startOffset > start && epoch !== epochs[startOffset - 1]) ? [{ epoch, startOffset }] : [],
+    startOffset === start || (startOffset > start && epoch !== epochs[startOffset - 1])
+      ? [{ epoch, startOffset }]
+      : [],
   );
 }
 
 function segment(log: readonly number[], startOffset: number, endOffset: number, more = {}): RemoteSegment {
   const epochs = entriesOf(log.slice(0, endOffset + 1), startOffset);
-  return segmentOf(ORDERS, startOffset, { startOffset, endOffset, epochs, state: SegmentState.COPY_FINISHED, ...more });
+  return segmentOf(ORDERS, startOffset, {
+    startOffset,
+    endOffset,
+    epochs,
+    state: SegmentState.COPY_FINISHED,
+    ...more,
+  });
 }
 
-const rising = fc.array(fc.integer({ min: 0, max: 4 }), { minLength: 1, maxLength: 12 }).map(each => each.sort());
+const rising = fc
+  .array(fc.integer({ min: 0, max: 4 }), { minLength: 1, maxLength: 12 })
+  .map(each => each.sort());
 
 describe('a segment belongs to a replica', () => {
   test('if both have the same epoch at every offset of it that the replica still has', () => {
     fc.assert(
-      fc.property(rising, rising, fc.nat(11), fc.nat(11), fc.nat(11), (ours, theirs, logStart, one, other) => {
-        const [from, to] = [one % theirs.length, other % theirs.length].sort((a, b) => a - b) as [number, number];
-        const start = logStart % ours.length;
-        const agrees = theirs.every((epoch, at) => at < Math.max(from, start) || at > to || ours[at] === epoch);
-        const history = { epochs: entriesOf(ours, start), logEndOffset: ours.length };
-        expect(isInLineage(segment(theirs, from, to), history)).toBe(agrees && to >= start);
-      }),
+      fc.property(
+        rising,
+        rising,
+        fc.nat(11),
+        fc.nat(11),
+        fc.nat(11),
+        (ours, theirs, logStart, one, other) => {
+          const [from, to] = [one % theirs.length, other % theirs.length].sort((a, b) => a - b) as [
+            number,
+            number,
+          ];
+          const start = logStart % ours.length;
+          const agrees = theirs.every(
+            (epoch, at) => at < Math.max(from, start) || at > to || ours[at] === epoch,
+          );
+          const history = { epochs: entriesOf(ours, start), logEndOffset: ours.length };
+          expect(isInLineage(segment(theirs, from, to), history)).toBe(agrees && to >= start);
+        },
+      ),
       { numRuns: 2_000 },
     );
   });

@@ -132,7 +132,8 @@ describe('a read from the tier', () => {
     const { add, read } = setUp();
     add(0, 19, batches(0, 20));
     const size = batch(0).length;
-    for (let offset = 0; offset < 20; offset++) expect((await read(offset)).bases[0]).toBe(offset - (offset % 2));
+    for (let offset = 0; offset < 20; offset++)
+      expect((await read(offset)).bases[0]).toBe(offset - (offset % 2));
     expect((await read(5, { maxBytes: 2 * size + 9 })).bases).toEqual([4, 6]);
     expect((await read(5, { maxOffset: 9 })).bases).toEqual([4, 6]);
     expect((await read(5, { maxBytes: 1 })).bases).toEqual([4]);
@@ -216,7 +217,11 @@ describe('a damaged object', () => {
     const whole = Buffer.concat(batches(0, 6, 1));
     const isLeaderEpoch = (at: number): boolean => at % (whole.length / 3) === 15;
     for (let at = 0; at < whole.length; at++) {
-      for (const [bit, from] of [[1, 0], [4, 4], [0x80, 2]] as const) {
+      for (const [bit, from] of [
+        [1, 0],
+        [4, 4],
+        [0x80, 2],
+      ] as const) {
         // A lower leader epoch is what a log without its epoch file legitimately has.
         if (bit === 1 && isLeaderEpoch(at)) continue;
         const { add, readAll } = setUp();
@@ -224,7 +229,8 @@ describe('a damaged object', () => {
         const { bytes, error } = await readAll(from);
         const good = whole.subarray((from / 2) * (whole.length / 3));
         expect(bytes, `byte ${at}`).toEqual(good.subarray(0, bytes.length));
-        if (bytes.length < good.length) expect(String(error), `byte ${at}`).toMatch(/store\/0.log.* is damaged/);
+        if (bytes.length < good.length)
+          expect(String(error), `byte ${at}`).toMatch(/store\/0.log.* is damaged/);
       }
     }
   });
@@ -287,16 +293,27 @@ test('a look-up by time finds the first record from the log start on, and the la
   log.logStartOffset = 3;
   for (let target = 0; target <= 190; target += 5) {
     const offset = Math.max(3, Math.ceil(target / 10));
-    expect(await remote.offsetByTimestamp(target)).toEqual({ timestamp: offset * 10, offset, leaderEpoch: 3 });
+    expect(await remote.offsetByTimestamp(target)).toEqual({
+      timestamp: offset * 10,
+      offset,
+      leaderEpoch: 3,
+    });
   }
   expect(await remote.offsetByTimestamp(191)).toBeUndefined();
-  expect([(await remote.offsetOfMaxTimestamp(190))?.offset, await remote.offsetOfMaxTimestamp(191)]).toEqual([19, undefined]);
+  expect([(await remote.offsetOfMaxTimestamp(190))?.offset, await remote.offsetOfMaxTimestamp(191)]).toEqual([
+    19,
+    undefined,
+  ]);
 });
 
 test('a follower gets the state after the segment that ends first, and only of the epoch that it asks for', async () => {
   const { add, remote } = setUp();
   add(0, 19, batches(0, 20));
   add(4, 9, batches(4, 10));
-  expect(await remote.stateAfter(7, 3)).toEqual({ nextOffset: 10, epochs: EPOCHS, producerSnapshot: undefined });
+  expect(await remote.stateAfter(7, 3)).toEqual({
+    nextOffset: 10,
+    epochs: EPOCHS,
+    producerSnapshot: undefined,
+  });
   await expect(remote.stateAfter(7, 2)).rejects.toThrow('no remote segment has offset 7 in leader epoch 2');
 });
