@@ -376,6 +376,11 @@ class MortalDisk implements Disk {
     return this.disk.readDirectorySync(path);
   }
 
+  removeEmptyDirectory(path: string): Promise<void> {
+    const removal = this.life.alive ? this.disk.removeEmptyDirectory?.(path) : undefined;
+    return this.life.guardDisk(removal ?? Promise.resolve());
+  }
+
   makeDirectorySync(path: string): void {
     if (this.life.alive) this.disk.makeDirectorySync(path);
   }

@@ -6,6 +6,7 @@ import { interBrokerClient } from '../client/connection/inter-broker-client.ts';
 import { prepareCodecs } from '../compression/codecs.ts';
 import { DynamicBrokerConfig } from '../config/dynamic-broker-config.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
+import { type TierConfig, tierConfigOf } from '../config/tier-config.ts';
 import { currentConsumerGroupConfig } from '../coordinator/group/consumer/consumer-group-config.ts';
 import { groupCoordinatorConfigOf } from '../coordinator/group/common/group-coordinator-config.ts';
 import { currentShareGroupConfig } from '../coordinator/group/share/share-group-config.ts';
@@ -65,6 +66,7 @@ import type { SharedServer } from './shared-server.ts';
 import { SocketServer } from './network/socket-server.ts';
 import type { TlsStores } from './network/tls-stores.ts';
 import { ClientTelemetry } from './telemetry/client-telemetry.ts';
+import type { RunningTier } from './tier/broker-tier.ts';
 import { TransactionChannels } from './transactions/transaction-channels.ts';
 
 /** The time that requests in progress have to complete when the broker stops. */
@@ -143,6 +145,9 @@ export class BrokerServer {
   private readonly options: BrokerServerOptions;
   private readonly logManager: LogManager;
   private readonly dynamicConfig: DynamicBrokerConfig;
+  /** `undefined` if the broker has no tiered storage. */
+  private readonly tierConfig: TierConfig | undefined;
+  private tier: RunningTier | undefined;
   private metadata: () => MetadataImage = () => MetadataImage.EMPTY;
   private parts: BrokerParts | undefined;
   private isLoading = false;
@@ -168,6 +173,7 @@ export class BrokerServer {
     this.identity = identity;
     this.options = options;
     this.dynamicConfig = new DynamicBrokerConfig(config);
+    this.tierConfig = tierConfigOf(config);
     this.logManager = this.createLogManager();
   }
 
@@ -208,10 +214,17 @@ export class BrokerServer {
     this.loading = logManager.startup();
     await this.loading;
     await codecsReady;
+    const tierModule = this.tierConfig && (await import('./tier/broker-tier.ts'));
     if (this.stopping) return;
     const parts = this.createParts(shared, controllerServer);
     const { services, lifecycle, assignments, socketServer, metrics } = parts;
     const { publisher, internalTopicGrowth, listeners } = parts;
+    if (tierModule !== undefined) {
+      this.tier = new tierModule.RunningTier(services, this.tierConfig!, {
+        newClient: (purpose, maxFrameBytes) => this.interBrokerClient(purpose, maxFrameBytes),
+        hasSession: () => lifecycle.hasSession,
+      });
+    }
     // Connections are accepted from now on, but not served until the start is complete.
     await listeners.start();
     if (this.stopping) return;
@@ -223,10 +236,12 @@ export class BrokerServer {
       shared.loader.addPublisher(services.quotas, lifecycle);
       shared.loader.addPublisher(publisher, lifecycle);
       shared.loader.addPublisher(internalTopicGrowth, lifecycle);
+      if (this.tier !== undefined) shared.loader.addPublisher(this.tier, lifecycle);
     });
     if (this.stopping) return;
     services.replicaManager.startup();
     this.logManager.startCleanup();
+    this.tier?.start();
     await parts.bootstrapListeners.open(this.staticConfig.bootstrapListeners);
     socketServer.serve();
     metrics?.start();
@@ -264,6 +279,7 @@ export class BrokerServer {
     assignments.close();
     await parts.listeners.close();
     await socketServer.stop(STOP_GRACE_MS);
+    await this.tier?.stop();
     services.transactionCoordinator.shutdown();
     transactionChannels.close();
     services.sharePartitions.shutdown();
@@ -307,6 +323,8 @@ export class BrokerServer {
       producerIdExpirationMs: () => dynamicConfig.current.int('producer.id.expiration.ms'),
       verifiesTransactions: () => dynamicConfig.current.boolean('transaction.partition.verification.enable'),
       producerIdExpirationCheckMs: config.int('producer.id.expiration.check.interval.ms'),
+      hasTier: this.tierConfig !== undefined,
+      remoteOf: log => this.tier?.remoteOf(log),
       cleanerConfig: () => cleanerConfigOf(dynamicConfig.current),
       onLogDirFailure: (logDir, error, remaining) => this.onLogDirFailure(logDir, error, remaining),
     });
@@ -420,6 +438,7 @@ export class BrokerServer {
     const handlers = new HandlerTable([...brokerHandlers, ...ownHandlers]);
     const quotas = new QuotaManagers(runtime.clock, logger, staticConfig, connectionRateLimits(staticConfig));
     const listenerCheck = new ListenerConfigCheck(nodeId, this.options.tls, dynamicConfig, metadata);
+    const tier = () => this.tier;
     const services: BrokerServices = {
       runtime,
       logger,
@@ -462,6 +481,9 @@ export class BrokerServer {
         maxBytes: () => dynamicConfig.current.int('telemetry.max.bytes'),
       }),
       sharePartitions,
+      get tier() {
+        return tier();
+      },
     };
     const publisher = new BrokerMetadataPublisher(logger, dynamicConfig, {
       nodeId,

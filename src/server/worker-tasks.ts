@@ -4,6 +4,7 @@ import { SCAN_BATCH_TASK, SCAN_BATCH_TASK_LOCATION } from '../log/append/large-b
 import { READ_TLS_TASK, READ_TLS_TASK_LOCATION } from '../security/tls/read-tls-task.ts';
 import { READ_KEYS_TASK, READ_KEYS_TASK_LOCATION } from '../share-delivery/record-keys.ts';
 import { SELECT_RECORDS_TASK, SELECT_RECORDS_TASK_LOCATION } from '../share-delivery/record-selector.ts';
+import { MD5_TASK, MD5_TASK_LOCATION } from '../tiered/store/md5-task.ts';
 import type { TaskLocation } from '../runtime/node/worker-task.ts';
 
 /** The tasks that worker threads of a server can run. */
@@ -14,4 +15,5 @@ export const WORKER_TASKS: ReadonlyMap<string, TaskLocation> = new Map<string, T
   [READ_TLS_TASK, READ_TLS_TASK_LOCATION],
   [READ_KEYS_TASK, READ_KEYS_TASK_LOCATION],
   [SELECT_RECORDS_TASK, SELECT_RECORDS_TASK_LOCATION],
+  [MD5_TASK, MD5_TASK_LOCATION],
 ]);

@@ -50,11 +50,10 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
     this.store = store;
     this.catalog = createSegmentCatalog(services, { newClient, hasBackup: false });
     this.reader = new RemoteReader(runtime, logger, { store, config });
-    const shared = { runtime, logger, config, store, isReadOnly };
-    this.storeWatch = new StoreWatch(shared);
+    const shared = { runtime, logger, config, store, isReadOnly, brokerId: services.nodeId };
+    this.storeWatch = new StoreWatch({ ...shared, keyPrefix: tierConfig.keyPrefix });
     this.manager = new RemoteLogManager({
       ...shared,
-      brokerId: services.nodeId,
       clusterId: services.clusterId,
       directory: services.config.metadataLogDir,
       catalog: this.catalog,

@@ -29,7 +29,7 @@ export function nextToCopy(log: UnifiedLog, lineage: Lineage, nowMs: number): Cl
  * Whether a closed segment has waited for `remote.copy.lag.ms` or for `remote.copy.lag.bytes` (KIP-1241). `ageMs` is the
  * age of its newest record, and `newerBytes` returns the size of the segments after it.
  */
-export function hasWaited(config: LogConfig, ageMs: number, newerBytes: () => number): boolean {
+function hasWaited(config: LogConfig, ageMs: number, newerBytes: () => number): boolean {
   const lagMs = lagOf(config.remoteCopyLagMs, config.localRetentionMs, config.retentionMs);
   const lagBytes = lagOf(config.remoteCopyLagBytes, config.localRetentionBytes, config.retentionBytes);
   if (lagMs === 0 || lagBytes === 0) return true;

@@ -105,7 +105,7 @@ async function readEpochs({ log, remote }: ReplicaTerm, all: readonly RemoteSegm
     const segment = segmentBefore(boundary, all, { epochs, logEndOffset: log.logEndOffset });
     if (segment === undefined) return epochs;
     const last = add64(boundary, -1);
-    const stored = (await remote.stateAfter(last, epochAt(segment.epochs, last)!)).epochs;
+    const stored = await remote.epochsOf(segment);
     // The broker that has copied the segment may have lacked older epochs too.
     const older = (epochAt(stored, last) === undefined ? segment.epochs : stored).filter(
       ({ startOffset }) => startOffset < boundary,
@@ -118,7 +118,7 @@ async function readEpochs({ log, remote }: ReplicaTerm, all: readonly RemoteSegm
  * The finished segment that has the offset before `boundary`, where the known epochs begin. Returns `undefined` if there
  * is none, or if an unclean election has left several that differ and the known epochs do not tell which one is right.
  */
-export function segmentBefore(
+function segmentBefore(
   boundary: Offset,
   all: readonly RemoteSegment[],
   history: ReplicaHistory,
