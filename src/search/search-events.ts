@@ -47,7 +47,7 @@ export interface UnreadRange {
   readonly partition: number;
   /** Inclusive. */
   readonly fromOffset: Offset;
-  /** Inclusive. */
+  /** Inclusive; -1 if the offsets of the partition could not be looked up, so that none of it was read. */
   readonly toOffset: Offset;
   readonly reason: string;
 }

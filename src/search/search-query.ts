@@ -1,4 +1,5 @@
-import type { Offset } from '../base/int64.ts';
+import { INT64_MAX, type Offset } from '../base/int64.ts';
+import { ToolError } from '../base/tool-error.ts';
 import type { FormatChoice } from '../decoding/decoded.ts';
 
 /** A header that a record must have. Without `value`, any value will do. */
@@ -45,4 +46,36 @@ export interface SearchQuery extends FormatChoice {
   readonly limit?: number | undefined;
   /** Continues an earlier search with the same query. */
   readonly cursor?: string | undefined;
+}
+
+const TEXT_CHARACTERS_MAX = 500;
+
+export function isNewestFirst({ order, latestPerKey }: SearchQuery): boolean {
+  return order === 'newest' || latestPerKey === true;
+}
+
+/** Throws `ToolError` if the parts of a query are out of range, or do not go together. */
+export function checkQuery(query: SearchQuery): void {
+  const { fromOffset, toOffset, fromTimeMs, toTimeMs, limit = 1, text = '' } = query;
+  const isCount = (value: Offset | undefined): boolean =>
+    value === undefined ||
+    (value >= 0 && value < INT64_MAX && (typeof value === 'bigint' || Number.isSafeInteger(value)));
+  const hasEnd = toOffset !== undefined || toTimeMs !== undefined;
+  const rules: readonly (readonly [boolean, string])[] = [
+    [isCount(fromOffset) && isCount(toOffset), 'An offset must be a whole number from 0 on.'],
+    [isCount(fromTimeMs) && isCount(toTimeMs), 'A time must be in 1970 or later.'],
+    [toOffset === undefined || (fromOffset ?? 0) <= toOffset, 'The last offset is before the first one.'],
+    [toTimeMs === undefined || (fromTimeMs ?? 0) <= toTimeMs, 'The end time is before the start time.'],
+    [Number.isInteger(limit) && limit >= 1, 'The number of hits must be a whole number from 1 on.'],
+    [text.length <= TEXT_CHARACTERS_MAX, `The text may have ${TEXT_CHARACTERS_MAX} characters at most.`],
+    [
+      query.onlyKeyPartition !== true || query.key !== undefined,
+      "Reading only a key's partition needs the key.",
+    ],
+    [
+      query.follows !== true || !(hasEnd || isNewestFirst(query)),
+      'A search that follows a topic reads from old to new, and has no last offset or end time.',
+    ],
+  ];
+  for (const [holds, message] of rules) if (!holds) throw new ToolError(message);
 }

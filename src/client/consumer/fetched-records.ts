@@ -21,6 +21,30 @@ export interface FetchedPartition extends TopicPartition {
     | null;
 }
 
+/** Finds the batches of a fetch that a consumer does not get: transaction markers, and aborted records. */
+export class BatchFilter {
+  private readonly waiting: NonNullable<FetchedPartition['abortedTransactions']>[number][];
+  private readonly aborted = new Set<number | bigint>();
+
+  constructor(abortedTransactions: FetchedPartition['abortedTransactions']) {
+    this.waiting = [...(abortedTransactions ?? [])].sort((a, b) => (a.firstOffset < b.firstOffset ? -1 : 1));
+  }
+
+  /** Must be called for every batch, in order. */
+  skips(batch: RecordBatch): boolean {
+    const { waiting, aborted } = this;
+    while (waiting.length > 0 && waiting[0]!.firstOffset <= batch.lastOffset) {
+      aborted.add(waiting.shift()!.producerId);
+    }
+    if (!batch.isControlBatch) return batch.isTransactional && aborted.has(batch.producerId);
+    const [marker] = batch.records();
+    if (marker !== undefined && controlRecordTypeId(marker.key) === ControlRecordType.ABORT) {
+      aborted.delete(batch.producerId);
+    }
+    return true;
+  }
+}
+
 /**
  * Decodes the records at or after the offset `from`, in order. It skips transaction markers and the records of
  * `abortedTransactions`. `nextOffset` is the offset for the next fetch.
@@ -34,8 +58,7 @@ export function readFetched(
   const add = (record: KafkaRecord, timestampType: TimestampType | undefined): void => {
     if (record.offset >= from) records.push({ ...record, topic, partition, timestampType });
   };
-  const waiting = [...(abortedTransactions ?? [])].sort((a, b) => (a.firstOffset < b.firstOffset ? -1 : 1));
-  const aborted = new Set<number | bigint>();
+  const filter = new BatchFilter(abortedTransactions);
   for (let position = 0; bytes.length - position >= HEADER_SIZE_UP_TO_MAGIC; ) {
     if (bytes.readInt8(position + MAGIC_POSITION) !== MAGIC_V2) {
       const message = LegacyMessage.at(bytes, position);
@@ -51,17 +74,7 @@ export function readFetched(
     if (batch === undefined) break;
     position = batch.end;
     nextOffset = batch.nextOffset;
-    while (waiting.length > 0 && waiting[0]!.firstOffset <= batch.lastOffset) {
-      aborted.add(waiting.shift()!.producerId);
-    }
-    if (batch.isControlBatch) {
-      const [marker] = batch.records();
-      if (marker !== undefined && controlRecordTypeId(marker.key) === ControlRecordType.ABORT) {
-        aborted.delete(batch.producerId);
-      }
-      continue;
-    }
-    if (batch.isTransactional && aborted.has(batch.producerId)) continue;
+    if (filter.skips(batch)) continue;
     for (const record of batch.records()) add(record, batch.timestampType);
   }
   return { records, nextOffset };

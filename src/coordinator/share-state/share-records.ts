@@ -7,7 +7,7 @@ import {
   ShareUpdateValue,
 } from '../../protocol/records/share-records.ts';
 import type { CoordinatorRecordSerde, SerializedRecord } from '../runtime/coordinator-shard.ts';
-import { decodeValue, encodeKey, encodeValue } from '../runtime/record-codec.ts';
+import { decodeValue, encodeKey, encodeValue } from '../../protocol/coordinator-record-codec.ts';
 
 /** The whole state of a share partition; a null value removes it. */
 export interface ShareSnapshotRecord {

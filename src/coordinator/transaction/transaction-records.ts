@@ -2,7 +2,7 @@ import { ByteReader, MalformedError } from '../../base/byte-reader.ts';
 import { codecOf } from '../../protocol/codec.ts';
 import { TransactionLogKey, TransactionLogValue } from '../../protocol/records/transaction-records.ts';
 import type { CoordinatorRecordSerde, SerializedRecord } from '../runtime/coordinator-shard.ts';
-import { decodeValue, encodeKey, encodeValue } from '../runtime/record-codec.ts';
+import { decodeValue, encodeKey, encodeValue } from '../../protocol/coordinator-record-codec.ts';
 import { NO_PRODUCER_EPOCH, NO_PRODUCER_ID, type TransactionMetadata } from './transaction-metadata.ts';
 import { NO_PARTITIONS, type TransactionPartitions } from './transaction-partitions.ts';
 import { TransactionState } from './transaction-state.ts';

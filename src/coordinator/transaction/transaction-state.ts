@@ -1,4 +1,7 @@
 import { invariant } from '../../base/assert.ts';
+import { TRANSACTION_STATE_NAMES } from '../../protocol/transaction-state-names.ts';
+
+export { TRANSACTION_STATE_NAMES };
 
 /** The states of a transactional id, by their number in the log. */
 export const TransactionState = {
@@ -12,18 +15,6 @@ export const TransactionState = {
   PREPARE_EPOCH_FENCE: 7,
 } as const;
 export type TransactionState = (typeof TransactionState)[keyof typeof TransactionState];
-
-/** The names that DescribeTransactions and ListTransactions use, by state number. */
-export const TRANSACTION_STATE_NAMES = [
-  'Empty',
-  'Ongoing',
-  'PrepareCommit',
-  'PrepareAbort',
-  'CompleteCommit',
-  'CompleteAbort',
-  'Dead',
-  'PrepareEpochFence',
-] as const;
 
 /**
  * | to                | from                                            | when                                     |

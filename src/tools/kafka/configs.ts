@@ -25,7 +25,7 @@ import { listGroups } from '../../client/admin/groups.ts';
 import type { ToolContext } from '../frame/tool-context.ts';
 import { NODE_OPTIONS, nodeConnectionOf } from './common/common-options.ts';
 import { ENTITY_OPTIONS, ENTITY_TYPES, entitiesOf, type Entity, type EntityType } from './config-entities.ts';
-import { doubleText } from './common/java-text.ts';
+import { doubleText } from '../../base/float-text.ts';
 import { kafkaTool } from './common/kafka-tool.ts';
 import { ArgumentError, type ParsedOptions, withoutEffect } from './common/option-parser.ts';
 

@@ -1,7 +1,7 @@
 import { TimestampType } from '../../record/record.ts';
 import type { ReadRecord } from '../../client/consumer/fetched-records.ts';
 import { ToolError } from '../frame/tool-context.ts';
-import { doubleText, floatText } from './common/java-text.ts';
+import { doubleText, floatText } from '../../base/float-text.ts';
 import { UsageError } from './common/option-parser.ts';
 
 /** Returns the bytes to print for a record. Throws {@link ToolError} if it cannot decode the record. */

@@ -2,7 +2,7 @@ import { MalformedError } from '../../base/byte-reader.ts';
 import * as groupRecords from '../../protocol/records/group-records.ts';
 import * as shareRecords from '../../protocol/records/share-records.ts';
 import * as transactionRecords from '../../protocol/records/transaction-records.ts';
-import { CoordinatorJson } from './dump/coordinator-json.ts';
+import { CoordinatorJson } from '../../decoding/coordinator-json.ts';
 import { ToolError } from '../frame/tool-context.ts';
 import { type MessageFormatter, messageFormatter } from './message-formatter.ts';
 import { UsageError } from './common/option-parser.ts';

@@ -26,7 +26,7 @@ import {
   OffsetCommitValue,
 } from '../../../protocol/records/group-records.ts';
 import type { CoordinatorRecordSerde, SerializedRecord } from '../../runtime/coordinator-shard.ts';
-import { decodeValue, encodeKey, encodeValue } from '../../runtime/record-codec.ts';
+import { decodeValue, encodeKey, encodeValue } from '../../../protocol/coordinator-record-codec.ts';
 import { SHARE_GROUP_MESSAGES, type ShareGroupRecord } from './share-group-records.ts';
 import { STREAMS_GROUP_MESSAGES, type StreamsGroupRecord } from './streams-group-records.ts';
 import type { RecordOf } from './record-of.ts';

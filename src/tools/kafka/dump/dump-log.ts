@@ -19,7 +19,7 @@ import type { KafkaRecord, TimestampType } from '../../../record/record.ts';
 import { RecordBatch } from '../../../record/record-batch.ts';
 import type { DiskFile } from '../../../runtime/runtime.ts';
 import { batchesInFile } from './log-file-reader.ts';
-import { messageJson } from './message-json.ts';
+import { messageJson } from '../../../decoding/message-json.ts';
 import type { RecordReader } from './record-texts.ts';
 
 export interface LogDumpOptions {

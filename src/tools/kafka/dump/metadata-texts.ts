@@ -1,7 +1,7 @@
 import { MalformedError } from '../../../base/byte-reader.ts';
 import { decodeMetadataRecord } from '../../../metadata/metadata-record-serde.ts';
 import { METADATA_RECORDS } from '../../../metadata/metadata-record.ts';
-import { messageJson } from './message-json.ts';
+import { messageJson } from '../../../decoding/message-json.ts';
 import type { RecordReader } from './record-texts.ts';
 
 /** The records of the metadata log. They have no keys. */

@@ -1,12 +1,9 @@
-import { ByteReader, MalformedError } from '../../../base/byte-reader.ts';
-import { codecOf } from '../../../protocol/codec.ts';
-import { ConsumerProtocolAssignment, ConsumerProtocolSubscription } from '../../../protocol/records/data.ts';
+import { MalformedError } from '../../../base/byte-reader.ts';
 import * as groupRecords from '../../../protocol/records/group-records.ts';
 import * as shareRecords from '../../../protocol/records/share-records.ts';
 import * as transactionRecords from '../../../protocol/records/transaction-records.ts';
 import type { KafkaRecord } from '../../../record/record.ts';
-import { CoordinatorJson, type CoordinatorPart } from './coordinator-json.ts';
-import { messageJson } from './message-json.ts';
+import { CoordinatorJson, type CoordinatorPart, expandedJson } from '../../../decoding/coordinator-json.ts';
 
 /** The printed form of a record's key and value. */
 export interface RecordTexts {
@@ -43,26 +40,8 @@ function coordinatorTexts(module: Readonly<Record<string, unknown>>): RecordRead
   };
 }
 
-function valueText({ message, number, data, json }: CoordinatorPart): string {
-  const isOfConsumers =
-    message.name === groupRecords.GroupMetadataValue.name &&
-    (data as groupRecords.GroupMetadataValue).protocolType === 'consumer';
-  return `{"version":"${number}","data":${isOfConsumers ? withProtocol(json) : json}}`;
-}
-
-/** Replaces the subscription and assignment bytes of a consumer group's members by their decoded form. */
-function withProtocol(text: string): string {
-  return text.replace(/"(subscription|assignment)":"([A-Za-z0-9+/=]*)"/g, (whole, name, base64) => {
-    const message = name === 'subscription' ? ConsumerProtocolSubscription : ConsumerProtocolAssignment;
-    try {
-      const reader = new ByteReader(Buffer.from(base64, 'base64'));
-      const version = Math.min(reader.int16(), message.maxVersion);
-      return `"${name}":${messageJson(message, version, codecOf(message, version).decode(reader))}`;
-    } catch (error) {
-      if (!(error instanceof MalformedError)) throw error;
-      return whole;
-    }
-  });
+function valueText(value: CoordinatorPart): string {
+  return `{"version":"${value.number}","data":${expandedJson(value)}}`;
 }
 
 export const groupTexts: RecordReader = coordinatorTexts(groupRecords);

@@ -4,7 +4,7 @@ import type { MetadataImage } from '../../../metadata/metadata-image.ts';
 import type { TopicImage } from '../../../metadata/topics-image.ts';
 import { SCRAM_MECHANISMS } from '../../../security/sasl/scram-credential.ts';
 import { nameIn } from '../../../security/acl/acl.ts';
-import { doubleText } from '../common/java-text.ts';
+import { doubleText } from '../../../base/float-text.ts';
 import { formatTime } from '../../../base/time-text.ts';
 import {
   aclText,

@@ -11,8 +11,13 @@ import {
 import { EARLIEST, LATEST, type Position, positionsAt } from '../../../client/cluster/list-offsets.ts';
 import { PartitionWatch } from '../../../client/consumer/partition-watch.ts';
 import { outputFailure, streamsOf } from '../../frame/process-streams.ts';
-import { jsonLine, recordFormat } from './record-lines.ts';
+import type { ReadRecord } from '../../../client/consumer/fetched-records.ts';
+import { jsonLine } from '../../../client/consumer/json-line.ts';
+import { DECODER_OPTIONS, FORMAT_OPTIONS } from './decoder-options.ts';
+import { recordFormat } from './record-lines.ts';
 import { partitionKey, type TopicPartition } from '../../../client/cluster/topic-partition.ts';
+
+const NOT_ALL_DECODED = 2;
 
 export const consumeCommand = command({
   usage: 'consume <topics..>',
@@ -47,6 +52,13 @@ export const consumeCommand = command({
       describe: '%t topic, %p partition, %o offset, %T time in ms, %k key, %v value, %h headers',
     },
     json: { type: 'boolean', default: false, describe: 'Print each record as a line of JSON' },
+    decode: {
+      type: 'boolean',
+      default: false,
+      describe: 'Decode keys and values; implied by the options for formats and schemas',
+    },
+    ...FORMAT_OPTIONS,
+    ...DECODER_OPTIONS,
   },
   async run(context, args) {
     const { count: limit = Number.POSITIVE_INFINITY, group, topics } = args;
@@ -58,10 +70,18 @@ export const consumeCommand = command({
     }
     const start = startOf(args.from);
     const format = args.json
-      ? (record: Parameters<typeof jsonLine>[0]) => Buffer.from(`${jsonLine(record)}\n`)
+      ? (record: ReadRecord) => Buffer.from(`${jsonLine(record)}\n`)
       : recordFormat(args.format);
     const streams = streamsOf(context);
     let exitCode = 0;
+    const { keyFormat, valueFormat, decoderConfig, schemaRegistry, schema } = args;
+    const decodes =
+      args.decode || [keyFormat, valueFormat, decoderConfig, schemaRegistry, schema].some(Boolean);
+    const linesOf = decodes
+      ? await (await import('./decoded-lines.ts')).decodingPrinter(context, args, topics, () => {
+          exitCode ||= NOT_ALL_DECODED;
+        })
+      : (records: readonly ReadRecord[]) => records.map(format);
     let taken = 0;
     let isOver = false;
     streams.onInterrupt(() => {
@@ -74,7 +94,7 @@ export const consumeCommand = command({
         const wanted = records.slice(0, limit - taken);
         if (wanted.length === 0) return 0;
         taken += wanted.length;
-        if (await streams.write(Buffer.concat(wanted.map(format)))) return wanted.length;
+        if (await streams.write(Buffer.concat(await linesOf(wanted)))) return wanted.length;
         if (group !== undefined) throw outputFailure(group);
         exitCode = 1;
         return 0;

@@ -6,38 +6,8 @@ import type { ReadRecord } from '../../../client/consumer/fetched-records.ts';
 import { cutBytes } from '../../frame/input-lines.ts';
 import type { RoutedRecord } from '../../../client/producer/record-producer.ts';
 
-/** Bytes in JSON: a string if they are UTF-8, otherwise `{"base64": "..."}`. */
-type JsonBytes = string | null | { readonly base64: string };
-
-const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-
-function toJson(bytes: Buffer | null): JsonBytes {
-  if (bytes === null) return null;
-  try {
-    return UTF8.decode(bytes);
-  } catch {
-    return { base64: bytes.toString('base64') };
-  }
-}
-
-/** A record as one line of JSON, which {@link recordOfJson} reads again. */
-export function jsonLine({ topic, partition, offset, timestamp, key, value, headers }: ReadRecord): string {
-  return JSON.stringify(
-    {
-      topic,
-      partition,
-      offset,
-      timestamp,
-      key: toJson(key),
-      value: toJson(value),
-      headers: headers.map(header => ({ key: header.key, value: toJson(header.value) })),
-    },
-    (_, each) => (typeof each === 'bigint' ? String(each) : each),
-  );
-}
-
 /**
- * Parses a line of {@link jsonLine}. Only `value` is required; `topic` and `offset` are ignored. Throws
+ * Parses a line of `jsonLine`. Only `value` is required; `topic` and `offset` are ignored. Throws
  * {@link ToolError}.
  */
 export function recordOfJson(line: Buffer | string, lineNumber: number, nowMs: number): RoutedRecord {

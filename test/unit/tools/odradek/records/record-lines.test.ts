@@ -1,10 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { ReadRecord } from '../../../../../src/client/consumer/fetched-records.ts';
-import {
-  jsonLine,
-  recordFormat,
-  recordOfJson,
-} from '../../../../../src/tools/odradek/records/record-lines.ts';
+import { jsonLine } from '../../../../../src/client/consumer/json-line.ts';
+import { recordFormat, recordOfJson } from '../../../../../src/tools/odradek/records/record-lines.ts';
 
 const record: ReadRecord = {
   topic: 'orders',

@@ -1,7 +1,7 @@
-import { ByteReader, MalformedError } from '../../base/byte-reader.ts';
-import { ByteWriter } from '../../base/byte-writer.ts';
-import { codecOf } from '../../protocol/codec.ts';
-import type { Infer, Input, Message } from '../../protocol/schema.ts';
+import { ByteReader, MalformedError } from '../base/byte-reader.ts';
+import { ByteWriter } from '../base/byte-writer.ts';
+import { codecOf } from './codec.ts';
+import type { Infer, Input, Message } from './schema.ts';
 
 /*
  * Keys and values of the records of coordinators have one form in all their topics:

@@ -1,8 +1,10 @@
-import { ByteReader } from '../../../base/byte-reader.ts';
-import { decodeValue } from '../../../coordinator/runtime/record-codec.ts';
-import { TRANSACTION_STATE_NAMES } from '../../../coordinator/transaction/transaction-state.ts';
-import { codecOf } from '../../../protocol/codec.ts';
-import type { Message } from '../../../protocol/schema.ts';
+import { ByteReader, MalformedError } from '../base/byte-reader.ts';
+import { decodeValue } from '../protocol/coordinator-record-codec.ts';
+import { TRANSACTION_STATE_NAMES } from '../protocol/transaction-state-names.ts';
+import { codecOf } from '../protocol/codec.ts';
+import { ConsumerProtocolAssignment, ConsumerProtocolSubscription } from '../protocol/records/data.ts';
+import { GroupMetadataValue } from '../protocol/records/group-records.ts';
+import type { Message } from '../protocol/schema.ts';
 import { messageJson } from './message-json.ts';
 
 /** A key or a value of a coordinator's record. */
@@ -53,4 +55,26 @@ function withStatusName(data: object): object {
   if (!('transactionStatus' in data)) return data;
   const name = TRANSACTION_STATE_NAMES[data.transactionStatus as keyof typeof TRANSACTION_STATE_NAMES];
   return { ...data, transactionStatus: name ?? data.transactionStatus };
+}
+
+/** The JSON of a value, in which the members of a consumer group have decoded subscriptions and assignments. */
+export function expandedJson({ message, data, json }: CoordinatorPart): string {
+  const isOfConsumers =
+    message.name === GroupMetadataValue.name && (data as GroupMetadataValue).protocolType === 'consumer';
+  return isOfConsumers ? withProtocol(json) : json;
+}
+
+/** Replaces the subscription and assignment bytes of a consumer group's members by their decoded form. */
+function withProtocol(text: string): string {
+  return text.replace(/"(subscription|assignment)":"([A-Za-z0-9+/=]*)"/g, (whole, name, base64) => {
+    const message = name === 'subscription' ? ConsumerProtocolSubscription : ConsumerProtocolAssignment;
+    try {
+      const reader = new ByteReader(Buffer.from(base64, 'base64'));
+      const version = Math.min(reader.int16(), message.maxVersion);
+      return `"${name}":${messageJson(message, version, codecOf(message, version).decode(reader))}`;
+    } catch (error) {
+      if (!(error instanceof MalformedError)) throw error;
+      return whole;
+    }
+  });
 }

@@ -1,12 +1,6 @@
-import { defaultOf } from '../../../protocol/codec-compiler.ts';
-import {
-  type Fields,
-  inVersions,
-  type Message,
-  parseVersions,
-  type TypeRef,
-} from '../../../protocol/schema.ts';
-import { doubleText } from '../common/java-text.ts';
+import { defaultOf } from '../protocol/codec-compiler.ts';
+import { type Fields, inVersions, type Message, parseVersions, type TypeRef } from '../protocol/schema.ts';
+import { doubleText } from '../base/float-text.ts';
 
 /**
  * Formats a decoded message as Kafka's tools do: fields in the order of the definition, bytes in base64, 64-bit

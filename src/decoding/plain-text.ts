@@ -1,0 +1,12 @@
+import { isUtf8 } from 'node:buffer';
+
+/** Control characters other than tab, line ends and the escape of coloured logs. */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: the pattern is about control characters
+const BINARY = /[^\t\n\r\u001b -\uffff]/;
+
+/** The bytes as a string if they look like text; otherwise `undefined`. */
+export function plainTextOf(bytes: Buffer): string | undefined {
+  if (!isUtf8(bytes)) return undefined;
+  const text = bytes.toString();
+  return BINARY.test(text) ? undefined : text;
+}

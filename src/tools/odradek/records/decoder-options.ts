@@ -1,0 +1,57 @@
+import { dirname, resolve } from 'node:path';
+import type { Decoders } from '../../../decoding/decoders.ts';
+import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
+
+/** The options that say where schemas come from. */
+export const DECODER_OPTIONS = {
+  'decoder-config': {
+    type: 'string',
+    describe: 'Properties file with the schema registry, its login, schema files and the formats of topics',
+  },
+  'schema-registry': { type: 'string', describe: 'URL of a schema registry' },
+  schema: {
+    type: 'string',
+    array: true,
+    nargs: 1,
+    describe: 'An .avsc or .proto file, or a folder with such files; may be repeated',
+  },
+} as const;
+
+/** The options of commands that read a topic in one format. */
+export const FORMAT_OPTIONS = {
+  'key-format': { type: 'string', describe: 'As --value-format, for keys' },
+  'value-format': {
+    type: 'string',
+    describe:
+      'auto, text, json, hex, int16, int32, int64, float, double, uuid, protobuf, avro:NAME or protobuf:NAME',
+  },
+} as const;
+
+/** The values of {@link DECODER_OPTIONS}. */
+export interface DecoderArguments {
+  readonly decoderConfig?: string | undefined;
+  readonly schemaRegistry?: string | undefined;
+  readonly schema?: readonly string[] | undefined;
+}
+
+/** Rejects with {@link ToolError} if a file or a setting is wrong. */
+export async function loadDecoders(
+  context: ToolContext,
+  { decoderConfig, schemaRegistry, schema = [] }: DecoderArguments,
+): Promise<Decoders> {
+  const { decodersOf, REGISTRY_URL_KEY } = await import('../../../decoding/decoder-settings.ts');
+  const { workingDirectory } = context;
+  const properties = new Map<string, string>();
+  if (decoderConfig !== undefined) {
+    const { readPropertiesFile } = await import('../../../nodes/configuration-files.ts');
+    const { entries, problems } = readPropertiesFile(context, decoderConfig);
+    if (problems[0] !== undefined)
+      throw new ToolError(`${decoderConfig}:${problems[0].line}: ${problems[0].message}`);
+    for (const { key, value } of entries) properties.set(key, value.trim());
+  }
+  if (schemaRegistry !== undefined) properties.set(REGISTRY_URL_KEY, schemaRegistry);
+  const directory =
+    decoderConfig === undefined ? workingDirectory : dirname(resolve(workingDirectory, decoderConfig));
+  const paths = schema.map(path => resolve(workingDirectory, path));
+  return decodersOf(context.runtime, properties, { name: decoderConfig ?? 'the options', directory }, paths);
+}
