@@ -315,6 +315,8 @@ export interface SearchRequest extends RecordFilter, Formats {
   fromTime?: number;
   /** Exclusive. */
   toTime?: number;
+  /** Ends each partition at its first record at or after `toTime`. It is faster, and misses records that came late. */
+  assumesTimeOrder?: boolean;
   /** Looks only at the newest record of each key, and leaves out deleted keys. */
   latestPerKey?: boolean;
   /** Both inclusive, in each partition. */
@@ -349,7 +351,7 @@ export type SearchLine =
   | ({
       type: 'end';
       outcome: 'complete' | 'stopped' | 'incomplete';
-      /** Ranges that could not be read; `to` is exclusive. */
+      /** Ranges that could not be read; `to` is exclusive. Both are 0 if the partition's offsets are unknown. */
       unread: { partition: number; from: Long; to: Long; reason: string }[];
       /** Sentences on the records that could not be decoded, and on those to which `where` does not apply. */
       notes: string[];

@@ -51,12 +51,16 @@ function programPath(): string {
 
 /** Whether the arguments are empty, or only options for starting a local broker. */
 function startsHere([first]: readonly string[]): boolean {
-  return first === undefined || /^(-[pd]|--(port|data-dir|memory))\b/.test(first);
+  return first === undefined || /^(-[pd]|--(port|data-dir|memory|no-console))\b/.test(first);
 }
 
-/** Whether the command runs nodes. Its output is then a log, and not its result. */
+/** Whether the command runs nodes or the web page. Its output is then a log, and not its result. */
 function runsNodes(args: readonly string[]): boolean {
-  return startsHere(args) || /^(server|cluster|host) start$/.test(args.slice(0, 2).join(' '));
+  return (
+    startsHere(args) ||
+    args[0] === 'console' ||
+    /^(server|cluster|host) start$/.test(args.slice(0, 2).join(' '))
+  );
 }
 
 async function run(args: readonly string[]): Promise<void> {

@@ -186,7 +186,7 @@ function cpuTicks(pid: number): number {
   }
 }
 
-function residentBytesOf(pid: number, kind: string): number {
+export function residentBytesOf(pid: number, kind: string): number {
   try {
     const match = new RegExp(`${kind}:\\s+(\\d+) kB`).exec(readFileSync(`/proc/${pid}/status`, 'utf8'));
     return Number(match?.[1] ?? 0) * 1024;

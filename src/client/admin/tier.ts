@@ -44,10 +44,16 @@ export async function describeTier(client: ClusterClient, topic?: string): Promi
   const body = { topic: topic ?? null };
   const reports = Array.from(await client.brokers(), async ([broker, address]): Promise<BrokerTierReport> => {
     try {
-      return { broker, state: await client.askAt(address, 'describe the tier', DESCRIBE_TIER, body, topLevel) };
+      return {
+        broker,
+        state: await client.askAt(address, 'describe the tier', DESCRIBE_TIER, body, topLevel),
+      };
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
-      if (error.code === Errors.TOPIC_AUTHORIZATION_FAILED || error.code === Errors.CLUSTER_AUTHORIZATION_FAILED)
+      if (
+        error.code === Errors.TOPIC_AUTHORIZATION_FAILED ||
+        error.code === Errors.CLUSTER_AUTHORIZATION_FAILED
+      )
         throw error;
       return { broker, error };
     }

@@ -149,6 +149,22 @@ export const VERBS: ReadonlyMap<string, Verb> = new Map([
     },
   ],
   [
+    'search',
+    {
+      usage: 'search <topic> [text]',
+      summary: 'find records in a topic',
+      load: async () => (await import('./records/search-command.ts')).searchCommand,
+    },
+  ],
+  [
+    'console',
+    {
+      usage: 'console',
+      summary: 'serve a web page on which to look at a cluster and find records',
+      load: async () => (await import('./console/console-command.ts')).consoleCommand,
+    },
+  ],
+  [
     'doctor',
     {
       usage: 'doctor [server]',

@@ -7,6 +7,7 @@ import { printSecuredCluster } from '../security/secured-cluster-report.ts';
 import { ADMIN_FILE } from '../../../nodes/security/secured-files.ts';
 import { initSecurity } from '../../../nodes/security/security-init.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
+import { runConsoleBeside } from '../server/console-option.ts';
 import { supervise } from '../server/supervise.ts';
 
 /** The directory of the cluster that `--secure` starts. */
@@ -20,7 +21,7 @@ const SECURE_DIRECTORY = 'data/secure';
  */
 export async function startCluster(
   context: ToolContext,
-  options: { readonly directory: string; readonly secure: boolean },
+  options: { readonly directory: string; readonly secure: boolean; readonly console?: boolean },
 ): Promise<number> {
   const directory = options.secure ? securedDirectory(context, options.directory) : options.directory;
   const nodes = readNodes(context, directory);
@@ -29,6 +30,11 @@ export async function startCluster(
   context.print(
     `Starting ${nodes.length} nodes; clients: ${brokers.map(at => `${at.host}:${at.port}`).join(',')}`,
   );
+  if (options.console === true)
+    runConsoleBeside(
+      context,
+      nodes.map(({ config }) => config),
+    );
   const output = prefixedOutput(context, context.terminal ? 'text' : 'json');
   return await supervise(context, nodes, { restartsAll: false, sharers: 1, output }).ended();
 }

@@ -7,11 +7,13 @@ import { partitionNamed, partitionsNamed } from '../../../findings/partition-nam
 import { ToolError } from '../../frame/tool-context.ts';
 import { partitionKey } from '../../../client/cluster/topic-partition.ts';
 import { deleteGroup, describeGroup, groupPositions, listGroups } from '../../../client/admin/groups.ts';
-import { parseResetTarget, planReset, RESET_TARGETS, resettableOffsets } from '../../../client/admin/reset-offsets.ts';
 import {
-  findShareGroup,
-  sharePositions,
-} from '../../../client/admin/share-groups.ts';
+  parseResetTarget,
+  planReset,
+  RESET_TARGETS,
+  resettableOffsets,
+} from '../../../client/admin/reset-offsets.ts';
+import { findShareGroup, sharePositions } from '../../../client/admin/share-groups.ts';
 
 const GROUPS = { groups: { type: 'string', array: true, demandOption: true, describe: 'Ids' } } as const;
 

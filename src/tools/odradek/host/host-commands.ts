@@ -4,6 +4,7 @@ import type { KafkaConfig } from '../../../config/kafka-config.ts';
 import { formatHostAndPort } from '../../../config/listeners.ts';
 import { checkLimits, MOVE_OPTIONS } from '../cluster/move-limits.ts';
 import { type Command, command } from '../../frame/command.ts';
+import { CONSOLE_OPTION, runConsoleBeside } from '../server/console-option.ts';
 import { LOG_FORMAT_OPTION, LOG_LEVEL_OPTION } from '../server/log-options.ts';
 import { loadConfig } from '../../../nodes/configuration-files.ts';
 import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
@@ -81,6 +82,7 @@ const start = command({
     },
     'log-level': LOG_LEVEL_OPTION,
     'log-format': { ...LOG_FORMAT_OPTION, defaultDescription: 'text on a terminal, else json' },
+    console: CONSOLE_OPTION,
     ...MOVE_OPTIONS,
   },
   async run(plain, args) {
@@ -118,6 +120,11 @@ const start = command({
       logLevel: args.logLevel,
       output,
     });
+    if (args.console)
+      runConsoleBeside(
+        context,
+        nodes.map(node => node.config),
+      );
     if (args.resize) {
       resizeHost(context, supervisor, { nodes, surplus }, args).then(
         () => context.print('The host has its new size'),

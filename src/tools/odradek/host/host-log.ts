@@ -5,16 +5,22 @@ import type { ToolContext } from '../../frame/tool-context.ts';
 
 /* The output of `odradek host start` as one JSON object a line, with the fields that a node logs. */
 
-function jsonLine({ runtime }: ToolContext, level: LogLevel, msg: string, node?: number): string {
-  return JSON.stringify({ node, level, time: formatTime(runtime.clock.wallMs()), name: 'host', msg });
+function jsonLine(
+  { runtime }: ToolContext,
+  level: LogLevel,
+  msg: string,
+  node?: number,
+  name = 'host',
+): string {
+  return JSON.stringify({ node, level, time: formatTime(runtime.clock.wallMs()), name, msg });
 }
 
 /** A context whose lines become JSON: `print` at the level info, `complain` at the level warn. */
-export function jsonContext(context: ToolContext): ToolContext {
+export function jsonContext(context: ToolContext, name?: string): ToolContext {
   return {
     ...context,
-    print: line => context.print(jsonLine(context, 'info', line)),
-    complain: line => context.complain(jsonLine(context, 'warn', line)),
+    print: line => context.print(jsonLine(context, 'info', line, undefined, name)),
+    complain: line => context.complain(jsonLine(context, 'warn', line, undefined, name)),
   };
 }
 

@@ -1,4 +1,5 @@
 import { type Command, command } from '../../frame/command.ts';
+import { CONSOLE_OPTION, runConsoleBeside } from './console-option.ts';
 import { LOG_FORMAT_OPTION, LOG_LEVEL_OPTION } from './log-options.ts';
 import { loadConfig } from '../../../nodes/configuration-files.ts';
 import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
@@ -19,10 +20,18 @@ function startCommand(terminal: boolean): Command {
       },
       'log-level': LOG_LEVEL_OPTION,
       'log-format': { ...LOG_FORMAT_OPTION, default: terminal ? 'text' : 'json' },
+      console: CONSOLE_OPTION,
     },
     async run(context, args, exit) {
       const file = { path: args.config, overrides: args.override };
-      await startServer(context, loadConfig(context, file.path, file.overrides), { ...args, file }, exit);
+      const loaded = loadConfig(context, file.path, file.overrides);
+      const isRunning = await startServer(context, loaded, { ...args, file }, exit);
+      if (isRunning && args.console) {
+        const { jsonContext } = await import('../host/host-log.ts');
+        runConsoleBeside(args.logFormat === 'json' ? jsonContext(context, 'console') : context, [
+          loaded.config,
+        ]);
+      }
       return 'running';
     },
   });

@@ -6,6 +6,7 @@ import { formatConfigMessage } from '../../../config/config-message.ts';
 import { META_PROPERTIES_FILE } from '../../../log/directories/meta-properties.ts';
 import { command, quickArguments, type Exit } from '../../frame/command.ts';
 import { heading } from '../../frame/output.ts';
+import { runConsoleBeside } from './console-option.ts';
 import { startServer } from './start-server.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 
@@ -21,13 +22,14 @@ const OPTIONS = {
   },
   'data-dir': { alias: 'd', type: 'string', describe: `Where the data is kept; ./${DATA} if left out` },
   memory: { type: 'boolean', default: false, describe: 'Keep nothing afterwards' },
+  'no-console': { type: 'boolean', default: false, describe: 'Run no web page beside the broker' },
 } as const;
 
 const startHere = command({
   usage: 'here',
   summary: 'start a broker',
   options: OPTIONS,
-  async run(context, { port, memory, dataDir }, exit) {
+  async run(context, { port, memory, dataDir, noConsole }, exit) {
     if (!Number.isInteger(port) || port < 1 || port > 65_534) {
       throw new ToolError('--port: it must be a number from 1 to 65534');
     }
@@ -41,15 +43,17 @@ const startHere = command({
       exit(exitCode);
     };
     const logFormat = context.terminal ? 'text' : 'json';
+    const loaded = configOf(context, port, directory);
     let isRunning = false;
     try {
       const options = { formatIfNew: true, logLevel: 'warn', logFormat } as const;
-      isRunning = await startServer(context, configOf(context, port, directory), options, end);
+      isRunning = await startServer(context, loaded, options, end);
     } catch (error) {
       if (memory) runtime.disk.removeTreeSync(directory);
       throw error;
     }
     if (isRunning) greet(context, port, memory ? undefined : directory);
+    if (isRunning && !noConsole) runConsoleBeside(context, [loaded.config]);
     return 'running';
   },
 });
@@ -61,7 +65,9 @@ const startHere = command({
 export async function runHere(context: ToolContext, args: readonly string[], exit: Exit): Promise<void> {
   const given = quickArguments(startHere, args);
   if (given === undefined) {
-    throw new ToolError('wrong options: odradek takes --port NUMBER, --data-dir DIRECTORY and --memory');
+    throw new ToolError(
+      'wrong options: odradek takes --port NUMBER, --data-dir DIRECTORY, --memory and --no-console',
+    );
   }
   if (args.length === 0) checkEmpty(context);
   await startHere.run(context, given as never, exit);

@@ -1,0 +1,69 @@
+import { isUtf8 } from 'node:buffer';
+import type { Decoded } from '../../decoding/decoded.ts';
+import { shownText } from '../../decoding/decoded.ts';
+import type { SearchHit } from '../../search/search-events.ts';
+import type { ShownBytes, ShownRecord } from '../api.ts';
+import { originOf } from './dead-letters.ts';
+
+/** How much of a record is shown: the characters of its key and value, and its headers and their characters. */
+export interface Extent {
+  readonly characters: number;
+  readonly headers: number;
+  readonly headerCharacters: number;
+}
+
+export const IN_LIST: Extent = { characters: 2_000, headers: 20, headerCharacters: 500 };
+export const WHOLE: Extent = { characters: 1024 * 1024, headers: 500, headerCharacters: 10_000 };
+
+export function shownRecord({ record, key, value }: SearchHit, extent: Extent): ShownRecord {
+  const { topic, partition, offset, timestamp, headers } = record;
+  const origin = originOf(record);
+  return {
+    topic,
+    partition,
+    offset: String(offset),
+    timestamp: timestamp < 0 ? null : String(timestamp),
+    key: record.key && shownBytes(record.key, key, extent.characters),
+    value: record.value && shownBytes(record.value, value, extent.characters),
+    headers: headers.slice(0, extent.headers).map(header => ({
+      key: header.key.slice(0, extent.headerCharacters),
+      value: header.value && shownHeader(header.value, extent.headerCharacters),
+    })),
+    moreHeaders: Math.max(0, headers.length - extent.headers),
+    origin:
+      origin === undefined
+        ? null
+        : {
+            topic: origin.topic,
+            partition: origin.partition ?? null,
+            offset: origin.offset?.toString() ?? null,
+          },
+  };
+}
+
+function shownBytes(bytes: Buffer, decoded: Decoded, characters: number): ShownBytes {
+  const { format, json, schema = null, problem = null } = decoded;
+  const text = shownText(decoded);
+  return { format, ...cutTo(text, characters), json: text === json, bytes: bytes.length, schema, problem };
+}
+
+/** A header's value is text if it is UTF-8 without control characters, and hex otherwise. */
+export function shownHeader(bytes: Buffer, characters: number): ShownBytes {
+  const isText = isUtf8(bytes) && !/[^\P{Cc}\t\r\n]/u.test(bytes.toString());
+  const format = isText ? 'text' : 'hex';
+  const text = bytes.toString(isText ? 'utf8' : 'hex');
+  return {
+    format,
+    ...cutTo(text, characters),
+    json: false,
+    bytes: bytes.length,
+    schema: null,
+    problem: null,
+  };
+}
+
+function cutTo(text: string, characters: number): { text: string; cut: boolean } {
+  if (text.length <= characters) return { text, cut: false };
+  // The cut may fall between the two halves of a character.
+  return { text: text.slice(0, characters).replace(/[\ud800-\udbff]$/, ''), cut: true };
+}

@@ -1,0 +1,162 @@
+import type {
+  Change,
+  Formats,
+  Login,
+  NewTopic,
+  Paging,
+  Produce,
+  Question,
+  RecordFilter,
+  RecordPlace,
+  Resend,
+  SearchRequest,
+} from './api.ts';
+import {
+  type Fields,
+  fieldOf,
+  flag,
+  inputBytes,
+  integer,
+  list,
+  nullable,
+  object,
+  offset,
+  oneOf,
+  optional,
+  type Reader,
+  text,
+  textUpTo,
+  topicName,
+  variants,
+} from './input.ts';
+
+/* The readers of the API's larger requests. */
+
+const ROWS_MAX = 500;
+const PARTITIONS_MAX = 100_000;
+const CONFIGS_MAX = 200;
+
+const partition = integer(0);
+const partitions = optional(list(partition, 1, PARTITIONS_MAX));
+const time = optional(integer(0, Number.MAX_SAFE_INTEGER));
+/** A cursor has an entry for each partition. */
+export const cursor = optional(textUpTo(4_000_000));
+
+export function paging<const Sort extends string>(...sorts: Sort[]): Fields<Paging<Sort>> {
+  return {
+    filter: optional(text),
+    sort: optional(oneOf(...sorts)),
+    descending: optional(flag),
+    skip: optional(integer(0)),
+    limit: optional(integer(1, ROWS_MAX)),
+  };
+}
+
+export const PLACE: Fields<RecordPlace> = { topic: topicName, partition, offset };
+
+export const FORMATS: Fields<Formats> = { keyFormat: optional(text), valueFormat: optional(text) };
+
+export const FILTER: Fields<RecordFilter> = {
+  topic: topicName,
+  partitions,
+  text: optional(text),
+  ignoreCase: optional(flag),
+  key: optional(text),
+  header: optional(text),
+  where: optional(text),
+  uncommitted: optional(flag),
+};
+
+export const searchRequest = object<SearchRequest>({
+  ...FILTER,
+  ...FORMATS,
+  fromTime: time,
+  toTime: time,
+  assumesTimeOrder: optional(flag),
+  latestPerKey: optional(flag),
+  fromOffset: optional(offset),
+  toOffset: optional(offset),
+  order: optional(oneOf('newest', 'oldest')),
+  limit: optional(integer(1)),
+  cursor,
+});
+
+const byToken = object<{ token: string }>({ token: text });
+const byPassword = object<Exclude<Login, { token: string }>>({
+  user: textUpTo(1_000),
+  password: textUpTo(1_000),
+  mechanism: optional(text),
+});
+
+export const login: Reader<Login> = (value, name) =>
+  fieldOf(value, 'token') === undefined ? byPassword(value, name) : byToken(value, name);
+
+type Asking<Name> = Extract<Question, { question: Name }>;
+const aboutGroup = object<Asking<'group' | 'lag'>>({ question: oneOf('group', 'lag'), group: text });
+
+export const question = variants<Question>('question', {
+  group: aboutGroup,
+  lag: aboutGroup,
+  topic: object<Asking<'topic'>>({ question: oneOf('topic'), topic: topicName }),
+  isr: object<Asking<'isr'>>({ question: oneOf('isr'), topic: topicName, partition: optional(partition) }),
+  lso: object<Asking<'lso'>>({ question: oneOf('lso'), topic: topicName, partition }),
+  config: object<Asking<'config'>>({ question: oneOf('config'), key: text, topic: optional(topicName) }),
+  throttled: object<Asking<'throttled'>>({ question: oneOf('throttled'), client: optional(text) }),
+  tier: object<Asking<'tier'>>({ question: oneOf('tier'), topic: optional(topicName) }),
+});
+
+export const newTopic = object<NewTopic>({
+  topic: topicName,
+  partitions: optional(integer(1)),
+  replicationFactor: optional(integer(1, 0x7fff)),
+  configs: optional(
+    list(object<{ name: string; value: string }>({ name: text, value: text }), 0, CONFIGS_MAX),
+  ),
+});
+
+const header = object<NonNullable<Produce['records'][number]['headers']>[number]>({
+  key: text,
+  value: inputBytes,
+});
+
+const producedRecord = object<Produce['records'][number]>({
+  partition: optional(partition),
+  // An empty key differs from no key.
+  key: (value, name) => inputBytes(value ?? null, name),
+  value: inputBytes,
+  headers: optional(list(header, 0, 1_000)),
+});
+
+export const produce = object<Produce>({ topic: topicName, records: list(producedRecord, 1, 1_000) });
+
+const destination = object<{ topic: string; partition?: number }>({
+  topic: topicName,
+  partition: optional(partition),
+});
+
+export const resend = object<Resend>({
+  topic: topicName,
+  records: list(object<Resend['records'][number]>({ partition, offset }), 1, 100),
+  to: optional((value, name) => (value === 'origin' ? value : destination(value, name))),
+});
+
+export type ChangeOf<Action> = Extract<Change, { action: Action }>;
+const setting = object<{ name: string; value: string | null }>({ name: text, value: nullable(text) });
+const resetTopic = object<{ topic: string; partitions?: number[] }>({ topic: topicName, partitions });
+
+export const change = variants<Change>('action', {
+  'delete-topic': object<ChangeOf<'delete-topic'>>({ action: oneOf('delete-topic'), topic: topicName }),
+  'alter-topic': object<ChangeOf<'alter-topic'>>({
+    action: oneOf('alter-topic'),
+    topic: topicName,
+    partitions: optional(integer(1)),
+    configs: optional(list(setting, 0, CONFIGS_MAX)),
+  }),
+  'reset-offsets': object<ChangeOf<'reset-offsets'>>({
+    action: oneOf('reset-offsets'),
+    group: text,
+    to: text,
+    topics: optional(list(resetTopic, 1, 10_000)),
+  }),
+  'delete-group': object<ChangeOf<'delete-group'>>({ action: oneOf('delete-group'), group: text }),
+});

@@ -1,0 +1,162 @@
+import { applyPreview, previewChange } from './actions/previews.ts';
+import { createTopic } from './actions/topic-changes.ts';
+import { produceRecords, resendRecords } from './actions/write-records.ts';
+import type { Routes } from './api.ts';
+import { aclPage, quotaPage, userPage } from './data/access.ts';
+import { clusterOverview } from './data/cluster-overview.ts';
+import { brokerConfig, topicConfig } from './data/configs.ts';
+import { explain } from './data/explain.ts';
+import { groupDetails, groupPage, groupPartitionPage, memberPage, topicGroupPage } from './data/groups.ts';
+import { historyOf } from './data/history.ts';
+import { partitionPage, topicDetails, topicPage } from './data/topics.ts';
+import { transactionPage } from './data/transactions.ts';
+import { type Fields, flag, integer, object, oneOf, optional, text, textUpTo, topicName } from './input.ts';
+import { exportRecords } from './records/export-records.ts';
+import { liveLines, oneRecord, recordBytes, searchLines } from './records/find-records.ts';
+import * as requests from './requests.ts';
+import type { Route } from './route.ts';
+
+type RequestOf<Name extends keyof Routes> = Routes[Name]['request'];
+type ResponseOf<Name extends keyof Routes> = Routes[Name] extends { response: infer Response }
+  ? Response
+  : Routes[Name] extends { lines: infer Line }
+    ? Line
+    : never;
+
+/** The reader of a route's request. The compiler holds its fields against the type in `api.ts`. */
+function fieldsOf<Name extends keyof Routes>(fields: Fields<RequestOf<Name>>) {
+  return object<RequestOf<Name>>(fields);
+}
+
+const { paging, FILTER, FORMATS, PLACE } = requests;
+const nothing = object<Record<string, never>>({});
+const ofTopic = object<{ topic: string }>({ topic: topicName });
+
+/** Every route of the API. `api.ts` describes them. */
+export const ROUTES: { readonly [Name in keyof Routes]: Route<RequestOf<Name>, ResponseOf<Name>> } = {
+  'GET /api/session': { access: 'public', read: nothing, json: async entrance => entrance.describeSession() },
+  'POST /api/login': {
+    access: 'public',
+    read: requests.login,
+    json: (entrance, login) => entrance.logIn(login),
+  },
+  'POST /api/new-link': {
+    access: 'public',
+    read: nothing,
+    async json(entrance) {
+      entrance.showNewLink();
+      return {};
+    },
+  },
+  'POST /api/logout': {
+    access: 'public',
+    read: nothing,
+    async json(entrance) {
+      entrance.logOut();
+      return {};
+    },
+  },
+
+  'GET /api/cluster': { access: 'read', read: nothing, json: clusterOverview },
+  'GET /api/history': {
+    access: 'read',
+    read: fieldsOf<'GET /api/history'>({ topic: optional(topicName), group: optional(text) }),
+    json: historyOf,
+  },
+  'GET /api/broker-config': {
+    access: 'read',
+    read: fieldsOf<'GET /api/broker-config'>({ broker: integer(0) }),
+    json: brokerConfig,
+  },
+
+  'GET /api/topics': {
+    access: 'read',
+    read: fieldsOf<'GET /api/topics'>({
+      ...paging('name', 'partitions', 'bytes', 'health'),
+      internal: optional(flag),
+    }),
+    json: topicPage,
+  },
+  'GET /api/topic': { access: 'read', read: ofTopic, json: topicDetails },
+  'GET /api/topic-partitions': {
+    access: 'read',
+    read: fieldsOf<'GET /api/topic-partitions'>({
+      topic: topicName,
+      ...paging('partition', 'bytes', 'health'),
+    }),
+    json: partitionPage,
+  },
+  'GET /api/topic-config': { access: 'read', read: ofTopic, json: topicConfig },
+  'GET /api/topic-groups': {
+    access: 'read',
+    read: fieldsOf<'GET /api/topic-groups'>({ topic: topicName, ...paging('id') }),
+    json: topicGroupPage,
+  },
+
+  'POST /api/search': { access: 'read', read: requests.searchRequest, lines: searchLines },
+  'POST /api/live': {
+    access: 'read',
+    read: fieldsOf<'POST /api/live'>({ ...FILTER, ...FORMATS, cursor: requests.cursor }),
+    lines: liveLines,
+  },
+  'GET /api/record': {
+    access: 'read',
+    read: fieldsOf<'GET /api/record'>({ ...PLACE, ...FORMATS }),
+    json: oneRecord,
+  },
+  'GET /api/record-bytes': {
+    access: 'read',
+    read: fieldsOf<'GET /api/record-bytes'>({ ...PLACE, part: oneOf('key', 'value') }),
+    download: recordBytes,
+  },
+  'GET /api/export': {
+    access: 'read',
+    read: fieldsOf<'GET /api/export'>({ search: textUpTo(64 * 1024), format: oneOf('jsonl', 'csv') }),
+    download: exportRecords,
+  },
+
+  'GET /api/groups': {
+    access: 'read',
+    read: fieldsOf<'GET /api/groups'>({
+      ...paging('id', 'kind', 'state'),
+      kind: optional(oneOf('classic', 'consumer', 'share', 'streams')),
+      state: optional(text),
+    }),
+    json: groupPage,
+  },
+  'GET /api/group': { access: 'read', read: fieldsOf<'GET /api/group'>({ group: text }), json: groupDetails },
+  'GET /api/group-partitions': {
+    access: 'read',
+    read: fieldsOf<'GET /api/group-partitions'>({ group: text, ...paging('partition', 'lag') }),
+    json: groupPartitionPage,
+  },
+  'GET /api/group-members': {
+    access: 'read',
+    read: fieldsOf<'GET /api/group-members'>({ group: text, ...paging('clientId') }),
+    json: memberPage,
+  },
+
+  'GET /api/transactions': {
+    access: 'read',
+    read: fieldsOf<'GET /api/transactions'>({ ...paging('id', 'state'), state: optional(text) }),
+    json: transactionPage,
+  },
+  'GET /api/acls': {
+    access: 'read',
+    read: fieldsOf<'GET /api/acls'>(paging('principal', 'resource')),
+    json: aclPage,
+  },
+  'GET /api/users': { access: 'read', read: fieldsOf<'GET /api/users'>(paging('name')), json: userPage },
+  'GET /api/quotas': { access: 'read', read: fieldsOf<'GET /api/quotas'>(paging('entity')), json: quotaPage },
+  'GET /api/why': { access: 'read', read: requests.question, json: explain },
+
+  'POST /api/create-topic': { access: 'change', read: requests.newTopic, json: createTopic },
+  'POST /api/produce': { access: 'change', read: requests.produce, json: produceRecords },
+  'POST /api/resend': { access: 'change', read: requests.resend, json: resendRecords },
+  'POST /api/preview': { access: 'change', read: requests.change, json: previewChange },
+  'POST /api/apply': {
+    access: 'change',
+    read: fieldsOf<'POST /api/apply'>({ preview: text }),
+    json: applyPreview,
+  },
+};

@@ -1,0 +1,146 @@
+import { silentLogger } from '../base/logger.ts';
+import { awaitPropagation } from '../client/admin/metadata-propagation.ts';
+import { ClusterClient } from '../client/cluster/cluster-client.ts';
+import type { HostAndPort } from '../client/connection/network-client.ts';
+import { type AskOnConnection, SaslLogin } from '../client/connection/sasl-login.ts';
+import type { SaslCredentials } from '../config/sasl-config.ts';
+import { Errors, KafkaError } from '../protocol/errors.ts';
+import type { Runtime } from '../runtime/runtime.ts';
+import type { Done, History } from './api.ts';
+import type { ConsoleSettings } from './console-settings.ts';
+import { ExpiringMap } from './expiring-map.ts';
+
+/** A person waits for a page, so a cluster that does not answer is reported soon. */
+const RETRY_TIMEOUT_MS = 5_000;
+/** The requests of one page share the cluster's answers for this long. */
+const CACHE_MS = 1_000;
+const CACHE_MAX = 32;
+const PREVIEWS_MAX = 16;
+const HISTORIES_MAX = 16;
+
+/** The samples of one subject of `/api/history`. */
+export interface Series {
+  readonly history: History;
+  /** The offsets at the newest sample, by partition. */
+  readonly offsets: ReadonlyMap<string, number>;
+  readonly sampledMs: number;
+}
+
+/**
+ * One login. It has connections and caches of its own, so every answer to it has passed the brokers' ACLs for its user.
+ */
+export class UserSession {
+  readonly settings: ConsoleSettings;
+  /** `null` for a session that a token has opened. */
+  readonly user: string | null;
+  readonly client: ClusterClient;
+  /** The changes that were previewed, by the id of their preview. */
+  readonly previews: ExpiringMap<() => Promise<Done>>;
+  readonly histories: ExpiringMap<Series>;
+  readonly startedMs: number;
+  usedMs: number;
+  /** The number of requests that are being answered, and of streams among them. */
+  readonly load = { requests: 0, streams: 0 };
+  /** Set if a broker has refused the login, which ends the session. */
+  refusal: KafkaError | undefined;
+  private readonly login: SaslLogin | undefined;
+  private readonly cache: ExpiringMap<Promise<unknown>>;
+  private readonly streamClients = new Set<ClusterClient>();
+
+  constructor(settings: ConsoleSettings, credentials: SaslCredentials | undefined) {
+    const { runtime, bootstrap, security } = settings;
+    this.settings = settings;
+    this.user = credentials?.user ?? null;
+    this.login =
+      credentials === undefined
+        ? security.sasl
+        : new WatchedLogin(runtime, credentials, refusal => {
+            this.refusal = refusal;
+            this.close();
+          });
+    this.client = new ClusterClient(
+      runtime,
+      silentLogger,
+      bootstrap,
+      { ...security, sasl: this.login },
+      { retryTimeoutMs: RETRY_TIMEOUT_MS },
+    );
+    this.cache = new ExpiringMap(runtime.clock, CACHE_MAX);
+    this.previews = new ExpiringMap(runtime.clock, PREVIEWS_MAX);
+    this.histories = new ExpiringMap(runtime.clock, HISTORIES_MAX);
+    this.startedMs = runtime.clock.monotonicMs();
+    this.usedMs = this.startedMs;
+  }
+
+  get isClosed(): boolean {
+    return this.client.isClosed;
+  }
+
+  /** Shares one run of `load` among the callers that come while it runs, or within `lifetimeMs` after it. */
+  cached<T>(key: string, load: () => Promise<T>, lifetimeMs = CACHE_MS): Promise<T> {
+    const known = this.cache.get(key);
+    if (known !== undefined) return known as Promise<T>;
+    const loading = load();
+    this.cache.set(key, loading, Number.POSITIVE_INFINITY);
+    const keepFor = (ms: number): void => {
+      if (this.cache.get(key) === loading) this.cache.set(key, loading, ms);
+    };
+    loading.then(
+      () => keepFor(lifetimeMs),
+      () => keepFor(0),
+    );
+    return loading;
+  }
+
+  /** Makes the next answers show a change that this session has made. */
+  async afterChange(): Promise<void> {
+    await awaitPropagation(this.client);
+    this.cache.clear();
+  }
+
+  /**
+   * Opens connections for a search, whose large fetches would delay the other requests on a shared connection. They
+   * close when `signal` is aborted, or the session ends.
+   */
+  streamClient(signal: AbortSignal): ClusterClient {
+    const { runtime, bootstrap, security } = this.settings;
+    const client = new ClusterClient(runtime, silentLogger, bootstrap, { ...security, sasl: this.login });
+    const close = (): void => {
+      client.close();
+      this.streamClients.delete(client);
+    };
+    this.streamClients.add(client);
+    if (signal.aborted || this.isClosed) close();
+    else signal.addEventListener('abort', close, { once: true });
+    return client;
+  }
+
+  sweep(): void {
+    for (const map of [this.cache, this.previews, this.histories]) map.sweep();
+  }
+
+  close(): void {
+    for (const client of [this.client, ...this.streamClients]) client.close();
+  }
+}
+
+/** Reports a refused login. The client alone would take it for a network error, and send the password again. */
+class WatchedLogin extends SaslLogin {
+  private readonly onRefused: (refusal: KafkaError) => void;
+
+  constructor(runtime: Runtime, credentials: SaslCredentials, onRefused: (refusal: KafkaError) => void) {
+    super(runtime, silentLogger, credentials);
+    this.onRefused = onRefused;
+  }
+
+  override async logIn(to: HostAndPort, ask: AskOnConnection): Promise<number> {
+    try {
+      return await super.logIn(to, ask);
+    } catch (error) {
+      if (error instanceof KafkaError && !UNANSWERED.has(error.code)) this.onRefused(error);
+      throw error;
+    }
+  }
+}
+
+const UNANSWERED: ReadonlySet<number> = new Set([Errors.NETWORK_EXCEPTION, Errors.REQUEST_TIMED_OUT]);

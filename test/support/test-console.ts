@@ -1,0 +1,48 @@
+import { parseBootstrapServers } from '../../src/client/connection/bootstrap-servers.ts';
+import type { ConsoleSettings } from '../../src/console/console-settings.ts';
+import { Decoders } from '../../src/decoding/decoders.ts';
+import { NodeRuntime } from '../../src/runtime/node/node-runtime.ts';
+import { startConsole } from '../../src/tools/odradek/console/start-console.ts';
+
+export interface TestConsole {
+  /** Without a token and without a path. */
+  readonly url: string;
+  /** The links that browsers have asked for. */
+  readonly shownLinks: readonly string[];
+  /** The link that opens the next session. */
+  link(): string;
+  /** Rejects if a request has met a defect. */
+  close(): Promise<void>;
+}
+
+/** Starts a console in this process, at a free port. `bootstrap` is `host:port`, with commas between. */
+export async function startTestConsole({
+  bootstrap,
+  ...settings
+}: Partial<Omit<ConsoleSettings, 'bootstrap'>> & { readonly bootstrap: string }): Promise<TestConsole> {
+  const addresses = parseBootstrapServers(bootstrap);
+  if (!addresses.ok) throw new Error(addresses.problem);
+  const shownLinks: string[] = [];
+  const defects: unknown[] = [];
+  const server = await startConsole({
+    runtime: new NodeRuntime(),
+    listen: { host: '127.0.0.1', port: 0 },
+    bootstrap: addresses.value,
+    security: {},
+    mechanisms: [],
+    readOnly: false,
+    decoders: new Decoders(),
+    showLink: link => shownLinks.push(link),
+    reportError: error => defects.push(error),
+    ...settings,
+  });
+  return {
+    url: new URL(server.link).origin,
+    shownLinks,
+    link: () => server.link,
+    async close() {
+      await server.close();
+      if (defects.length > 0) throw defects[0];
+    },
+  };
+}

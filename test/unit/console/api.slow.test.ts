@@ -1,0 +1,75 @@
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { type Cluster, createCluster } from '../../../src/cluster/create-cluster.ts';
+import { ConsoleClient } from '../../support/console-client.ts';
+import { startTestConsole } from '../../support/test-console.ts';
+import { DATA_PROPERTIES, describeData } from './data-suite.ts';
+
+describe('with one broker', () => {
+  let cluster: Cluster;
+
+  beforeAll(async () => {
+    cluster = await createCluster({ brokers: 1, properties: DATA_PROPERTIES });
+  });
+  afterAll(() => cluster.close());
+
+  describeData(() => cluster.bootstrapServers, true);
+
+  test('ACLs are absent with the reason if the cluster has no authorizer', async () => {
+    const served = await startTestConsole({ bootstrap: cluster.bootstrapServers });
+    onTestFinished(() => served.close());
+    const api = await ConsoleClient.open(served.link());
+    expect(await api.problem('GET /api/acls', {})).toMatchObject({
+      code: 'unsupported',
+      advice: expect.stringContaining('authorizer.class.name'),
+    });
+  });
+
+  test('streams are limited, free their place when they are closed, and end with their session', async () => {
+    const served = await startTestConsole({ bootstrap: cluster.bootstrapServers });
+    onTestFinished(() => served.close());
+    const api = await ConsoleClient.open(served.link());
+    const topic = 'watched';
+    await api.call('POST /api/create-topic', { topic });
+    const streams = Array.from({ length: 8 }, () => api.lines('POST /api/live', { topic }));
+    for (const stream of streams) expect((await stream.next()).value).toEqual({ type: 'waiting' });
+    expect(await api.problem('POST /api/search', { topic })).toMatchObject({ status: 429 });
+    await streams.pop()!.return(undefined);
+    await expect.poll(async () => (await api.send('POST /api/search', { topic })).status).toBe(200);
+    await api.call('POST /api/logout', {});
+    for (const stream of streams) {
+      let last: unknown;
+      for await (const line of stream) last = line;
+      expect(last).toMatchObject({ type: 'error', error: { code: 'no-session' } });
+    }
+  });
+});
+
+test('the console of a cluster shows what is wrong when a broker has died, and ends with the cluster', async () => {
+  const topics = { copied: { replicationFactor: 2 }, single: { partitions: 2, replicationFactor: 1 } };
+  const cluster = await createCluster({ brokers: 2, topics, console: true });
+  onTestFinished(() => cluster.close());
+  const link = cluster.consoleUrl!;
+  const api = await ConsoleClient.open(link);
+  expect(cluster.consoleUrl).not.toBe(link);
+  await cluster.brokers[1]!.kill();
+  await expect
+    .poll(
+      async () =>
+        (await api.call('GET /api/cluster', {})).troubles.filter(({ message }) => !/% free/.test(message)),
+      { interval: 200 },
+    )
+    .toMatchObject([
+      { severity: 'error', message: 'Broker 2 does not run.' },
+      { severity: 'error', message: 'Topic single has 1 partition without a leader.' },
+      { severity: 'warning', why: { question: 'isr', topic: 'copied' } },
+    ]);
+  expect((await api.call('GET /api/why', { question: 'isr', topic: 'copied' })).advice).toContain(
+    'Start broker 2.',
+  );
+  expect((await api.call('GET /api/topics', { sort: 'health' })).rows).toMatchObject([
+    { name: 'single', health: 'offline', records: null },
+    { name: 'copied', health: 'under-replicated', records: '0' },
+  ]);
+  await cluster.close();
+  await expect(api.call('GET /api/session', {})).rejects.toThrow('ECONNREFUSED');
+});
