@@ -141,13 +141,11 @@ function chosenTier(config: KafkaConfig, keys: PrefixedKeys): TierConfig {
 }
 
 function placeAt(url: string, config: KafkaConfig, keys: PrefixedKeys): Place {
-  const [, scheme, rest = ''] = /^([a-z][a-z\d+]+):\/\/(.*)$/is.exec(url) ?? [];
-  if (scheme === undefined) return { store: directoryAt(url, URL_KEY, config), keyPrefix: '' };
-  if (scheme === 'file' && rest.startsWith('/') && !/%(2f|(?![\da-f]{2}))/i.test(rest)) {
-    return { store: directoryAt(fileURLToPath(url), URL_KEY, config), keyPrefix: '' };
-  }
-  const [bucket = '', ...folders] = rest.replace(/\/+$/, '').split('/');
-  if (scheme !== 's3' || !bucketName.accepts(bucket) || /[?#]/.test(rest)) {
+  const [, scheme, rest = ''] = /^([a-z][a-z\d+]+):(.*)$/is.exec(url) ?? [];
+  const path = scheme === undefined ? url : pathOfUrl(url);
+  if (path !== undefined) return { store: directoryAt(path, URL_KEY, config), keyPrefix: '' };
+  const [bucket = '', ...folders] = rest.slice(2).replace(/\/+$/, '').split('/');
+  if (!url.startsWith('s3://') || !bucketName.accepts(bucket) || /[?#]/.test(rest)) {
     const endpoint = keys.fullName('storage.s3.endpoint.url');
     throw new UnusableKeyError(
       URL_KEY,
@@ -156,6 +154,15 @@ function placeAt(url: string, config: KafkaConfig, keys: PrefixedKeys): Place {
   }
   const keyPrefix = checkedPrefix(folders.map(folder => `${folder}/`).join(''), URL_KEY);
   return { store: s3ConfigOf(config, keys, bucket), keyPrefix };
+}
+
+/** Returns `undefined` for all but a valid `file:` URL. */
+function pathOfUrl(url: string): string | undefined {
+  try {
+    return fileURLToPath(url);
+  } catch {
+    return undefined;
+  }
 }
 
 function aivenPlaceOf(config: KafkaConfig, keys: PrefixedKeys): Place {

@@ -114,8 +114,9 @@ export class MemoryStore implements ObjectStore {
     });
   }
 
-  removeAll(prefix: string): Promise<void> {
-    return this.request('removeAll', prefix, () => {
+  async removeAll(prefix: string): Promise<void> {
+    if (!prefix.endsWith('/')) throw new RangeError(`the prefix '${prefix}' does not end with a slash`);
+    await this.request('removeAll', prefix, () => {
       for (const key of this.keys(prefix)) this.objects.delete(key);
     });
   }

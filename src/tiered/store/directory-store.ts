@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
-import type { Disk, DiskEntry, DiskError, DiskFile, Runtime } from '../../runtime/runtime.ts';
+import type { Disk, DiskEntry, DiskError, DiskFile, DiskStat, Runtime } from '../../runtime/runtime.ts';
 import { DiskLane } from './disk-lane.ts';
 import { byKey, type ObjectSource, type ObjectStore, type StoredObject, StoreError } from './object-store.ts';
 
@@ -106,7 +106,7 @@ export class DirectoryStore implements ObjectStore {
           const isWanted = below.startsWith(prefix) || prefix.startsWith(below);
           if (isWanted && name !== UPLOADS) await visit(path, below);
         } else if ((start + name).startsWith(prefix)) {
-          const stat = await step(async () => (this.disk.stat ?? this.disk.statSync).call(this.disk, path));
+          const stat = await step(() => this.stat(path));
           if (stat !== undefined) found.push({ key: start + name, sizeInBytes: stat.size });
         }
       }
@@ -148,8 +148,10 @@ export class DirectoryStore implements ObjectStore {
     await step(async () => {
       await this.disk.removeTree(path);
       await this.disk.syncDirectory(dirname(path)).catch(ignoreMissing);
-      // Fails, as it should, while the parent has other entries.
-      if (dirname(path) !== this.name) await this.disk.removeEmptyDirectory?.(dirname(path)).catch(() => {});
+      for (const parent of this.foldersDownTo(dirname(path)).reverse()) {
+        // Fails, as it should, while the parent has other entries.
+        await this.disk.removeEmptyDirectory?.(parent).catch(() => {});
+      }
     });
   }
 
@@ -215,7 +217,7 @@ export class DirectoryStore implements ObjectStore {
   /** A missing folder has no entries, unless the root is missing too. */
   private async entriesOf(folder: string): Promise<DiskEntry[]> {
     try {
-      return await (this.disk.readDirectory ?? this.disk.readDirectorySync).call(this.disk, folder);
+      return await (this.disk.readDirectory?.(folder) ?? this.disk.readDirectorySync(folder));
     } catch (error) {
       ignoreMissing(error);
       await this.requireRoot();
@@ -223,8 +225,12 @@ export class DirectoryStore implements ObjectStore {
     }
   }
 
+  private async stat(path: string): Promise<DiskStat | undefined> {
+    return this.disk.stat?.(path) ?? this.disk.statSync(path);
+  }
+
   private async requireRoot(): Promise<void> {
-    const stat = await (this.disk.stat ?? this.disk.statSync).call(this.disk, this.name);
+    const stat = await this.stat(this.name);
     if (stat?.isDirectory) return;
     throw new StoreError(
       'no-bucket',

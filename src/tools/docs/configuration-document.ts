@@ -1,5 +1,6 @@
 import { BROKER_KEY_GROUPS, brokerKeyFallbacks } from '../../config/broker-keys.ts';
 import type { KeyDefinition } from '../../config/key-definition.ts';
+import { CATALOG_KEYS, STORE_KEYS } from '../../config/keys/store-keys.ts';
 import { TOPIC_KEYS } from '../../config/topic-keys.ts';
 
 /** `docs/CONFIGURATION.md`, printed from the definitions of the keys. */
@@ -43,12 +44,20 @@ export function configurationDocument(): string {
     '',
     'Apache Kafka does not have `log.durability`, `log.dirs.min.free.bytes`, `batch.decompressed.max.bytes`,',
     '`broker.crash.detection.enable`, `metrics.listener`, `bootstrap.listeners`, `quota.divisor`,',
-    '`socket.request.max.entries`,',
+    '`socket.request.max.entries`, `remote.log.storage.url`, the keys of the backup,',
     '`create.topic.policy` and `alter.config.policy`. The three keys of warm-up tasks have the names of KIP-1071;',
     'Apache Kafka 4.4 ignores them.',
     '',
     '## Keys of the server',
     ...groups.flatMap(({ title, keys }) => ['', `### ${title}`, '', ...table(keys, brokerRow)]),
+    '',
+    '## Keys of the store for tiered storage',
+    '',
+    "These keys have the names of Aiven's plug-in and of Apache Kafka's own classes. They count only in the file and on the",
+    'command line, and their values are never shown. With `remote.log.storage.url`, a wrong value does not start. Without it',
+    'the broker starts with a warning, and does not serve tiered topics. [TIERED-STORAGE.md](TIERED-STORAGE.md) has examples.',
+    '',
+    ...table([...prefixed('rsm.config.', STORE_KEYS), ...prefixed('rlmm.config.', CATALOG_KEYS)], brokerRow),
     '',
     '## Keys of topics',
     '',
@@ -63,6 +72,10 @@ export function configurationDocument(): string {
     }),
     '',
   ].join('\n');
+}
+
+function prefixed(prefix: string, keys: readonly KeyDefinition[]): KeyDefinition[] {
+  return keys.map(key => ({ ...key, name: prefix + key.name }));
 }
 
 function table(keys: readonly KeyDefinition[], row: (key: KeyDefinition) => string): string[] {

@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { BROKER_KEYS, brokerKeyFallbacks } from '../../../src/config/broker-keys.ts';
+import { STORE_KEYS } from '../../../src/config/keys/store-keys.ts';
 import { TOPIC_KEYS } from '../../../src/config/topic-keys.ts';
 
 const sources = join(dirname(dirname(dirname(dirname(fileURLToPath(import.meta.url))))), 'src');
@@ -22,7 +23,7 @@ function textOf(directory: string): string {
 function usedKeys(): Set<string> {
   const text =
     textOf(sources) +
-    ['kafka-config.ts', 'topic-config.ts', 'config-references.ts', 'sasl-config.ts', 'oauth-config.ts']
+    ['kafka-config.ts', 'topic-config.ts', 'config-references.ts', 'sasl-config.ts', 'oauth-config.ts', 'tier-config.ts']
       .map(name => readFileSync(join(sources, 'config', name), 'utf8'))
       .join('\n');
   const quoted = new Set([...text.matchAll(/'([a-z]+(?:\.[a-z]+)*)'/g)].map(match => match[1]!));
@@ -38,4 +39,10 @@ test('a key that counts as supported is used by some part of the broker', () => 
     key => key.status.kind === 'supported' && !used.has(key.name),
   );
   expect(unused.map(key => key.name)).toEqual([]);
+});
+
+test('a key of the store that counts as supported is read', () => {
+  const text = ['tier-config.ts', 's3-config.ts'].map(name => readFileSync(join(sources, 'config', name), 'utf8')).join();
+  const unread = STORE_KEYS.filter(({ name, status }) => status.kind === 'supported' && !text.includes(`'${name}'`));
+  expect(unread.map(key => key.name)).toEqual([]);
 });

@@ -108,7 +108,7 @@ describe('checking what a client sets on a topic', () => {
     ['segment.bytes', '1000'],
     ['compression.type', 'none'],
     ['min.insync.replicas', '0'],
-    ['remote.storage.enable', 'true'],
+    ['remote.storage.enable', 'yes'],
     ['leader.replication.throttled.replicas', '0:x'],
     ['preallocate', '1'],
     ['__proto__', '1'],

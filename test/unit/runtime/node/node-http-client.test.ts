@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type RequestListener, type Server } from 'node:http';
 import { createServer as createSecureServer } from 'node:https';
@@ -78,4 +79,40 @@ test('trusts the authorities that it is given, and no others', async () => {
   };
   expect((await client.ask({ ...request, tls })).body.toString()).toBe('ok');
   await expect(client.ask(request)).rejects.toThrow(/certificate/);
+});
+
+test('sends a large binary body, and reads the answer into the given memory', async () => {
+  const body = randomBytes(600_000);
+  const target = Buffer.alloc(700_000);
+  const answer = await ask((request, response) => request.pipe(response.setHeader('ETag', 'x')), { method: 'PUT', body, target });
+  expect([answer.headers?.get('etag'), answer.body.buffer === target.buffer, answer.body.equals(body)]).toEqual(['x', true, true]);
+});
+
+test('keeps an error out of the given memory, and refuses an answer that does not fit it', async () => {
+  const target = Buffer.alloc(2);
+  const answer = await ask((_request, response) => response.writeHead(500).end('failed'), { target });
+  expect([answer.body.toString(), target]).toEqual(['failed', Buffer.alloc(2)]);
+  server?.close();
+  await expect(ask((_request, response) => response.end('abc'), { target })).rejects.toMatchObject({ code: 'EMSGSIZE' });
+});
+
+test('fails an answer that is cut off', async () => {
+  const cut: RequestListener = (_request, response) =>
+    void response.writeHead(200, { 'content-length': 10 }).write('x', () => response.destroy());
+  await expect(ask(cut)).rejects.toMatchObject({ code: 'ECONNRESET' });
+});
+
+test('case 21: sends no more of a body once an early answer has ended the request', async () => {
+  const body = Buffer.alloc(16 * 1024 * 1024);
+  const received: Buffer[] = [];
+  let closed: Promise<unknown> | undefined;
+  const early: RequestListener = (request, response) => {
+    closed = new Promise(resolve => request.socket.on('close', resolve));
+    request.on('data', chunk => received.push(chunk));
+    response.writeHead(403).end();
+  };
+  expect((await ask(early, { method: 'PUT', body, keepsAlive: true })).status).toBe(403);
+  body.fill(1);
+  await closed;
+  expect(received.some(chunk => chunk.includes(1))).toBe(false);
 });

@@ -87,7 +87,7 @@ describe('the tokens of a node', () => {
     const origin = { ...SERVER, clientSecret: undefined, scope: undefined, assertion };
     await new TokenSource(runtime, loginWith(origin)).token();
     await new TokenSource(runtime, loginWith({ ...origin, isGrantedByAssertion: true })).token();
-    const [instead, alone] = asked.map(({ body }) => new URLSearchParams(body));
+    const [instead, alone] = asked.map(({ body }) => new URLSearchParams(body as string));
     expect([...instead!.keys()]).toEqual([
       'grant_type',
       'client_assertion_type',
