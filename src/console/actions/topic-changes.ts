@@ -1,8 +1,8 @@
 import { alterConfigs, ConfigType, describeConfigs } from '../../client/admin/configs.ts';
 import { createPartitions, createTopics, deleteTopicById } from '../../client/admin/topics.ts';
 import type { Done, NewTopic } from '../api.ts';
-import { readersOf } from '../data/groups.ts';
-import { topicNamed, topicRows } from '../data/topics.ts';
+import { readersOf } from '../views/groups.ts';
+import { topicNamed, topicRows } from '../views/topics.ts';
 import { wrong } from '../input.ts';
 import { counted, ifGiven, ProblemError } from '../problem.ts';
 import type { ChangeOf } from '../requests.ts';

@@ -5,7 +5,7 @@ import { KafkaError } from '../../protocol/errors.ts';
 import type { RecordInput } from '../../record/record.ts';
 import { readRecord } from '../../search/search.ts';
 import type { InputBytes, Produce, RecordPlace, Resend } from '../api.ts';
-import { topicNamed } from '../data/topics.ts';
+import { topicNamed } from '../views/topics.ts';
 import { wrong } from '../input.ts';
 import { ifGiven, ProblemError, problemOf } from '../problem.ts';
 import { type Origin, originOf, SHARE_PREFIX } from '../records/dead-letters.ts';
