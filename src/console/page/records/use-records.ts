@@ -69,7 +69,7 @@ export function useSearch(request: SearchRequest, round: string): Search {
     const cursor = from.progress?.cursor;
     try {
       await stream('POST /api/search', { ...request, ...(cursor && { cursor }) }, signal, lines => {
-        now = advanced(now, lines);
+        now = advanced(now, lines, from.progress);
         setState(now);
       });
       if (!signal.aborted && now.phase === 'running')
@@ -93,14 +93,26 @@ export function useSearch(request: SearchRequest, round: string): Search {
   };
 }
 
-function advanced(state: SearchState, lines: readonly SearchLine[]): SearchState {
+/** The server counts from 0 in a resumed search, and the page counts from its first start. */
+function summed(earlier: SearchProgress | undefined, line: SearchProgress): SearchProgress {
+  if (earlier === undefined) return line;
+  return {
+    ...line,
+    done: earlier.done + line.done,
+    total: earlier.done + line.total,
+    bytes: earlier.bytes + line.bytes,
+    undecodable: earlier.undecodable + line.undecodable,
+  };
+}
+
+function advanced(state: SearchState, lines: readonly SearchLine[], earlier: SearchProgress | undefined): SearchState {
   // A resumed search repeats the records that came after the last cursor.
   const found = lines.flatMap(line => (line.type === 'record' ? [line.record] : []));
   let next = found.length === 0 ? state : { ...state, records: joined(state.records, found) };
   for (const line of lines) {
     if (line.type === 'progress')
-      next = { ...next, progress: line, liveCursor: next.liveCursor ?? line.liveCursor };
-    if (line.type === 'end') next = { ...next, phase: 'ended', progress: line, end: line };
+      next = { ...next, progress: summed(earlier, line), liveCursor: next.liveCursor ?? line.liveCursor };
+    if (line.type === 'end') next = { ...next, phase: 'ended', progress: summed(earlier, line), end: line };
     if (line.type === 'error') next = { ...next, phase: 'failed', problem: line.error };
   }
   return next;
