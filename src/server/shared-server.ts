@@ -18,7 +18,7 @@ import { Authorizer } from './authorizer.ts';
 import { BrokerToControllerChannel } from './broker/broker-to-controller-channel.ts';
 import { KafkaMetadataLog } from './quorum/kafka-metadata-log.ts';
 import { KRaftVersionListener } from './quorum/kraft-version-listener.ts';
-import { QUORUM_STATE_FILE, RECOVERY_MARKER } from './quorum/metadata-log-names.ts';
+import { QUORUM_STATE_FILE, RECOVERY_MARKER, RESTORE_MARKER } from './quorum/metadata-log-names.ts';
 import type { QuorumAccess } from './quorum/quorum-access.ts';
 import { RaftNetwork } from './quorum/raft-network.ts';
 import type { TlsStores } from './network/tls-stores.ts';
@@ -203,6 +203,13 @@ function openMetadataLog(runtime: Runtime, logger: Logger, config: KafkaConfig):
     throw new KafkaError(
       Errors.KAFKA_STORAGE_ERROR,
       `'odradek quorum recover' was interrupted, so the metadata in ${config.metadataLogDir} is incomplete. Run the ` +
+        'same command again, then start the node',
+    );
+  }
+  if (runtime.disk.statSync(join(config.metadataLogDir, RESTORE_MARKER)) !== undefined) {
+    throw new KafkaError(
+      Errors.KAFKA_STORAGE_ERROR,
+      `'odradek cluster restore' has not finished, so the data in ${config.metadataLogDir} is incomplete. Run the ` +
         'same command again, then start the node',
     );
   }

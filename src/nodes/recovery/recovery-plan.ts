@@ -24,7 +24,7 @@ import { giveSurvivorsTheLead, type PartitionAtRisk } from './surviving-replicas
  */
 
 /** A broker may have got producer ids whose record no survivor has. This skips 1,000 such blocks (T10). */
-const SKIPPED_PRODUCER_IDS = 1_000_000;
+export const SKIPPED_PRODUCER_IDS = 1_000_000;
 const RECORDS_PER_BATCH = 1_000;
 
 export interface RecoveryPlan {

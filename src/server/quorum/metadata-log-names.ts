@@ -10,3 +10,5 @@ export const METADATA_DIRECTORY = logDirectoryName(METADATA_PARTITION);
 export const QUORUM_STATE_FILE = 'quorum-state';
 /** A file in `metadata.log.dir` that exists while `odradek quorum recover` changes the node. */
 export const RECOVERY_MARKER = 'quorum-recovery-unfinished';
+/** A file in `metadata.log.dir` that exists while `odradek cluster restore` builds the node. */
+export const RESTORE_MARKER = 'restore-unfinished';

@@ -1,0 +1,144 @@
+import { MalformedError } from '../base/byte-reader.ts';
+import type { Uuid } from '../base/uuid.ts';
+import type { TierConfig } from '../config/tier-config.ts';
+import { backupPrefixOf } from '../tiered/layout/open-segment-store.ts';
+import { type ObjectStore, StoreError } from '../tiered/store/object-store.ts';
+import {
+  decodeManifest,
+  entryKey,
+  isObjectName,
+  type Manifest,
+  OBJECT_MAX_BYTES,
+  type PartitionEntry,
+} from './backup-format.ts';
+
+const MANIFESTS = 'manifests/';
+const OBJECTS = 'objects/';
+
+/** An object in the folder of a backup. */
+export interface BackupObject {
+  readonly key: string;
+  readonly name: string;
+  readonly brokerId: number;
+  /** Grows with each attempt of that broker to make a backup. */
+  readonly round: number;
+  /** For a manifest, the time of its round; `undefined` for other objects. */
+  readonly capturedMs: number | undefined;
+}
+
+/** The content of a backup at one time. */
+export interface BackupSurvey {
+  readonly objects: readonly BackupObject[];
+  /** For each broker, its newest manifest that can be read. */
+  readonly manifests: readonly (Manifest & { readonly object: BackupObject })[];
+  /** For each partition, the entry of its latest leader, by {@link entryKey}. */
+  readonly entries: ReadonlyMap<string, PartitionEntry>;
+  /** A sentence for each newer manifest that cannot be read. */
+  readonly damaged: readonly string[];
+}
+
+/**
+ * The name of a cluster's backup. The cluster id alone would not do: a cluster that is formatted again with its old id
+ * would replace the only copy of its data by an empty backup. `catalogId` is the topic id of `__remote_log_metadata`.
+ */
+export function backupName(clusterId: string, catalogId: Uuid): string {
+  return `${clusterId.replace(/[^\w-]/g, '_').slice(0, 64)}.${catalogId}`;
+}
+
+/** The start of the keys of all backups in a store. */
+export function backupRootOf(tier: TierConfig): string {
+  return `${backupPrefixOf(tier)}backup/`;
+}
+
+/** The names of the backups under `root`, each with the time of its newest manifest. */
+export async function listBackups(store: ObjectStore, root: string): Promise<Map<string, number>> {
+  const backups = new Map<string, number>();
+  for (const { key } of await store.list(root)) {
+    const [, name, time] = /^([\w-]+\.[\w-]{22})\/manifests\/\d+-\d+-(\d{1,15})$/.exec(key.slice(root.length)) ?? [];
+    if (name !== undefined) backups.set(name, Math.max(backups.get(name) ?? 0, Number(time)));
+  }
+  return backups;
+}
+
+/**
+ * The objects of one cluster's backup. No object is ever replaced.
+ *
+ *     <root><name>/manifests/<broker>-<round>-<time>    written last in a round
+ *     <root><name>/objects/<broker>-<round>-<serial>    records, or the metadata
+ */
+export class BackupFolder {
+  readonly store: ObjectStore;
+  readonly name: string;
+  private readonly prefix: string;
+
+  constructor(store: ObjectStore, root: string, name: string) {
+    this.store = store;
+    this.name = name;
+    this.prefix = `${root}${name}/`;
+  }
+
+  objectKey(name: string): string {
+    return this.prefix + OBJECTS + name;
+  }
+
+  manifestKey(name: string): string {
+    return this.prefix + MANIFESTS + name;
+  }
+
+  /** The store and the key, for messages. */
+  placeOf(key: string): string {
+    return `${this.store.name}/${key}`;
+  }
+
+  /** Newest round first. */
+  async listManifests(): Promise<BackupObject[]> {
+    return (await this.list(MANIFESTS)).sort((a, b) => b.round - a.round || a.brokerId - b.brokerId);
+  }
+
+  /** Reads the backup as it was at `untilMs`. Rejects with `StoreError`. */
+  async survey(pause: () => Promise<void>, untilMs = Infinity): Promise<BackupSurvey> {
+    // In this order, the list of objects has all that the listed manifests need.
+    const listed = await this.listManifests();
+    const objects = [...listed, ...(await this.list(OBJECTS))];
+    const byBroker = new Map<number, BackupSurvey['manifests'][number]>();
+    const damaged: string[] = [];
+    for (const object of listed) {
+      if (byBroker.has(object.brokerId) || object.capturedMs! > untilMs) continue;
+      try {
+        const manifest = await decodeManifest(await this.store.get(object.key, OBJECT_MAX_BYTES), pause);
+        byBroker.set(object.brokerId, { ...manifest, object });
+      } catch (error) {
+        if (!isDamage(error)) throw error;
+        damaged.push(`${this.placeOf(object.key)} cannot be read: ${error.message}`);
+      }
+    }
+    const manifests = [...byBroker.values()];
+    const entries = new Map<string, PartitionEntry>();
+    for (const entry of manifests.flatMap(each => each.entries)) {
+      if (isNewer(entry, entries.get(entryKey(entry)))) entries.set(entryKey(entry), entry);
+    }
+    return { objects, manifests, entries, damaged };
+  }
+
+  private async list(part: string): Promise<BackupObject[]> {
+    const prefix = this.prefix + part;
+    return (await this.store.list(prefix)).flatMap(({ key }) => {
+      const name = key.slice(prefix.length);
+      if (!isObjectName(name)) return [];
+      const [brokerId, round, last] = name.split('-').map(Number) as [number, number, number];
+      return [{ key, name, brokerId, round, capturedMs: part === MANIFESTS ? last : undefined }];
+    });
+  }
+}
+
+/** Whether `entry` replaces `other` as the backup of their partition. */
+export function isNewer(entry: PartitionEntry, other: PartitionEntry | undefined): boolean {
+  if (other === undefined) return true;
+  return (entry.leaderEpoch - other.leaderEpoch || entry.capturedMs - other.capturedMs) > 0;
+}
+
+/** Whether an object is missing or has wrong bytes. Other errors say nothing about the object. */
+export function isDamage(error: unknown): error is Error {
+  if (error instanceof StoreError) return error.failure === 'not-found' || error.failure === 'damaged';
+  return error instanceof MalformedError;
+}

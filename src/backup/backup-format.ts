@@ -1,0 +1,160 @@
+import { ByteReader, MalformedError } from '../base/byte-reader.ts';
+import { ByteWriter } from '../base/byte-writer.ts';
+import { crc32c } from '../base/crc32c.ts';
+import type { Offset } from '../base/int64.ts';
+import type { Uuid } from '../base/uuid.ts';
+import { codecOf } from '../protocol/codec.ts';
+import { array, f, type Infer, message, struct } from '../protocol/schema.ts';
+
+/*
+ * A backup has three kinds of objects. Manifests and metadata have this frame:
+ *
+ *     0 magic "ODBK" | 4 version int16 = 0 | 6 body | CRC-32C of all bytes before it, uint32
+ *
+ * The body of a manifest is a ManifestHead, followed by one PartitionEntry after the other. For the body of the metadata
+ * see backup-key.ts. An object of records has only record batches: the manifest has their places and checksums.
+ */
+
+const MAGIC = Buffer.from('ODBK', 'latin1');
+const VERSION = 0;
+const HEAD_BYTES = 6;
+const CRC_BYTES = 4;
+const FORM = { kind: 'data', versions: '0', flexible: '0+' } as const;
+
+/** The largest object that is read. A piece can hold one batch of any size that a broker accepts. */
+export const OBJECT_MAX_BYTES = 0x7fff_ffff;
+
+/** The `level` of a piece that has an object to itself, and is never merged with others. */
+export const SEALED = 127;
+
+const ManifestHead = message('ManifestHead', FORM, {
+  /** The broker's wall clock when it read the high watermarks. */
+  capturedMs: f('float64', '0+'),
+  intervalMs: f('int32', '0+'),
+  /** The offset of the metadata log that the broker had read by then. */
+  metadataOffset: f('int64', '0+'),
+  /** The object with the metadata as of that offset. */
+  metadataObject: f('string', '0+'),
+});
+
+const PartitionEntry = message('PartitionEntry', FORM, {
+  topicId: f('uuid', '0+'),
+  partition: f('int32', '0+'),
+  /** Of all entries for a partition, the one with the highest leader epoch counts. */
+  leaderEpoch: f('int32', '0+'),
+  /** The leader's wall clock when `endOffset` was the high watermark. */
+  capturedMs: f('float64', '0+'),
+  /** The topic is in `backup.exclude.topics`. The entry has no pieces. */
+  isLeftOut: f('bool', '0+'),
+  /** The log has recent transactional producers. */
+  isTransactional: f('bool', '0+'),
+  logStartOffset: f('int64', '0+'),
+  /** The records below this offset are in remote segments. The pieces have those from here on, and maybe earlier ones. */
+  baseOffset: f('int64', '0+'),
+  /** Exclusive. */
+  endOffset: f('int64', '0+'),
+  epochs: f(array(struct('Epoch', { epoch: f('int32', '0+'), startOffset: f('int64', '0+') })), '0+'),
+  /** In order. Each piece has the whole batches from the end of the one before up to its own `endOffset`. */
+  pieces: f(
+    array(
+      struct('Piece', {
+        object: f('string', '0+'),
+        position: f('int32', '0+'),
+        sizeInBytes: f('int32', '0+'),
+        crc: f('uint32', '0+'),
+        startOffset: f('int64', '0+'),
+        endOffset: f('int64', '0+'),
+        capturedMs: f('float64', '0+'),
+        /** How often small pieces were merged to make this one, or {@link SEALED}. */
+        level: f('int8', '0+'),
+      }),
+    ),
+    '0+',
+  ),
+});
+
+export type ManifestHead = Readonly<Infer<typeof ManifestHead>>;
+/** The backup of one partition. */
+export type PartitionEntry = Readonly<Infer<typeof PartitionEntry>>;
+export type Piece = Readonly<PartitionEntry['pieces'][number]>;
+
+/** All that one broker has backed up, as of one round. It needs no earlier manifest. */
+export interface Manifest extends ManifestHead {
+  readonly entries: readonly PartitionEntry[];
+}
+
+/** The key of a partition in maps. */
+export function entryKey({ topicId, partition }: { readonly topicId: Uuid; readonly partition: number }): string {
+  return `${topicId}:${partition}`;
+}
+
+export function sizeOfPieces(pieces: readonly Piece[]): number {
+  return pieces.reduce((sum, { sizeInBytes }) => sum + sizeInBytes, 0);
+}
+
+export function framed(body: readonly Buffer[]): Buffer {
+  const bytes = Buffer.concat([MAGIC, Buffer.from([0, VERSION]), ...body, Buffer.alloc(CRC_BYTES)]);
+  const end = bytes.length - CRC_BYTES;
+  bytes.writeUInt32BE(crc32c(bytes, 0, end), end);
+  return bytes;
+}
+
+/** Returns the body of a frame. Throws `MalformedError`. */
+export function unframed(bytes: Buffer): Buffer {
+  const end = bytes.length - CRC_BYTES;
+  if (end < HEAD_BYTES || !bytes.subarray(0, MAGIC.length).equals(MAGIC))
+    throw new MalformedError('it does not begin like an object of a backup');
+  if (bytes.readUInt32BE(end) !== crc32c(bytes, 0, end)) throw new MalformedError('its checksum is wrong');
+  const version = bytes.readInt16BE(MAGIC.length);
+  if (version !== VERSION)
+    throw new MalformedError(`it has version ${version}, which only a later Odradek can read`);
+  return bytes.subarray(HEAD_BYTES, end);
+}
+
+/** `pause` is awaited after each entry, so that a large manifest does not hold up the event loop. */
+export async function encodeManifest(manifest: Manifest, pause: () => Promise<void>): Promise<Buffer> {
+  const writer = new ByteWriter(4096);
+  codecOf(ManifestHead, VERSION).encode(writer, manifest);
+  for (const entry of manifest.entries) {
+    codecOf(PartitionEntry, VERSION).encode(writer, entry);
+    await pause();
+  }
+  return framed(writer.chunks());
+}
+
+/** Rejects with `MalformedError`. `pause` is awaited after each entry. */
+export async function decodeManifest(bytes: Buffer, pause: () => Promise<void>): Promise<Manifest> {
+  const reader = new ByteReader(unframed(bytes));
+  const head = codecOf(ManifestHead, VERSION).decode(reader);
+  if (!isObjectName(head.metadataObject) || !isTime(head.capturedMs))
+    throw new MalformedError('its head is invalid');
+  const entries: PartitionEntry[] = [];
+  while (reader.remaining > 0) {
+    const entry = codecOf(PartitionEntry, VERSION).decode(reader);
+    if (!isSound(entry)) throw new MalformedError(`its entry for ${entryKey(entry)} is invalid`);
+    entries.push(entry);
+    await pause();
+  }
+  return { ...head, entries };
+}
+
+/** An object's name has three numbers: the broker, its round, and a serial number or the time of a manifest. */
+export function isObjectName(name: string): boolean {
+  return /^\d{1,10}-\d{1,15}-\d{1,15}$/.test(name);
+}
+
+function isTime(ms: number): boolean {
+  return Number.isInteger(ms) && ms >= 0 && ms < 1e15;
+}
+
+function isSound({ logStartOffset, baseOffset, endOffset, capturedMs, pieces }: PartitionEntry): boolean {
+  if (!(logStartOffset >= 0 && logStartOffset <= baseOffset && baseOffset <= endOffset && isTime(capturedMs)))
+    return false;
+  let next: Offset = 0;
+  for (const piece of pieces) {
+    const isPlaced = isObjectName(piece.object) && piece.position >= 0 && piece.sizeInBytes > 0;
+    if (!isPlaced || piece.startOffset < next || piece.endOffset <= piece.startOffset) return false;
+    next = piece.endOffset;
+  }
+  return next <= endOffset;
+}

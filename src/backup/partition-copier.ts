@@ -1,0 +1,177 @@
+import { crc32c } from '../base/crc32c.ts';
+import { type LeaderEpoch, max64, min64, type Offset } from '../base/int64.ts';
+import type { Uuid } from '../base/uuid.ts';
+import type { UnifiedLog } from '../log/unified-log.ts';
+import { Errors, KafkaError } from '../protocol/errors.ts';
+import { storedBatchesOf } from '../record/stored-batch.ts';
+import type { Lineage } from '../tiered/lineage.ts';
+import { type PartitionEntry, type Piece, SEALED } from './backup-format.ts';
+import { type CopyPlan, planCopy, TOP_LEVEL } from './copy-plan.ts';
+
+const READ_BYTES = 1024 * 1024;
+const EMPTY_READ_RETRIES = 3;
+/** A piece of this size gets an object to itself, so that its space is freed as soon as its records go. */
+const SEALED_MIN_BYTES = 4 * 1024 * 1024;
+/** An object is written when it has this size. It bounds the memory of a copy. */
+const OBJECT_BYTES = 8 * 1024 * 1024;
+
+/** A partition that this broker leads, as it was at the start of a round. */
+export interface LedPartition {
+  readonly topicId: Uuid;
+  readonly partition: number;
+  readonly leaderEpoch: LeaderEpoch;
+  readonly log: UnifiedLog;
+  readonly highWatermark: Offset;
+  /** Whether the broker still leads in `leaderEpoch`, with this log. */
+  isStillLed(): boolean;
+}
+
+export interface CopyRound {
+  readonly level: number;
+  readonly capturedMs: number;
+  readonly missing: ReadonlySet<string>;
+  /** Returns the name of a new object. */
+  nextName(): string;
+  put(name: string, content: Buffer): Promise<void>;
+  lineageOf(log: UnifiedLog): Lineage | undefined;
+  onDiverged(log: UnifiedLog, previous: PartitionEntry): void;
+  pause(): Promise<void>;
+}
+
+interface Chunk {
+  readonly bytes: Buffer;
+  readonly startOffset: Offset;
+  readonly endOffset: Offset;
+}
+
+/** Copies the records of one round into objects. The small pieces of all partitions share objects. */
+export class PartitionCopier {
+  private readonly round: CopyRound;
+  private shared: { readonly name: string; readonly parts: Buffer[]; sizeInBytes: number } | undefined;
+
+  constructor(round: CopyRound) {
+    this.round = round;
+  }
+
+  /**
+   * Returns the next entry of a partition, which is valid after {@link flush}. Rejects with `KafkaError` if the log cannot
+   * be read, and with `StoreError`.
+   */
+  async copy(led: LedPartition, previous: PartitionEntry | undefined): Promise<PartitionEntry> {
+    const { round } = this;
+    const { log, highWatermark } = led;
+    const { logStartOffset } = log;
+    const isTransactional = hasTransactions(log);
+    const lineage = log.isTiered ? round.lineageOf(log) : undefined;
+    const request = { log, lineage, highWatermark, isTransactional, previous, missing: round.missing };
+    const planAt = (level: number): CopyPlan => planCopy({ ...request, level, nowMs: round.capturedMs });
+    let plan = planAt(round.level);
+    let chunk = await this.read(log, plan.from, plan.endOffset);
+    const isLarge = chunk.bytes.length >= SEALED_MIN_BYTES;
+    if (isLarge && plan.kept.length > 0 && plan.kept.at(-1)!.level !== SEALED) {
+      // Small pieces before a sealed one would never be merged, and would keep their shared objects alive.
+      plan = planAt(TOP_LEVEL);
+      chunk = await this.read(log, plan.from, plan.endOffset);
+    }
+    const pieces = [...plan.kept];
+    while (chunk.bytes.length > 0) {
+      pieces.push(await this.store(chunk, isLarge));
+      chunk = await this.read(log, chunk.endOffset, plan.endOffset);
+    }
+    if (!led.isStillLed()) throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER);
+    if (plan.hasDiverged) round.onDiverged(log, previous!);
+    const { baseOffset } = plan;
+    const endOffset = max64(plan.endOffset, chunk.endOffset);
+    return { ...this.leftOut(led), isLeftOut: false, isTransactional, logStartOffset, baseOffset, endOffset, pieces };
+  }
+
+  /** The entry of a partition whose records the backup does not hold. */
+  leftOut({ topicId, partition, leaderEpoch, log, highWatermark }: LedPartition): PartitionEntry {
+    return {
+      topicId,
+      partition,
+      leaderEpoch,
+      capturedMs: this.round.capturedMs,
+      isLeftOut: true,
+      isTransactional: false,
+      logStartOffset: min64(log.logStartOffset, highWatermark),
+      baseOffset: highWatermark,
+      endOffset: highWatermark,
+      epochs: [...log.epochEntries],
+      pieces: [],
+    };
+  }
+
+  /** Writes the shared object that is being filled. */
+  async flush(): Promise<void> {
+    const { shared } = this;
+    this.shared = undefined;
+    if (shared !== undefined) await this.round.put(shared.name, Buffer.concat(shared.parts));
+  }
+
+  private async store({ bytes, startOffset, endOffset }: Chunk, isSealed: boolean): Promise<Piece> {
+    const { round } = this;
+    const piece = { sizeInBytes: bytes.length, crc: crc32c(bytes), startOffset, endOffset, capturedMs: round.capturedMs };
+    if (isSealed) {
+      const object = round.nextName();
+      await round.put(object, bytes);
+      return { ...piece, object, position: 0, level: SEALED };
+    }
+    const shared = (this.shared ??= { name: round.nextName(), parts: [], sizeInBytes: 0 });
+    const position = shared.sizeInBytes;
+    shared.parts.push(bytes);
+    shared.sizeInBytes += bytes.length;
+    if (shared.sizeInBytes >= OBJECT_BYTES) await this.flush();
+    return { ...piece, object: shared.name, position, level: round.level };
+  }
+
+  /** Reads the batches from `startOffset` on that begin below `limit`, up to about the size of an object. */
+  private async read(log: UnifiedLog, startOffset: Offset, limit: Offset): Promise<Chunk> {
+    const parts: Buffer[] = [];
+    let size = 0;
+    let endOffset = startOffset;
+    while (endOffset < limit && size < OBJECT_BYTES) {
+      let bytes = await readBatches(log, endOffset, limit);
+      // A read returns nothing if the cleaner replaces its segment meanwhile.
+      for (let retry = 0; bytes.length === 0 && retry < EMPTY_READ_RETRIES; retry++)
+        bytes = await readBatches(log, endOffset, limit);
+      let end = 0;
+      for (const batch of storedBatchesOf(bytes)) {
+        if (batch.baseOffset >= limit) break;
+        // A merge must not replace good records in the store by damaged ones from the disk.
+        if (!batch.isValid())
+          throw new KafkaError(Errors.CORRUPT_MESSAGE, `the batch at offset ${batch.baseOffset} is damaged`);
+        end = batch.end;
+        endOffset = batch.nextOffset;
+      }
+      // Compaction has left no record from here up to the limit.
+      if (end === 0) break;
+      parts.push(bytes.subarray(0, end));
+      size += end;
+      await this.round.pause();
+    }
+    return { bytes: Buffer.concat(parts), startOffset, endOffset };
+  }
+}
+
+/** Returns a copy of the next batches. Recent records of a transactional partition may have left the disk already. */
+async function readBatches(log: UnifiedLog, startOffset: Offset, maxOffset: Offset): Promise<Buffer> {
+  const request = { startOffset, maxOffset, maxBytes: READ_BYTES, minOneMessage: true, onlyCommitted: false };
+  const { localLogStartOffset, remote } = log;
+  const isRemote = startOffset < localLogStartOffset && remote !== undefined;
+  const { slices } = isRemote
+    ? ((await remote.read(request)) ?? log.read(localLogStartOffset, READ_BYTES, 'logEnd', true))
+    : log.read(startOffset, READ_BYTES, 'logEnd', true);
+  const loaded: Buffer[] = [];
+  for (const slice of slices) loaded.push(await slice.load());
+  const bytes = Buffer.concat(loaded);
+  for (const slice of slices) slice.release();
+  return bytes;
+}
+
+function hasTransactions(log: UnifiedLog): boolean {
+  for (const { coordinatorEpoch, currentTxnFirstOffset } of log.activeProducers.values()) {
+    if (coordinatorEpoch >= 0 || currentTxnFirstOffset !== undefined) return true;
+  }
+  return false;
+}

@@ -1,0 +1,37 @@
+import { backupRootOf } from '../../backup/backup-folder.ts';
+import { backupKeyOf } from '../../backup/backup-key.ts';
+import { BackupWriter } from '../../backup/backup-writer.ts';
+import type { TierConfig } from '../../config/tier-config.ts';
+import type { BrokerServices } from '../broker-services.ts';
+import type { BrokerTier } from './tier-services.ts';
+
+export type BrokerBackup = Pick<BackupWriter, 'status' | 'start' | 'close'>;
+
+/** Makes the backup of a broker, without I/O with the store. Throws `ToolError` if the key is unusable. */
+export function createBackup(
+  services: BrokerServices,
+  tier: Pick<BrokerTier, 'store' | 'lineageOf'>,
+  tierConfig: TierConfig,
+): BrokerBackup {
+  const { runtime, config } = services;
+  const logger = services.logger.child('backup');
+  const key = backupKeyOf(runtime.disk, config);
+  if (key === undefined) {
+    return {
+      status: { state: 'no-key', ageMs: 0, sizeInBytes: 0, problem: undefined },
+      start: () => logger.info('the cluster cannot be restored from its store: set backup.key.file to back it up'),
+      close: () => {},
+    };
+  }
+  return new BackupWriter(runtime, logger, {
+    brokerId: services.nodeId,
+    clusterId: services.clusterId,
+    config,
+    key,
+    store: tier.store.objects,
+    root: backupRootOf(tierConfig),
+    metadata: () => services.metadata(),
+    partitions: () => services.replicaManager.partitions(),
+    lineageOf: log => tier.lineageOf(log),
+  });
+}
