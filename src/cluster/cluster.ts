@@ -121,6 +121,8 @@ export interface ClusterOptions {
    * Default: a temporary directory, which `close` removes.
    */
   readonly directory?: string;
+  /** Also serves the web page at {@link Cluster.consoleUrl}, on a free port. Default: false. */
+  readonly console?: boolean;
 }
 
 /** A node of a cluster that runs in this process. */
@@ -154,6 +156,11 @@ export interface Cluster {
   readonly bootstrapServers: string;
   /** The certificate that clients must trust (PEM); `undefined` without `security`. */
   readonly ca: string | undefined;
+  /**
+   * The address of the web page; `undefined` without the option `console`. With `security`, users log in. Otherwise the
+   * address has a token for one use, and this property then gives a new address.
+   */
+  readonly consoleUrl: string | undefined;
   /** The directory that stands in for the bucket; `undefined` without `tiered`. All brokers share it. */
   readonly tierDirectory: string | undefined;
   /**

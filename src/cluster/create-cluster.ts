@@ -4,6 +4,7 @@ import { type Logger, silentLogger } from '../base/logger.ts';
 import { randomUuid } from '../base/uuid.ts';
 import { loadKafkaConfig } from '../config/config-loader.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
+import type { ConsoleServer } from '../console/console-server.ts';
 import { readMetaProperties } from '../log/directories/meta-properties.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
@@ -87,6 +88,7 @@ export async function createCluster(options: ClusterOptions = {}): Promise<Clust
   const cluster = new LocalCluster(options);
   try {
     await cluster.start(plan, topics, options);
+    if (options.console === true) await cluster.startConsole();
   } catch (error) {
     await cluster.close();
     throw error;
@@ -105,6 +107,7 @@ class LocalCluster implements Cluster {
   private readonly isTemporary: boolean;
   private readonly security: ClusterSecurity | undefined;
   private nodes: readonly ClusterNode[] = [];
+  private consoleServer: ConsoleServer | undefined;
   private closing: Promise<void> | undefined;
 
   constructor(options: ClusterOptions) {
@@ -130,6 +133,15 @@ class LocalCluster implements Cluster {
 
   get ca(): string | undefined {
     return this.security?.ca;
+  }
+
+  get consoleUrl(): string | undefined {
+    return this.consoleServer?.link;
+  }
+
+  async startConsole(): Promise<void> {
+    const { startClusterConsole } = await import('./cluster-console.ts');
+    this.consoleServer = await startClusterConsole(this.runtime, this.logger, this.brokers, this.ca);
   }
 
   clientSettings(user?: string): ClientSettings {
@@ -310,6 +322,7 @@ class LocalCluster implements Cluster {
   }
 
   private async closeParts(): Promise<void> {
+    await this.consoleServer?.close();
     this.network.heal();
     this.network.delay(0);
     // A temporary directory is removed, so its nodes need no clean stop.

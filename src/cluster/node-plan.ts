@@ -27,6 +27,7 @@ const OPTIONS: readonly (keyof ClusterOptions)[] = [
   'properties',
   'logger',
   'directory',
+  'console',
 ];
 
 /** Short timeouts and intervals for a local cluster: a failure is noticed within about a second. */

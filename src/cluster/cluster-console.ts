@@ -1,0 +1,37 @@
+import type { Logger } from '../base/logger.ts';
+import { parseConnectionSecurity } from '../client/connection/connection-security.ts';
+import type { HostAndPort } from '../config/listeners.ts';
+import type { ConsoleServer } from '../console/console-server.ts';
+import { Decoders } from '../decoding/decoders.ts';
+import type { Runtime } from '../runtime/runtime.ts';
+import { PASSWORD_MECHANISMS } from '../tools/odradek/console/console-access.ts';
+import { startConsole } from '../tools/odradek/console/start-console.ts';
+import { HOST } from './node-plan.ts';
+
+/** Starts the console of a cluster in this process, at a free port. With `ca`, the cluster's users log in. */
+export function startClusterConsole(
+  runtime: Runtime,
+  logger: Logger,
+  brokers: readonly HostAndPort[],
+  ca: string | undefined,
+): Promise<ConsoleServer> {
+  const trust: [string, string][] = [
+    ['security.protocol', 'SSL'],
+    ['ssl.truststore.type', 'PEM'],
+    ['ssl.truststore.certificates', ca ?? ''],
+  ];
+  const origin = { name: 'console', directory: '/' };
+  const security = parseConnectionSecurity(runtime, new Map(ca === undefined ? [] : trust), origin);
+  if (!security.ok) throw new Error(security.problem);
+  return startConsole({
+    runtime,
+    listen: { host: HOST, port: 0 },
+    bootstrap: brokers.map(({ host, port }) => ({ host, port })),
+    security: security.value,
+    mechanisms: ca === undefined ? [] : PASSWORD_MECHANISMS,
+    readOnly: false,
+    decoders: new Decoders(),
+    showLink: link => logger.info('a new link to the console', { link }),
+    reportError: error => logger.error('a request to the console has failed', { error }),
+  });
+}
