@@ -2,7 +2,9 @@ import { memoryPool } from '../../src/base/counted-memory.ts';
 import { prepareCodecs } from '../../src/compression/codecs.ts';
 import { createWorkload } from './clients/workload.ts';
 import { Faults } from './faults.ts';
+import { SimRandom } from './sim-random.ts';
 import type { Violation, Workload } from './simulation-types.ts';
+import { drawTieredOptions } from './tier/tier-options.ts';
 import { World } from './world.ts';
 import { describeOptions, type WorldOptions } from './world-options.ts';
 
@@ -26,6 +28,8 @@ export interface SeedResult {
 export interface RunOptions {
   /** Instead of those that the seed draws. */
   readonly world?: WorldOptions;
+  /** Draws the options of a tiered cluster. */
+  readonly tiered?: boolean;
   /** Instead of the usual clients. */
   readonly workload?: (world: World) => Workload;
   /** Hears each item of the trace. */
@@ -37,13 +41,17 @@ const WHOLE_MS = 90_000;
 /** Time for clients to finish after that, ms. */
 const FINISH_MS = 120_000;
 const REST_MS = 3_000;
+/** A tiered seed is short, and waits for the tier to come to rest instead. */
+const TIERED_REST_MS = 500;
 const TIMELINE_LINES = 50;
 
 /** Runs one seed: safety phase, liveness phase, checkers. */
 export async function runSeed(seed: number, options: RunOptions = {}): Promise<SeedResult> {
   // Loaded once in a process, by a real import: no seed may wait for it.
   await prepareCodecs();
-  const world = new World(seed, options.world);
+  const tiered = options.tiered === true ? drawTieredOptions(new SimRandom(seed, 'tiered options')) : undefined;
+  if (tiered !== undefined) await import('../../src/server/tier/broker-tier.ts');
+  const world = new World(seed, options.world ?? tiered);
   world.scheduler.trace.listener = options.onTrace;
   const onRejection = (error: unknown): void => {
     const { current } = world.scheduler;
@@ -97,8 +105,8 @@ async function live(world: World, makeWorkload: (world: World) => Workload): Pro
   if (hasFailed()) return workload;
   await finish(world, workload);
   if (hasFailed()) return workload;
-  await reach(world, WHOLE_MS, 'the cluster is whole again', () => world.lack());
-  if (!hasFailed()) await scheduler.run(world.nowMs + REST_MS, hasFailed);
+  await reach(world, WHOLE_MS, 'the cluster is whole again', () => world.lack() ?? workload.lack?.());
+  if (!hasFailed()) await scheduler.run(world.nowMs + restMs(world), hasFailed);
   if (!hasFailed()) await restartAll(world, workload);
   return workload;
 }
@@ -123,11 +131,15 @@ async function restartAll(world: World, workload: Workload): Promise<void> {
   };
   for (const node of nodes) scheduler.after(random.next() * 300, 'restart', () => world.start(node));
   const hasFailed = (): boolean => world.failure !== undefined;
-  await scheduler.run(world.nowMs + REST_MS, hasFailed);
+  await scheduler.run(world.nowMs + restMs(world), hasFailed);
   twice.disk.faults.crashAfterChanges = Number.POSITIVE_INFINITY;
   if (!hasFailed())
-    await reach(world, WHOLE_MS, 'the cluster is whole after the last restart', () => world.lack());
-  if (!hasFailed()) await scheduler.run(world.nowMs + REST_MS, hasFailed);
+    await reach(world, WHOLE_MS, 'the cluster is whole after the last restart', () => world.lack() ?? workload.lack?.());
+  if (!hasFailed()) await scheduler.run(world.nowMs + restMs(world), hasFailed);
+}
+
+function restMs({ options }: World): number {
+  return options.isTiered === true ? TIERED_REST_MS : REST_MS;
 }
 
 /** Runs until `lack` gives nothing. */

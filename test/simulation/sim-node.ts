@@ -10,6 +10,7 @@ import type { SimDisk } from './sim-disk.ts';
 import { SimLogger } from './sim-logger.ts';
 import type { SimProcess } from './sim-process.ts';
 import type { SimNode } from './simulation-types.ts';
+import type { SimStore } from './tier/sim-store.ts';
 import type { NodeOptions, WorldOptions } from './world-options.ts';
 
 export const BROKER_PORT = 9092;
@@ -24,6 +25,8 @@ export interface ClusterIdentity {
   readonly clusterId: Uuid;
   /** By node id: the directory of its metadata log. */
   readonly directoryIds: ReadonlyMap<number, Uuid>;
+  /** The store of a tiered cluster. */
+  readonly store: SimStore | undefined;
 }
 
 /** What a node tells the world. */
@@ -92,7 +95,9 @@ export class ClusterNode implements SimNode {
 
   /** Starts the process, on a formatted disk. {@link NodeEvents} say what becomes of it. */
   start(): void {
-    const runtime = this.process.start();
+    const own = this.process.start();
+    const { store } = this.identity;
+    const runtime = store === undefined ? own : { ...own, objectStore: () => store.connect(this.process, own.timers) };
     const { incarnation } = this.process;
     const isCurrent = (): boolean => this.process.isCurrent(incarnation);
     const logger = new SimLogger(this.process.scheduler, this.process.name, isCurrent);

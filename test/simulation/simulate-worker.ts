@@ -6,6 +6,7 @@ export interface SeedTask {
   readonly seed: number;
   /** Run it twice and compare the digests. */
   readonly verify: boolean;
+  readonly tiered: boolean;
 }
 
 /** What becomes of it; plain data. */
@@ -22,14 +23,14 @@ export interface SeedReport {
 }
 
 /** Runs a seed, and once more if it is to be verified. */
-export async function runTask({ seed, verify }: SeedTask): Promise<SeedReport> {
+export async function runTask({ seed, verify, tiered }: SeedTask): Promise<SeedReport> {
   const before = process.cpuUsage();
-  const result = await runSeed(seed);
+  const result = await runSeed(seed, { tiered });
   const { user, system } = process.cpuUsage(before);
   const ms = (user + system) / 1000;
   const violations = [...result.violations];
   if (verify) {
-    const again = await runSeed(seed);
+    const again = await runSeed(seed, { tiered });
     if (again.digest !== result.digest) {
       const message = `the second run has another digest: ${result.digest} and ${again.digest}`;
       violations.push({ invariant: 'determinism', message });

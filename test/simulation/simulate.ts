@@ -1,6 +1,7 @@
 import { type ChildProcess, execFileSync, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { mutants } from './mutants/index.ts';
 import { runSeed } from './run-seed.ts';
 import { applyMutant, runTask, type SeedReport, type SeedTask } from './simulate-worker.ts';
 
@@ -8,6 +9,7 @@ import { applyMutant, runTask, type SeedReport, type SeedTask } from './simulate
  * npm run simulate -- --seeds 1..300      runs these seeds in two processes
  *                     --seed 17           replays one in this process, and prints its timeline
  *                     --minutes 10        runs new seeds for so long
+ *                     --tiered            with any of these: clusters with tiered storage (tier/)
  *                     --scale             measures the controller of a large cluster instead (scale/scale.ts)
  * See docs/SIMULATION.md.
  */
@@ -66,14 +68,43 @@ const WANTED = [
   'a record of a share group came back',
   'a member of a share group was too late',
 ];
+/** As {@link WANTED}, for tiered seeds. */
+const WANTED_TIERED = [
+  'fault kill',
+  'fault powerLoss',
+  'fault isolate',
+  'fault diskFull',
+  'fault wipe',
+  'fault storeAway',
+  'fault storeFlaky',
+  'fault storeSlow',
+  'died between two operations of the disk',
+  'a leader of a partition changed',
+  'a follower truncated',
+  'a transaction was committed',
+  'a segment was uploaded',
+  'a copied segment left a disk',
+  'records were read from the tier',
+  'a follower started from the tier',
+  'a log with a remote part was opened',
+  'retention moved the start of a tiered log',
+  'a remote segment was removed',
+  'a log gave up its remote part',
+  'a deleted partition was swept',
+];
 /** A campaign of so many seeds, without a defect, fails if it has not reached all of {@link WANTED}. */
 const SEEDS_TO_REACH_ALL = 300;
 
-interface Options {
+/** What a seed runs with. */
+interface Variant {
+  readonly mutant: string | undefined;
+  readonly tiered: boolean;
+}
+
+interface Options extends Variant {
   readonly seeds: readonly number[];
   /** Every so many seeds one runs twice; 0 for none. */
   readonly verify: number;
-  readonly mutant: string | undefined;
   readonly stopOnFailure: boolean;
   readonly json: boolean;
   readonly untilMs: number;
@@ -93,12 +124,13 @@ function commit(): string {
   }
 }
 
-function printFailure(report: SeedReport, mutant: string | undefined): void {
+function printFailure(report: SeedReport, { mutant, tiered }: Variant): void {
   const { seed, violations, timeline } = report;
   write(`\nseed ${seed}@${commit()} FAILED`);
   for (const { invariant, message } of violations.slice(0, 5)) write(`  ${invariant}: ${message}`);
   for (const line of timeline) write(`  ${line}`);
-  write(`  replay: npm run simulate -- --seed ${seed}${mutant === undefined ? '' : ` --mutant ${mutant}`}\n`);
+  const flags = `${tiered ? ' --tiered' : ''}${mutant === undefined ? '' : ` --mutant ${mutant}`}`;
+  write(`  replay: npm run simulate -- --seed ${seed}${flags}\n`);
 }
 
 /** A process that runs one seed at a time. */
@@ -153,7 +185,8 @@ class Worker {
 }
 
 /** Runs the seeds; gives how many failed. */
-async function campaign({ seeds, verify, mutant, stopOnFailure, json, untilMs }: Options): Promise<number> {
+async function campaign(options: Options): Promise<number> {
+  const { seeds, verify, mutant, tiered, stopOnFailure, json, untilMs } = options;
   const beganMs = performance.now();
   const reached = new Map<string, number>();
   const reports: SeedReport[] = [];
@@ -163,7 +196,7 @@ async function campaign({ seeds, verify, mutant, stopOnFailure, json, untilMs }:
     const worker = new Worker(mutant);
     for (const seed of queue) {
       if (performance.now() - beganMs > untilMs || (stopOnFailure && failures.length > 0)) break;
-      const report = await worker.run({ seed, verify: verify > 0 && seed % verify === 0 });
+      const report = await worker.run({ seed, tiered, verify: verify > 0 && seed % verify === 0 });
       reports.push(report);
       for (const [name, count] of report.reached) reached.set(name, (reached.get(name) ?? 0) + count);
       if (report.violations.length > 0) failures.push(report);
@@ -180,7 +213,7 @@ async function campaign({ seeds, verify, mutant, stopOnFailure, json, untilMs }:
           }),
         );
       } else if (report.violations.length > 0) {
-        printFailure(report, mutant);
+        printFailure(report, options);
       } else if (reports.length % 50 === 0) {
         write(`${reports.length} seeds, ${failures.length} failed`);
       }
@@ -199,7 +232,7 @@ async function campaign({ seeds, verify, mutant, stopOnFailure, json, untilMs }:
       .map(([name, count]) => `${name} ${count}`)
       .join(', ')}`,
   );
-  const missed = WANTED.filter(name => !reached.has(name));
+  const missed = (tiered ? WANTED_TIERED : WANTED).filter(name => !reached.has(name));
   for (const name of missed) write(`NEVER REACHED: ${name}`);
   write(
     `${reports.length} seeds in ${seconds.toFixed(0)} s (${(total(({ ms }) => ms) / reports.length).toFixed(0)} ms ` +
@@ -221,7 +254,7 @@ async function campaign({ seeds, verify, mutant, stopOnFailure, json, untilMs }:
 /** Runs one seed here and prints all of it. With `twice`, says where a second run goes another way. */
 async function replay(
   seed: number,
-  mutant: string | undefined,
+  { mutant, tiered }: Variant,
   twice: boolean,
   trace: boolean,
 ): Promise<number> {
@@ -229,9 +262,9 @@ async function replay(
   if (twice || trace) {
     const first: string[] = [];
     const second: string[] = [];
-    await runSeed(seed, { onTrace: item => (trace ? write(item) : first.push(item)) });
+    await runSeed(seed, { tiered, onTrace: item => (trace ? write(item) : first.push(item)) });
     if (!twice) return 0;
-    await runSeed(seed, { onTrace: item => second.push(item) });
+    await runSeed(seed, { tiered, onTrace: item => second.push(item) });
     const at = first.findIndex((item, index) => item !== second[index]);
     write(at < 0 ? `equal: ${first.length} items` : `the runs part at item ${at} of ${first.length}`);
     if (at >= 0) {
@@ -241,9 +274,9 @@ async function replay(
     }
     return at < 0 ? 0 : 1;
   }
-  const report = await runTask({ seed, verify: false });
+  const report = await runTask({ seed, tiered, verify: false });
   const { digest, events, virtualMs, ms } = report;
-  if (report.violations.length > 0) printFailure(report, mutant);
+  if (report.violations.length > 0) printFailure(report, { mutant, tiered });
   write(
     `seed ${seed}: digest ${digest}, ${events} events, ${Math.round(virtualMs)} virtual ms, ${Math.round(ms)} ms`,
   );
@@ -273,14 +306,17 @@ async function main(): Promise<number> {
       verify: { type: 'string', default: '10' },
       mutant: { type: 'string' },
       'stop-on-failure': { type: 'boolean', default: false },
+      tiered: { type: 'boolean', default: false },
       json: { type: 'boolean', default: false },
       twice: { type: 'boolean', default: false },
       trace: { type: 'boolean', default: false },
       'must-fail': { type: 'boolean', default: false },
     },
   });
+  const { mutant } = values;
+  const variant = { mutant, tiered: values.tiered || mutants.get(mutant ?? '')?.needsTier === true };
   if (values.seed !== undefined)
-    return replay(Number(values.seed), values.mutant, values.twice, values.trace);
+    return replay(Number(values.seed), variant, values.twice, values.trace);
   const minutes = values.minutes === undefined ? undefined : Number(values.minutes);
   const first = Math.floor(Math.random() * 1e9);
   const failed = await campaign({
@@ -289,7 +325,7 @@ async function main(): Promise<number> {
         ? parseSeeds(values.seeds ?? '300')
         : Array.from({ length: 1e6 }, (_, index) => first + index),
     verify: Number(values.verify),
-    mutant: values.mutant,
+    ...variant,
     stopOnFailure: values['stop-on-failure'],
     json: values.json,
     untilMs: minutes === undefined ? Number.POSITIVE_INFINITY : minutes * 60_000,

@@ -58,6 +58,8 @@ export interface Workload {
   readonly history: History;
   readonly clients: readonly SimClient[];
   readonly checkers: readonly Checker[];
+  /** What the cluster has still to do for this workload before it is at rest; `undefined` if nothing. */
+  readonly lack?: () => string | undefined;
   /** All is at rest, and all nodes will go down and come up again. */
   readonly beforeLastRestart?: () => void;
 }

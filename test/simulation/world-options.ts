@@ -96,6 +96,8 @@ export interface WorldOptions {
   readonly tailCacheBytes: number | undefined;
   /** The level of the feature `transaction.version`. */
   readonly transactionVersion: 0 | 1 | 2;
+  /** The brokers have a tier, and the topics of the workload use it: see `tier/`. */
+  readonly isTiered?: boolean;
   /** Keys of server.properties that all nodes share. */
   readonly properties: ReadonlyMap<string, string>;
 }
@@ -293,7 +295,7 @@ export function describeOptions(options: WorldOptions): string {
   return (
     `nodes ${nodes}, ${options.quorum} quorum, RF ${options.replicationFactor}, min ISR ` +
     `${options.minInsyncReplicas}, ${options.durability}${options.uncleanElection ? ', unclean elections' : ''}` +
-    `${options.lossAllowed ? ', loss allowed' : ''}, ` +
+    `${options.lossAllowed ? ', loss allowed' : ''}${options.isTiered ? ', tiered' : ''}, ` +
     `transaction.version ${options.transactionVersion}, faults ${[...options.faults].join(' ')}`
   );
 }

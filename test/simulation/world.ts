@@ -9,6 +9,7 @@ import { SimProcess } from './sim-process.ts';
 import { SimRandom } from './sim-random.ts';
 import { SimScheduler } from './sim-scheduler.ts';
 import type { AbandonedPartition, Phase, SimNode, Violation, WorldView } from './simulation-types.ts';
+import { SimStore } from './tier/sim-store.ts';
 import { drawOptions, type NodeOptions, type WorldOptions } from './world-options.ts';
 
 type NodeChange = 'crashed' | 'damaged' | 'powerLost' | 'started' | 'wiped';
@@ -23,6 +24,8 @@ export class World implements WorldView {
   readonly scheduler: SimScheduler;
   readonly network: SimNetwork;
   readonly nodes: readonly ClusterNode[];
+  /** The bucket of a tiered cluster. */
+  readonly store: SimStore | undefined;
   readonly clientHosts: string[] = [];
   phase: Phase = 'safety';
   /** The first thing that was wrong. */
@@ -51,7 +54,9 @@ export class World implements WorldView {
     });
     const random = this.random.fork('identity');
     const uuid = (): Uuid => randomUuid(size => random.bytes(size));
+    this.store = this.options.isTiered === true ? new SimStore(this) : undefined;
     const identity = {
+      store: this.store,
       clusterId: uuid(),
       directoryIds: new Map(this.options.nodes.map(node => [node.id, uuid()])),
     };

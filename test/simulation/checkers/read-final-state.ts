@@ -120,7 +120,7 @@ export function readBatches(
   return { batches, damage, start: start ?? 0 };
 }
 
-function describeBatch(batch: RecordBatch, withValues: boolean): BatchAtRest {
+export function describeBatch(batch: RecordBatch, withValues: boolean): BatchAtRest {
   const values: string[] = [];
   const keys: string[] = [];
   const offsets: Offset[] = [];

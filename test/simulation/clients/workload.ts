@@ -1,6 +1,7 @@
 import type { Offset } from '../../../src/base/int64.ts';
 import { add64 } from '../../../src/base/int64.ts';
 import { GROUP_WRITER, GROUPED_TOPICS, groupStates } from '../checkers/consumer-groups.ts';
+import type { FinalState } from '../checkers/final-state.ts';
 import { History, type PartitionKey, partitionKey } from '../checkers/history.ts';
 import { checkAll } from '../checkers/index.ts';
 import { Probe } from '../checkers/probe.ts';
@@ -16,6 +17,9 @@ import type {
   Workload,
   WorldView,
 } from '../simulation-types.ts';
+import { PASSING_TOPIC, SimTierAdmin, TierPlan } from '../tier/tier-plan.ts';
+import { TierProbe } from '../tier/tier-probe.ts';
+import type { World } from '../world.ts';
 import type { FaultKind } from '../world-options.ts';
 import { ClusterClient } from './cluster-client.ts';
 import { drawConsumerGroup, type GroupPlan } from './group-plan.ts';
@@ -48,13 +52,19 @@ const meetsDamage = ({ options }: WorldView): boolean => options.faults.has('rot
 type ClientMaker = (name: string, topics?: readonly string[]) => ClusterClient;
 
 /** The clients of a seed, the probe that looks at the cluster while they work, and the checkers for the end. */
-export function createWorkload(world: WorldView): Workload {
+export function createWorkload(world: World): Workload {
   const history = new History(() => world.nowMs);
   const racks = world.options.nodes.flatMap(({ rack }) => (rack === undefined ? [] : [rack]));
   const { minInsyncReplicas, segmentBytes } = world.options;
   const bounds = { minInsyncReplicas, segmentBytes, racks, meetsDamage: meetsDamage(world) };
-  const swarm = drawSwarm(world.randomFor('swarm'), bounds);
+  const tier = world.options.isTiered === true ? new TierPlan(world.randomFor('tier'), world.options) : undefined;
+  const drawn = drawSwarm(world.randomFor('swarm'), bounds);
+  const swarm = tier?.swarm(drawn) ?? drawn;
   const probe = new Probe(world, history);
+  const tierProbe = tier && new TierProbe(world, history);
+  /** The remote batches of a tiered log count as a part of each replica. */
+  const whole = <State extends Rest | FinalState>(state: State): State =>
+    tierProbe === undefined ? state : { ...state, replicas: tierProbe.withRemoteParts(state.replicas) };
   const dataTopics = swarm.dataTopics.map(({ topic }) => topic);
   const makeClient: ClientMaker = (name, topics = dataTopics) =>
     new ClusterClient(
@@ -69,12 +79,12 @@ export function createWorkload(world: WorldView): Workload {
       },
       topics,
     );
-  const clients = makeClients(world, swarm, history, makeClient);
+  const clients = makeClients(world, swarm, history, makeClient, tier);
   let before: Rest | undefined;
   const check = (_history: SimHistory, at: WorldView): Violation[] => {
     probe.look();
     const { lossAllowed, uncleanElection, faults } = at.options;
-    const end = readFinalState(at);
+    const end = whole(readFinalState(at));
     for (const state of transactionStates(end)) at.sometimes(state);
     for (const state of [...groupStates(history), ...shareStates(history)]) at.sometimes(state);
     const violations: Violation[] = checkAll(history, end, {
@@ -84,17 +94,20 @@ export function createWorkload(world: WorldView): Workload {
       lateBytes: HOLDING_BYTES.some(fault => faults.has(fault)),
       hasLagged: (partition, node) => probe.hasLagged(partition, node),
     });
-    if (before !== undefined && !lossAllowed) violations.push(...checkRecovery(before, takeRest(at)));
+    if (before !== undefined && !lossAllowed && !uncleanElection)
+      violations.push(...checkRecovery(tierProbe?.withoutDeleted(before) ?? before, whole(takeRest(at))));
     return [...violations, ...checkLookups(at)];
   };
   world.onPeriod(COMPACTION_LOOK_MS, () => lookForCompaction(world));
   const beforeLastRestart = (): void => {
-    before = takeRest(world);
+    before = whole(takeRest(world));
   };
-  return { history, clients, checkers: [check], beforeLastRestart };
+  return { history, clients, checkers: [check], beforeLastRestart, lack: () => tierProbe?.lack() };
 }
 
 const COMPACTION_LOOK_MS = 500;
+/** The reader of transactions is slow in a tiered seed, so that the records have left the disks when it comes. */
+const TIERED_READER_THINK_MS = 1_500;
 
 /** Counts the states that only logs know: those of compaction. */
 function lookForCompaction(world: WorldView): void {
@@ -105,12 +118,29 @@ function lookForCompaction(world: WorldView): void {
   }
 }
 
-function makeClients(world: WorldView, swarm: Swarm, history: History, makeClient: ClientMaker): SimClient[] {
-  const keyed = drawKeyedWriter(world.randomFor('compacted'), world.options);
-  const transactions = drawTransactions(world.randomFor('transactions'), world.options);
-  const sharing = drawShareGroup(world.randomFor('share group'), world.options);
-  const group = drawConsumerGroup(world.randomFor('consumer group'), world.options);
-  const retention = drawRetention(world.randomFor('retention'), world.options);
+/** The topics beside the data topics, with their clients. A tiered seed has fewer. */
+function drawPlans(world: WorldView, tier: TierPlan | undefined) {
+  const { options } = world;
+  const transactions = drawTransactions(world.randomFor('transactions'), options);
+  const sharing = drawShareGroup(world.randomFor('share group'), options);
+  if (tier !== undefined) {
+    return {
+      keyed: tier.writer,
+      transactions: transactions && tier.transactions(transactions),
+      sharing: sharing && tier.sharing(sharing),
+    };
+  }
+  return {
+    keyed: drawKeyedWriter(world.randomFor('compacted'), options),
+    transactions,
+    sharing,
+    group: drawConsumerGroup(world.randomFor('consumer group'), options),
+    retention: drawRetention(world.randomFor('retention'), options),
+  };
+}
+
+function makeClients(world: WorldView, swarm: Swarm, history: History, makeClient: ClientMaker, tier: TierPlan | undefined): SimClient[] {
+  const { keyed, transactions, sharing, group, retention } = drawPlans(world, tier);
   const admins: AdminSettings = {
     dataTopics: swarm.dataTopics,
     otherTopics: [
@@ -136,6 +166,10 @@ function makeClients(world: WorldView, swarm: Swarm, history: History, makeClien
   });
   if (keyed !== undefined)
     writers.push(new SimKeyedWriter(makeClient('keyed', [keyed.plan.topic]), keyed, history));
+  if (keyed?.plan.topic === PASSING_TOPIC) {
+    const settings = { plan: keyed.plan, replicationFactor: admins.replicationFactor, thinkMs: 2_000 };
+    writers.push(new SimTierAdmin(makeClient('tier-admin', []), settings, history));
+  }
   if (retention !== undefined) writers.push(...retentionClients(world, retention, history, makeClient));
   const dataTopics = swarm.dataTopics.map(({ topic }) => topic);
   // The checkers of data topics expect deleted records to stay on disk until the end: no retention check may run.
@@ -237,7 +271,7 @@ function transactionalClients(
     makeClient('transactional-reader', [topic]),
     {
       topic,
-      thinkMs: 20,
+      thinkMs: world.options.isTiered === true ? TIERED_READER_THINK_MS : 20,
       mayLose: producers.some(({ mayLose }) => mayLose),
       meetsDamage: meetsDamage(world),
     },

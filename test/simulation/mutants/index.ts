@@ -5,6 +5,7 @@ import type { Mutant } from './mutant.ts';
 import { raftMutants } from './raft-mutants.ts';
 import { replicationMutants } from './replication-mutants.ts';
 import { shareMutants } from './share-mutants.ts';
+import { tierMutants } from './tier-mutants.ts';
 import { transactionMutants } from './transaction-mutants.ts';
 
 const list: readonly Mutant[] = [
@@ -15,6 +16,7 @@ const list: readonly Mutant[] = [
   ...transactionMutants,
   ...groupMutants,
   ...shareMutants,
+  ...tierMutants,
 ];
 
 /** All mutants by name. `canary` is the one that must be found in every run of the tests. */

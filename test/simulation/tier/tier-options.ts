@@ -1,0 +1,49 @@
+import type { SimRandom } from '../sim-random.ts';
+import { drawOptions, type FaultKind, type WorldOptions } from '../world-options.ts';
+
+/** A run with more nodes costs more, and shows nothing more of the tier. */
+const NODES_MAX = 4;
+
+/**
+ * Draws the options of a tiered seed: a small cluster, a short run, and rounds of copying and deleting that take a
+ * fraction of a second. Only tiered topics allow unclean elections, since the tier relies on its catalog topic.
+ */
+export function drawTieredOptions(random: SimRandom): WorldOptions {
+  let drawn: WorldOptions;
+  do drawn = drawOptions(random);
+  while (drawn.nodes.length > NODES_MAX || (drawn.replicationFactor === 1 && random.chance(0.7)));
+  const ms = (low: number, high: number): number => Math.round(random.scaled(low, high));
+  const own = {
+    'remote.log.storage.system.enable': true,
+    'remote.log.storage.url': '/bucket',
+    'rlmm.config.remote.log.metadata.topic.num.partitions': random.between(1, 2),
+    'rlmm.config.remote.log.metadata.topic.replication.factor': drawn.replicationFactor,
+    'rlmm.config.remote.log.metadata.topic.min.isr': drawn.minInsyncReplicas,
+    'remote.log.manager.task.interval.ms': ms(100, 500),
+    'remote.log.manager.task.retry.backoff.ms': ms(20, 200),
+    'remote.log.manager.task.retry.backoff.max.ms': 500,
+    'remote.fetch.max.wait.ms': ms(20, 500),
+    'follower.fetch.last.tiered.offset.enable': random.chance(0.3),
+    'log.retention.check.interval.ms': ms(200, 2_000),
+    'log.flush.start.offset.checkpoint.interval.ms': random.pick([500, 60_000]),
+    'log.cleaner.backoff.ms': 15_000,
+    'metadata.max.idle.interval.ms': 2_000,
+    'request.timeout.ms': 3_000,
+    'unclean.leader.election.enable': false,
+  };
+  const properties = new Map(drawn.properties);
+  for (const [key, value] of Object.entries(own)) properties.set(key, String(value));
+  // `rot` also changes the page cache, from which a new segment is copied without a check of its batches.
+  const faults = new Set<FaultKind>([...drawn.faults].filter(kind => kind !== 'rot'));
+  return {
+    ...drawn,
+    isTiered: true,
+    lossAllowed: false,
+    segmentBytes: ms(2_048, 8_192),
+    safetyMs: random.between(4_000, 7_000),
+    latencyMaxMs: Math.min(drawn.latencyMaxMs, 10),
+    faults,
+    favourites: drawn.favourites.filter(kind => faults.has(kind)),
+    properties,
+  };
+}
