@@ -291,14 +291,17 @@ export class Probe {
       const { isr, maximalIsr, partitionEpoch } = partition.partitionState;
       // Computed here again: the partition's own word is what is looked at.
       const minIsr = Math.min(log.config.minInsyncReplicas, partition.registration.replicas.length);
+      const key = partitionKey(partition.topicId, topicPartition.partition);
+      const known = log.isTiered ? this.newest?.partitions.get(key) : undefined;
       replicas.push({
         node: node.id,
         incarnation,
         // Under the fsync policy nothing counts that a loss of power could take.
         losses: (this.losesUnsynced ? powerLosses : 0) + wipes + damages,
         log: this.numberOf(log),
-        partition: partitionKey(partition.topicId, topicPartition.partition),
+        partition: key,
         name: `${topicPartition.topic}-${topicPartition.partition}`,
+        mayStartFromTier: known !== undefined && ![...known.isr, ...known.elr].includes(node.id),
         isLeader,
         leaderEpoch,
         highWatermark: log.highWatermark,

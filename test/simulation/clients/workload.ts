@@ -144,7 +144,7 @@ function makeClients(world: WorldView, swarm: Swarm, history: History, makeClien
   const admins: AdminSettings = {
     dataTopics: swarm.dataTopics,
     otherTopics: [
-      keyed?.plan,
+      keyed?.plan.topic === PASSING_TOPIC ? undefined : keyed?.plan,
       transactions?.topic,
       sharing?.writer.plan,
       group?.writer.plan,

@@ -1,5 +1,5 @@
 import { ConfigResourceType } from '../../../src/metadata/config-resource.ts';
-import { errorName } from '../../../src/protocol/errors.ts';
+import { Errors, errorName } from '../../../src/protocol/errors.ts';
 import { CreateTopicsRequest, CreateTopicsResponse } from '../../../src/protocol/messages/19-create-topics.ts';
 import { DeleteTopicsRequest, DeleteTopicsResponse } from '../../../src/protocol/messages/20-delete-topics.ts';
 import {
@@ -101,6 +101,10 @@ export class TierPlan {
 
 /** Deletes and creates {@link PASSING_TOPIC}, and switches its tier off and on. */
 export class SimTierAdmin extends SimWorker<WorkerSettings & { plan: TopicPlan; replicationFactor: number }> {
+  protected override async prepare(): Promise<void> {
+    while (!this.isStopping && !(await this.call('is created', () => this.create()))) await this.cluster.sleep(200);
+  }
+
   protected override async work(): Promise<void> {
     const { cluster } = this;
     const deletes = cluster.random.chance(0.5);
@@ -111,14 +115,18 @@ export class SimTierAdmin extends SimWorker<WorkerSettings & { plan: TopicPlan; 
     else await this.call('is tiered', () => this.setTiered(true));
   }
 
-  private async call(what: string, ask: () => Promise<number>): Promise<void> {
+  /** Resolves with whether the call has had its effect. */
+  private async call(what: string, ask: () => Promise<number>): Promise<boolean> {
     try {
-      const text = `${PASSING_TOPIC} ${what}: ${errorName(await ask())}`;
-      this.history.record(this.name, { kind: 'note', text });
+      const code = await ask();
+      this.history.record(this.name, { kind: 'note', text: `${PASSING_TOPIC} ${what}: ${errorName(code)}` });
+      return code === Errors.NONE || code === Errors.TOPIC_ALREADY_EXISTS;
     } catch (error) {
       if (!(error instanceof Unanswered)) throw error;
+      return false;
+    } finally {
+      this.cluster.forgetMetadata();
     }
-    this.cluster.forgetMetadata();
   }
 
   private async delete(): Promise<number> {

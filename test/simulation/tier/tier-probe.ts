@@ -1,6 +1,6 @@
 import { max64, type Offset } from '../../../src/base/int64.ts';
 import type { UnifiedLog } from '../../../src/log/unified-log.ts';
-import { isInternalTopic } from '../../../src/metadata/topic-name.ts';
+import { InternalTopic, isInternalTopic } from '../../../src/metadata/topic-name.ts';
 import { SegmentState } from '../../../src/tiered/remote-segment.ts';
 import type { ReplicaAtRest } from '../checkers/final-state.ts';
 import { type History, type PartitionKey, partitionKey } from '../checkers/history.ts';
@@ -140,9 +140,9 @@ export class TierProbe {
     });
   }
 
-  /** Returns `rest` without the records that have been deleted since it was taken. */
+  /** Returns `rest` without the records that have been deleted since, and without the catalog, which may have grown. */
   withoutDeleted(rest: Rest): Rest {
-    const replicas = rest.replicas.map(each => startingAt(each, this.starts.get(each.partition) ?? 0));
+    const replicas = rest.replicas.filter(({ name }) => !name.startsWith(InternalTopic.REMOTE_LOG_METADATA)).map(each => startingAt(each, this.starts.get(each.partition) ?? 0));
     return { ...rest, replicas };
   }
 }
