@@ -26,6 +26,8 @@ import { type ControlledPartition, PartitionChanges } from './partition-changes.
 
 /** How often the cluster is looked at, virtual ms. */
 const PERIOD_MS = 20;
+/** Tiered seeds must be cheap, and the plain ones cover these invariants. */
+const TIERED_PERIOD_MS = 200;
 
 /** Of a log, when its leader's claims were looked at last. */
 interface LookedAt {
@@ -87,7 +89,7 @@ export class Probe {
         this.forgetEnds(node.id);
       this.look();
     });
-    world.onPeriod(PERIOD_MS, () => this.look());
+    world.onPeriod(world.options.isTiered === true ? TIERED_PERIOD_MS : PERIOD_MS, () => this.look());
     world.onTick(process => this.tick(process));
   }
 

@@ -29,6 +29,8 @@ export function drawTieredOptions(random: SimRandom): WorldOptions {
     'log.cleaner.backoff.ms': 15_000,
     'metadata.max.idle.interval.ms': 2_000,
     'request.timeout.ms': 3_000,
+    'replica.fetch.wait.max.ms': ms(100, 250),
+    'replica.fetch.max.bytes': ms(1_000, 100_000),
     'unclean.leader.election.enable': false,
   };
   const properties = new Map(drawn.properties);
