@@ -8,9 +8,27 @@ const RATE = { check: atLeast(0) };
 /** Dynamic-only broker keys, which no file may set. */
 export const DYNAMIC_BROKER_KEYS: ReadonlyMap<string, KeyDefinition> = new Map(
   [
-    long('leader.replication.throttled.rate', INT64_MAX, 'MEDIUM', 'Bytes/s that a leader sends to throttled replicas at most.', RATE),
-    long('follower.replication.throttled.rate', INT64_MAX, 'MEDIUM', 'Bytes/s that a follower fetches for throttled replicas at most.', RATE),
-    long('replica.alter.log.dirs.io.max.bytes.per.second', INT64_MAX, 'MEDIUM', 'Bytes/s that replicas moving between directories copy at most.', RATE),
+    long(
+      'leader.replication.throttled.rate',
+      INT64_MAX,
+      'MEDIUM',
+      'Bytes/s that a leader sends to throttled replicas at most.',
+      RATE,
+    ),
+    long(
+      'follower.replication.throttled.rate',
+      INT64_MAX,
+      'MEDIUM',
+      'Bytes/s that a follower fetches for throttled replicas at most.',
+      RATE,
+    ),
+    long(
+      'replica.alter.log.dirs.io.max.bytes.per.second',
+      INT64_MAX,
+      'MEDIUM',
+      'Bytes/s that replicas moving between directories copy at most.',
+      RATE,
+    ),
     string(
       'backup.restored.from',
       null,

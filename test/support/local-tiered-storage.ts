@@ -7,7 +7,12 @@ const VERSION = '4.4.0';
 /** Fetches the jar with LocalTieredStorage, the store of Apache Kafka's own tests. Returns its path. */
 export async function localTieredStorageJar(): Promise<string> {
   const pom = join(projectRoot, 'test/support/local-tiered-storage/pom.xml');
-  const folder = await fetchWithMaven(pom, 'broker.version', VERSION, join(toolsDirectory, 'local-tiered-storage', VERSION));
+  const folder = await fetchWithMaven(
+    pom,
+    'broker.version',
+    VERSION,
+    join(toolsDirectory, 'local-tiered-storage', VERSION),
+  );
   return join(folder, `kafka-storage-${VERSION}-test-fixtures.jar`);
 }
 

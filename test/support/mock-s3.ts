@@ -52,7 +52,10 @@ export function s3Error(status: number, code: string): MockAnswer {
 export class MockS3 {
   readonly objects = new Map<string, MockObject>();
   /** The unfinished multipart uploads, by id. */
-  readonly uploads = new Map<string, { key: string; parts: Map<string, Buffer>; headers: MockObject['headers'] }>();
+  readonly uploads = new Map<
+    string,
+    { key: string; parts: Map<string, Buffer>; headers: MockObject['headers'] }
+  >();
   readonly requests: MockRequest[] = [];
   /** The secrets, by the ids of their keys. */
   readonly secrets = new Map([[TEST_KEY_ID, TEST_SECRET]]);
@@ -72,7 +75,9 @@ export class MockS3 {
   private constructor(tls: { key: string; cert: string } | undefined) {
     const serve = (request: IncomingMessage, response: ServerResponse): void => {
       this.running++;
-      void this.serve(request, response).catch(() => response.destroy()).finally(() => this.running--);
+      void this.serve(request, response)
+        .catch(() => response.destroy())
+        .finally(() => this.running--);
     };
     this.server = tls === undefined ? createServer(serve) : createSecureServer(tls, serve);
     this.server.on('connection', () => this.connections++);
@@ -112,7 +117,12 @@ export class MockS3 {
     const [path = '', search = ''] = incoming.url!.split('?');
     const [, bucket, ...names] = path.split('/').map(decodeURIComponent);
     const [key, query] = [names.join('/'), new URLSearchParams(search)];
-    const request = { operation: operationOf(incoming.method!, key, query), key, query, headers: incoming.headers };
+    const request = {
+      operation: operationOf(incoming.method!, key, query),
+      key,
+      query,
+      headers: incoming.headers,
+    };
     this.requests.push(request);
     const fault = this.fault(request);
     if (fault instanceof Promise) await fault;
@@ -127,18 +137,37 @@ export class MockS3 {
     else response.writeHead(answer.status, answer.headers).end(answer.body);
   }
 
-  private checkSignature({ method, headers }: IncomingMessage, path: string, search: string): MockAnswer | undefined {
+  private checkSignature(
+    { method, headers }: IncomingMessage,
+    path: string,
+    search: string,
+  ): MockAnswer | undefined {
     const [, keyId = '', scope = '', signed = '', signature] =
-      /^AWS4-HMAC-SHA256 Credential=([^/]+)\/(\S+), SignedHeaders=(\S+), Signature=(\w+)$/.exec(headers.authorization ?? '') ?? [];
+      /^AWS4-HMAC-SHA256 Credential=([^/]+)\/(\S+), SignedHeaders=(\S+), Signature=(\w+)$/.exec(
+        headers.authorization ?? '',
+      ) ?? [];
     const secret = this.secrets.get(keyId);
     if (secret === undefined) return s3Error(403, 'InvalidAccessKeyId');
     const nameOf = (pair: string): string => pair.split('=')[0]!;
     const query = search.split('&').sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
     const lines = signed.split(';').map(name => `${name}:${headers[name]}\n`);
-    const canonical = [method, path, query.join('&'), lines.join(''), signed, headers['x-amz-content-sha256']].join('\n');
-    const text = ['AWS4-HMAC-SHA256', headers['x-amz-date'], scope, createHash('sha256').update(canonical).digest('hex')];
+    const canonical = [
+      method,
+      path,
+      query.join('&'),
+      lines.join(''),
+      signed,
+      headers['x-amz-content-sha256'],
+    ].join('\n');
+    const text = [
+      'AWS4-HMAC-SHA256',
+      headers['x-amz-date'],
+      scope,
+      createHash('sha256').update(canonical).digest('hex'),
+    ];
     let mac = Buffer.from(`AWS4${secret}`);
-    for (const part of [...scope.split('/'), text.join('\n')]) mac = createHmac('sha256', mac).update(part).digest();
+    for (const part of [...scope.split('/'), text.join('\n')])
+      mac = createHmac('sha256', mac).update(part).digest();
     return mac.toString('hex') === signature ? undefined : s3Error(403, 'SignatureDoesNotMatch');
   }
 
@@ -151,7 +180,9 @@ export class MockS3 {
     }
     const etag = { etag: `"${md5.toString('hex')}"` };
     const kept = Object.fromEntries(
-      Object.entries(headers).flatMap(([name, value]) => (/^x-amz-(meta|storage)/.test(name) ? [[name, String(value)]] : [])),
+      Object.entries(headers).flatMap(([name, value]) =>
+        /^x-amz-(meta|storage)/.test(name) ? [[name, String(value)]] : [],
+      ),
     );
     switch (operation) {
       case 'GetObject':
@@ -164,7 +195,8 @@ export class MockS3 {
         this.objects.delete(key);
         return { status: 204 };
       case 'DeleteObjects':
-        for (const [, each] of body.toString().matchAll(/<Key>(.*?)<\/Key>/g)) this.objects.delete(unescaped(each!));
+        for (const [, each] of body.toString().matchAll(/<Key>(.*?)<\/Key>/g))
+          this.objects.delete(unescaped(each!));
         return xml('DeleteResult', '');
       case 'ListObjects':
         return this.list(query);
@@ -174,8 +206,12 @@ export class MockS3 {
         return xml('InitiateMultipartUploadResult', `<UploadId>${id}</UploadId>`);
       }
       case 'ListMultipartUploads': {
-        const found = [...this.uploads].filter(([, upload]) => upload.key.startsWith(query.get('prefix') ?? ''));
-        const entries = found.map(([id, upload]) => `<Upload><Key>${escaped(upload.key)}</Key><UploadId>${id}</UploadId></Upload>`);
+        const found = [...this.uploads].filter(([, upload]) =>
+          upload.key.startsWith(query.get('prefix') ?? ''),
+        );
+        const entries = found.map(
+          ([id, upload]) => `<Upload><Key>${escaped(upload.key)}</Key><UploadId>${id}</UploadId></Upload>`,
+        );
         return xml('ListMultipartUploadsResult', entries.join(''));
       }
     }
@@ -187,7 +223,9 @@ export class MockS3 {
     }
     this.uploads.delete(query.get('uploadId')!);
     if (operation === 'AbortMultipartUpload') return { status: 204 };
-    const parts = [...body.toString().matchAll(/<PartNumber>(\d+)</g)].map(([, number]) => upload.parts.get(number!)!);
+    const parts = [...body.toString().matchAll(/<PartNumber>(\d+)</g)].map(
+      ([, number]) => upload.parts.get(number!)!,
+    );
     this.objects.set(key, { bytes: Buffer.concat(parts), headers: upload.headers });
     return xml('CompleteMultipartUploadResult', '');
   }
@@ -197,11 +235,16 @@ export class MockS3 {
     if (object === undefined) return s3Error(404, 'NoSuchKey');
     const size = object.bytes.length;
     const range = /^bytes=(\d+)-(\d+)$/.exec(headers.range ?? '');
-    if (range === null) return { status: 200, headers: { ...object.headers, 'content-length': `${size}` }, body: object.bytes };
+    if (range === null)
+      return { status: 200, headers: { ...object.headers, 'content-length': `${size}` }, body: object.bytes };
     const [first, last] = [Number(range[1]), Math.min(Number(range[2]), size - 1)];
     if (first >= size) return s3Error(416, 'InvalidRange');
     const body = object.bytes.subarray(first, last + 1);
-    return { status: 206, headers: { 'content-range': `bytes ${first}-${last}/${size}`, 'content-length': `${body.length}` }, body };
+    return {
+      status: 206,
+      headers: { 'content-range': `bytes ${first}-${last}/${size}`, 'content-length': `${body.length}` },
+      body,
+    };
   }
 
   /** Lists in the order of the uploads, as some servers do. */
@@ -211,7 +254,9 @@ export class MockS3 {
     const end = start + this.pageSize;
     const entries = all
       .slice(start, end)
-      .map(([key, { bytes }]) => `<Contents><Key>${escaped(key)}</Key><Size>${bytes.length}</Size></Contents>`);
+      .map(
+        ([key, { bytes }]) => `<Contents><Key>${escaped(key)}</Key><Size>${bytes.length}</Size></Contents>`,
+      );
     const next = `<IsTruncated>${end < all.length}</IsTruncated><NextContinuationToken>${end}</NextContinuationToken>`;
     return xml('ListBucketResult', next + entries.join(''));
   }
@@ -221,13 +266,17 @@ function operationOf(method: string, key: string, query: URLSearchParams): S3Ope
   if (method === 'HEAD') return 'HeadObject';
   if (method === 'PUT') return query.has('uploadId') ? 'UploadPart' : 'PutObject';
   if (method === 'DELETE') return query.has('uploadId') ? 'AbortMultipartUpload' : 'DeleteObject';
-  if (method === 'GET') return key !== '' ? 'GetObject' : query.has('uploads') ? 'ListMultipartUploads' : 'ListObjects';
+  if (method === 'GET')
+    return key !== '' ? 'GetObject' : query.has('uploads') ? 'ListMultipartUploads' : 'ListObjects';
   if (query.has('delete')) return 'DeleteObjects';
   return query.has('uploads') ? 'CreateMultipartUpload' : 'CompleteMultipartUpload';
 }
 
 function xml(root: string, content: string): MockAnswer {
-  return { status: 200, body: `<?xml version="1.0"?>\n<${root} xmlns="http://s3.amazonaws.com/doc/2006-03-01/">${content}</${root}>` };
+  return {
+    status: 200,
+    body: `<?xml version="1.0"?>\n<${root} xmlns="http://s3.amazonaws.com/doc/2006-03-01/">${content}</${root}>`,
+  };
 }
 
 function escaped(text: string): string {

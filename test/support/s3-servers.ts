@@ -52,7 +52,10 @@ export class S3Server extends ServerProcess {
 
   /** Sends a signed request to a path below the bucket, without the code under test. */
   request(method: string, path: string, body?: string): Promise<Response> {
-    return this.client.fetch(`${this.endpoint}/${TEST_BUCKET}${path}`, { method, ...(body === undefined ? {} : { body }) });
+    return this.client.fetch(`${this.endpoint}/${TEST_BUCKET}${path}`, {
+      method,
+      ...(body === undefined ? {} : { body }),
+    });
   }
 
   override async dispose(): Promise<void> {
@@ -83,7 +86,9 @@ export class S3Server extends ServerProcess {
 async function install(kind: S3ServerKind): Promise<string> {
   const installed = await preparedFolder(join(toolsDirectory, kind, VERSIONS[kind]), async path => {
     const packages = ['-c', 'conda-forge', `${kind}=${VERSIONS[kind]}`];
-    await runCommand('micromamba', ['create', '-q', '-y', '-p', join(path, 'env'), ...packages], { timeoutMs: 300_000 });
+    await runCommand('micromamba', ['create', '-q', '-y', '-p', join(path, 'env'), ...packages], {
+      timeoutMs: 300_000,
+    });
   });
   return join(installed, 'env/bin');
 }
@@ -91,7 +96,10 @@ async function install(kind: S3ServerKind): Promise<string> {
 function rclone(programs: string, folder: string, [port]: readonly number[]): ServerCommand {
   const options = [`--addr=127.0.0.1:${port}`, `--auth-key=${TEST_KEY_ID},${TEST_SECRET}`];
   const files = [`--config=${join(folder, 'rclone.conf')}`, `--cache-dir=${join(folder, 'cache')}`];
-  return { file: join(programs, 'rclone'), args: ['serve', 's3', ...options, ...files, join(folder, 'data')] };
+  return {
+    file: join(programs, 'rclone'),
+    args: ['serve', 's3', ...options, ...files, join(folder, 'data')],
+  };
 }
 
 function seaweedfs(programs: string, folder: string, ports: readonly number[]): ServerCommand {
@@ -100,12 +108,21 @@ function seaweedfs(programs: string, folder: string, ports: readonly number[]): 
     credentials: [{ accessKey, secretKey: TEST_SECRET }],
     actions,
   });
-  const identities = [identity(TEST_KEY_ID, ['Admin', 'Read', 'List', 'Write']), identity(READER_KEY_ID, ['Read', 'List'])];
+  const identities = [
+    identity(TEST_KEY_ID, ['Admin', 'Read', 'List', 'Write']),
+    identity(READER_KEY_ID, ['Read', 'List']),
+  ];
   writeFileSync(join(folder, 's3.json'), JSON.stringify({ identities }));
   const args = [
     ...['server', `-dir=${join(folder, 'data')}`, '-s3', `-s3.config=${join(folder, 's3.json')}`],
     // By default it listens on the machine's own address, opens further ports, and reports to its makers.
-    ...['-ip=127.0.0.1', '-ip.bind=127.0.0.1', '-s3.ip.bind=127.0.0.1', '-s3.port.iceberg=0', '-master.telemetry=false'],
+    ...[
+      '-ip=127.0.0.1',
+      '-ip.bind=127.0.0.1',
+      '-s3.ip.bind=127.0.0.1',
+      '-s3.port.iceberg=0',
+      '-master.telemetry=false',
+    ],
     ...['s3', 'master', 'volume', 'filer'].flatMap((part, index) => [
       `-${part}.port=${ports[2 * index]}`,
       `-${part}.port.grpc=${ports[2 * index + 1]}`,

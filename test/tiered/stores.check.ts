@@ -77,7 +77,8 @@ describe.each(['seaweedfs', 'rclone'] as const)('%s', kind => {
 
   test('case 22: the uploads of a crashed broker go with their key or folder', async () => {
     expect(await openUploads()).toBe(0);
-    for (const key of ['left/a/1.log', 'left/a/2.log', 'left/b/1.log']) await server.request('POST', `/${key}?uploads`);
+    for (const key of ['left/a/1.log', 'left/a/2.log', 'left/b/1.log'])
+      await server.request('POST', `/${key}?uploads`);
     await open().remove(['left/a/1.log', 'left/a/1.indexes']);
     expect(await openUploads()).toBe(2);
     await open().removeAll('left/b/');
@@ -89,9 +90,13 @@ describe.each(['seaweedfs', 'rclone'] as const)('%s', kind => {
     const credentials = [expect.stringMatching(/^credentials: .*Check rsm.config.storage.aws.access.key.id/)];
     expect(await wrong('rsm.config.storage.aws.access.key.id', 'other')).toEqual(credentials);
     expect(await wrong('rsm.config.storage.aws.secret.access.key', 'other')).toEqual(credentials);
-    expect(await wrong('remote.log.storage.url', 's3://other')).toEqual([expect.stringMatching(/^no-bucket/)]);
+    expect(await wrong('remote.log.storage.url', 's3://other')).toEqual([
+      expect.stringMatching(/^no-bucket/),
+    ]);
     const clock = { wallMs: () => Date.now() - 3_600_000, monotonicMs: real.clock.monotonicMs };
-    expect(await problemsOf(open({}, { ...real, clock }))).toEqual([expect.stringMatching(/the clock .* behind/)]);
+    expect(await problemsOf(open({}, { ...real, clock }))).toEqual([
+      expect.stringMatching(/the clock .* behind/),
+    ]);
   });
 
   // rclone has no rights, and one broker is enough.
@@ -117,13 +122,20 @@ describe.each(['seaweedfs', 'rclone'] as const)('%s', kind => {
     const kafka = new Kafka({ brokers: [broker.bootstrap], logLevel: logLevel.NOTHING });
     const [admin, producer, consumer] = [kafka.admin(), kafka.producer(), kafka.consumer({ groupId: 'g' })];
     try {
-      const configs = { 'remote.storage.enable': 'true', 'segment.bytes': `${10 * MIB}`, 'local.retention.bytes': '1' };
+      const configs = {
+        'remote.storage.enable': 'true',
+        'segment.bytes': `${10 * MIB}`,
+        'local.retention.bytes': '1',
+      };
       const configEntries = Object.entries(configs).map(([name, value]) => ({ name, value }));
       await Promise.all([admin.connect(), producer.connect()]);
       await createTopicsWithLeaders(admin, [{ topic: 'orders', configEntries }]);
       const values = Array.from({ length: 50 }, () => randomBytes(MIB / 2));
       for (const value of values) await producer.send({ topic: 'orders', messages: [{ value }] });
-      const firstLocal = () => readdirSync(join(broker.dataDirectory, 'orders-0')).filter(name => name.endsWith('.log')).sort()[0];
+      const firstLocal = () =>
+        readdirSync(join(broker.dataDirectory, 'orders-0'))
+          .filter(name => name.endsWith('.log'))
+          .sort()[0];
       await expect.poll(() => Number.parseInt(firstLocal() ?? '0', 10)).toBeGreaterThanOrEqual(38);
       await broker.kill();
       await broker.start();

@@ -106,10 +106,16 @@ export const REMOTE_STORAGE_KEYS: readonly KeyDefinition[] = [
     'Most bytes of memory for the indexes of remote segments. A broker never uses more than 32 MiB.',
     POSITIVE,
   ),
-  long('remote.log.index.file.cache.ttl.ms', 900000, 'LOW', 'Time in ms for which an unused index of a remote segment is kept.', {
-    check: atLeast(-1),
-    internal: true,
-  }),
+  long(
+    'remote.log.index.file.cache.ttl.ms',
+    900000,
+    'LOW',
+    'Time in ms for which an unused index of a remote segment is kept.',
+    {
+      check: atLeast(-1),
+      internal: true,
+    },
+  ),
   int('remote.log.manager.thread.pool.size', 2, 'MEDIUM', 'Threads of tiered storage.', {
     ...POSITIVE,
     ...THREADS,
@@ -153,10 +159,16 @@ export const REMOTE_STORAGE_KEYS: readonly KeyDefinition[] = [
     'Longest time in ms before a failed round is tried again.',
     INNER,
   ),
-  double('remote.log.manager.task.retry.jitter', '0.2', 'LOW', 'The random share of the time before a failed round is tried again.', {
-    check: between(0, 0.5),
-    internal: true,
-  }),
+  double(
+    'remote.log.manager.task.retry.jitter',
+    '0.2',
+    'LOW',
+    'The random share of the time before a failed round is tried again.',
+    {
+      check: between(0, 0.5),
+      internal: true,
+    },
+  ),
   long(
     'remote.log.manager.copy.max.bytes.per.second',
     LONG_MAX,
@@ -182,7 +194,13 @@ export const REMOTE_STORAGE_KEYS: readonly KeyDefinition[] = [
     'Most bytes a second that a broker downloads.',
     POSITIVE,
   ),
-  int('remote.log.manager.fetch.quota.window.num', 11, 'MEDIUM', 'Samples kept for the limit on downloads.', POSITIVE),
+  int(
+    'remote.log.manager.fetch.quota.window.num',
+    11,
+    'MEDIUM',
+    'Samples kept for the limit on downloads.',
+    POSITIVE,
+  ),
   int(
     'remote.log.manager.fetch.quota.window.size.seconds',
     1,
@@ -190,7 +208,10 @@ export const REMOTE_STORAGE_KEYS: readonly KeyDefinition[] = [
     'Length in seconds of each sample for the limit on downloads.',
     POSITIVE,
   ),
-  int('remote.log.reader.threads', 10, 'MEDIUM', 'Threads that read from the store.', { ...POSITIVE, ...THREADS }),
+  int('remote.log.reader.threads', 10, 'MEDIUM', 'Threads that read from the store.', {
+    ...POSITIVE,
+    ...THREADS,
+  }),
   int(
     'remote.log.reader.max.pending.tasks',
     100,

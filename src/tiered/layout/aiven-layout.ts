@@ -91,7 +91,8 @@ export class AivenLayout implements SegmentStore {
     return {
       name: `${objects.name}/${stem}${LOG}`,
       read: (target, position) =>
-        log === undefined ? objects.readRange(stem + LOG, position, target)
+        log === undefined
+          ? objects.readRange(stem + LOG, position, target)
           : this.compressed.read(log, target, position),
       index: kind => this.readIndex(stem + INDEXES, manifest, kind),
     };

@@ -1,5 +1,5 @@
-import { add64, max64, type Offset, parseInt64, readInt64, type Timestamp } from '../../base/int64.ts';
-import type { EpochEntry } from '../../log/leader-epoch-file-cache.ts';
+import { add64, max64, type Offset, readInt64, type Timestamp } from '../../base/int64.ts';
+import { type EpochEntry, parseEpochs } from '../../log/leader-epoch-file-cache.ts';
 import type { SegmentIndexFiles } from '../../log/segment-copy.ts';
 import {
   BATCH_LENGTH_POSITION,
@@ -153,17 +153,12 @@ export class LocalTieredLayout implements SegmentStore {
   }
 
   private async readEpochs(key: string): Promise<EpochEntry[]> {
-    const [version, count, ...lines] = (await this.objects.get(key, INDEX_MAX_BYTES))
-      .toString()
-      .trim()
-      .split(/\r?\n/);
-    const epochs = lines.flatMap(line => {
-      const [, epoch, digits = ''] = /^(\d{1,10}) (\d+)$/.exec(line) ?? [];
-      const startOffset = parseInt64(digits);
-      return startOffset === undefined ? [] : [{ epoch: Number(epoch), startOffset }];
-    });
-    if (version === '0' && count === String(epochs.length) && epochs.length === lines.length) return epochs;
-    throw damagedObject(this.objects, key, 'it is not a checkpoint of leader epochs');
+    const content = await this.objects.get(key, INDEX_MAX_BYTES);
+    try {
+      return parseEpochs(content, key);
+    } catch {
+      throw damagedObject(this.objects, key, 'it is not a checkpoint of leader epochs');
+    }
   }
 
   private folderOf({ topic, topicId, partition }: TopicIdPartition): string {

@@ -41,10 +41,12 @@ export class UploadParts {
     position: number,
     use: (part: Part) => Promise<T>,
   ): Promise<T> {
-    if (Buffer.isBuffer(content) && content.length <= READ_BYTES) {
+    if (Buffer.isBuffer(content) && content.length <= Math.min(READ_BYTES, this.partBytes)) {
       return use({ bytes: content, md5: await this.md5OnLoop(content) });
     }
-    const [source, slots] = Buffer.isBuffer(content) ? [this.sourceOf(content), this.bufferSlots] : [content, this.slots];
+    const [source, slots] = Buffer.isBuffer(content)
+      ? [this.sourceOf(content), this.bufferSlots]
+      : [content, this.slots];
     return slots.run(async () => {
       const memory = this.free.pop() ?? Buffer.from(new SharedArrayBuffer(this.partBytes));
       try {

@@ -23,7 +23,14 @@ function textOf(directory: string): string {
 function usedKeys(): Set<string> {
   const text =
     textOf(sources) +
-    ['kafka-config.ts', 'topic-config.ts', 'config-references.ts', 'sasl-config.ts', 'oauth-config.ts', 'tier-config.ts']
+    [
+      'kafka-config.ts',
+      'topic-config.ts',
+      'config-references.ts',
+      'sasl-config.ts',
+      'oauth-config.ts',
+      'tier-config.ts',
+    ]
       .map(name => readFileSync(join(sources, 'config', name), 'utf8'))
       .join('\n');
   const quoted = new Set([...text.matchAll(/'([a-z]+(?:\.[a-z]+)*)'/g)].map(match => match[1]!));
@@ -42,7 +49,11 @@ test('a key that counts as supported is used by some part of the broker', () => 
 });
 
 test('a key of the store that counts as supported is read', () => {
-  const text = ['tier-config.ts', 's3-config.ts'].map(name => readFileSync(join(sources, 'config', name), 'utf8')).join();
-  const unread = STORE_KEYS.filter(({ name, status }) => status.kind === 'supported' && !text.includes(`'${name}'`));
+  const text = ['tier-config.ts', 's3-config.ts']
+    .map(name => readFileSync(join(sources, 'config', name), 'utf8'))
+    .join();
+  const unread = STORE_KEYS.filter(
+    ({ name, status }) => status.kind === 'supported' && !text.includes(`'${name}'`),
+  );
   expect(unread.map(key => key.name)).toEqual([]);
 });

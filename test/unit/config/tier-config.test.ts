@@ -7,7 +7,8 @@ import { MINIMAL_LINES, machineWith, readConfig } from './config-of-text.ts';
 
 const ON = 'remote.log.storage.system.enable=true\n';
 const DIRECTORY = `${ON}remote.log.storage.url=/mnt/tier\n`;
-const KEYS = 'rsm.config.storage.aws.access.key.id=hidden-id\nrsm.config.storage.aws.secret.access.key=hidden-secret\n';
+const KEYS =
+  'rsm.config.storage.aws.access.key.id=hidden-id\nrsm.config.storage.aws.secret.access.key=hidden-secret\n';
 const AIVEN = `${ON}remote.log.storage.manager.class.name=io.aiven.kafka.tieredstorage.RemoteStorageManager\n`;
 const BACKEND = 'rsm.config.storage.backend.class=io.aiven.kafka.tieredstorage.storage.';
 const AIVEN_S3 = `${AIVEN}${BACKEND}s3.S3Storage\nrsm.config.storage.s3.bucket.name=logs\n${KEYS}`;
@@ -70,16 +71,23 @@ describe('remote.log.storage.url', () => {
     [`${ON}remote.log.storage.url=s3://logs`, 'the store has no credentials'],
     [`${DIRECTORY}rsm.config.storage.s3.region=a`, 'the chosen store does not use it'],
     [`${DIRECTORY}rsm.config.chunk.sise=1`, 'the nearest known one is rsm.config.chunk.size'],
-    [`${DIRECTORY}rlmm.config.remote.log.metadata.topic.min.irs=1`, 'is rlmm.config.remote.log.metadata.topic.min.isr'],
+    [
+      `${DIRECTORY}rlmm.config.remote.log.metadata.topic.min.irs=1`,
+      'is rlmm.config.remote.log.metadata.topic.min.isr',
+    ],
   ])('%j starts with a warning', (lines, expected) => {
     expect(read(lines)).toMatchObject({ errorLines: [], warningLines: [expect.stringContaining(expected)] });
   });
 
   test('is needed by a backup, and not by a controller', () => {
-    expect(read('backup.key.file=key').errorLines).toEqual([expect.stringContaining('needs the store of the tier')]);
+    expect(read('backup.key.file=key').errorLines).toEqual([
+      expect.stringContaining('needs the store of the tier'),
+    ]);
     const controller = read(`${ON}process.roles=controller\nlisteners=CONTROLLER://:9093`);
     expect(controller.warningLines.join()).not.toContain('remote');
-    expect(validateTopicConfigs(new Map([['remote.storage.enable', 'true']]), controller.config)).toBeUndefined();
+    expect(
+      validateTopicConfigs(new Map([['remote.storage.enable', 'true']]), controller.config),
+    ).toBeUndefined();
   });
 });
 
@@ -120,16 +128,25 @@ describe('a file of Apache Kafka', () => {
     [`${AIVEN_S3}rsm.config.segment.format=iceberg`, 'iceberg is not supported'],
     [`${AIVEN_S3}rsm.config.chunk.size=4MB`, 'must be a whole number'],
     [`${AIVEN_S3}rsm.config.storage.s3.storage.class=GLACIER`, "'GLACIER' must be one of"],
-    [`${AIVEN_S3}remote.log.metadata.manager.class.name=com.example.Catalog`, 'com.example.Catalog is not supported'],
-    [`${AIVEN_S3.replace(KEYS, '')}rsm.config.storage.aws.credentials.provider.class=a.B`, 'a.B is not supported'],
-  ])('without a usable store starts, says why, and deletes nothing of a tiered topic (%#)', (lines, expected) => {
-    const { config, tier, warningLines } = read(lines);
-    expect([tier, whyNoTier(config!)]).toEqual([undefined, expect.stringContaining(expected)]);
-    expect(warningLines).toEqual([expect.stringMatching(`${expected}.*leaves their files unchanged`)]);
-    const tiered = new Map([['remote.storage.enable', 'true']]);
-    expect(logConfigOf(config!, tiered)).toMatchObject({ retentionMs: -1, localRetentionMs: -1 });
-    expect(validateTopicConfigs(tiered, config)).toContain(expected);
-  });
+    [
+      `${AIVEN_S3}remote.log.metadata.manager.class.name=com.example.Catalog`,
+      'com.example.Catalog is not supported',
+    ],
+    [
+      `${AIVEN_S3.replace(KEYS, '')}rsm.config.storage.aws.credentials.provider.class=a.B`,
+      'a.B is not supported',
+    ],
+  ])(
+    'without a usable store starts, says why, and deletes nothing of a tiered topic (%#)',
+    (lines, expected) => {
+      const { config, tier, warningLines } = read(lines);
+      expect([tier, whyNoTier(config!)]).toEqual([undefined, expect.stringContaining(expected)]);
+      expect(warningLines).toEqual([expect.stringMatching(`${expected}.*leaves their files unchanged`)]);
+      const tiered = new Map([['remote.storage.enable', 'true']]);
+      expect(logConfigOf(config!, tiered)).toMatchObject({ retentionMs: -1, localRetentionMs: -1 });
+      expect(validateTopicConfigs(tiered, config)).toContain(expected);
+    },
+  );
 });
 
 test('the settings of a bucket come from their keys', () => {
@@ -166,18 +183,29 @@ test('the settings of a bucket come from their keys', () => {
 test('clients see no secret of the store, and cannot redirect it with a dynamic value', () => {
   const config = read(`${AIVEN_S3}backup.key=hidden-backup-key`).config!;
   expect(JSON.stringify(describeBrokerConfigs(config))).not.toContain('hidden-');
-  const changed = config.withDynamic(new Map([['rsm.config.storage.s3.endpoint.url', 'http://other.test']]), new Map());
+  const changed = config.withDynamic(
+    new Map([['rsm.config.storage.s3.endpoint.url', 'http://other.test']]),
+    new Map(),
+  );
   expect(tierConfigOf(changed)).toEqual(tierConfigOf(config));
 });
 
 describe('a tiered topic', () => {
   const broker = brokerConfig(DIRECTORY);
   const valuesOf = (text: string) =>
-    new Map(`remote.storage.enable=true ${text}`.trim().split(' ').map(pair => pair.split('=') as [string, string]));
+    new Map(
+      `remote.storage.enable=true ${text}`
+        .trim()
+        .split(' ')
+        .map(pair => pair.split('=') as [string, string]),
+    );
 
   test.each([
     ['cleanup.policy=compact,delete', 'cleanup.policy=compact'],
-    ['retention.ms=10 local.retention.ms=11', 'local.retention.ms, 11, must not be more than retention.ms, 10'],
+    [
+      'retention.ms=10 local.retention.ms=11',
+      'local.retention.ms, 11, must not be more than retention.ms, 10',
+    ],
     ['local.retention.ms=-1', '-1 (no limit), must not be more than retention.ms, 604800000'],
     ['retention.bytes=10 local.retention.bytes=11', 'must not be more than retention.bytes'],
     ['remote.log.copy.disable=true local.retention.ms=5', 'must be -2 or equal to retention.ms'],
@@ -199,7 +227,9 @@ describe('a tiered topic', () => {
   });
 
   test('needs the switch of the node, unless it is tiered already', () => {
-    expect(validateTopicConfigs(valuesOf(''), brokerConfig())).toContain('remote.log.storage.system.enable is false');
+    expect(validateTopicConfigs(valuesOf(''), brokerConfig())).toContain(
+      'remote.log.storage.system.enable is false',
+    );
     expect(validateTopicConfigs(valuesOf('retention.ms=5'), brokerConfig(), valuesOf(''))).toBeUndefined();
   });
 

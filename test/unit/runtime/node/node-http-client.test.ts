@@ -84,8 +84,16 @@ test('trusts the authorities that it is given, and no others', async () => {
 test('sends a large binary body, and reads the answer into the given memory', async () => {
   const body = randomBytes(600_000);
   const target = Buffer.alloc(700_000);
-  const answer = await ask((request, response) => request.pipe(response.setHeader('ETag', 'x')), { method: 'PUT', body, target });
-  expect([answer.headers?.get('etag'), answer.body.buffer === target.buffer, answer.body.equals(body)]).toEqual(['x', true, true]);
+  const answer = await ask((request, response) => request.pipe(response.setHeader('ETag', 'x')), {
+    method: 'PUT',
+    body,
+    target,
+  });
+  expect([
+    answer.headers?.get('etag'),
+    answer.body.buffer === target.buffer,
+    answer.body.equals(body),
+  ]).toEqual(['x', true, true]);
 });
 
 test('keeps an error out of the given memory, and refuses an answer that does not fit it', async () => {
@@ -93,7 +101,9 @@ test('keeps an error out of the given memory, and refuses an answer that does no
   const answer = await ask((_request, response) => response.writeHead(500).end('failed'), { target });
   expect([answer.body.toString(), target]).toEqual(['failed', Buffer.alloc(2)]);
   server?.close();
-  await expect(ask((_request, response) => response.end('abc'), { target })).rejects.toMatchObject({ code: 'EMSGSIZE' });
+  await expect(ask((_request, response) => response.end('abc'), { target })).rejects.toMatchObject({
+    code: 'EMSGSIZE',
+  });
 });
 
 test('fails an answer that is cut off', async () => {

@@ -59,7 +59,14 @@ async function written(open: (objects: MemoryStore) => SegmentStore, segment = S
 
 async function listed(store: SegmentStore) {
   const damaged: string[] = [];
-  return { segments: await store.list(PARTITION, () => undefined, message => damaged.push(message)), damaged };
+  return {
+    segments: await store.list(
+      PARTITION,
+      () => undefined,
+      message => damaged.push(message),
+    ),
+    damaged,
+  };
 }
 
 beforeAll(prepareCodecs);
@@ -83,14 +90,17 @@ describe.each([
     expect(await (await store.open(SEGMENT)).index('transactions')).toBeUndefined();
     expect((await listed(store)).segments[0]!.isTxnIndexEmpty).toBe(true);
     await store.remove(SEGMENT);
-    expect(await failureOf(store.open(SEGMENT).then(opened => opened.index('transactions')))).toMatch(/^not-found/);
+    expect(await failureOf(store.open(SEGMENT).then(opened => opened.index('transactions')))).toMatch(
+      /^not-found/,
+    );
   });
 
   test('does not list an upload that broke off at any object, and removes it', async () => {
     const puts = (await written(open)).objects.count('put');
     for (let failing = 1; failing <= puts; failing++) {
       const objects = new MemoryStore();
-      objects.fault = ({ operation }) => (operation === 'put' && objects.count('put') === failing ? { fail: 'unavailable' } : undefined);
+      objects.fault = ({ operation }) =>
+        operation === 'put' && objects.count('put') === failing ? { fail: 'unavailable' } : undefined;
       await failureOf(open(objects).write(SEGMENT, sourceOf(LOG), INDEXES));
       expect(await listed(open(objects))).toEqual({ segments: [], damaged: [] });
       await open(objects).remove(SEGMENT);
@@ -103,12 +113,24 @@ describe.each([
     const key = objects.keys().find(each => each.endsWith('.log'))!;
     objects.fault = ({ operation }) => (operation === 'get' ? { fail: 'unavailable' } : undefined);
     expect(await failureOf(listed(store))).toMatch(/^unavailable/);
-    expect(await store.list(PARTITION, () => SEGMENT, () => {})).toEqual([SEGMENT]);
+    expect(
+      await store.list(
+        PARTITION,
+        () => SEGMENT,
+        () => {},
+      ),
+    ).toEqual([SEGMENT]);
     objects.fault = () => undefined;
     objects.objects.set(key, LOG.subarray(0, -1));
-    expect(await listed(store)).toEqual({ segments: [], damaged: [expect.stringContaining(`${key} is damaged`)] });
+    expect(await listed(store)).toEqual({
+      segments: [],
+      damaged: [expect.stringContaining(`${key} is damaged`)],
+    });
     objects.objects.delete(key);
-    expect(await listed(store)).toEqual({ segments: [], damaged: [expect.stringContaining(`${key} is missing`)] });
+    expect(await listed(store)).toEqual({
+      segments: [],
+      damaged: [expect.stringContaining(`${key} is missing`)],
+    });
   });
 
   test('removes one partition, and not its neighbours or another life of its topic', async () => {
@@ -138,8 +160,14 @@ describe("Aiven's objects", () => {
       chunks.push(compress(CompressionType.ZSTD, log.subarray(start, start + chunkBytes)));
     }
     const hex = (value: number, bytes: number) => value.toString(16).padStart(2 * bytes, '0');
-    const middle = chunks.length < 2 ? [] : [hex(5, 4), '02', ...chunks.slice(0, -1).map(({ length }) => hex(length - 5, 2))];
-    const sizes = Buffer.from([hex(chunks.length, 4), ...middle, hex(chunks.at(-1)?.length ?? 0, 4)].join(''), 'hex');
+    const middle =
+      chunks.length < 2
+        ? []
+        : [hex(5, 4), '02', ...chunks.slice(0, -1).map(({ length }) => hex(length - 5, 2))];
+    const sizes = Buffer.from(
+      [hex(chunks.length, 4), ...middle, hex(chunks.at(-1)?.length ?? 0, 4)].join(''),
+      'hex',
+    );
     const chunkIndex = {
       type: chunkBytes ? 'variable' : 'fixed',
       originalChunkSize: chunkBytes ?? 100,
@@ -154,11 +182,21 @@ describe("Aiven's objects", () => {
       leaderEpoch: place(3, 1),
       transaction: null,
     };
-    const manifest = { version: '1', chunkIndex, segmentIndexes, compression: chunkBytes !== undefined, ...more };
+    const manifest = {
+      version: '1',
+      chunkIndex,
+      segmentIndexes,
+      compression: chunkBytes !== undefined,
+      ...more,
+    };
     objects.objects.set(`${stem}.log`, chunkBytes ? Buffer.concat(chunks) : log);
     objects.objects.set(`${stem}.indexes`, Buffer.from('abcd'));
     objects.objects.set(`${stem}.rsm-manifest`, Buffer.from(JSON.stringify(manifest)));
-    return { objects, open: (changes: Partial<RemoteSegment> = {}) => aiven(objects).open({ ...SEGMENT, sizeInBytes: log.length, ...changes }) };
+    return {
+      objects,
+      open: (changes: Partial<RemoteSegment> = {}) =>
+        aiven(objects).open({ ...SEGMENT, sizeInBytes: log.length, ...changes }),
+    };
   }
 
   test('get a manifest with the fields of the plug-in, and exact 64-bit numbers', async () => {
@@ -186,7 +224,11 @@ describe("Aiven's objects", () => {
         const isListed = (await listed(store)).damaged.length === 0;
         const readAll = store.open(SEGMENT).then(opened => Promise.all(KINDS.map(opened.index)));
         if (isListed) expect(await failureOf(readAll), `${ending} at ${position}`).toMatch(/^damaged/);
-        else await readAll.then(indexes => expect(indexes).toEqual(Object.values(INDEXES)), () => {});
+        else
+          await readAll.then(
+            indexes => expect(indexes).toEqual(Object.values(INDEXES)),
+            () => {},
+          );
         bytes[position]! ^= 1;
       }
     }
@@ -199,21 +241,30 @@ describe("Aiven's objects", () => {
     expect(await failureOf(ofPlugIn(LOG).open({ sizeInBytes: 1 }))).toContain('describes another segment');
   });
 
-  test.each([300, 1000, 5000])('in compressed chunks of %i bytes are read in any range, each chunk once', async chunkBytes => {
-    const log = randomBytes(1000);
-    const { objects, open } = ofPlugIn(log, chunkBytes);
-    const opened = await open();
-    const ranges = [[0, 1000], [299, 301], [300, 600], [999, 1000], [5, 5]] as const;
-    await Promise.all(
-      ranges.map(async ([start, end]) => {
-        const target = Buffer.alloc(end - start);
-        await opened.read(target, start);
-        expect(target).toEqual(log.subarray(start, end));
-      }),
-    );
-    expect(objects.count('readRange')).toBe(Math.ceil(1000 / chunkBytes));
-    expect(await failureOf(opened.read(Buffer.alloc(2), 999))).toMatch(/^damaged/);
-  });
+  test.each([300, 1000, 5000])(
+    'in compressed chunks of %i bytes are read in any range, each chunk once',
+    async chunkBytes => {
+      const log = randomBytes(1000);
+      const { objects, open } = ofPlugIn(log, chunkBytes);
+      const opened = await open();
+      const ranges = [
+        [0, 1000],
+        [299, 301],
+        [300, 600],
+        [999, 1000],
+        [5, 5],
+      ] as const;
+      await Promise.all(
+        ranges.map(async ([start, end]) => {
+          const target = Buffer.alloc(end - start);
+          await opened.read(target, start);
+          expect(target).toEqual(log.subarray(start, end));
+        }),
+      );
+      expect(objects.count('readRange')).toBe(Math.ceil(1000 / chunkBytes));
+      expect(await failureOf(opened.read(Buffer.alloc(2), 999))).toMatch(/^damaged/);
+    },
+  );
 
   test('with a damaged chunk fail, and are read again after their repair', async () => {
     const { objects, open } = ofPlugIn(LOG, 100);
@@ -225,17 +276,23 @@ describe("Aiven's objects", () => {
   });
 
   test('that are encrypted are refused by name', async () => {
-    expect(await failureOf(ofPlugIn(LOG, undefined, { encryption: { aad: '' } }).open())).toContain('encrypted');
+    expect(await failureOf(ofPlugIn(LOG, undefined, { encryption: { aad: '' } }).open())).toContain(
+      'encrypted',
+    );
   });
 
   test('are found where custom metadata says, but only under their own id', async () => {
-    const field = (tag: number, text: string) => Buffer.from([tag, text.length + 1, text.length + 1, ...Buffer.from(text)]);
-    const metadata = (prefix: string, key: string) => Buffer.concat([Buffer.from([3, 0, 1, 4]), field(1, prefix), field(2, key)]);
+    const field = (tag: number, text: string) =>
+      Buffer.from([tag, text.length + 1, text.length + 1, ...Buffer.from(text)]);
+    const metadata = (prefix: string, key: string) =>
+      Buffer.concat([Buffer.from([3, 0, 1, 4]), field(1, prefix), field(2, key)]);
     const { objects, open } = ofPlugIn(LOG, undefined, {}, `old/moved-${ID}`);
     const customMetadata = metadata('old/', `moved-${ID}`);
     expect((await open({ customMetadata })).name).toBe(`memory://bucket/old/moved-${ID}.log`);
     for (const wrong of [metadata('old/', 'other'), metadata('../', ID), customMetadata.subarray(0, -1)]) {
-      expect(await failureOf(aiven(objects).remove({ ...SEGMENT, customMetadata: wrong }))).toMatch(/^damaged/);
+      expect(await failureOf(aiven(objects).remove({ ...SEGMENT, customMetadata: wrong }))).toMatch(
+        /^damaged/,
+      );
     }
     await aiven(objects).remove({ ...SEGMENT, customMetadata });
     expect(objects.keys()).toEqual([]);

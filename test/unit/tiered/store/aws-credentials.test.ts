@@ -14,7 +14,10 @@ const s3 = s3Fixture();
 const folder = mkdtempSync(join(tmpdir(), 'odradek-credentials-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-const NO_KEYS = { 'rsm.config.storage.aws.access.key.id': null, 'rsm.config.storage.aws.secret.access.key': null };
+const NO_KEYS = {
+  'rsm.config.storage.aws.access.key.id': null,
+  'rsm.config.storage.aws.secret.access.key': null,
+};
 const HOUR_MS = 3_600_000;
 const lastToken = () => s3.mock.requests.at(-1)!.headers['x-amz-security-token'];
 
@@ -29,14 +32,18 @@ async function startIssuer() {
   const server = createServer(async (request, response) => {
     const { method, url, headers } = request;
     const body = Buffer.concat(await request.toArray()).toString();
-    issuer.asked.push(`${method} ${url} ${headers.authorization ?? headers['x-aws-ec2-metadata-token'] ?? body}`.trim());
+    issuer.asked.push(
+      `${method} ${url} ${headers.authorization ?? headers['x-aws-ec2-metadata-token'] ?? body}`.trim(),
+    );
     if (issuer.failure !== undefined) return void response.writeHead(403).end(issuer.failure);
     if (url === '/latest/api/token') return void response.end('session');
     if (url!.endsWith('/security-credentials/')) return void response.end('broker-role\n');
     const Expiration = new Date(Date.now() + s3.aheadMs + HOUR_MS).toISOString();
     const fields = { AccessKeyId: TEST_KEY_ID, SecretAccessKey: TEST_SECRET, Expiration };
     const Token = `token-${++issuer.issued}`;
-    const elements = Object.entries({ ...fields, SessionToken: Token }).map(([name, text]) => `<${name}>${text}</${name}>`);
+    const elements = Object.entries({ ...fields, SessionToken: Token }).map(
+      ([name, text]) => `<${name}>${text}</${name}>`,
+    );
     response.end(method === 'POST' ? elements.join('') : JSON.stringify({ ...fields, Token }));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -55,7 +62,11 @@ function openWith(provider: string, url: string, variables: Record<string, strin
 }
 
 test('without keys the variables count', async () => {
-  const variables = { AWS_ACCESS_KEY_ID: TEST_KEY_ID, AWS_SECRET_ACCESS_KEY: TEST_SECRET, AWS_SESSION_TOKEN: 't' };
+  const variables = {
+    AWS_ACCESS_KEY_ID: TEST_KEY_ID,
+    AWS_SECRET_ACCESS_KEY: TEST_SECRET,
+    AWS_SESSION_TOKEN: 't',
+  };
   await s3.open({ properties: NO_KEYS, variables }).list('');
   expect(lastToken()).toBe('t');
 });
@@ -101,17 +112,24 @@ test.each([
   ['aws.access.key.id=a\naws.secret.access.key=b\naws.session.token=hidden\\nvalue', 'not ASCII'],
 ])('a file with %j is named, and not quoted', async (content, expected) => {
   const path = fileWith('wrong', content);
-  const failure = await failureOf(s3.open({ properties: { ...NO_KEYS, 'rsm.config.storage.aws.credentials.file': path } }).list(''));
+  const failure = await failureOf(
+    s3.open({ properties: { ...NO_KEYS, 'rsm.config.storage.aws.credentials.file': path } }).list(''),
+  );
   expect(failure).toMatch(new RegExp(`^credentials: .*${path}: .*${expected}`));
   expect(failure).not.toContain('hidden');
 });
 
 test('a web identity is exchanged once, and again with the new token before the credentials expire', async () => {
   const issuer = await startIssuer();
-  const variables = { AWS_WEB_IDENTITY_TOKEN_FILE: fileWith('identity', 'first\n'), AWS_ROLE_ARN: 'arn:role' };
+  const variables = {
+    AWS_WEB_IDENTITY_TOKEN_FILE: fileWith('identity', 'first\n'),
+    AWS_ROLE_ARN: 'arn:role',
+  };
   const store = openWith('WebIdentityTokenFileCredentialsProvider', issuer.url, variables);
   await Promise.all([store.list(''), store.list('')]);
-  expect(issuer.asked).toEqual([expect.stringMatching(/^POST \/ Action=AssumeRoleWithWebIdentity.*RoleArn=arn%3Arole.*Token=first$/)]);
+  expect(issuer.asked).toEqual([
+    expect.stringMatching(/^POST \/ Action=AssumeRoleWithWebIdentity.*RoleArn=arn%3Arole.*Token=first$/),
+  ]);
   fileWith('identity', 'second');
   s3.aheadMs = HOUR_MS - 60_000;
   await expect.poll(() => store.list('').then(lastToken)).toBe('token-2');
@@ -129,7 +147,9 @@ test('the credentials of a container serve while their server is away, until the
   await store.list('');
   expect(lastToken()).toBe('token-1');
   s3.aheadMs = HOUR_MS + 60_000;
-  expect(await failureOf(store.list(''))).toMatch(/^credentials: .*the container at http.*: the server answers 403 AccessDenied$/);
+  expect(await failureOf(store.list(''))).toMatch(
+    /^credentials: .*the container at http.*: the server answers 403 AccessDenied$/,
+  );
 });
 
 test('an instance asks for a session, its role, and the credentials', async () => {

@@ -54,14 +54,19 @@ test('an object survives a loss of power once it is put, and its removal too', a
   expect(await store.list('')).toEqual([]);
 });
 
-test.each(['write', 'sync', 'rename'])('a failed %s keeps the older object, and leaves no file open or behind', async failing => {
-  const { disk, store, unfinished } = inMemory();
-  await store.put('a/x', CONTENT);
-  disk.fault = operation => (operation === failing ? { code: 'ENOSPC' } : undefined);
-  expect(await failureOf(store.put('a/x', Buffer.from('newer')))).toMatch(/^unavailable: Cannot write \/tier\/a\/x: ENOSPC/);
-  expect(await store.get('a/x', 7)).toEqual(CONTENT);
-  expect([unfinished(), disk.openHandles]).toEqual([[], 0]);
-});
+test.each(['write', 'sync', 'rename'])(
+  'a failed %s keeps the older object, and leaves no file open or behind',
+  async failing => {
+    const { disk, store, unfinished } = inMemory();
+    await store.put('a/x', CONTENT);
+    disk.fault = operation => (operation === failing ? { code: 'ENOSPC' } : undefined);
+    expect(await failureOf(store.put('a/x', Buffer.from('newer')))).toMatch(
+      /^unavailable: Cannot write \/tier\/a\/x: ENOSPC/,
+    );
+    expect(await store.get('a/x', 7)).toEqual(CONTENT);
+    expect([unfinished(), disk.openHandles]).toEqual([[], 0]);
+  },
+);
 
 test('the file of a killed upload is never listed, and goes with its key or after a day', async () => {
   const { runtime, store, unfinished } = inMemory();
@@ -86,24 +91,34 @@ test('a missing root is not created, and never passes as an empty store', async 
     () => store.remove(['a/x']),
     () => store.removeAll('a/'),
   ];
-  for (const operation of operations) expect(await failureOf(operation())).toMatch(/^no-bucket: .*Mount its disk/);
+  for (const operation of operations)
+    expect(await failureOf(operation())).toMatch(/^no-bucket: .*Mount its disk/);
   expect(disk.statSync('/tier')).toBeUndefined();
   expect((await checkStore(store, CHECK)).map(({ failure }) => failure)).toEqual(['no-bucket']);
   disk.makeDirectorySync('/tier');
   expect(await checkStore(store, CHECK)).toEqual([]);
 });
 
-test.each(['../x', 'a/../../x', '/x', 'a//x', 'a/', '.', 'a\\..\\x', 'a/.uploads/x', 'a\0'])('the key %j is refused', async key => {
-  const { disk, store } = inMemory();
-  for (const operation of [store.put(key, CONTENT), store.get(key, 1), store.remove([key]), store.removeAll(`${key}/`)].map(failureOf)) {
-    expect(await operation).toContain('cannot be the name of a file');
-  }
-  expect([disk.readDirectorySync('/').length, disk.readDirectorySync('/tier')]).toEqual([1, []]);
-});
+test.each(['../x', 'a/../../x', '/x', 'a//x', 'a/', '.', 'a\\..\\x', 'a/.uploads/x', 'a\0'])(
+  'the key %j is refused',
+  async key => {
+    const { disk, store } = inMemory();
+    for (const operation of [
+      store.put(key, CONTENT),
+      store.get(key, 1),
+      store.remove([key]),
+      store.removeAll(`${key}/`),
+    ].map(failureOf)) {
+      expect(await operation).toContain('cannot be the name of a file');
+    }
+    expect([disk.readDirectorySync('/').length, disk.readDirectorySync('/tier')]).toEqual([1, []]);
+  },
+);
 
 test('case 24: a directory that cannot be written is named by the check', async () => {
   const { disk, store } = inMemory();
-  disk.fault = (operation, path) => (operation === 'open' && path.includes('.uploads') ? { code: 'EROFS' } : undefined);
+  disk.fault = (operation, path) =>
+    operation === 'open' && path.includes('.uploads') ? { code: 'EROFS' } : undefined;
   const failures = await checkStore(store, CHECK);
   expect(failures.map(({ failure, message }) => `${failure}: ${message}`)).toEqual([
     expect.stringMatching(/^denied: Cannot write \/tier\/p\/odradek-check\/1: EROFS/),
@@ -115,7 +130,9 @@ test('a file system that hangs takes two threads, fails its callers in time, and
   await store.put('a/x', CONTENT);
   disk.hangs = () => true;
   const target = Buffer.alloc(7);
-  const operations = [1, 2, 3].flatMap(() => [store.readRange('a/x', 0, target), store.remove(['a/y'])]).map(failureOf);
+  const operations = [1, 2, 3]
+    .flatMap(() => [store.readRange('a/x', 0, target), store.remove(['a/y'])])
+    .map(failureOf);
   await runtime.pass(60_000);
   expect(disk.hanging).toHaveLength(2);
   for (const operation of operations) expect(await operation).toContain('has not answered for 60 s');

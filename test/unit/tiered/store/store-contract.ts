@@ -2,19 +2,31 @@ import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
 import type { S3Config } from '../../../../src/config/s3-config.ts';
 import { tierConfigOf } from '../../../../src/config/tier-config.ts';
-import { type ObjectSource, type ObjectStore, StoreError } from '../../../../src/tiered/store/object-store.ts';
+import {
+  type ObjectSource,
+  type ObjectStore,
+  StoreError,
+} from '../../../../src/tiered/store/object-store.ts';
 import { checkStore } from '../../../../src/tiered/store/store-check.ts';
 import { MINIMAL_LINES, machineWith, readConfig } from '../../config/config-of-text.ts';
 
 export const CHECK = { keyPrefix: 'p/', nodeId: 1, isReadOnly: false };
 
 export function sourceOf(bytes: Buffer): ObjectSource {
-  return { sizeInBytes: bytes.length, read: async (target, position) => void bytes.copy(target, 0, position) };
+  return {
+    sizeInBytes: bytes.length,
+    read: async (target, position) => void bytes.copy(target, 0, position),
+  };
 }
 
 /** The bucket of a broker with these properties and variables. `null` leaves a property out. */
-export function s3ConfigWith(properties: Record<string, string | null>, variables: Record<string, string> = {}): S3Config {
-  const lines = Object.entries(properties).flatMap(([key, value]) => (value === null ? [] : [`${key}=${value}\n`]));
+export function s3ConfigWith(
+  properties: Record<string, string | null>,
+  variables: Record<string, string> = {},
+): S3Config {
+  const lines = Object.entries(properties).flatMap(([key, value]) =>
+    value === null ? [] : [`${key}=${value}\n`],
+  );
   const { config, errorLines } = readConfig(MINIMAL_LINES + lines.join(''), machineWith({}, variables));
   expect(errorLines).toEqual([]);
   return tierConfigOf(config!)!.store as S3Config;
@@ -32,7 +44,8 @@ export async function failureOf(operation: Promise<unknown>): Promise<string> {
 
 /** The tests that every {@link ObjectStore} must pass. An object of `largeBytes` takes several parts or pieces. */
 export function testStoreContract(open: () => ObjectStore, largeBytes: number): void {
-  const keysIn = async (prefix: string): Promise<string[]> => (await open().list(prefix)).map(({ key }) => key);
+  const keysIn = async (prefix: string): Promise<string[]> =>
+    (await open().list(prefix)).map(({ key }) => key);
 
   test('returns what was put, whole and in ranges, and replaces it', async () => {
     const store = open();
@@ -63,7 +76,9 @@ export function testStoreContract(open: () => ObjectStore, largeBytes: number): 
     const store = open();
     const keys = ['list/a-1/x', 'list/a/b/c', "list/a/ü & <+'>=%20", 'list/ab', 'list/b'];
     for (const key of keys.toReversed()) await store.put(key, Buffer.from(key));
-    expect(await store.list('list/')).toEqual(keys.map(key => ({ key, sizeInBytes: Buffer.byteLength(key) })));
+    expect(await store.list('list/')).toEqual(
+      keys.map(key => ({ key, sizeInBytes: Buffer.byteLength(key) })),
+    );
     expect(await keysIn('list/a')).toEqual(keys.slice(0, 4));
     expect(await keysIn('list/a/')).toEqual(keys.slice(1, 3));
     expect(await keysIn('list/none/')).toEqual([]);

@@ -36,7 +36,9 @@ describe('requests', () => {
     await store.put('a', CONTENT);
     expect([stored('a'), s3.mock.badDigests]).toEqual([CONTENT, ['a']]);
     s3.mock.fault = () => FAILED;
-    expect(await failureOf(store.get('a', 10))).toMatch(/^unavailable: Cannot read s3:\/\/tier\/a: .*500 InternalError/);
+    expect(await failureOf(store.get('a', 10))).toMatch(
+      /^unavailable: Cannot read s3:\/\/tier\/a: .*500 InternalError/,
+    );
     expect(s3.mock.count('GetObject')).toBe(4);
   });
 
@@ -56,7 +58,9 @@ describe('requests', () => {
     const folder = mkdtempSync(join(tmpdir(), 'odradek-ca-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     writeFileSync(join(folder, 'ca.pem'), authority.certificate);
-    await s3.open({ properties: { 'rsm.config.storage.s3.ca.file': join(folder, 'ca.pem') } }).put('a', CONTENT);
+    await s3
+      .open({ properties: { 'rsm.config.storage.s3.ca.file': join(folder, 'ca.pem') } })
+      .put('a', CONTENT);
     expect(stored('a')).toEqual(CONTENT);
     expect(await failureOf(s3.open().put('a', CONTENT))).toContain('rsm.config.storage.s3.ca.file');
   });
@@ -82,8 +86,16 @@ describe('answers', () => {
 
   test('of another web server never pass as a stored object, an empty list or a missing object', async () => {
     const store = s3.open();
-    s3.mock.fault = ({ operation }) => ({ status: /Get|Delete/.test(operation) ? 404 : 200, body: '<html></html>' });
-    for (const operation of [store.put('a', CONTENT), store.list(''), store.get('a', 1), store.remove(['a'])].map(failureOf)) {
+    s3.mock.fault = ({ operation }) => ({
+      status: /Get|Delete/.test(operation) ? 404 : 200,
+      body: '<html></html>',
+    });
+    for (const operation of [
+      store.put('a', CONTENT),
+      store.list(''),
+      store.get('a', 1),
+      store.remove(['a']),
+    ].map(failureOf)) {
       expect(await operation).toMatch(/^unavailable: .*Check the endpoint/);
     }
   });
@@ -113,10 +125,14 @@ describe('uploads in parts', () => {
     const memories = new Set<ArrayBufferLike>();
     // The first part is held until all other uploads have ended, and then must be sent again.
     let release = (): void => {};
-    s3.mock.fault = ({ operation }) => (operation === 'UploadPart' && s3.mock.count('UploadPart') === 2 ? FAILED : undefined);
-    s3.mock.failNext('UploadPart', new Promise<void>(resolve => {
-      release = resolve;
-    }));
+    s3.mock.fault = ({ operation }) =>
+      operation === 'UploadPart' && s3.mock.count('UploadPart') === 2 ? FAILED : undefined;
+    s3.mock.failNext(
+      'UploadPart',
+      new Promise<void>(resolve => {
+        release = resolve;
+      }),
+    );
     let ended = 0;
     const upload = async (bytes: Buffer, index: number): Promise<void> => {
       const read = async (target: Buffer, position: number): Promise<void> => {
@@ -134,17 +150,26 @@ describe('uploads in parts', () => {
   test('case 21: an upload that has timed out sends nothing of the next upload in its memory', async () => {
     const partBytes = 12 * 1024 * 1024;
     const store = s3.open({ config: { partBytes, callTimeoutMs: 150 } });
-    const filled = (byte: number) => ({ sizeInBytes: partBytes, read: async (target: Buffer) => void target.fill(byte) });
+    const filled = (byte: number) => ({
+      sizeInBytes: partBytes,
+      read: async (target: Buffer) => void target.fill(byte),
+    });
     let release = (): void => {};
-    s3.mock.failNext('PutObject', new Promise<void>(resolve => {
-      release = resolve;
-    }));
+    s3.mock.failNext(
+      'PutObject',
+      new Promise<void>(resolve => {
+        release = resolve;
+      }),
+    );
     expect(await failureOf(store.put('first', filled(1)))).toContain('ETIMEDOUT');
     const error = new Error('the memory is overwritten');
-    const next = { sizeInBytes: partBytes, read: (target: Buffer, position: number) => {
-      target.fill(2);
-      return position + target.length < partBytes ? Promise.resolve() : Promise.reject(error);
-    } };
+    const next = {
+      sizeInBytes: partBytes,
+      read: (target: Buffer, position: number) => {
+        target.fill(2);
+        return position + target.length < partBytes ? Promise.resolve() : Promise.reject(error);
+      },
+    };
     await expect(store.put('second', next)).rejects.toBe(error);
     release();
     await expect.poll(() => s3.mock.running).toBe(0);
@@ -166,7 +191,8 @@ describe('uploads in parts', () => {
   });
 
   test('case 22: the uploads of a crashed broker go with their key or folder, and others stay', async () => {
-    s3.mock.fault = ({ operation }) => (operation === 'CompleteMultipartUpload' ? new Promise(() => {}) : undefined);
+    s3.mock.fault = ({ operation }) =>
+      operation === 'CompleteMultipartUpload' ? new Promise(() => {}) : undefined;
     const crashed = s3.open();
     const uploads = ['a/1', 'a/10', 'b/1'].map(key => failureOf(crashed.put(key, LARGE)));
     await expect.poll(() => s3.mock.count('CompleteMultipartUpload')).toBe(3);
@@ -186,7 +212,9 @@ describe('uploads in parts', () => {
 
 describe('the check at the start', () => {
   const problems = async (store = s3.open(), isReadOnly = false): Promise<string[]> =>
-    (await checkStore(store, { ...CHECK, isReadOnly })).map(({ failure, message }) => `${failure}: ${message}`);
+    (await checkStore(store, { ...CHECK, isReadOnly })).map(
+      ({ failure, message }) => `${failure}: ${message}`,
+    );
   const RIGHTS: [S3Operation, string][] = [
     ['ListObjects', 's3:ListBucket'],
     ['PutObject', 's3:PutObject'],
@@ -202,13 +230,25 @@ describe('the check at the start', () => {
   });
 
   test('case 24: names several missing rights at once', async () => {
-    s3.mock.fault = ({ operation }) => (/Put|Delete/.test(operation) ? s3Error(403, 'AccessDenied') : undefined);
-    expect((await problems()).map(problem => /s3:[A-Z]\w+/.exec(problem)![0])).toEqual(['s3:PutObject', 's3:DeleteObject']);
+    s3.mock.fault = ({ operation }) =>
+      /Put|Delete/.test(operation) ? s3Error(403, 'AccessDenied') : undefined;
+    expect((await problems()).map(problem => /s3:[A-Z]\w+/.exec(problem)![0])).toEqual([
+      's3:PutObject',
+      's3:DeleteObject',
+    ]);
   });
 
   test.each([
-    ['rsm.config.storage.aws.access.key.id', 'other', /^credentials: .*does not know the access key. Check rsm.config/],
-    ['rsm.config.storage.aws.secret.access.key', `${TEST_SECRET}x`, /^credentials: .*the secret does not fit/],
+    [
+      'rsm.config.storage.aws.access.key.id',
+      'other',
+      /^credentials: .*does not know the access key. Check rsm.config/,
+    ],
+    [
+      'rsm.config.storage.aws.secret.access.key',
+      `${TEST_SECRET}x`,
+      /^credentials: .*the secret does not fit/,
+    ],
     ['remote.log.storage.url', 's3://other', /^no-bucket: .*there is no bucket other/],
   ])('names a wrong %s, once', async (key, value, expected) => {
     const found = await problems(s3.open({ properties: { [key]: value } }));
@@ -217,19 +257,26 @@ describe('the check at the start', () => {
   });
 
   test('names another region, and a wrong clock', async () => {
-    s3.mock.fault = () => ({ ...s3Error(301, 'PermanentRedirect'), headers: { 'x-amz-bucket-region': 'eu-west-1' } });
+    s3.mock.fault = () => ({
+      ...s3Error(301, 'PermanentRedirect'),
+      headers: { 'x-amz-bucket-region': 'eu-west-1' },
+    });
     expect(await problems()).toEqual([expect.stringContaining('Set rsm.config.storage.s3.region=eu-west-1')]);
     s3.aheadMs = -20.2 * 60_000;
     for (const answer of [s3Error(403, 'RequestTimeTooSkewed'), s3Error(400, 'AccessDenied')]) {
       s3.mock.fault = () => answer;
-      expect(await problems()).toEqual([expect.stringContaining("the clock of this machine is 20 min behind the store's")]);
+      expect(await problems()).toEqual([
+        expect.stringContaining("the clock of this machine is 20 min behind the store's"),
+      ]);
     }
   });
 
   test('only reads a store that is read-only, and the store refuses all changes', async () => {
     const store = guardedStore(s3.open(), () => true);
     expect(await checkStore(store, { ...CHECK, isReadOnly: true })).toEqual([]);
-    for (const change of [store.put('a', CONTENT), store.remove(['a']), store.removeAll('a/')].map(failureOf)) {
+    for (const change of [store.put('a', CONTENT), store.remove(['a']), store.removeAll('a/')].map(
+      failureOf,
+    )) {
       expect(await change).toMatch(/^denied: .*was restored/);
     }
     expect(s3.mock.requests.map(({ operation }) => operation)).toEqual(['ListObjects', 'GetObject']);
