@@ -1,3 +1,5 @@
+import { hasBackupKey } from '../../backup/backup-key.ts';
+import type { BackupStatus } from '../../backup/backup-status.ts';
 import { isStoreReadOnly } from '../../backup/store-read-only.ts';
 import type { NetworkClient } from '../../client/connection/network-client.ts';
 import type { TierConfig } from '../../config/tier-config.ts';
@@ -15,6 +17,7 @@ import { StoreWatch } from '../../tiered/manager/store-watch.ts';
 import type { PartitionTierStatus, TierTotals, UnknownTopic } from '../../tiered/manager/tier-status.ts';
 import { RemoteReader } from '../../tiered/read/remote-reader.ts';
 import type { BrokerServices } from '../broker-services.ts';
+import { type BrokerBackup, createBackup } from './backup-of-broker.ts';
 import { createSegmentCatalog } from './catalog-of-broker.ts';
 import type { BrokerTier } from './tier-services.ts';
 
@@ -38,6 +41,7 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
   private readonly reader: RemoteReader;
   private readonly manager: RemoteLogManager;
   private readonly storeWatch: StoreWatch;
+  private readonly backupWriter: BrokerBackup;
 
   /** Does no I/O with the store or with other brokers. */
   constructor(services: BrokerServices, tierConfig: TierConfig, { newClient, hasSession }: RunningTierOptions) {
@@ -48,7 +52,7 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
     const store = openSegmentStore(runtime, tierConfig, { isReadOnly });
     this.services = services;
     this.store = store;
-    this.catalog = createSegmentCatalog(services, { newClient, hasBackup: false });
+    this.catalog = createSegmentCatalog(services, { newClient, hasBackup: hasBackupKey(services.config) });
     this.reader = new RemoteReader(runtime, logger, { store, config });
     const shared = { runtime, logger, config, store, isReadOnly, brokerId: services.nodeId };
     this.storeWatch = new StoreWatch({ ...shared, keyPrefix: tierConfig.keyPrefix });
@@ -62,6 +66,11 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
       hasSession,
       cleanUp: log => void logManager.cleanupTieredLog(log),
     });
+    this.backupWriter = createBackup(services, this, tierConfig);
+  }
+
+  get backup(): BackupStatus {
+    return this.backupWriter.status;
   }
 
   get totals(): TierTotals {
@@ -108,10 +117,12 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
     this.catalog.start();
     this.storeWatch.start();
     this.manager.start();
+    this.backupWriter.start();
   }
 
   /** Must have ended before the replica manager stops. */
   async stop(): Promise<void> {
+    this.backupWriter.close();
     this.manager.close();
     this.storeWatch.close();
     this.reader.close();

@@ -1,3 +1,4 @@
+import type { BackupStatus } from '../../backup/backup-status.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { SegmentCatalog } from '../../tiered/catalog/segment-catalog.ts';
 import type { SegmentStore } from '../../tiered/layout/segment-store.ts';
@@ -9,6 +10,7 @@ import type { RemoteReader } from '../../tiered/read/remote-reader.ts';
 export interface BrokerTier {
   readonly store: SegmentStore;
   readonly catalog: SegmentCatalog;
+  readonly backup: BackupStatus;
   readonly totals: TierTotals;
   readonly readerStats: RemoteReader['stats'];
   /** Why the check of the store has failed, as a sentence for the operator; `undefined` if it has not failed. */

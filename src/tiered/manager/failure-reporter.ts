@@ -15,15 +15,22 @@ const FAILURES: Readonly<Record<WorkKind, string>> = {
 export class FailureReporter {
   private readonly context: TierContext;
   private readonly limited: LimitedLogger;
+  /** The kinds whose latest step has failed. */
+  private readonly failing = new Set<WorkKind>();
 
   constructor(context: TierContext) {
     this.context = context;
     this.limited = new LimitedLogger(context.logger, () => context.runtime.clock.monotonicMs(), LOG_PERIOD_MS);
   }
 
+  onSuccess(kind: WorkKind): void {
+    if (this.failing.delete(kind)) this.limited.info(`${kind} works`, 'work on the tier goes on', { work: kind });
+  }
+
   /** Returns a sentence for the status. */
   report(kind: WorkKind, error: unknown, fields: LogFields): string {
     const { totals } = this.context;
+    this.failing.add(kind);
     if (kind === 'copy') totals.copyErrors++;
     if (kind === 'deletion') totals.deleteErrors++;
     const reason = error instanceof Error ? error.message : String(error);

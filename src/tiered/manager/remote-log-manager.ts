@@ -5,6 +5,7 @@ import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { TopicImage } from '../../metadata/topics-image.ts';
+import { KafkaError } from '../../protocol/errors.ts';
 import type { Timer } from '../../runtime/runtime.ts';
 import type { RemoteReader } from '../read/remote-reader.ts';
 import { ReplicaRemoteLog } from '../read/replica-remote-log.ts';
@@ -259,12 +260,16 @@ export class RemoteLogManager {
       if (term === undefined || !term.isCurrent || (kind !== 'catalog' && !term.isCaughtUp)) return false;
       try {
         const hasWorked = await step(term);
-        if (hasWorked && kind !== 'history') term.problems[kind] = undefined;
-        if (hasWorked) this.lookSoon(replica);
-        return hasWorked;
+        if (!hasWorked) return false;
+        if (kind !== 'history') term.problems[kind] = undefined;
+        this.failures.onSuccess(kind);
+        this.lookSoon(replica);
+        return true;
       } catch (error) {
         if (error instanceof Superseded || !term.isCurrent) return false;
         term.problems[kind] = this.failures.report(kind, error, { partition: term.name });
+        // The catalog may be away. Wait for it outside this queue, whose places other partitions need.
+        if (error instanceof KafkaError) term.isCaughtUp = false;
         throw error;
       }
     };
