@@ -1,8 +1,10 @@
+import { join, resolve } from 'node:path';
 import { type ConfigInput, ConfigError, loadKafkaConfig } from '../config/config-loader.ts';
 import { type ConfigMessage, formatConfigMessage } from '../config/config-message.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import { parsePropertiesFile, type PropertiesFile } from '../config/properties-file.ts';
 import { readFile, type NodeContext } from './node-context.ts';
+import type { SupervisedNode } from './supervised-node.ts';
 import { ToolError } from '../base/tool-error.ts';
 
 /** Reads a properties file that the command line names. */
@@ -43,4 +45,31 @@ export function loadConfig(
     if (!(error instanceof ConfigError)) throw error;
     throw new ToolError(error.problems.map(formatConfigMessage).join('\n'));
   }
+}
+
+/** Loads the nodes of configuration files, by node id. A directory stands for the `.properties` files in it. */
+export function readNodes(
+  context: NodeContext,
+  paths: readonly string[],
+  overrides: readonly string[] = [],
+): SupervisedNode[] {
+  const byId = new Map<number, SupervisedNode>();
+  for (const path of paths.flatMap(each => filesAt(context, each))) {
+    const { config } = loadConfig(context, path, overrides);
+    const other = byId.get(config.nodeId);
+    if (other !== undefined) throw new ToolError(`${other.path} and ${path} are both of node ${config.nodeId}`);
+    byId.set(config.nodeId, { path, overrides, config });
+  }
+  return [...byId.values()].sort((a, b) => a.config.nodeId - b.config.nodeId);
+}
+
+function filesAt({ runtime: { disk }, workingDirectory }: NodeContext, path: string): string[] {
+  const absolute = resolve(workingDirectory, path);
+  if (disk.statSync(absolute)?.isDirectory !== true) return [path];
+  const names = disk
+    .readDirectorySync(absolute)
+    .filter(({ name, isDirectory }) => !isDirectory && name.endsWith('.properties'))
+    .map(({ name }) => name);
+  if (names.length === 0) throw new ToolError(`${path}: there is no .properties file in it`);
+  return names.sort().map(name => join(path, name));
 }

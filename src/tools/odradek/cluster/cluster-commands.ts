@@ -3,6 +3,8 @@ import { checkLimits, MOVE_OPTIONS } from './move-limits.ts';
 import { rebalance } from './rebalance.ts';
 import { printStatus } from './status.ts';
 import { startCluster } from './cluster-start.ts';
+import { CONSOLE_OPTION } from '../server/console-option.ts';
+import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
 import { ADMIN_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { type Command, command } from '../../frame/command.ts';
 
@@ -24,6 +26,7 @@ const start = command({
       default: false,
       describe: 'Start another cluster from them, with TLS and logins; it is kept in data/secure',
     },
+    console: CONSOLE_OPTION,
   },
   run: (context, args) => startCluster(context, args),
 });
@@ -74,4 +77,74 @@ const decommissionCommand = command({
   },
 });
 
-export const CLUSTER_COMMANDS: readonly Command[] = [start, status, rebalanceCommand, decommissionCommand];
+const STORE_OPTIONS = {
+  ...ADMIN_OPTIONS,
+  override: OVERRIDE_OPTION,
+  force: {
+    type: 'boolean',
+    default: false,
+    describe: 'Take the store over without a check that the original cluster has stopped',
+  },
+} as const;
+
+const restore = command({
+  usage: 'restore <configs..>',
+  summary: 'build the data directories of a new cluster from the backup in the store',
+  positionals: {
+    configs: {
+      type: 'string',
+      array: true,
+      demandOption: true,
+      describe: 'The configuration files of all nodes of the new cluster, or a directory of them',
+    },
+  },
+  options: {
+    node: {
+      type: 'string',
+      array: true,
+      nargs: 1,
+      default: [] as string[],
+      describe: 'Restore only the node with this id on this machine; may be repeated',
+    },
+    from: { type: 'string', describe: 'The name of the backup or its cluster id, if the store has several' },
+    until: { type: 'string', describe: 'Restore the backup as it was at this time: 2026-01-31T08:00:30Z' },
+    'take-over': {
+      type: 'boolean',
+      default: false,
+      describe: 'Let the new cluster write and delete in the store from its first start',
+    },
+    'skip-damaged': { type: 'boolean', default: false, describe: 'Go on without the records of damaged objects' },
+    rehearse: {
+      type: 'boolean',
+      default: false,
+      describe: 'Restore into a temporary place, and compare with the running cluster',
+    },
+    json: JSON_OPTION,
+    ...STORE_OPTIONS,
+  },
+  run: async (context, args) => (await import('./restore.ts')).restore(context, args),
+});
+
+const takeOver = command({
+  usage: 'take-over <configs..>',
+  summary: 'let a restored cluster that is running write and delete in the store',
+  positionals: {
+    configs: {
+      type: 'string',
+      array: true,
+      demandOption: true,
+      describe: 'The configuration file of one of its brokers, which names the store',
+    },
+  },
+  options: STORE_OPTIONS,
+  run: async (context, args) => (await import('./restore.ts')).takeOver(context, args),
+});
+
+export const CLUSTER_COMMANDS: readonly Command[] = [
+  start,
+  status,
+  rebalanceCommand,
+  decommissionCommand,
+  restore,
+  takeOver,
+];

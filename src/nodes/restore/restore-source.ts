@@ -1,0 +1,138 @@
+import { type BackupSurvey, BackupFolder, backupRootOf, isDamage, listBackups } from '../../backup/backup-folder.ts';
+import { OBJECT_MAX_BYTES } from '../../backup/backup-format.ts';
+import { type BackupKey, backupKeyOf, WrongKeyError } from '../../backup/backup-key.ts';
+import { pacer } from '../../backup/pacer.ts';
+import { compare64 } from '../../base/int64.ts';
+import { formatTime } from '../../base/time-text.ts';
+import { ToolError } from '../../base/tool-error.ts';
+import { tierConfigOf, whyNoTier } from '../../config/tier-config.ts';
+import type { MetadataImage } from '../../metadata/metadata-image.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
+import { openSegmentStore } from '../../tiered/layout/open-segment-store.ts';
+import type { SegmentStore } from '../../tiered/layout/segment-store.ts';
+import { StoreError } from '../../tiered/store/object-store.ts';
+import type { SupervisedNode } from '../supervised-node.ts';
+
+/** The store that a broker's configuration names. It refuses writes and deletions. */
+export interface BackupStore {
+  readonly runtime: Runtime;
+  readonly segments: SegmentStore;
+  readonly root: string;
+  readonly node: SupervisedNode;
+}
+
+/** One backup, as of one time. */
+export interface RestoreSource {
+  readonly segments: SegmentStore;
+  readonly folder: BackupFolder;
+  /** The names of all backups in the store. */
+  readonly backups: readonly string[];
+  readonly survey: BackupSurvey;
+  readonly image: MetadataImage;
+  /** The time of the newest manifest. */
+  readonly newestMs: number;
+  /** Whether an earlier state than the newest is wanted. */
+  readonly isEarlier: boolean;
+  /** A sentence for each damaged object that the restore does without. The restore adds to it. */
+  readonly damaged: Set<string>;
+}
+
+export interface SourceChoice {
+  /** The start of the backup's name. It is needed if the store has several. */
+  readonly from?: string | undefined;
+  readonly untilMs?: number | undefined;
+}
+
+/** Runs `use` with the store of the first broker among `nodes`. Turns a `StoreError` into a {@link ToolError}. */
+export async function withBackupStore<Result>(
+  runtime: Runtime,
+  nodes: readonly SupervisedNode[],
+  use: (store: BackupStore) => Promise<Result>,
+): Promise<Result> {
+  const node = nodes.find(({ config }) => config.processRoles.has('broker'));
+  if (node === undefined) throw new ToolError('none of the configuration files is that of a broker');
+  const tier = tierConfigOf(node.config);
+  if (tier === undefined) throw new ToolError(`${node.path} names no store: ${whyNoTier(node.config)}`);
+  const segments = openSegmentStore(runtime, tier, { isReadOnly: () => true });
+  try {
+    return await use({ runtime, segments, root: backupRootOf(tier), node });
+  } catch (error) {
+    throw error instanceof StoreError ? new ToolError(error.message) : error;
+  } finally {
+    segments.objects.close();
+  }
+}
+
+/** Reads the manifests and the metadata of a backup. Throws {@link ToolError}. */
+export async function readSource(store: BackupStore, { from, untilMs }: SourceChoice): Promise<RestoreSource> {
+  const { runtime, segments, root, node } = store;
+  const key = backupKeyOf(runtime.disk, node.config);
+  if (key === undefined) {
+    throw new ToolError(`${node.path} has no backup.key.file: give the key with which the backup was written`);
+  }
+  const backups = await listBackups(segments.objects, root);
+  const name = chooseBackup(backups, from, `${segments.objects.name}/${root}`);
+  const folder = new BackupFolder(segments.objects, root, name);
+  const survey = await folder.survey(pacer(runtime), untilMs);
+  if (survey.manifests.length === 0) {
+    const first = Math.min(...(await folder.listManifests()).map(({ capturedMs }) => capturedMs!));
+    throw new ToolError(survey.damaged.join('\n') || `the backup ${name} goes back only to ${formatTime(first)}`);
+  }
+  const damaged = new Set(survey.damaged);
+  return {
+    segments,
+    folder,
+    backups: [...backups.keys()].sort(),
+    survey,
+    image: await readImage(folder, survey, key, damaged),
+    newestMs: Math.max(...survey.manifests.map(({ capturedMs }) => capturedMs)),
+    isEarlier: untilMs !== undefined,
+    damaged,
+  };
+}
+
+function chooseBackup(backups: ReadonlyMap<string, number>, from: string | undefined, place: string): string {
+  if (backups.size === 0) {
+    throw new ToolError(
+      `${place} has no backup. The configuration must name the store and the prefix of the original cluster, and ` +
+        'that cluster must have had a backup.key',
+    );
+  }
+  const fitting = [...backups.keys()].filter(name => name.startsWith(from ?? ''));
+  if (fitting.length === 1) return fitting[0]!;
+  const lines = [...backups]
+    .sort(([, a], [, b]) => b - a)
+    .map(([name, newestMs]) => `  --from=${name}   last written ${formatTime(newestMs)}`);
+  const problem = fitting.length === 0 ? `no backup whose name begins with ${from}` : 'the backups of several clusters';
+  throw new ToolError(`${place} has ${problem}. Each name begins with a cluster id. Choose one:\n${lines.join('\n')}`);
+}
+
+/** Takes the newest metadata that can be read. Each broker has stored its own copy. */
+async function readImage(
+  folder: BackupFolder,
+  { manifests }: BackupSurvey,
+  key: BackupKey,
+  damaged: Set<string>,
+): Promise<MetadataImage> {
+  const newestFirst = manifests.toSorted(
+    (a, b) => compare64(b.metadataOffset, a.metadataOffset) || a.object.brokerId - b.object.brokerId,
+  );
+  for (const { metadataObject } of newestFirst) {
+    const objectKey = folder.objectKey(metadataObject);
+    try {
+      return key.decrypt(await folder.store.get(objectKey, OBJECT_MAX_BYTES));
+    } catch (error) {
+      if (error instanceof WrongKeyError) {
+        throw new ToolError(
+          `the key is wrong: ${folder.placeOf(objectKey)} was encrypted with another one. Give the backup.key.file ` +
+            'that the original cluster had',
+        );
+      }
+      if (!isDamage(error)) throw error;
+      damaged.add(`${folder.placeOf(objectKey)} cannot be read: ${error.message}`);
+    }
+  }
+  throw new ToolError(
+    `${[...damaged].join('\n')}\nThe backup has no other copy of this metadata. With --until an earlier one may be found`,
+  );
+}

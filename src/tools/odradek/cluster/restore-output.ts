@@ -1,0 +1,69 @@
+import type { LiveComparison } from '../../../nodes/restore/live-comparison.ts';
+import type { RestoreProgress } from '../../../nodes/restore/restore-cluster.ts';
+import type { RestoreReport } from '../../../nodes/restore/restore-report.ts';
+import { printLines, printTable } from '../../frame/output.ts';
+import { bytesText } from '../../frame/text-table.ts';
+import type { ToolContext } from '../../frame/tool-context.ts';
+
+const PERIOD_MS = 2_000;
+const ITEMS_SHOWN = 10;
+
+/** Prints progress every two seconds, to the standard error output so that it does not mix with JSON. */
+export function restoreProgress(context: ToolContext): (progress: RestoreProgress) => void {
+  const { clock } = context.runtime;
+  let nextMs = clock.monotonicMs() + PERIOD_MS;
+  return ({ step, done, total }) => {
+    if (clock.monotonicMs() < nextMs) return;
+    nextMs = clock.monotonicMs() + PERIOD_MS;
+    if (step === 'records') context.complain(`Restored ${bytesText(done)} of ${bytesText(total)}`);
+    else context.complain(`Read the ${step} of ${done} of ${total} partitions`);
+  };
+}
+
+export function printReport(context: ToolContext, report: RestoreReport): void {
+  const { topics, partitions, downloadedBytes, remoteSegments, unusedSegments } = report;
+  context.print(`Backup ${report.backup}, last written ${report.newest}`);
+  printTable(
+    context,
+    ['topics', 'partitions', 'downloaded', 'remote segments'],
+    [[topics, partitions, bytesText(downloadedBytes), remoteSegments]],
+  );
+  const undone = report.undoesCommits ? ' Later transactions are aborted in all their partitions.' : '';
+  context.print(`Records that were committed after ${report.completeUntil} may be lost.${undone}`);
+  printList(context, 'Left out by backup.exclude.topics', report.leftOut);
+  printList(
+    context,
+    'Not covered, because no leader has backed them up; they have at most their remote segments',
+    report.notCovered,
+  );
+  printList(
+    context,
+    'The backup of these partitions is older',
+    report.stale.map(({ partition, completeUntil }) => `${partition}: ${completeUntil}`),
+  );
+  printList(
+    context,
+    'The store lacks these offsets; consumers have to be moved past them',
+    report.gaps.map(({ partition, firstOffset, lastOffset }) => `${partition}: ${firstOffset} to ${lastOffset}`),
+  );
+  printList(context, 'Transactions may be half there in these partitions', report.doubtfulTransactions);
+  printList(context, 'Damaged, and not used', report.damaged);
+  if (unusedSegments > 0)
+    context.print(`${unusedSegments} remote segments do not fit the restored logs. They stay in the store, unused.`);
+}
+
+export function printComparison(context: ToolContext, live: LiveComparison): void {
+  context.print(
+    `Compared with the cluster: the offsets of ${live.comparedPartitions} partitions, and the last batch of ` +
+      `${live.comparedBatches}. The cluster is ${live.offsetsBehind} offsets ahead.`,
+  );
+  printList(context, 'Only in the cluster', live.onlyLive);
+  printList(context, 'Only in the backup', live.onlyRestored);
+  printList(context, 'Differences', live.differences);
+}
+
+function printList(context: ToolContext, title: string, items: readonly string[]): void {
+  if (items.length === 0) return;
+  const more = items.length > ITEMS_SHOWN ? [`and ${items.length - ITEMS_SHOWN} more (see --json)`] : [];
+  printLines(context, [`${title}:`, ...[...items.slice(0, ITEMS_SHOWN), ...more].map(item => `  ${item}`)]);
+}
