@@ -8,12 +8,20 @@ import type { AclRow, Page, Paging, QuotaRow, UserRow } from '../api.ts';
 import type { UserSession } from '../user-session.ts';
 import { pageOf } from './paging.ts';
 
-export async function aclPage(session: UserSession, request: Paging<'principal' | 'resource'>): Promise<Page<AclRow>> {
+export async function aclPage(
+  session: UserSession,
+  request: Paging<'principal' | 'resource'>,
+): Promise<Page<AclRow>> {
   const acls = await session.cached('acls', () => listAcls(session.client));
-  const { rows, total } = pageOf(acls, request, ({ principal, resourceName }) => `${principal} ${resourceName}`, {
-    principal: each => `${each.principal} ${each.resourceType} ${each.resourceName} ${each.operation}`,
-    resource: ({ resourceType, resourceName }) => `${resourceType} ${resourceName}`,
-  });
+  const { rows, total } = pageOf(
+    acls,
+    request,
+    ({ principal, resourceName }) => `${principal} ${resourceName}`,
+    {
+      principal: each => `${each.principal} ${each.resourceType} ${each.resourceName} ${each.operation}`,
+      resource: ({ resourceType, resourceName }) => `${resourceType} ${resourceName}`,
+    },
+  );
   return {
     total,
     rows: rows.map(acl => ({
@@ -45,6 +53,7 @@ export async function quotaPage({ client }: UserSession, request: Paging<'entity
     entity: Array.from(entity, ([type, name]) => ({ type, name })).sort((a, b) => (a.type < b.type ? 1 : -1)),
     values: Array.from(values, ([key, value]) => ({ key, value })).sort((a, b) => (a.key < b.key ? -1 : 1)),
   }));
-  const nameOf = ({ entity }: QuotaRow): string => entity.map(({ type, name }) => `${type} ${name ?? ''}`).join(' ');
+  const nameOf = ({ entity }: QuotaRow): string =>
+    entity.map(({ type, name }) => `${type} ${name ?? ''}`).join(' ');
   return pageOf(quotas, request, nameOf, { entity: nameOf });
 }

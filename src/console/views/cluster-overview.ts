@@ -34,7 +34,10 @@ export async function clusterOverview(session: UserSession): Promise<Cluster> {
       version: versions[index] ?? null,
       replicas: partitions.filter(({ replicas }) => replicas.includes(broker.id)).length,
       leaders: partitions.filter(({ leader }) => leader === broker.id).length,
-      disks: own instanceof KafkaError ? absentFor(own) : (own?.map(diskOf) ?? { absent: 'The broker does not run.' }),
+      disks:
+        own instanceof KafkaError
+          ? absentFor(own)
+          : (own?.map(diskOf) ?? { absent: 'The broker does not run.' }),
     };
   });
   const troubles = [
@@ -91,7 +94,13 @@ function brokerTroubles({ id, fenced, disks }: BrokerRow): Trouble[] {
   if (!Array.isArray(disks)) return [];
   return disks.flatMap(({ path, error, totalBytes, usableBytes }) => {
     if (error !== null) {
-      return [trouble('error', `${path} of broker ${id} has failed: ${error}.`, 'Repair the disk, and restart the broker.')];
+      return [
+        trouble(
+          'error',
+          `${path} of broker ${id} has failed: ${error}.`,
+          'Repair the disk, and restart the broker.',
+        ),
+      ];
     }
     if (totalBytes === null || usableBytes === null || usableBytes >= FREE_SHARE_MIN * totalBytes) return [];
     const percent = Math.floor((100 * usableBytes) / totalBytes);
@@ -103,13 +112,18 @@ function brokerTroubles({ id, fenced, disks }: BrokerRow): Trouble[] {
 function quorumTroubles(health: QuorumHealth | KafkaError): Trouble[] {
   if (health instanceof KafkaError) {
     if (problemOf(health).code !== 'unreachable') return [];
-    const advice = 'A majority of the controllers must run. Until then no leader is elected and no topic is changed.';
+    const advice =
+      'A majority of the controllers must run. Until then no leader is elected and no topic is changed.';
     return [trouble('error', 'No active controller answers.', advice)];
   }
   return health.voters
     .filter(isSilent)
     .map(({ id, silentMs }) =>
-      trouble('warning', `Controller ${id} has been silent for ${durationText(silentMs)}.`, 'Start it: the quorum needs a majority.'),
+      trouble(
+        'warning',
+        `Controller ${id} has been silent for ${durationText(silentMs)}.`,
+        'Start it: the quorum needs a majority.',
+      ),
     );
 }
 
@@ -117,7 +131,10 @@ function topicTroubles(topics: readonly TopicState[], health: Exclude<Health, 'o
   const severity = health === 'offline' ? 'error' : 'warning';
   const state = health === 'offline' ? 'without a leader' : 'with replicas that are not in sync';
   const affected = topics
-    .map(({ name, partitions }) => ({ name, count: partitions.filter(each => healthOf(each) === health).length }))
+    .map(({ name, partitions }) => ({
+      name,
+      count: partitions.filter(each => healthOf(each) === health).length,
+    }))
     .filter(({ count }) => count > 0);
   const listed = affected.slice(0, LISTED_MAX).map(
     ({ name, count }): Trouble => ({

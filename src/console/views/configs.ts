@@ -1,4 +1,9 @@
-import { type ConfigEntry as KafkaEntry, ConfigType, describeConfigs, isOwn } from '../../client/admin/configs.ts';
+import {
+  type ConfigEntry as KafkaEntry,
+  ConfigType,
+  describeConfigs,
+  isOwn,
+} from '../../client/admin/configs.ts';
 import { nodeAddress } from '../../client/cluster/cluster-nodes.ts';
 import type { ConfigEntry } from '../api.ts';
 import { ProblemError } from '../problem.ts';
@@ -11,15 +16,25 @@ const SOURCES: ReadonlyMap<number, ConfigEntry['source']> = new Map([
   [4, 'file'],
 ]);
 
-export async function topicConfig({ client }: UserSession, { topic }: { topic: string }): Promise<{ entries: ConfigEntry[] }> {
+export async function topicConfig(
+  { client }: UserSession,
+  { topic }: { topic: string },
+): Promise<{ entries: ConfigEntry[] }> {
   const configs = await describeConfigs(client, ConfigType.topic, [topic], { documentation: true });
   return shown(ConfigType.topic, topic, configs);
 }
 
-export async function brokerConfig({ client }: UserSession, { broker }: { broker: number }): Promise<{ entries: ConfigEntry[] }> {
+export async function brokerConfig(
+  { client }: UserSession,
+  { broker }: { broker: number },
+): Promise<{ entries: ConfigEntry[] }> {
   const from = await nodeAddress(client, broker);
   if (from === undefined) {
-    throw new ProblemError('not-found', `Broker ${broker} does not run.`, 'Only a running broker tells its configuration.');
+    throw new ProblemError(
+      'not-found',
+      `Broker ${broker} does not run.`,
+      'Only a running broker tells its configuration.',
+    );
   }
   const name = String(broker);
   const configs = await describeConfigs(client, ConfigType.broker, [name], { from, documentation: true });

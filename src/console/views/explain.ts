@@ -28,7 +28,9 @@ export async function explain(session: UserSession, question: Question): Promise
       time: timestamp,
       details: Object.entries(details),
     })),
-    notes: (history?.journals ?? []).flatMap(({ broker, problem }) => (problem === undefined ? [] : [`Broker ${broker} ${problem}.`])),
+    notes: (history?.journals ?? []).flatMap(({ broker, problem }) =>
+      problem === undefined ? [] : [`Broker ${broker} ${problem}.`],
+    ),
   };
 }
 
@@ -57,20 +59,33 @@ async function find(session: UserSession, asked: Question): Promise<Finding> {
 /** `odradek why` knows neither share groups nor transaction markers, so those two cases are answered here. */
 async function aboutGroup(session: UserSession, question: 'group' | 'lag', id: string): Promise<Finding> {
   const { client, settings } = session;
-  if (question === 'group' && (await findShareGroup(client, id)) === undefined) return await whyGroup(client, id);
+  if (question === 'group' && (await findShareGroup(client, id)) === undefined)
+    return await whyGroup(client, id);
   const { group, described, progress } = await groupNamed(session, id);
   const behind = progress.filter(({ lag }) => lag !== 0);
-  if (group.kind !== 'share' && behind.length > 0) return await whyLag(client, id, WATCH_MS, settings.writeCommand);
+  if (group.kind !== 'share' && behind.length > 0)
+    return await whyLag(client, id, WATCH_MS, settings.writeCommand);
   const history = await historyOf(client, 'group', id);
   const { length: members } = described.members;
   const state = `Group ${id} is ${group.state.toLowerCase()} and has ${counted(members, 'member')}.`;
   if (question === 'group') return { answers: [state], advice: [], history };
   if (behind.length === 0) {
-    return { answers: [`Group ${id} has no lag in ${counted(progress.length, 'partition')}.`], advice: [], history };
+    return {
+      answers: [`Group ${id} has no lag in ${counted(progress.length, 'partition')}.`],
+      advice: [],
+      history,
+    };
   }
   return {
-    answers: [state, ...behind.map(each => `${keyOf(each)} has ${each.lag ?? 'an unknown number of'} unfinished records.`)],
-    advice: [members === 0 ? 'Start a consumer of the group.' : 'Add consumers: a share group can have more of them than partitions.'],
+    answers: [
+      state,
+      ...behind.map(each => `${keyOf(each)} has ${each.lag ?? 'an unknown number of'} unfinished records.`),
+    ],
+    advice: [
+      members === 0
+        ? 'Start a consumer of the group.'
+        : 'Add consumers: a share group can have more of them than partitions.',
+    ],
     history,
   };
 }

@@ -65,9 +65,15 @@ export async function progressOf(
     const own = groups.filter(each => each.coordinator === coordinator);
     for (let first = 0; first < own.length; first += GROUPS_AT_ONCE) {
       const part = own.slice(first, first + GROUPS_AT_ONCE);
-      const together = await fetchTogether(client, coordinator, part.filter(({ kind }) => kind !== 'share'));
+      const together = await fetchTogether(
+        client,
+        coordinator,
+        part.filter(({ kind }) => kind !== 'share'),
+      );
       await Promise.all(
-        part.map(async group => keep(group.id, together.get(group.id) ?? (await orRefusal(fetchAlone(client, group))))),
+        part.map(async group =>
+          keep(group.id, together.get(group.id) ?? (await orRefusal(fetchAlone(client, group)))),
+        ),
       );
     }
   });
@@ -76,7 +82,9 @@ export async function progressOf(
 }
 
 async function fetchAlone(client: ClusterClient, { id, kind }: KnownGroup): Promise<Progress[]> {
-  return kind === 'share' ? await shareOffsets(client, id) : [...(await committedOffsets(client, id)).values()];
+  return kind === 'share'
+    ? await shareOffsets(client, id)
+    : [...(await committedOffsets(client, id)).values()];
 }
 
 /** A group whose coordinator has moved is left out, as are all if the broker is too old for such a request. */
@@ -114,7 +122,10 @@ async function fetchTogether(
 }
 
 /** Returns a function that adds the end offset and the lag to any entry of `all`. It asks for each partition once. */
-export async function lagMeter(session: UserSession, all: readonly Progress[]): Promise<(progress: Progress) => Progress> {
+export async function lagMeter(
+  session: UserSession,
+  all: readonly Progress[],
+): Promise<(progress: Progress) => Progress> {
   if (all.length === 0) return progress => progress;
   // A group may still have offsets in a deleted topic, and one unknown topic would fail the look-up of all.
   const existing = new Set((await topicsOf(session)).map(({ name }) => name));

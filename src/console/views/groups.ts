@@ -1,4 +1,9 @@
-import { type DescribedMember, describeClassicGroup, describeConsumerGroup, isOfOtherType } from '../../client/admin/groups.ts';
+import {
+  type DescribedMember,
+  describeClassicGroup,
+  describeConsumerGroup,
+  isOfOtherType,
+} from '../../client/admin/groups.ts';
 import { describeShareGroup } from '../../client/admin/share-groups.ts';
 import { describeStreamsGroup } from '../../client/admin/streams-groups.ts';
 import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
@@ -20,7 +25,9 @@ interface Described {
   readonly state: string;
   readonly assignor?: string;
   readonly epoch?: number;
-  readonly members: readonly (Omit<DescribedMember, 'instanceId'> & { readonly instanceId?: string | null })[];
+  readonly members: readonly (Omit<DescribedMember, 'instanceId'> & {
+    readonly instanceId?: string | null;
+  })[];
 }
 
 /** Classic is last, because its API exists on every broker and gives the plainest error for a missing group. */
@@ -32,7 +39,10 @@ const DESCRIBERS: Readonly<Record<GroupKind, (client: ClusterClient, id: string)
 };
 
 /** Only the groups of the page are described. */
-export async function groupPage(session: UserSession, request: Routes['GET /api/groups']['request']): Promise<Page<GroupRow>> {
+export async function groupPage(
+  session: UserSession,
+  request: Routes['GET /api/groups']['request'],
+): Promise<Page<GroupRow>> {
   const wantedState = request.state?.toLowerCase();
   const groups = (await groupsOf(session))
     .filter(({ kind }) => kind === (request.kind ?? kind))
@@ -50,7 +60,9 @@ export async function topicGroupPage(
   request: Routes['GET /api/topic-groups']['request'],
 ): Promise<Page<GroupRow>> {
   await topicNamed(session, request.topic);
-  const { rows, total } = pageOf(await readersOf(session, request.topic), request, ({ id }) => id, { id: ({ id }) => id });
+  const { rows, total } = pageOf(await readersOf(session, request.topic), request, ({ id }) => id, {
+    id: ({ id }) => id,
+  });
   return { rows: await groupRows(session, rows, request.topic), total };
 }
 
@@ -64,7 +76,11 @@ export function readersOf(session: UserSession, topic: string): Promise<KnownGro
   return session.cached(`readers ${topic}`, find, READERS_CACHE_MS);
 }
 
-async function groupRows(session: UserSession, groups: readonly KnownGroup[], topic?: string): Promise<GroupRow[]> {
+async function groupRows(
+  session: UserSession,
+  groups: readonly KnownGroup[],
+  topic?: string,
+): Promise<GroupRow[]> {
   const { client } = session;
   const [descriptions, progress] = await Promise.all([
     Promise.all(groups.map(({ id, kind }) => orRefusal(DESCRIBERS[kind](client, id)))),
@@ -74,12 +90,20 @@ async function groupRows(session: UserSession, groups: readonly KnownGroup[], to
   return groups.map((group, index) => {
     const [described, own] = [descriptions[index]!, progress.get(group.id)];
     const failure = [described, own].find(each => each instanceof KafkaError);
-    const row = rowOf(group, described instanceof KafkaError ? undefined : described, known(own).map(measure));
+    const row = rowOf(
+      group,
+      described instanceof KafkaError ? undefined : described,
+      known(own).map(measure),
+    );
     return failure === undefined ? row : { ...row, problem: problemOf(failure).message };
   });
 }
 
-function rowOf({ id, kind, state }: KnownGroup, described: Described | undefined, progress: readonly Progress[]): GroupRow {
+function rowOf(
+  { id, kind, state }: KnownGroup,
+  described: Described | undefined,
+  progress: readonly Progress[],
+): GroupRow {
   const assigned = described?.members.flatMap(({ partitions }) => partitions) ?? [];
   const topics = [...new Set([...progress, ...assigned].map(({ topic }) => topic))].sort();
   const unknown = progress.filter(({ offset, lag }) => offset !== undefined && lag === undefined).length;
@@ -91,7 +115,10 @@ function rowOf({ id, kind, state }: KnownGroup, described: Described | undefined
     topics: topics.slice(0, TOPICS_IN_ROW),
     topicCount: topics.length,
     lag: longOf(sumOfKnown(progress.map(({ lag }) => lag))),
-    problem: unknown === 0 ? null : `The lag leaves out ${counted(unknown, 'partition')} for which no leader answers.`,
+    problem:
+      unknown === 0
+        ? null
+        : `The lag leaves out ${counted(unknown, 'partition')} for which no leader answers.`,
   };
 }
 
@@ -102,13 +129,20 @@ export function groupNamed(session: UserSession, id: string) {
     const group: KnownGroup = { id, kind, state: described.state };
     const committed = (await progressOf(session.client, [group])).get(id)!;
     if (committed instanceof KafkaError) throw committed;
-    const assigned = described.members.flatMap(({ partitions }) => partitions.map(each => ({ ...each, offset: undefined })));
-    const all = [...new Map<string, Progress>([...assigned, ...committed].map(each => [keyOf(each), each])).values()];
+    const assigned = described.members.flatMap(({ partitions }) =>
+      partitions.map(each => ({ ...each, offset: undefined })),
+    );
+    const all = [
+      ...new Map<string, Progress>([...assigned, ...committed].map(each => [keyOf(each), each])).values(),
+    ];
     return { group, described, progress: all.map(await lagMeter(session, all)).sort(comparePartitions) };
   });
 }
 
-export async function describeAnyGroup(client: ClusterClient, id: string): Promise<{ kind: GroupKind; described: Described }> {
+export async function describeAnyGroup(
+  client: ClusterClient,
+  id: string,
+): Promise<{ kind: GroupKind; described: Described }> {
   let missing: unknown;
   for (const kind of Object.keys(DESCRIBERS) as GroupKind[]) {
     try {
@@ -164,11 +198,19 @@ export async function groupPartitionPage(
   };
 }
 
-export async function memberPage(session: UserSession, request: Routes['GET /api/group-members']['request']): Promise<Page<MemberRow>> {
+export async function memberPage(
+  session: UserSession,
+  request: Routes['GET /api/group-members']['request'],
+): Promise<Page<MemberRow>> {
   const { described } = await groupNamed(session, request.group);
-  const { rows, total } = pageOf(described.members, request, each => `${each.clientId} ${each.memberId} ${each.host}`, {
-    clientId: ({ clientId, memberId }) => `${clientId} ${memberId}`,
-  });
+  const { rows, total } = pageOf(
+    described.members,
+    request,
+    each => `${each.clientId} ${each.memberId} ${each.host}`,
+    {
+      clientId: ({ clientId, memberId }) => `${clientId} ${memberId}`,
+    },
+  );
   return {
     total,
     rows: rows.map(({ memberId, instanceId = null, clientId, host, partitions }) => ({

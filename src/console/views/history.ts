@@ -40,18 +40,25 @@ export function historyOf(session: UserSession, { topic, group }: Subject): Prom
   const sample = async (): Promise<History> => {
     const before = session.histories.get(key);
     const sampledMs = clock.monotonicMs();
-    if (before !== undefined && sampledMs - before.sampledMs < before.history.intervalMs / 2) return before.history;
+    if (before !== undefined && sampledMs - before.sampledMs < before.history.intervalMs / 2)
+      return before.history;
     const time = clock.wallMs();
     const { offsets, bytes, lag, groups, note, laggards } =
       group === undefined ? await readTopics(session, topic) : await readGroup(session, group);
     const growth = before && growthOf(before.offsets, offsets);
     const newest = {
       time,
-      recordsPerSecond: before === undefined || growth === undefined ? null : Math.round((growth * 100_000) / (sampledMs - before.sampledMs)) / 100,
+      recordsPerSecond:
+        before === undefined || growth === undefined
+          ? null
+          : Math.round((growth * 100_000) / (sampledMs - before.sampledMs)) / 100,
       bytes: numberOf(bytes),
       lag: numberOf(lag),
     };
-    const intervalMs = Math.min(INTERVAL_MAX_MS, Math.max(INTERVAL_MIN_MS, (offsets.size + groups) * INTERVAL_PER_ITEM_MS));
+    const intervalMs = Math.min(
+      INTERVAL_MAX_MS,
+      Math.max(INTERVAL_MIN_MS, (offsets.size + groups) * INTERVAL_PER_ITEM_MS),
+    );
     const kept = before?.history.samples.filter(each => each.time > time - SPAN_MS && each.time < time) ?? [];
     const history = { intervalMs, samples: [...kept, newest], note, laggards };
     session.histories.set(key, { history, offsets, sampledMs }, SPAN_MS);
@@ -86,7 +93,9 @@ async function readGroup(session: UserSession, id: string): Promise<Reading> {
 /** Reads one topic, or all that are not internal. */
 async function readTopics(session: UserSession, topic: string | undefined): Promise<Reading> {
   const topics =
-    topic === undefined ? (await topicsOf(session)).filter(({ isInternal }) => !isInternal) : [await topicNamed(session, topic)];
+    topic === undefined
+      ? (await topicsOf(session)).filter(({ isInternal }) => !isInternal)
+      : [await topicNamed(session, topic)];
   const partitions = topics.flatMap(partitionsOf);
   const [ends, sizes, groups] = await Promise.all([
     offsetsOf(session, partitions, LATEST),
@@ -118,5 +127,7 @@ async function readTopics(session: UserSession, topic: string | undefined): Prom
 
 function noteOn(groups: number | undefined): string | null {
   if (groups === undefined) return 'The lag is unknown, because a broker has not listed its groups.';
-  return groups > GROUPS_MAX ? `The lag covers ${GROUPS_MAX} of ${groups} groups, those with members first.` : null;
+  return groups > GROUPS_MAX
+    ? `The lag covers ${GROUPS_MAX} of ${groups} groups, those with members first.`
+    : null;
 }

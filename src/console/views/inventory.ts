@@ -33,7 +33,9 @@ export function healthOf({ leader, replicas, isr }: TopicPartitionState): Health
 export function disksOf(session: UserSession): Promise<Map<number, LogDirDescription[] | KafkaError>> {
   return session.cached('disks', async () => {
     const running = (await clusterOf(session)).brokers.filter(({ fenced }) => !fenced);
-    const answers = await Promise.all(running.map(broker => orRefusal(describeLogDirs(session.client, broker))));
+    const answers = await Promise.all(
+      running.map(broker => orRefusal(describeLogDirs(session.client, broker))),
+    );
     return new Map(running.map(({ id }, index) => [id, answers[index]!]));
   });
 }

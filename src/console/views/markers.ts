@@ -27,7 +27,10 @@ export interface Unread extends Position {
  * given to a consumer, so a group that has read everything would seem to lag. Resolves to the offsets of the markers,
  * by {@link partitionKey}. It finds none in a topic that the user may not read.
  */
-export async function findMarkers(client: ClusterClient, ranges: readonly Unread[]): Promise<Map<string, Set<Offset>>> {
+export async function findMarkers(
+  client: ClusterClient,
+  ranges: readonly Unread[],
+): Promise<Map<string, Set<Offset>>> {
   const markers = new Map<string, Set<Offset>>();
   let open = ranges
     .filter(range => lengthOf(range) > 0 && lengthOf(range) <= LAG_MAX)
@@ -45,7 +48,8 @@ export async function findMarkers(client: ClusterClient, ranges: readonly Unread
     for (const [key, bytes] of answers.flat()) {
       for (const batch of batchesOf(bytes)) {
         reached.set(key, batch.nextOffset);
-        if (batch.isControlBatch) markers.set(key, (markers.get(key) ?? new Set<Offset>()).add(batch.baseOffset));
+        if (batch.isControlBatch)
+          markers.set(key, (markers.get(key) ?? new Set<Offset>()).add(batch.baseOffset));
       }
     }
     open = open.filter(range => {
@@ -57,7 +61,11 @@ export async function findMarkers(client: ClusterClient, ranges: readonly Unread
   return markers;
 }
 
-async function fetchOnce(client: ClusterClient, leader: HostAndPort, ranges: readonly Unread[]): Promise<[string, Buffer][]> {
+async function fetchOnce(
+  client: ClusterClient,
+  leader: HostAndPort,
+  ranges: readonly Unread[],
+): Promise<[string, Buffer][]> {
   const partitionMaxBytes = Math.max(PARTITION_MIN_BYTES, Math.floor(ANSWER_BYTES / ranges.length));
   const answer = await ifGiven(
     client.send(
@@ -71,7 +79,11 @@ async function fetchOnce(client: ClusterClient, leader: HostAndPort, ranges: rea
         isolationLevel: 0,
         topics: Array.from(byTopic(ranges), ([topic, own]) => ({
           topic,
-          partitions: own.map(({ partition, offset }) => ({ partition, fetchOffset: offset, partitionMaxBytes })),
+          partitions: own.map(({ partition, offset }) => ({
+            partition,
+            fetchOffset: offset,
+            partitionMaxBytes,
+          })),
         })),
         forgottenTopicsData: [],
       },
@@ -88,7 +100,8 @@ async function fetchOnce(client: ClusterClient, leader: HostAndPort, ranges: rea
 /** Ends at a batch that is cut off, or of a format from before transactions. */
 function* batchesOf(bytes: Buffer): Generator<RecordBatch> {
   for (let position = 0; bytes.length - position >= HEADER_SIZE_UP_TO_MAGIC; ) {
-    const batch = bytes.readInt8(position + MAGIC_POSITION) === MAGIC_V2 ? RecordBatch.at(bytes, position) : undefined;
+    const batch =
+      bytes.readInt8(position + MAGIC_POSITION) === MAGIC_V2 ? RecordBatch.at(bytes, position) : undefined;
     if (batch === undefined) return;
     yield batch;
     position = batch.end;

@@ -19,7 +19,10 @@ type Sizes = Awaited<ReturnType<typeof sizesOf>>;
 type Offsets = ReadonlyMap<string, Offset>;
 
 /** Offsets and configurations are read only for the rows of the page. */
-export async function topicPage(session: UserSession, request: Routes['GET /api/topics']['request']): Promise<Page<TopicRow>> {
+export async function topicPage(
+  session: UserSession,
+  request: Routes['GET /api/topics']['request'],
+): Promise<Page<TopicRow>> {
   const [all, sizes] = await Promise.all([topicsOf(session), sizesOf(session)]);
   const topics = all.filter(({ isInternal }) => request.internal === true || !isInternal);
   const { rows, total } = pageOf(topics, request, ({ name }) => name, {
@@ -37,7 +40,9 @@ export async function topicDetails(session: UserSession, { topic: name }: { topi
   if (row.tiered !== true) return { ...row, tier: null };
   const partitions = (await ifGiven(describeTopicTier(session.client, topic))) ?? [];
   const sum = (part: (each: PartitionTier) => Int64 | null): Int64 | undefined =>
-    partitions.some(each => part(each) === null) ? undefined : sumOfKnown(partitions.map(each => part(each)!));
+    partitions.some(each => part(each) === null)
+      ? undefined
+      : sumOfKnown(partitions.map(each => part(each)!));
   const remoteOnly = sum(({ logStartOffset: start, localStartOffset: local }) =>
     start === null || local === null ? null : max64<Int64>(0, sub64(local, start)),
   );
@@ -106,7 +111,10 @@ export async function topicRows(session: UserSession, topics: readonly TopicStat
     sizesOf(session),
     offsetsOf(session, partitions, EARLIEST),
     offsetsOf(session, partitions, LATEST),
-    shownConfigs(session, topics.map(({ name }) => name)),
+    shownConfigs(
+      session,
+      topics.map(({ name }) => name),
+    ),
   ]);
   return topics.map(topic => {
     const tiered = configs(topic.name, 'remote.storage.enable');
@@ -128,7 +136,9 @@ export async function topicRows(session: UserSession, topics: readonly TopicStat
 
 /** Returns a look-up of the {@link SHOWN_KEYS}, which gives `null` for a topic whose configuration is denied. */
 async function shownConfigs({ client }: UserSession, names: readonly string[]) {
-  const configs = await ifGiven(describeConfigs(client, ConfigType.topic, names, { keys: SHOWN_KEYS, skipsRefused: true }));
+  const configs = await ifGiven(
+    describeConfigs(client, ConfigType.topic, names, { keys: SHOWN_KEYS, skipsRefused: true }),
+  );
   return (topic: string, key: string): string | null =>
     configs?.get(topic)?.find(({ name }) => name === key)?.value ?? null;
 }
@@ -143,7 +153,9 @@ function between({ name, partitions }: TopicState, starts: Offsets, ends: Offset
 }
 
 function bytesOf({ name, partitions }: TopicState, sizes: Sizes): number | null {
-  return numberOf(sumOfKnown(partitions.map(({ partition }) => sizes.get(partitionKey(name, partition))?.largest)));
+  return numberOf(
+    sumOfKnown(partitions.map(({ partition }) => sizes.get(partitionKey(name, partition))?.largest)),
+  );
 }
 
 function worstHealth({ partitions }: TopicState): Health {

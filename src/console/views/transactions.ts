@@ -20,20 +20,22 @@ export async function transactionPage(
     id: ({ transactionalId }) => transactionalId,
     state: ({ state }) => `${OPEN.test(state) ? 0 : 1}${state}`,
   });
-  const described = rows.map(async ({ transactionalId: id, producerId, coordinator, ...rest }): Promise<TransactionRow> => {
-    const details = await ifGiven(describeTransaction(client, id));
-    const state = details?.transactionState ?? rest.state;
-    const startMs = Number(details?.transactionStartTimeMs ?? -1);
-    return {
-      id,
-      state,
-      producerId: String(producerId),
-      producerEpoch: details?.producerEpoch ?? null,
-      coordinator,
-      startTime: OPEN.test(state) && startMs >= 0 ? startMs : null,
-      timeoutMs: details?.transactionTimeoutMs ?? null,
-      partitions: details?.partitions.slice(0, PARTITIONS_IN_ROW) ?? [],
-    };
-  });
+  const described = rows.map(
+    async ({ transactionalId: id, producerId, coordinator, ...rest }): Promise<TransactionRow> => {
+      const details = await ifGiven(describeTransaction(client, id));
+      const state = details?.transactionState ?? rest.state;
+      const startMs = Number(details?.transactionStartTimeMs ?? -1);
+      return {
+        id,
+        state,
+        producerId: String(producerId),
+        producerEpoch: details?.producerEpoch ?? null,
+        coordinator,
+        startTime: OPEN.test(state) && startMs >= 0 ? startMs : null,
+        timeoutMs: details?.transactionTimeoutMs ?? null,
+        partitions: details?.partitions.slice(0, PARTITIONS_IN_ROW) ?? [],
+      };
+    },
+  );
   return { rows: await Promise.all(described), total };
 }
