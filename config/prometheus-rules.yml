@@ -106,3 +106,53 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.listener }} of {{ $labels.instance }} expires in {{ $value | humanize }} days"
           description: "Put a new one in its place: the node reads it without a restart."
+      # Only brokers with tiered storage have the metrics of the following alerts.
+      - alert: KafkaTierStoreFailing
+        expr: odradek_tier_store_failing > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the store of its tier"
+          description: "Old records may be unreadable, and the disks fill with uncopied segments. odradek why tier names the cause."
+      - alert: KafkaTierCatalogLate
+        expr: odradek_tier_catalog_late > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot follow __remote_log_metadata"
+          description: "Copies, deletions and some remote reads wait for it. odradek why tier names the cause."
+      - alert: KafkaTierPartitionsFailing
+        expr: odradek_tier_failing_partitions > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} partitions of {{ $labels.instance }} are not copied to the tier or not deleted there"
+          description: "odradek why tier names them and the cause."
+      - alert: KafkaTierCopyLagGrows
+        expr: deriv(kafka_server_brokertopicmetrics_remotecopylagbytes{topic=""}[30m]) > 1e6
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} copies {{ $value | humanize }}B/s less than it receives"
+          description: "The store is slow, the copy quota is low, or remote.copy.lag.ms was raised."
+      - alert: KafkaTierReadsFailing
+        expr: rate(kafka_server_brokertopicmetrics_remotefetcherrors_total[5m]) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Reads from the tier fail on {{ $labels.instance }}"
+          description: "The log of the broker names the missing or damaged object, or the error of the store."
+      - alert: KafkaTierReadOnly
+        expr: max(odradek_tier_read_only) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "The restored cluster has not taken its store over"
+          description: "It copies no segments and makes no backups. docs/BACKUP.md says how to take the store over."
+      - alert: KafkaBackupTooOld
+        expr: odradek_backup_age_seconds > 120
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "A restore would lose the last {{ $value | humanizeDuration }} of {{ $labels.instance }}"
+          description: "odradek why tier names the cause."

@@ -78,7 +78,7 @@ export function configFindings(entries: readonly BrokerConfigEntry[]): Migration
   return findings;
 }
 
-/** What to do about a key that keeps a node from starting. `detail` is the message of the refusal. */
+/** Returns the advice for a key that keeps a node from starting. `detail` is the message of the refusal. */
 export function adviceFor(key: string, detail: string): string {
   if (detail.includes('GSSAPI')) {
     return 'Kerberos: move its clients and nodes to SCRAM, OAUTHBEARER or client certificates, then remove GSSAPI.';

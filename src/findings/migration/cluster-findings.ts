@@ -1,6 +1,7 @@
 import { ConfigType, describeConfigs, isOwn } from '../../client/admin/configs.ts';
 import { askApiVersions } from '../../client/admin/features.ts';
 import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
+import type { KafkaConfig } from '../../config/kafka-config.ts';
 import { parseStoredValue } from '../../config/stored-value.ts';
 import { isTieredTopic } from '../../config/topic-config.ts';
 import { TOPIC_KEYS } from '../../config/topic-keys.ts';
@@ -11,19 +12,28 @@ import type { ClusterSurvey } from './cluster-survey.ts';
 import { type MigrationFinding, orUnknown } from './finding.ts';
 import { someOf } from '../some-of.ts';
 import { pauses, unsettled } from './stop-obstacles.ts';
+import { tierFindings } from './tier-findings.ts';
 
 const TOPICS_PER_REQUEST = 500;
 
-/** Checks whether Odradek can take over the nodes of a running cluster. Changes nothing. */
+/**
+ * Checks whether Odradek can take over the nodes of a running cluster. Changes nothing. `config` is that of the node
+ * whose file is checked.
+ */
 export async function clusterFindings(
   client: ClusterClient,
   survey: ClusterSurvey,
+  config?: KafkaConfig,
 ): Promise<MigrationFinding[]> {
   const features = async (): Promise<MigrationFinding[]> => {
     const { finalizedFeatures } = await askApiVersions(client);
     return featureFindings(new Map(finalizedFeatures.map(each => [each.name, each.maxVersionLevel])));
   };
-  const topics = async (): Promise<MigrationFinding[]> => topicFindings(await topicSettings(client, survey));
+  const topics = async (): Promise<MigrationFinding[]> => {
+    const settings = await topicSettings(client, survey);
+    const tiered = [...settings].filter(([, own]) => isTieredTopic(own)).map(([topic]) => topic);
+    return [...topicFindings(settings), ...tierFindings(tiered, config)];
+  };
   return [
     ...(await orUnknown('features', features)),
     ...stateFindings(survey),
@@ -97,17 +107,6 @@ async function topicSettings(client: ClusterClient, survey: ClusterSurvey): Prom
 export function topicFindings(settings: ReadonlyMap<string, Settings>): MigrationFinding[] {
   const subject = 'topics';
   const findings: MigrationFinding[] = [];
-  const tiered = [...settings].filter(([, own]) => isTieredTopic(own)).map(([topic]) => topic);
-  if (tiered.length > 0) {
-    findings.push({
-      result: 'blocker',
-      subject,
-      detail: `Odradek does not serve topics in tiered storage yet, and leaves their files untouched: ${someOf(tiered)}`,
-      names: tiered,
-      advice:
-        'Do not move a broker that has replicas of tiered topics. The cluster can move only in part while it has them.',
-    });
-  }
   const topicsByProblem = new Map<string, string[]>();
   for (const [topic, own] of settings) {
     for (const [name, text] of own) {

@@ -13,7 +13,7 @@ export interface MigrationFinding {
   readonly detail: string;
   /** All topics, partitions or keys concerned. `detail` may name only the first few. */
   readonly names?: readonly string[];
-  /** What to do before the move. */
+  /** The step to take before the move. */
   readonly advice?: string;
 }
 

@@ -99,6 +99,7 @@ import { streamsGroupDescribe } from './89-streams-group-describe.ts';
 import { streamsGroupTopologyDescriptionUpdate } from './93-streams-group-topology-description-update.ts';
 import { unregisterController } from './94-unregister-controller.ts';
 import { describeCauses } from './30000-describe-causes.ts';
+import { describeTier } from './30001-describe-tier.ts';
 
 /** APIs that the active controller serves. Clients may send them to any broker, which forwards them unchanged. */
 const forwardable: readonly Handler<ControllerServices>[] = [
@@ -200,7 +201,7 @@ export const brokerHandlers: readonly Handler<BrokerServices>[] = [
 ];
 
 /** The APIs of broker listeners that Apache Kafka does not have. Only our own clients are told of them. */
-export const ownHandlers: readonly Handler<BrokerServices>[] = [describeCauses];
+export const ownHandlers: readonly Handler<BrokerServices>[] = [describeCauses, describeTier];
 
 /** The APIs that work on controller listeners, except Envelope. */
 const servedByControllers: readonly Handler<ControllerServices>[] = [

@@ -13,6 +13,7 @@ import type { NodeMetrics } from './node-metrics.ts';
 import { quotaMetrics } from './quota-metrics.ts';
 import { replicaMetrics } from './replica-metrics.ts';
 import { deadLetterMetrics, shareGroupMetrics } from './share-group-metrics.ts';
+import { tierMetrics } from './tier-metrics.ts';
 import { topicStateMetrics } from './topic-state-metrics.ts';
 import { transactionMetrics } from './transaction-metrics.ts';
 
@@ -50,6 +51,7 @@ export class BrokerMetrics {
     registry.add(transactionMetrics(runtime.clock, transactionCoordinator));
     registry.add(quotaMetrics(quotas));
     registry.add(configMetrics(broker));
+    registry.add(tierMetrics(broker));
     registry.add(diskMetrics(runtime, logManager));
     registry.add(page => broker.clientTelemetry.write(page));
   }
@@ -90,6 +92,8 @@ export class BrokerMetrics {
     }
     const lacking = this.catchUp.lacking();
     if (lacking > 0) problems.push(`${lacking} replicas are not in sync yet since the start`);
+    // A catalog or a store that fails does so on all brokers, and local records are still served.
+    if (this.broker.tier?.catalog.isStarting === true) problems.push('the catalog of remote segments is being read');
     return problems;
   }
 }

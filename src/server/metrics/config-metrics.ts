@@ -15,7 +15,7 @@ export function configMetrics(broker: BrokerServices): MetricSource {
     let seen = 0;
     for (const { log, topicPartition } of broker.replicaManager.partitions()) {
       const { topic } = topicPartition;
-      if (log === undefined && isTieredTopic(configs.topic(topic))) tiered.add(topic);
+      if (log === undefined && broker.tier === undefined && isTieredTopic(configs.topic(topic))) tiered.add(topic);
       if (log !== undefined && log.config.unreadableKeys.length > 0) suspended.add(topic);
       if (++seen % REPLICAS_PER_TURN === 0) yield;
     }
@@ -37,7 +37,7 @@ export function configMetrics(broker: BrokerServices): MetricSource {
     );
     list(
       'odradek_topic_needs_tiered_storage',
-      'A topic with remote.storage.enable=true. Its replicas on this broker are offline.',
+      'A topic with remote.storage.enable=true on a broker without tiered storage. Its replicas here are offline.',
       'topic',
       tiered,
     );

@@ -1,10 +1,9 @@
-import { type MetricPage, metricLabels } from '../../base/metric-page.ts';
+import { type MetricPage, metricLabels, SAMPLES_PER_TURN } from '../../base/metric-page.ts';
 import type { MetricSource } from '../../base/metrics-registry.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { Clock } from '../../runtime/runtime.ts';
 import { RecentRate } from './recent-rate.ts';
 
-const SAMPLES_PER_TURN = 200;
 /** Dashboards ask for the label in both spellings. */
 const FETCHER_LABELS = '{clientId="Replica",clientid="Replica"}';
 

@@ -1,12 +1,10 @@
 import { diff64 } from '../../base/int64.ts';
-import { type MetricPage, metricLabels } from '../../base/metric-page.ts';
+import { type MetricPage, metricLabels, SAMPLES_PER_TURN } from '../../base/metric-page.ts';
 import type { MetricSource } from '../../base/metrics-registry.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { TopicTraffic } from '../../replication/topic-traffic.ts';
 
-/** The number of samples to write before yielding to the event loop. */
-const SAMPLES_PER_TURN = 200;
 
 type TrafficField = [field: keyof TopicTraffic, name: string, help: string];
 

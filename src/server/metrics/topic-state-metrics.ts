@@ -1,10 +1,9 @@
-import { MetricPage, metricLabels } from '../../base/metric-page.ts';
+import { MetricPage, metricLabels, SAMPLES_PER_TURN } from '../../base/metric-page.ts';
 import type { MetricSource } from '../../base/metrics-registry.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { NO_LEADER, type PartitionRegistration } from '../../metadata/partition-registration.ts';
 import type { TopicsImage } from '../../metadata/topics-image.ts';
 
-const SAMPLES_PER_TURN = 200;
 
 const PARTITION_GAUGES: readonly [
   name: string,

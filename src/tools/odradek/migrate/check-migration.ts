@@ -25,7 +25,7 @@ export async function checkMigration(context: ToolContext, args: CheckArguments)
     const ofFiles = report === undefined ? [] : fileFindings(context.runtime.disk, report, survey);
     return {
       clusterId: survey.clusterId,
-      findings: [...(await clusterFindings(client, survey)), ...ofFiles],
+      findings: [...(await clusterFindings(client, survey, report?.config)), ...ofFiles],
     };
   });
   const has = (result: MigrationFinding['result']): boolean => findings.some(each => each.result === result);

@@ -66,7 +66,7 @@ test.each([
   expect(lines(featureFindings(new Map(Object.entries(levels))))).toEqual([expect.stringMatching(expected)]);
 });
 
-test('tiered topics block, and values without effect are warnings that name their topics', () => {
+test('values without effect are warnings that name their topics', () => {
   const settings = new Map([
     [
       'plain',
@@ -85,7 +85,6 @@ test('tiered topics block, and values without effect are warnings that name thei
     ],
   ]);
   expect(topicFindings(settings)).toMatchObject([
-    { result: 'blocker', names: ['archive'], detail: expect.stringContaining('untouched: archive') },
     { result: 'warning', detail: 'message.format.version is kept, and has no effect: old' },
     {
       result: 'warning',

@@ -1,0 +1,47 @@
+import { whyNoTier } from '../../config/tier-config.ts';
+import { DescribeTierRequest, DescribeTierResponse } from '../../protocol/messages/30001-describe-tier.ts';
+import type { Input } from '../../protocol/schema.ts';
+import { defineHandler } from './handler.ts';
+
+const PARTITIONS_PER_TURN = 200;
+/** Replaces a problem for a client that must not learn the names and addresses of the store. */
+const HIDDEN = 'to see the reason, you need Describe on the cluster';
+
+type TierPartition = NonNullable<Input<typeof DescribeTierResponse>['partitions']>[number];
+
+/** DescribeTier, 0: the state of this broker's tiered storage and backup, and of the tiered partitions that it leads. */
+export const describeTier = defineHandler({
+  request: DescribeTierRequest,
+  response: DescribeTierResponse,
+  authorize: ['Describe Topic', 'Describe Cluster'],
+  async handle(_context, { topic: wanted }, { tier, config, replicaManager, runtime }, rights) {
+    if (wanted === null) rights.require('Describe Cluster');
+    else rights.require('Describe Topic', wanted);
+    const seesCluster = rights.allowsQuietly('Describe Cluster');
+    const shown = (problem: string | undefined) => (problem === undefined ? null : seesCluster ? problem : HIDDEN);
+    if (tier === undefined) return { noTierReason: shown(whyNoTier(config) ?? 'it was off when the broker started') };
+
+    const isAsked = (topic: string): boolean =>
+      wanted === null ? rights.allowsQuietly('Describe Topic', topic) : topic === wanted;
+    const partitions: TierPartition[] = [];
+    let seen = 0;
+    for (const replica of [...replicaManager.partitions()]) {
+      const { log, topicPartition } = replica;
+      if (log === undefined || !replica.isLeader || !isAsked(topicPartition.topic)) continue;
+      const status = tier.statusOf(log);
+      if (status !== undefined) partitions.push({ ...topicPartition, ...status, problem: shown(status.problem) });
+      if (++seen % PARTITIONS_PER_TURN === 0) await new Promise<void>(resolve => runtime.timers.soon(resolve));
+    }
+    const { backup } = tier;
+    return {
+      store: seesCluster ? tier.store.objects.name : '',
+      storeProblem: shown(tier.storeProblem),
+      catalogProblem: shown(tier.catalog.problem),
+      readProblem: shown(tier.readerStats.lastError),
+      isReadOnly: tier.isReadOnly,
+      ...(backup.state === 'on' ? { backupAgeMs: Math.round(backup.ageMs), backupProblem: shown(backup.problem) } : {}),
+      unknownTopics: tier.unknownTopics.filter(({ topic }) => isAsked(topic)),
+      partitions,
+    };
+  },
+});
