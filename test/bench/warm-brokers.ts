@@ -17,6 +17,8 @@ export interface Setup {
   /** The broker has a listener with TLS beside its usual ones. Only for one node. */
   readonly hasTls?: boolean;
   readonly properties?: Readonly<Record<string, string>>;
+  /** Further properties, which name files in the folder of the brokers. */
+  propertiesIn?(folder: string): Record<string, string> | Promise<Record<string, string>>;
 }
 
 export const ONE_BROKER: Setup = { nodes: 1 };
@@ -62,7 +64,7 @@ export class WarmBrokers {
   static async start(launch: BrokerLaunch, setup: Setup): Promise<WarmBrokers> {
     const folder = temporaryFolder('bench');
     const tls = setup.hasTls ? await tlsListener(folder.path) : undefined;
-    const properties = { ...PROPERTIES, ...setup.properties };
+    const properties = { ...PROPERTIES, ...setup.properties, ...(await setup.propertiesIn?.(folder.path)) };
     const workDirectory = folder.path;
     const nodes =
       setup.nodes === 1

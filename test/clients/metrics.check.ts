@@ -10,7 +10,7 @@ import { fetchPrometheus, fetchPython, JAVA_FLAGS } from '../support/client-tool
 import { freePorts } from '../support/free-ports.ts';
 import { odradek } from '../support/odradek-process.ts';
 import { projectRoot } from '../support/project.ts';
-import { type RunningCommand, startCommand } from '../support/run-command.ts';
+import { type RunningCommand, runCommand, startCommand } from '../support/run-command.ts';
 
 /*
  * A broker that publishes its metrics, clients that push theirs, and a Prometheus that reads them: the dashboard and the
@@ -37,6 +37,7 @@ beforeAll(async () => {
     hosts: ['127.0.0.1'],
   });
   writeFileSync(join(folder.path, 'broker.pem'), privateKey + certificate);
+  mkdirSync(join(folder.path, 'tier'));
   broker = await BrokerProcess.create(odradek(), {
     workDirectory: folder.path,
     port: port!,
@@ -48,10 +49,15 @@ beforeAll(async () => {
       'ssl.keystore.type': 'PEM',
       'ssl.keystore.location': join(folder.path, 'broker.pem'),
       'metrics.listener': String(metricsPort),
+      'remote.log.storage.system.enable': 'true',
+      'remote.log.storage.url': join(folder.path, 'tier'),
+      'backup.key': 'a secret that is long enough for a backup',
     },
   });
   await broker.start();
   const { bootstrap } = broker;
+  const tiered = ['topic', 'create', 'archive', '-c', 'remote.storage.enable=true', '-b', bootstrap];
+  await runCommand(join(projectRoot, 'bin/odradek.mjs'), tiered);
   const subscription = ['--alter', '--name', 'all', '--interval', '500', '--metrics', '*'];
   await runKafkaTool('org.apache.kafka.tools.ClientMetricsCommand', [
     '--bootstrap-server',

@@ -12,7 +12,8 @@ export function tierFindings(names: readonly string[], config: KafkaConfig | und
   if (names.length === 0 || config?.processRoles.has('broker') === false) return [];
   if (config === undefined) {
     const detail = `a broker serves these topics only if Odradek can use the store in its file: ${someOf(names)}`;
-    const advice = "Check each broker's file with -c FILE: a running broker does not tell the keys of its store.";
+    const advice =
+      "Check each broker's file with -c FILE: a running broker does not tell the keys of its store.";
     return [{ result: 'warning', subject, detail, names, advice }];
   }
   const tier = tierConfigOf(config);

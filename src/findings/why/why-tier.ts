@@ -80,13 +80,15 @@ function* reasonsOfBroker({ state, error }: BrokerTierReport, suggest: Suggest):
   if (state.noTierReason !== null) {
     yield {
       answer: `there is no tiered storage: ${state.noTierReason}`,
-      advice: 'Set remote.log.storage.system.enable=true and remote.log.storage.url, and restart (docs/TIERED-STORAGE.md).',
+      advice:
+        'Set remote.log.storage.system.enable=true and remote.log.storage.url, and restart (docs/TIERED-STORAGE.md).',
     };
   }
   if (state.storeProblem !== null) {
     yield {
       answer: `the store cannot be used: ${state.storeProblem}`,
-      advice: 'Repair the store or the way to it; the brokers keep trying. Watch their disks: uncopied segments stay there.',
+      advice:
+        'Repair the store or the way to it; the brokers keep trying. Watch their disks: uncopied segments stay there.',
     };
   }
   if (state.readProblem !== null) yield { answer: `a read from the store has failed: ${state.readProblem}` };
@@ -116,7 +118,8 @@ function* partitionReasons(
 ): Generator<Reason> {
   const byProblem = new Map<string, TierPartition[]>();
   for (const each of partitions) {
-    const problem = each.problem ?? (each.isLoaded ? null : 'the leader does not know the remote segments yet');
+    const problem =
+      each.problem ?? (each.isLoaded ? null : 'the leader does not know the remote segments yet');
     if (problem === null) continue;
     if (!byProblem.has(problem)) byProblem.set(problem, []);
     byProblem.get(problem)!.push(each);
@@ -129,7 +132,8 @@ function* partitionReasons(
   if (worst === undefined) return;
   const segments = sum(lagging, each => each.copyLagSegments);
   const answer = `Copying is ${sizeText(sum(lagging, each => each.copyLagBytes))} in ${segments} segments behind: ${namesOf(lagging)}.`;
-  const isExplained = worst.problem !== null || tiers.some(each => each.isReadOnly || each.storeProblem !== null);
+  const isExplained =
+    worst.problem !== null || tiers.some(each => each.isReadOnly || each.storeProblem !== null);
   const advice =
     'Segments wait for remote.copy.lag.ms and remote.copy.lag.bytes of the topic, for the quota ' +
     'remote.log.manager.copy.max.bytes.per.second, and for open transactions: ' +
@@ -143,7 +147,8 @@ function unknownTopicReasons(tiers: readonly DescribeTierResponse[], sizeText: S
     answer:
       `The store keeps ${sizeText(Number(remoteBytes))} in ${remoteSegments} segments of a topic ${topic} with the id ` +
       `${topicId}. The cluster does not know that id, and no broker has seen the topic deleted.`,
-    advice: 'The objects of an unknown topic have its name and id in their keys. Remove them by hand if nobody needs them.',
+    advice:
+      'The objects of an unknown topic have its name and id in their keys. Remove them by hand if nobody needs them.',
   }));
 }
 
@@ -166,7 +171,8 @@ function sizeSummary(
 function backupSummary(tiers: readonly DescribeTierResponse[]): string {
   const ages = tiers.map(({ backupAgeMs }) => Number(backupAgeMs)).filter(ageMs => ageMs >= 0);
   if (ages.length === 0) return 'No backup is made (docs/BACKUP.md).';
-  const lacking = ages.length < tiers.length ? `, and ${tiers.length - ages.length} of the brokers make none` : '';
+  const lacking =
+    ages.length < tiers.length ? `, and ${tiers.length - ages.length} of the brokers make none` : '';
   return `The backup is ${durationText(Math.max(...ages))} old${lacking}.`;
 }
 

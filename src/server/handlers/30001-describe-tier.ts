@@ -18,8 +18,10 @@ export const describeTier = defineHandler({
     if (wanted === null) rights.require('Describe Cluster');
     else rights.require('Describe Topic', wanted);
     const seesCluster = rights.allowsQuietly('Describe Cluster');
-    const shown = (problem: string | undefined) => (problem === undefined ? null : seesCluster ? problem : HIDDEN);
-    if (tier === undefined) return { noTierReason: shown(whyNoTier(config) ?? 'it was off when the broker started') };
+    const shown = (problem: string | undefined) =>
+      problem === undefined ? null : seesCluster ? problem : HIDDEN;
+    if (tier === undefined)
+      return { noTierReason: shown(whyNoTier(config) ?? 'it was off when the broker started') };
 
     const isAsked = (topic: string): boolean =>
       wanted === null ? rights.allowsQuietly('Describe Topic', topic) : topic === wanted;
@@ -29,8 +31,10 @@ export const describeTier = defineHandler({
       const { log, topicPartition } = replica;
       if (log === undefined || !replica.isLeader || !isAsked(topicPartition.topic)) continue;
       const status = tier.statusOf(log);
-      if (status !== undefined) partitions.push({ ...topicPartition, ...status, problem: shown(status.problem) });
-      if (++seen % PARTITIONS_PER_TURN === 0) await new Promise<void>(resolve => runtime.timers.soon(resolve));
+      if (status !== undefined)
+        partitions.push({ ...topicPartition, ...status, problem: shown(status.problem) });
+      if (++seen % PARTITIONS_PER_TURN === 0)
+        await new Promise<void>(resolve => runtime.timers.soon(resolve));
     }
     const { backup } = tier;
     return {
@@ -39,7 +43,9 @@ export const describeTier = defineHandler({
       catalogProblem: shown(tier.catalog.problem),
       readProblem: shown(tier.readerStats.lastError),
       isReadOnly: tier.isReadOnly,
-      ...(backup.state === 'on' ? { backupAgeMs: Math.round(backup.ageMs), backupProblem: shown(backup.problem) } : {}),
+      ...(backup.state === 'on'
+        ? { backupAgeMs: Math.round(backup.ageMs), backupProblem: shown(backup.problem) }
+        : {}),
       unknownTopics: tier.unknownTopics.filter(({ topic }) => isAsked(topic)),
       partitions,
     };

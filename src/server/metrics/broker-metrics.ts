@@ -93,7 +93,8 @@ export class BrokerMetrics {
     const lacking = this.catchUp.lacking();
     if (lacking > 0) problems.push(`${lacking} replicas are not in sync yet since the start`);
     // A catalog or a store that fails does so on all brokers, and local records are still served.
-    if (this.broker.tier?.catalog.isStarting === true) problems.push('the catalog of remote segments is being read');
+    if (this.broker.tier?.catalog.isStarting === true)
+      problems.push('the catalog of remote segments is being read');
     return problems;
   }
 }

@@ -15,7 +15,8 @@ export function configMetrics(broker: BrokerServices): MetricSource {
     let seen = 0;
     for (const { log, topicPartition } of broker.replicaManager.partitions()) {
       const { topic } = topicPartition;
-      if (log === undefined && broker.tier === undefined && isTieredTopic(configs.topic(topic))) tiered.add(topic);
+      if (log === undefined && broker.tier === undefined && isTieredTopic(configs.topic(topic)))
+        tiered.add(topic);
       if (log !== undefined && log.config.unreadableKeys.length > 0) suspended.add(topic);
       if (++seen % REPLICAS_PER_TURN === 0) yield;
     }

@@ -5,7 +5,6 @@ import type { Partition } from '../../replication/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { TopicTraffic } from '../../replication/topic-traffic.ts';
 
-
 type TrafficField = [field: keyof TopicTraffic, name: string, help: string];
 
 /** The names of Apache Kafka's BrokerTopicMetrics, which it has for each topic and for all. */

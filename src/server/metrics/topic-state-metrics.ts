@@ -4,7 +4,6 @@ import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { NO_LEADER, type PartitionRegistration } from '../../metadata/partition-registration.ts';
 import type { TopicsImage } from '../../metadata/topics-image.ts';
 
-
 const PARTITION_GAUGES: readonly [
   name: string,
   help: string,

@@ -92,7 +92,8 @@ export class CatalogFetcher {
     const { channel, topicId } = this.options;
     // Even an empty answer is news for a cursor that has failed, or that needs no more records to be loaded.
     const isUrgent = cursors.some(
-      ({ isLoaded, offset, loadTarget, failure }) => failure !== undefined || (!isLoaded && offset >= loadTarget!),
+      ({ isLoaded, offset, loadTarget, failure }) =>
+        failure !== undefined || (!isLoaded && offset >= loadTarget!),
     );
     // A cursor that has failed since the wait was computed must get its next attempt in time.
     const hasFailure = this.cursors.some(({ failure }) => failure !== undefined);

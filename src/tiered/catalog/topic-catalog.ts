@@ -250,7 +250,9 @@ export class TopicCatalog implements SegmentCatalog {
   }
 
   private onProgress(): void {
-    this.isStarting &&= this.reader.cursors.some(({ isLoaded, failure }) => !isLoaded && failure === undefined);
+    this.isStarting &&= this.reader.cursors.some(
+      ({ isLoaded, failure }) => !isLoaded && failure === undefined,
+    );
     if (!this.isRepairing && this.nextToRepair() !== undefined) void this.repair();
     this.watchProblems();
   }

@@ -36,6 +36,9 @@ const isRunbook = (text: string): boolean =>
 /** test/migration/site.ts runs these. */
 const isMigration = (place: string): boolean => place.startsWith('docs/MIGRATION.md');
 
+/** test/unit/server/tier/operator-view.slow.test.ts runs these, on a broker with a tier. */
+const isOfTier = (place: string): boolean => place.startsWith('docs/TIERED-STORAGE.md');
+
 test('each snippet is run by some test', () => {
   // The other snippets with these words are run by test/clients/document-snippets.check.ts.
   const elsewhere =
@@ -66,6 +69,7 @@ test('each snippet is run by some test', () => {
   const left = documentSnippets().filter(
     ({ place, text }) =>
       !isMigration(place) &&
+      !isOfTier(place) &&
       !isRunbook(text) &&
       !elsewhere.test(text) &&
       !read.test(text) &&
@@ -111,8 +115,8 @@ describe('a snippet', { timeout: 200_000 }, () => {
         esac
         '${process.execPath}' '${projectRoot}/bin/odradek.mjs' "$@" -b ${cluster.bootstrapServers}
       }`;
-    const texts = documentSnippets().flatMap(({ text }) =>
-      QUESTIONS.test(text) && !isRunbook(text) ? [text] : [],
+    const texts = documentSnippets().flatMap(({ place, text }) =>
+      QUESTIONS.test(text) && !isRunbook(text) && !isOfTier(place) ? [text] : [],
     );
     expect(texts.length).toBeGreaterThan(3);
     let program = [odradek, ...texts].join('\n').replaceAll(/^bin\/odradek\.mjs /gm, 'odradek ');

@@ -3,7 +3,12 @@ import { type CatalogRecord, decodeCatalogRecord } from '../../../tiered/catalog
 import type { RecordReader } from './record-texts.ts';
 
 /** Apache Kafka's names of the states, by their numbers. */
-const SEGMENT_STATES = ['COPY_SEGMENT_STARTED', 'COPY_SEGMENT_FINISHED', 'DELETE_SEGMENT_STARTED', 'DELETE_SEGMENT_FINISHED'];
+const SEGMENT_STATES = [
+  'COPY_SEGMENT_STARTED',
+  'COPY_SEGMENT_FINISHED',
+  'DELETE_SEGMENT_STARTED',
+  'DELETE_SEGMENT_FINISHED',
+];
 const DELETION_STATES = ['DELETE_PARTITION_MARKED', 'DELETE_PARTITION_STARTED', 'DELETE_PARTITION_FINISHED'];
 
 /** The records of `__remote_log_metadata`, in the words of Apache Kafka's tool. */
@@ -22,12 +27,19 @@ function textOf(record: CatalogRecord): string {
   const partition = `${record.partition.topicId}:${record.partition.topic}-${record.partition.partition}`;
   if (record.type === 'deletion') {
     const state = DELETION_STATES[record.state];
-    return javaText('RemotePartitionDeleteMetadata', { topicPartition: partition, state, eventTimestampMs, brokerId });
+    return javaText('RemotePartitionDeleteMetadata', {
+      topicPartition: partition,
+      state,
+      eventTimestampMs,
+      brokerId,
+    });
   }
   const remoteLogSegmentId = javaText('RemoteLogSegmentId', { topicIdPartition: partition, id: record.id });
   const state = SEGMENT_STATES[record.state];
   const customMetadata =
-    record.customMetadata === null ? 'Optional.empty' : `Optional[CustomMetadata{${record.customMetadata.length} bytes}]`;
+    record.customMetadata === null
+      ? 'Optional.empty'
+      : `Optional[CustomMetadata{${record.customMetadata.length} bytes}]`;
   if (record.type === 'update') {
     const fields = { remoteLogSegmentId, customMetadata, state, eventTimestampMs, brokerId };
     return javaText('RemoteLogSegmentMetadataUpdate', fields);

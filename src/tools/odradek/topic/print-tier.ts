@@ -30,5 +30,7 @@ export function printTier(context: ToolContext, topic: string, partitions: reado
 
 function amountText(bytes: number | null, segments: number | null): string {
   if (bytes === null || segments === null) return UNKNOWN;
-  return segments === 0 ? 'nothing' : `${bytesText(bytes)} in ${segments} segment${segments === 1 ? '' : 's'}`;
+  return segments === 0
+    ? 'nothing'
+    : `${bytesText(bytes)} in ${segments} segment${segments === 1 ? '' : 's'}`;
 }

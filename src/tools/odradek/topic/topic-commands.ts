@@ -1,3 +1,4 @@
+import { InternalTopic } from '../../../metadata/topic-name.ts';
 import { Errors, KafkaError } from '../../../protocol/errors.ts';
 import { alterConfigs, ConfigType, describeConfigs, isSet } from '../../../client/admin/configs.ts';
 import {
@@ -7,6 +8,7 @@ import {
   describeTopics,
   listTopics,
   type TopicPartitionState,
+  type TopicState,
 } from '../../../client/admin/topics.ts';
 import { describeTopicTier } from '../../../client/admin/tier.ts';
 import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
@@ -36,7 +38,10 @@ const list = command({
   },
   async run(context, args) {
     const all = await withCluster(context, args, listTopics);
-    const topics = all.filter(({ isInternal }) => args.internal || !isInternal);
+    // Brokers do not flag the catalog of the tier as internal.
+    const isOwn = ({ name, isInternal }: TopicState) =>
+      isInternal || name === InternalTopic.REMOTE_LOG_METADATA;
+    const topics = all.filter(topic => args.internal || !isOwn(topic));
     const lines = topics.map(({ name, id, isInternal, partitions }) => ({
       name,
       id,
@@ -68,7 +73,8 @@ function stateOf(topic: { readonly withoutLeader: number; readonly underReplicat
 
 const describe = command({
   usage: 'describe <topics..>',
-  summary: 'show the partitions of topics, their part in tiered storage, and what is set in their configurations',
+  summary:
+    'show the partitions of topics, their part in tiered storage, and what is set in their configurations',
   positionals: TOPICS,
   options: READ_OPTIONS,
   async run(context, args) {

@@ -9,7 +9,10 @@ const AIVEN = {
   'rsm.config.storage.s3.bucket.name': 'archive',
   'rsm.config.storage.s3.endpoint.url': 'http://127.0.0.1:9',
 };
-const KEYS = { 'rsm.config.storage.aws.access.key.id': 'id', 'rsm.config.storage.aws.secret.access.key': 'secret' };
+const KEYS = {
+  'rsm.config.storage.aws.access.key.id': 'id',
+  'rsm.config.storage.aws.secret.access.key': 'secret',
+};
 
 function configOf(properties: Record<string, string>) {
   const overrides = Object.entries({
@@ -25,8 +28,18 @@ function configOf(properties: Record<string, string>) {
 test.each([
   ['a store that Odradek knows', { ...AIVEN, ...KEYS }, 'ok', 'orders'],
   ['no credentials of its own', AIVEN, 'blocker', 'AWS_ACCESS_KEY_ID'],
-  ['encrypted objects', { ...AIVEN, ...KEYS, 'rsm.config.encryption.enabled': 'true' }, 'blocker', 'encryption'],
-  ['another plug-in', { ...AIVEN, 'remote.log.storage.manager.class.name': 'com.example.Store' }, 'blocker', 'example'],
+  [
+    'encrypted objects',
+    { ...AIVEN, ...KEYS, 'rsm.config.encryption.enabled': 'true' },
+    'blocker',
+    'encryption',
+  ],
+  [
+    'another plug-in',
+    { ...AIVEN, 'remote.log.storage.manager.class.name': 'com.example.Store' },
+    'blocker',
+    'example',
+  ],
   ['no tier', {}, 'blocker', 'remote.log.storage.system.enable is false'],
 ])('a broker with %s', (_, properties, result, word) => {
   expect(tierFindings(['orders'], configOf(properties))).toMatchObject([

@@ -1,10 +1,18 @@
 import { uuidFromBytes } from '../../../../src/base/uuid.ts';
-import { type RemoteSegment, SegmentState, type TopicIdPartition } from '../../../../src/tiered/remote-segment.ts';
+import {
+  type RemoteSegment,
+  SegmentState,
+  type TopicIdPartition,
+} from '../../../../src/tiered/remote-segment.ts';
 
 export const ORDERS: TopicIdPartition = { topicId: 'q1Sh-9_ISia_zwGINzRvyQ', topic: 'orders', partition: 7 };
 
 /** The segment with the offsets from `100 * number` on, in the state COPY_STARTED. Its id follows from `number`. */
-export function segmentOf(partition: TopicIdPartition, number: number, more?: Partial<RemoteSegment>): RemoteSegment {
+export function segmentOf(
+  partition: TopicIdPartition,
+  number: number,
+  more?: Partial<RemoteSegment>,
+): RemoteSegment {
   const id = Buffer.alloc(16, 7);
   id.writeInt32BE(number, 12);
   return {

@@ -79,7 +79,9 @@ test('kafka-dump-log.sh skips a record that it cannot read', () => {
 
 test("a partition's records go where Apache Kafka's partitioner puts them", () => {
   const placesOf = (topicId: string) =>
-    [0, 1, 2, 7, 999, 2147483647].map(partition => catalogPartitionOf({ topicId, topic: 'x', partition }, 50));
+    [0, 1, 2, 7, 999, 2147483647].map(partition =>
+      catalogPartitionOf({ topicId, topic: 'x', partition }, 50),
+    );
   expect(placesOf(ORDERS.topicId)).toEqual([42, 33, 19, 36, 34, 35]);
   expect(placesOf(ID)).toEqual([18, 10, 47, 26, 12, 23]);
 });
@@ -114,8 +116,13 @@ test('changed and cut records are decoded or refused, and nothing else is thrown
 });
 
 test('many records are split into batches that a broker accepts, and a group stays together', () => {
-  const groups = Array.from({ length: 4000 }, (_, number) => finishedSegmentRecords(segmentOf(ORDERS, number)));
+  const groups = Array.from({ length: 4000 }, (_, number) =>
+    finishedSegmentRecords(segmentOf(ORDERS, number)),
+  );
   const batches = Array.from(catalogBatches(groups, 0), bytes => new RecordBatch(bytes));
-  expect(batches.map(({ count, sizeInBytes }) => count % 2 === 0 && sizeInBytes < 1_000_000)).toEqual([true, true]);
+  expect(batches.map(({ count, sizeInBytes }) => count % 2 === 0 && sizeInBytes < 1_000_000)).toEqual([
+    true,
+    true,
+  ]);
   expect(batches[0]!.count + batches[1]!.count).toBe(8000);
 });

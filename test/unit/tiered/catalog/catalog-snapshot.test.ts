@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
 import { MalformedError } from '../../../../src/base/byte-reader.ts';
-import { readCatalogSnapshot, writeCatalogSnapshot } from '../../../../src/tiered/catalog/catalog-snapshot.ts';
+import {
+  readCatalogSnapshot,
+  writeCatalogSnapshot,
+} from '../../../../src/tiered/catalog/catalog-snapshot.ts';
 import { PartitionDeletion, type PartitionSegments } from '../../../../src/tiered/catalog/segment-catalog.ts';
 import { MemoryDisk } from '../../../support/memory-disk.ts';
 import { ORDERS, segmentOf } from './catalog-fixture.ts';
@@ -39,7 +42,9 @@ test('a snapshot of several blocks gives back what was written', async () => {
     ordersWith(2500),
     {
       partition: other,
-      segments: [segmentOf(other, 0, { epochs, endOffset: 2n ** 61n, customMetadata: Buffer.from('key'), state: 2 })],
+      segments: [
+        segmentOf(other, 0, { epochs, endOffset: 2n ** 61n, customMetadata: Buffer.from('key'), state: 2 }),
+      ],
       deletion: PartitionDeletion.MARKED,
     },
     { partition: { ...ORDERS, partition: 9 }, segments: [], deletion: PartitionDeletion.FINISHED },
@@ -54,7 +59,9 @@ test('a snapshot that is cut, changed or zeroed at any byte is refused', async (
     const changed = Buffer.from(whole);
     changed[position]! ^= 0x40;
     const zeroed = Buffer.from(whole).fill(0, position);
-    for (const content of [whole.subarray(0, position), changed, zeroed].filter(each => !each.equals(whole))) {
+    for (const content of [whole.subarray(0, position), changed, zeroed].filter(
+      each => !each.equals(whole),
+    )) {
       disk.setContent(PATH, content);
       await expect(readCatalogSnapshot(disk, PATH)).rejects.toThrow(MalformedError);
     }

@@ -42,7 +42,10 @@ class OpenCatalog {
   private readonly broker: BrokerServices;
   private readonly publishing: NodeJS.Timeout;
 
-  constructor(broker: BrokerServices, { snapshotPath = join(folder, String(snapshots++)), timeoutMs = 20_000 } = {}) {
+  constructor(
+    broker: BrokerServices,
+    { snapshotPath = join(folder, String(snapshots++)), timeoutMs = 20_000 } = {},
+  ) {
     const { runtime, config, nodeId: brokerId } = broker;
     const channel = new BrokerCatalogChannel(broker, (purpose, maxFrameBytes) =>
       interBrokerClient(runtime, this.logger, config, { purpose, maxFrameBytes, tls: undefined }),
@@ -57,7 +60,8 @@ class OpenCatalog {
     this.channel = channel;
     this.broker = broker;
     this.snapshotPath = snapshotPath;
-    const publish = () => this.catalog.onMetadataUpdate(new MetadataDelta(broker.metadata()), broker.metadata());
+    const publish = () =>
+      this.catalog.onMetadataUpdate(new MetadataDelta(broker.metadata()), broker.metadata());
     publish();
     this.publishing = setInterval(publish, 5);
     this.catalog.start();
@@ -66,7 +70,9 @@ class OpenCatalog {
 
   /** `number:state` of each segment. */
   states(partition: TopicIdPartition): string[] | undefined {
-    return this.catalog.of(partition)?.segments.map(({ startOffset, state }) => `${Number(startOffset) / 100}:${state}`);
+    return this.catalog
+      .of(partition)
+      ?.segments.map(({ startOffset, state }) => `${Number(startOffset) / 100}:${state}`);
   }
 
   async shows(partition: TopicIdPartition, states: string[] | undefined): Promise<void> {
@@ -83,7 +89,9 @@ class OpenCatalog {
   async append(partition: TopicIdPartition, batch: Buffer): Promise<number> {
     const { id, partitions } = this.broker.metadata().topics.topic(TOPIC)!;
     const index = homeOf(partition);
-    return Number(await this.channel.append(partitions[index]!.leader, id, index, batch)) + batch.readInt32BE(57);
+    return (
+      Number(await this.channel.append(partitions[index]!.leader, id, index, batch)) + batch.readInt32BE(57)
+    );
   }
 
   async close(): Promise<void> {
@@ -125,11 +133,15 @@ afterAll(() => rmSync(folder, { recursive: true }));
 describe('on one broker', () => {
   let broker: TestBroker;
   let topics = 0;
-  const newPartition = async () => (await newTopic(broker.bootstrap, broker.services, `topic-${topics++}`))(0);
+  const newPartition = async () =>
+    (await newTopic(broker.bootstrap, broker.services, `topic-${topics++}`))(0);
 
   async function deleteBelow(partition: TopicIdPartition, offset: number): Promise<void> {
     const file = join(folder, 'offsets.json');
-    writeFileSync(file, JSON.stringify({ version: 1, partitions: [{ topic: TOPIC, partition: homeOf(partition), offset }] }));
+    writeFileSync(
+      file,
+      JSON.stringify({ version: 1, partitions: [{ topic: TOPIC, partition: homeOf(partition), offset }] }),
+    );
     await tool(broker.bootstrap, 'kafka-delete-records', '--offset-json-file', file);
   }
 
@@ -150,7 +162,10 @@ describe('on one broker', () => {
     expect(own.states(partition)).toEqual([`0:${COPY_STARTED}`]);
     const { topics, configs } = broker.services.metadata();
     expect(topics.topic(TOPIC)!.partitions.map(({ replicas }) => replicas)).toEqual([[1], [1], [1]]);
-    expect(Object.fromEntries(configs.topic(TOPIC))).toMatchObject({ 'retention.ms': '-1', 'cleanup.policy': 'delete' });
+    expect(Object.fromEntries(configs.topic(TOPIC))).toMatchObject({
+      'retention.ms': '-1',
+      'cleanup.policy': 'delete',
+    });
     for (const state of [COPY_FINISHED, DELETE_STARTED]) {
       await own.catalog.update(partition, [segmentOf(partition, 0).id], state);
       expect(own.states(partition)).toEqual([`0:${state}`]);
@@ -165,7 +180,10 @@ describe('on one broker', () => {
     const own = new OpenCatalog(broker.services);
     const key = Buffer.from('key');
     const value = encodeCatalogRecord({ ...segmentOf(partition, 0), type: 'segment' });
-    await own.append(partition, batchOf({ key, value: null }, { value: Buffer.from('hello') }, { key, value }));
+    await own.append(
+      partition,
+      batchOf({ key, value: null }, { value: Buffer.from('hello') }, { key, value }),
+    );
     await own.catalog.catchUp(partition);
     expect(own.states(partition)).toEqual(['0:0']);
   });
@@ -203,7 +221,9 @@ describe('on one broker', () => {
     await own.copy(neighbour, 5);
     expect(own.states(partition)).toBeUndefined();
     expect(own.catalog.partitions()).not.toContainEqual(partition);
-    await expect(own.catalog.add(segmentOf(partition, 2))).rejects.toMatchObject({ code: Errors.INVALID_RECORD });
+    await expect(own.catalog.add(segmentOf(partition, 2))).rejects.toMatchObject({
+      code: Errors.INVALID_RECORD,
+    });
     expect(own.catalog.problem).toContain(`stopped for ${partition.topic}-0`);
     expect(own.catalog.problem).toContain(`${TOPIC}-${homeOf(partition)} below offset ${end}`);
 
@@ -237,7 +257,10 @@ describe('on one broker', () => {
     const first = new OpenCatalog(broker.services);
     await first.catalog.add(segmentOf(partition, 0));
     const file = join(broker.directory, `${TOPIC}-${homeOf(partition)}`);
-    const segmentFile = readdirSync(file).filter(name => name.endsWith('.log')).sort().at(-1)!;
+    const segmentFile = readdirSync(file)
+      .filter(name => name.endsWith('.log'))
+      .sort()
+      .at(-1)!;
     const before = readFileSync(join(file, segmentFile));
     await first.catalog.update(partition, [segmentOf(partition, 0).id], COPY_FINISHED);
     await first.copy(partition, 1);
@@ -291,14 +314,17 @@ describe('on three brokers', () => {
   async function partitionOn(leader: number, topic: string): Promise<TopicIdPartition> {
     const partitionOf = await newTopic(cluster.node(1).bootstrap, servicesOf(1), topic);
     const { partitions } = servicesOf(1).metadata().topics.topic(TOPIC)!;
-    for (let index = 0; ; index++) if (partitions[homeOf(partitionOf(index))]!.leader === leader) return partitionOf(index);
+    for (let index = 0; ; index++)
+      if (partitions[homeOf(partitionOf(index))]!.leader === leader) return partitionOf(index);
   }
 
   test("each broker sees the others' writes, and an idle one sends nothing", async () => {
     const catalogs = [1, 2, 3].map(id => new OpenCatalog(servicesOf(id)));
     const partition = (await newTopic(cluster.node(1).bootstrap, servicesOf(1), 'shared'))(0);
     for (const [number, own] of catalogs.entries()) await own.copy(partition, number);
-    const many = Array.from({ length: 5000 }, (_, number) => finishedSegmentRecords(segmentOf(partition, number)));
+    const many = Array.from({ length: 5000 }, (_, number) =>
+      finishedSegmentRecords(segmentOf(partition, number)),
+    );
     for (const batch of catalogBatches(many, Date.now())) await catalogs[0]!.append(partition, batch);
     await Promise.all(catalogs.map(({ catalog }) => catalog.catchUp(partition)));
     expect(catalogs.map(each => each.states(partition)?.length)).toEqual([5000, 5000, 5000]);
