@@ -1,4 +1,4 @@
-import { add64, compare64, diff64, max64, type Offset } from '../../base/int64.ts';
+import { add64, compare64, diff64, type LeaderEpoch, max64, type Offset } from '../../base/int64.ts';
 import type { LogConfig } from '../../config/log-config.ts';
 import type { ClosedSegment } from '../../log/segment-copy.ts';
 import type { Lineage } from '../lineage.ts';
@@ -109,6 +109,8 @@ export interface DeletionFacts {
   /** All segments of the partition, in any state. */
   readonly segments: readonly RemoteSegment[];
   readonly lineage: Lineage;
+  readonly leaderEpoch: LeaderEpoch;
+  readonly logStartOffset: Offset;
   /** The lowest log start offset of the in-sync replicas: no later leader serves records below it. */
   readonly agreedStart: Offset;
   /** Whether the topic has given up its tier, and all in-sync replicas have moved their log start for that. */
@@ -128,7 +130,7 @@ export interface DeletionFacts {
  * | state          | removed if                                                                          |
  * |----------------|-------------------------------------------------------------------------------------|
  * | DELETE_STARTED | always                                                                              |
- * | COPY_FINISHED  | below the agreed start; or outside the lineage and older than `retention.ms`        |
+ * | COPY_FINISHED  | below the agreed start; or of a lost lineage and older than `retention.ms`          |
  * | COPY_STARTED   | its upload has failed; or it is over, and the log does not need the segment any more |
  *
  * A copy whose COPY_FINISHED may still arrive goes only when finished segments have its offsets. Between that record
@@ -140,6 +142,9 @@ export function deletableSegments(facts: DeletionFacts, nowMs: number): RemoteSe
   const isExpiredStranger = (segment: RemoteSegment): boolean => {
     if (retentionMs < 0 || segment.maxTimestamp < 0) return false;
     if (diff64(nowMs, segment.maxTimestamp) <= retentionMs) return false;
+    // Segments below the own log start, and those of a later leader, are outside the lineage too, but others may need them.
+    const isOfLaterLeader = (segment.epochs.at(-1)?.epoch ?? -1) >= facts.leaderEpoch;
+    if (segment.endOffset < facts.logStartOffset || isOfLaterLeader) return false;
     inLineage ??= new Set(lineage.segments.map(({ id }) => id));
     return !inLineage.has(segment.id);
   };

@@ -33,6 +33,7 @@ export class ReplicaTerm {
   readonly log: UnifiedLog;
   readonly remote: ReplicaRemoteLog;
   readonly isLeader: boolean;
+  readonly leaderEpoch: LeaderEpoch;
   /** Monotonic clock. */
   readonly beganMs: number;
   /** Whether the catalog has all that was written before the term began. */
@@ -46,7 +47,6 @@ export class ReplicaTerm {
   /** Sentences for the operator. */
   readonly problems: { [Kind in WorkKind]?: string | undefined } = {};
   private readonly replica: TierReplica;
-  private readonly leaderEpoch: LeaderEpoch;
   private readonly onHighWatermark: () => void;
   private isEnded = false;
 

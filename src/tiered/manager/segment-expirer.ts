@@ -145,7 +145,9 @@ export class SegmentExpirer {
     };
     const isGivenUp = !remoteStorageEnable && remoteDeleteOnDisable && agreedStart >= log.localLogStartOffset;
     const { retentionMs } = remoteLimits(log.config);
-    return deletableSegments({ segments, lineage, agreedStart, isGivenUp, retentionMs, uploadOf }, clock.wallMs());
+    const own = { leaderEpoch: term.leaderEpoch, logStartOffset: log.logStartOffset };
+    const facts = { segments, lineage, ...own, agreedStart, isGivenUp, retentionMs, uploadOf };
+    return deletableSegments(facts, clock.wallMs());
   }
 }
 
