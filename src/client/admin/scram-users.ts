@@ -22,7 +22,8 @@ export async function describeScramUsers(
   const { results } = await client.ask(
     'describe the SCRAM credentials of users',
     { request: DescribeUserScramCredentialsRequest, response: DescribeUserScramCredentialsResponse },
-    { users: names === undefined || names.length === 0 ? null : names.map(name => ({ name })) },
+    // An empty list and null both mean all users. Apache Kafka sends no answer when it denies a request with null.
+    { users: (names ?? []).map(name => ({ name })) },
     topLevel,
   );
   return results.flatMap(({ user, errorCode, errorMessage, credentialInfos }) => {
