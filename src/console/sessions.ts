@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { describeCluster } from '../client/cluster/cluster-nodes.ts';
 import { Errors } from '../protocol/errors.ts';
 import type { Timer } from '../runtime/runtime.ts';
 import type { Login } from './api.ts';
@@ -105,7 +106,7 @@ export class Sessions {
     const session = new UserSession(this.settings, { mechanism, user, password });
     this.loggingIn.add(session);
     try {
-      await session.client.brokers();
+      await describeCluster(session.client);
       return session;
     } catch (error) {
       session.close();

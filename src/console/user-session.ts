@@ -34,6 +34,8 @@ export class UserSession {
   /** `null` for a session that a token has opened. */
   readonly user: string | null;
   readonly client: ClusterClient;
+  /** For questions to the active controller. Without one they wait, and would hold up the requests behind them. */
+  readonly quorumClient: ClusterClient;
   /** The changes that were previewed, by the id of their preview. */
   readonly previews: ExpiringMap<() => Promise<Done>>;
   readonly histories: ExpiringMap<Series>;
@@ -58,13 +60,8 @@ export class UserSession {
             this.refusal = refusal;
             this.close();
           });
-    this.client = new ClusterClient(
-      runtime,
-      silentLogger,
-      bootstrap,
-      { ...security, sasl: this.login },
-      { retryTimeoutMs: RETRY_TIMEOUT_MS },
-    );
+    this.client = this.connect(bootstrap, { retryTimeoutMs: RETRY_TIMEOUT_MS });
+    this.quorumClient = this.connect(bootstrap, { retryTimeoutMs: RETRY_TIMEOUT_MS });
     this.cache = new ExpiringMap(runtime.clock, CACHE_MAX);
     this.previews = new ExpiringMap(runtime.clock, PREVIEWS_MAX);
     this.histories = new ExpiringMap(runtime.clock, HISTORIES_MAX);
@@ -103,8 +100,7 @@ export class UserSession {
    * close when `signal` is aborted, or the session ends.
    */
   streamClient(signal: AbortSignal): ClusterClient {
-    const { runtime, bootstrap, security } = this.settings;
-    const client = new ClusterClient(runtime, silentLogger, bootstrap, { ...security, sasl: this.login });
+    const client = this.connect(this.client.knownAddresses);
     const close = (): void => {
       client.close();
       this.streamClients.delete(client);
@@ -120,7 +116,12 @@ export class UserSession {
   }
 
   close(): void {
-    for (const client of [this.client, ...this.streamClients]) client.close();
+    for (const client of [this.client, this.quorumClient, ...this.streamClients]) client.close();
+  }
+
+  private connect(addresses: readonly HostAndPort[], options: { retryTimeoutMs?: number } = {}): ClusterClient {
+    const { runtime, security } = this.settings;
+    return new ClusterClient(runtime, silentLogger, addresses, { ...security, sasl: this.login }, options);
   }
 }
 

@@ -111,6 +111,11 @@ export class ClusterClient {
     });
   }
 
+  /** The addresses that {@link ask} uses, for a further client of the same cluster. */
+  get knownAddresses(): readonly HostAndPort[] {
+    return this.addresses;
+  }
+
   get isClosed(): boolean {
     return this.closed;
   }

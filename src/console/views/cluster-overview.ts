@@ -2,7 +2,7 @@ import { durationText } from '../../base/time-text.ts';
 import { versionOf } from '../../client/admin/describe-broker.ts';
 import type { LogDirDescription } from '../../client/admin/log-dirs.ts';
 import { isSilent, type QuorumHealth, quorumHealth } from '../../client/admin/quorum-health.ts';
-import { listReassignments } from '../../client/admin/reassignments.ts';
+import { listReassignments, type Reassignment } from '../../client/admin/reassignments.ts';
 import type { TopicState } from '../../client/admin/topics.ts';
 import { Errors, errorName, KafkaError } from '../../protocol/errors.ts';
 import type { BrokerRow, Cluster, Disk, Health, Quorum, Trouble } from '../api.ts';
@@ -14,17 +14,18 @@ import { clusterOf, disksOf, healthOf, topicsOf } from './inventory.ts';
 const FREE_SHARE_MIN = 0.1;
 /** The most topics that get a trouble of their own, for each kind. */
 const LISTED_MAX = 10;
+/** A broker holds a request for the controller much longer than this while the quorum has no leader. */
+const CONTROLLER_PATIENCE_MS = 3_000;
 
 /** Each part that the cluster denies or cannot give is absent alone. */
 export async function clusterOverview(session: UserSession): Promise<Cluster> {
   const { client } = session;
   const cluster = await clusterOf(session);
-  const [topics, disks, versions, health, reassigning] = await Promise.all([
+  const [topics, disks, versions, [health, reassigning]] = await Promise.all([
     topicsOf(session),
     disksOf(session),
     Promise.all(cluster.brokers.map(each => (each.fenced ? null : versionOf(client, each.id, each)))),
-    orRefusal(quorumHealth(client)),
-    ifGiven(listReassignments(client)),
+    askController(session),
   ]);
   const partitions = topics.flatMap(topic => topic.partitions);
   const brokers = cluster.brokers.map((broker, index): BrokerRow => {
@@ -59,6 +60,20 @@ export async function clusterOverview(session: UserSession): Promise<Cluster> {
     },
     troubles: troubles.sort((a, b) => Number(b.severity === 'error') - Number(a.severity === 'error')),
   };
+}
+
+/** Resolves to the state of the quorum and the reassignments, or to an error in their place if they take too long. */
+function askController(session: UserSession): Promise<[QuorumHealth | KafkaError, Reassignment[] | undefined]> {
+  const { client, quorumClient } = session;
+  for (const address of client.knownAddresses) quorumClient.remember(address);
+  const answers = session.cached('controller', () =>
+    Promise.all([orRefusal(quorumHealth(quorumClient)), ifGiven(listReassignments(quorumClient))]),
+  );
+  const late = new KafkaError(Errors.REQUEST_TIMED_OUT, 'No active controller has answered');
+  return new Promise((resolve, reject) => {
+    const timer = client.runtime.timers.after(CONTROLLER_PATIENCE_MS, () => resolve([late, undefined]));
+    answers.then(resolve, reject).finally(() => timer.cancel());
+  });
 }
 
 function diskOf({ path, errorCode, totalBytes, usableBytes, isCordoned, replicas }: LogDirDescription): Disk {

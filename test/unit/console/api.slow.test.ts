@@ -2,13 +2,14 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { type Cluster, createCluster } from '../../../src/cluster/create-cluster.ts';
 import { ConsoleClient } from '../../support/console-client.ts';
 import { startTestConsole } from '../../support/test-console.ts';
+import { searched } from './console-fixture.ts';
 import { DATA_PROPERTIES, describeData } from './data-suite.ts';
 
 describe('with one broker', () => {
   let cluster: Cluster;
 
   beforeAll(async () => {
-    cluster = await createCluster({ brokers: 1, properties: DATA_PROPERTIES });
+    cluster = await createCluster({ brokers: 1, tiered: true, properties: DATA_PROPERTIES });
   });
   afterAll(() => cluster.close());
 
@@ -22,6 +23,28 @@ describe('with one broker', () => {
       code: 'unsupported',
       advice: expect.stringContaining('authorizer.class.name'),
     });
+  });
+
+  test('a tiered topic shows its remote part, and its records come from there', async () => {
+    const served = await startTestConsole({ bootstrap: cluster.bootstrapServers });
+    onTestFinished(() => served.close());
+    const api = await ConsoleClient.open(served.link());
+    const topic = 'tiered';
+    const settings = { 'remote.storage.enable': 'true', 'segment.bytes': '1048576', 'local.retention.ms': '1' };
+    const configs = Object.entries(settings).map(([name, value]) => ({ name, value }));
+    await api.call('POST /api/create-topic', { topic, configs });
+    for (const letter of 'ab') await api.call('POST /api/produce', { topic, records: [{ value: letter.repeat(600_000) }] });
+    await expect
+      .poll(async () => Number((await api.call('GET /api/topic', { topic })).tier?.remoteOnlyRecords))
+      .toBeGreaterThan(0);
+    const { tiered, tier } = await api.call('GET /api/topic', { topic });
+    expect(tiered).toBe(true);
+    expect(tier!.remoteBytes).toBeGreaterThan(600_000);
+    const [partition] = (await api.call('GET /api/topic-partitions', { topic })).rows;
+    expect(Number(partition!.localStartOffset)).toBeGreaterThan(Number(partition!.startOffset));
+    const { records, end } = await searched(api, { topic, text: 'aaa' });
+    expect(records).toMatchObject([{ offset: '0' }]);
+    expect(end.remote).toBeGreaterThan(0);
   });
 
   test('streams are limited, free their place when they are closed, and end with their session', async () => {
@@ -44,9 +67,9 @@ describe('with one broker', () => {
   });
 });
 
-test('the console of a cluster shows what is wrong when a broker has died, and ends with the cluster', async () => {
+test('the console of a cluster shows what is wrong when a broker and the controller have died, and ends with the cluster', async () => {
   const topics = { copied: { replicationFactor: 2 }, single: { partitions: 2, replicationFactor: 1 } };
-  const cluster = await createCluster({ brokers: 2, topics, console: true });
+  const cluster = await createCluster({ brokers: 2, controllers: 1, topics, console: true });
   onTestFinished(() => cluster.close());
   const link = cluster.consoleUrl!;
   const api = await ConsoleClient.open(link);
@@ -70,6 +93,14 @@ test('the console of a cluster shows what is wrong when a broker has died, and e
     { name: 'single', health: 'offline', records: null },
     { name: 'copied', health: 'under-replicated', records: '0' },
   ]);
+  await cluster.controllers[0]!.kill();
+  await expect
+    .poll(() => api.call('GET /api/cluster', {}), { interval: 200 })
+    .toMatchObject({
+      topics: 2,
+      quorum: { absent: expect.any(String) },
+      troubles: expect.arrayContaining([expect.objectContaining({ message: 'No active controller answers.' })]),
+    });
   await cluster.close();
   await expect(api.call('GET /api/session', {})).rejects.toThrow('ECONNREFUSED');
 });

@@ -30,6 +30,13 @@ export const DATA_PROPERTIES = {
   'group.share.heartbeat.interval.ms': '100',
 };
 
+async function firstRecords(consumer: ShareConsumer) {
+  for (;;) {
+    const records = await consumer.poll(50);
+    if (records.length > 0) return records;
+  }
+}
+
 /** The pages and actions of the API against one broker without logins, which may be Apache Kafka. */
 export function describeData(bootstrap: () => string, isOdradek: boolean): void {
   let served: TestConsole;
@@ -285,9 +292,7 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
       await alterConfigs(client, ConfigType.group, 'workers', new Map(Object.entries(settings)));
       await awaitPropagation(client);
       const consumer = new ShareConsumer(client, 'workers', 'jobs');
-      let records = await consumer.poll(50);
-      while (records.length === 0) records = await consumer.poll(50);
-      await consumer.acknowledge(records, AcknowledgeType.REJECT);
+      await consumer.acknowledge(await firstRecords(consumer), AcknowledgeType.REJECT);
       await consumer.close();
       await expect
         .poll(async () => (await searched(api, { topic: 'dlq.jobs' })).records)
@@ -350,7 +355,7 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
       );
       await awaitPropagation(client);
       const share = new ShareConsumer(client, 'kind-share', 'kinds');
-      while ((await share.poll(50)).length === 0);
+      await share.acknowledge((await firstRecords(share)).slice(0, 1), AcknowledgeType.ACCEPT);
       await refresh();
       const row = { members: 1, topics: ['kinds'], problem: null };
       await expect
@@ -358,7 +363,7 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
         .toMatchObject([
           { ...row, id: 'kind/../classic', kind: 'classic', state: 'Stable', lag: '1' },
           { ...row, id: 'kind-consumer', kind: 'consumer', lag: null },
-          { ...row, id: 'kind-share', kind: 'share', lag: '2' },
+          { ...row, id: 'kind-share', kind: 'share', lag: '1' },
           { ...row, id: 'kind-streams', kind: 'streams' },
         ]);
       for (const group of ['kind/../classic', 'kind-consumer', 'kind-share', 'kind-streams']) {

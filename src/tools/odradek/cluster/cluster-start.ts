@@ -1,8 +1,7 @@
 import { join, resolve } from 'node:path';
-import { loadConfig } from '../../../nodes/configuration-files.ts';
+import { readNodes } from '../../../nodes/configuration-files.ts';
 import { formatNodes } from '../../../nodes/format/format-nodes.ts';
 import { prefixedOutput } from '../../../nodes/node-supervisor.ts';
-import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
 import { printSecuredCluster } from '../security/secured-cluster-report.ts';
 import { ADMIN_FILE } from '../../../nodes/security/secured-files.ts';
 import { initSecurity } from '../../../nodes/security/security-init.ts';
@@ -21,16 +20,18 @@ const SECURE_DIRECTORY = 'data/secure';
  */
 export async function startCluster(
   context: ToolContext,
-  options: { readonly directory: string; readonly secure: boolean; readonly console?: boolean },
+  options: { readonly directory: string; readonly secure: boolean; readonly console: boolean },
 ): Promise<number> {
   const directory = options.secure ? securedDirectory(context, options.directory) : options.directory;
-  const nodes = readNodes(context, directory);
+  if (context.runtime.disk.statSync(resolve(context.workingDirectory, directory))?.isDirectory !== true)
+    throw new ToolError(`${directory}: there is no such directory`);
+  const nodes = readNodes(context, [directory]);
   formatNodes(context, nodes, { directory });
   const brokers = nodes.flatMap(({ config }) => config.advertisedListeners.slice(0, 1));
   context.print(
     `Starting ${nodes.length} nodes; clients: ${brokers.map(at => `${at.host}:${at.port}`).join(',')}`,
   );
-  if (options.console === true)
+  if (options.console)
     runConsoleBeside(
       context,
       nodes.map(({ config }) => config),
@@ -52,29 +53,4 @@ function securedDirectory(context: ToolContext, source: string): string {
     );
   }
   return SECURE_DIRECTORY;
-}
-
-function readNodes(context: ToolContext, directory: string): SupervisedNode[] {
-  const absolute = resolve(context.workingDirectory, directory);
-  const { disk } = context.runtime;
-  if (disk.statSync(absolute)?.isDirectory !== true)
-    throw new ToolError(`${directory}: there is no such directory`);
-  const names = disk
-    .readDirectorySync(absolute)
-    .filter(({ name, isDirectory }) => !isDirectory && name.endsWith('.properties'))
-    .map(({ name }) => name)
-    .sort();
-  if (names.length === 0) throw new ToolError(`${directory}: there is no .properties file in it`);
-  const nodes = names.map(name => {
-    const path = join(directory, name);
-    return { path, overrides: [], config: loadConfig(context, path).config };
-  });
-  const byId = new Map<number, SupervisedNode>();
-  for (const node of nodes) {
-    const { nodeId } = node.config;
-    const other = byId.get(nodeId);
-    if (other !== undefined) throw new ToolError(`${other.path} and ${node.path} are both of node ${nodeId}`);
-    byId.set(nodeId, node);
-  }
-  return nodes.sort((a, b) => a.config.nodeId - b.config.nodeId);
 }
