@@ -36,6 +36,8 @@ export class FetcherPartition {
    * offset in a fetch, even after this process crashes.
    */
   savedStartOffset: Offset | undefined;
+  /** The log start offset in the latest request that has listed this partition. */
+  toldStartOffset: Offset = -1;
   /** How often the leader has reported divergence for records that it sent itself in this epoch. */
   contradictions = 0;
   /** The committed records that this replica lacked when the leader last answered. */

@@ -1,5 +1,5 @@
 import type { MemoryReference } from '../base/counted-memory.ts';
-import type { BrokerEpoch, Offset } from '../base/int64.ts';
+import { type BrokerEpoch, min64, type Offset } from '../base/int64.ts';
 import { LimitedLogger, type Logger } from '../base/logger.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
@@ -249,6 +249,7 @@ export class ReplicaFetcher {
     for (const state of named) {
       if (state.status !== 'fetching') continue;
       state.isRequested = true;
+      state.toldStartOffset = state.savedStartOffset ?? state.log.logStartOffset;
       const { topic } = state.partition.topicPartition;
       const { topicId } = state.partition;
       let last = topics.at(-1);
@@ -261,7 +262,7 @@ export class ReplicaFetcher {
         currentLeaderEpoch: state.leaderEpoch,
         fetchOffset: state.fetchOffset,
         lastFetchedEpoch: state.lastFetchedEpoch,
-        logStartOffset: state.savedStartOffset ?? state.log.logStartOffset,
+        logStartOffset: state.toldStartOffset,
         partitionMaxBytes,
       });
     }
@@ -444,8 +445,13 @@ export class ReplicaFetcher {
 
   private takeOffsets(state: FetcherPartition, { highWatermark, logStartOffset }: FetchedPartition): void {
     const { logStartOffset: before } = state.log;
-    if (!state.onLeaderOffsets(highWatermark, logStartOffset)) return;
-    state.savedStartOffset ??= before;
+    // Retention, or switching the tier off, may have moved the start here first. Remote deletion waits for the news.
+    const isUntold =
+      state.savedStartOffset === undefined &&
+      state.toldStartOffset < min64(before, logStartOffset) &&
+      state.log.remote !== undefined;
+    if (!state.onLeaderOffsets(highWatermark, logStartOffset) && !isUntold) return;
+    state.savedStartOffset ??= isUntold ? state.toldStartOffset : before;
     this.unsavedStarts.add(state);
     // A DeleteRecords request on the leader may be waiting for our new log start offset.
     this.changed.add(state);

@@ -180,6 +180,9 @@ export class LogTier {
     if (log.checkpointedStartOffset === logStartOffset) return;
     await this.environment.tier?.writeLogStartOffsets(log.logDirectory);
     if ((log.checkpointedStartOffset ?? -1) >= logStartOffset) return;
+    // The checkpoint does not list an untiered log that starts with its first segment. Its epochs say where it starts.
+    if (!log.config.remoteStorageEnable && log.logStartOffset === log.segments.first!.baseOffset)
+      return this.parts.local.persistBesideSegments();
     throw new KafkaError(
       Errors.KAFKA_STORAGE_ERROR,
       `the log start offset of ${log.directory} cannot be written`,

@@ -137,6 +137,19 @@ describe('a follower that lacks records which are only in the tier', () => {
   });
 });
 
+describe('a follower whose tier is switched off', () => {
+  it('tells an idle leader its new log start, also if it has moved it first', async () => {
+    const cluster = await leaderAhead();
+    await cluster.offload();
+    await link(cluster);
+    for (const id of [2, 1]) {
+      cluster.broker(id).log.updateConfig({ ...cluster.logConfig, remoteStorageEnable: false });
+      await cluster.run(600);
+    }
+    expect(cluster.broker(1).partition().replica(2)!.logStartOffset).toBe(4);
+  });
+});
+
 describe('a tiered replica that moves to another log directory', () => {
   it('case 10: keeps its start, epochs and producers, and copying goes on', async () => {
     const cluster = await leaderAhead({ logDirs: ['/a', '/b'] });

@@ -220,10 +220,13 @@ describe('the log start of a tiered log', () => {
   });
 
   it('becomes the local start when the tier is switched off, but not if the switch cannot be read', async () => {
-    const { log } = await tiered();
+    const { log, runtime, tier } = await tiered();
     log.updateConfig({ ...LOG_CONFIG, unreadableKeys: ['remote.storage.enable'] });
     expect(starts(log)).toEqual([0, 6]);
     log.updateConfig({ ...LOG_CONFIG, remoteDeleteOnDisable: true });
+    await log.persistLogStartOffset();
+    runtime.disk.crash('lose');
+    expect((await open(tier, {}, runtime.disk.clone())).log.logStartOffset).toBe(6);
     log.updateConfig({ ...LOG_CONFIG, ...TIERED });
     expect([...starts(log), log.hasAllEpochs]).toEqual([6, 6, true]);
   });
