@@ -9,7 +9,7 @@ describe('with one broker', () => {
   let cluster: Cluster;
 
   beforeAll(async () => {
-    cluster = await createCluster({ brokers: 1, tiered: true, properties: DATA_PROPERTIES });
+    cluster = await createCluster({ brokers: 1, tiered: true, properties: { ...DATA_PROPERTIES, 'log.retention.check.interval.ms': 100, 'log.initial.task.delay.ms': 0 } });
   });
   afterAll(() => cluster.close());
 
