@@ -123,7 +123,7 @@ describe('the odradek command', () => {
 
   test.each([
     ['keeps its data', ['--data-dir', 'here'], ['here']],
-    ['keeps nothing with --memory', ['--memory'], []],
+    ['keeps nothing with --memory', ['--no-console', '--memory'], []],
   ])('starts a broker by itself, and %s', async (_what, args, left) => {
     const port = await freePortPair();
     const { child, output } = await start('kafkajs', ...args, '--port', String(port));
@@ -131,6 +131,9 @@ describe('the odradek command', () => {
     expect(output()).toContain(`odradek produce hello 'first record' -b ${bootstrap}`);
     expect(await odradek('produce', 'hello', 'first record', '-b', bootstrap)).toMatchObject({ exitCode: 0 });
     expect((await odradek('consume', 'hello', '--exit', '-b', bootstrap)).stdout).toBe('first record\n');
+    await expect
+      .poll(() => /^The console is at http:.*#token=/m.test(output()))
+      .toBe(!args.includes('--no-console'));
     const ended = exitCode(child);
     child.kill('SIGINT');
     expect(await ended).toBe(0);

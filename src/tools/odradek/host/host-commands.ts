@@ -13,7 +13,8 @@ import { prefixedOutput } from '../../../nodes/node-supervisor.ts';
 import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
 import { stopProcesses } from '../server/server-stop.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
-import { jsonContext, jsonOutput } from './host-log.ts';
+import { jsonContext } from '../../frame/json-log.ts';
+import { jsonOutput } from './host-log.ts';
 import {
   addressesOf,
   formattedNodes,
@@ -92,7 +93,7 @@ const start = command({
     checkTimeout(args);
     checkLimits(args);
     const isJson = args.logFormat === undefined ? !plain.terminal : args.logFormat === 'json';
-    const context = isJson ? jsonContext(plain) : plain;
+    const context = isJson ? jsonContext(plain, 'host') : plain;
     const { config } = loadConfig(context, args.config, args.override);
     const ofLoneHost = count > 1 ? loneHostOverrides(config) : [];
     const nodes = nodesOf(context, args, count, [

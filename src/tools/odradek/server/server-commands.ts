@@ -27,7 +27,7 @@ function startCommand(terminal: boolean): Command {
       const loaded = loadConfig(context, file.path, file.overrides);
       const isRunning = await startServer(context, loaded, { ...args, file }, exit);
       if (isRunning && args.console) {
-        const { jsonContext } = await import('../host/host-log.ts');
+        const { jsonContext } = await import('../../frame/json-log.ts');
         runConsoleBeside(args.logFormat === 'json' ? jsonContext(context, 'console') : context, [
           loaded.config,
         ]);
