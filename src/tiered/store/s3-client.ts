@@ -35,8 +35,8 @@ export interface S3Request {
   readonly maxBytes?: number;
   /** The bytes that the store handles for this request, if they are neither sent nor received. */
   readonly workBytes?: number;
-  /** The root element of a complete answer. Some requests fail after their status 200 was sent. */
-  readonly root?: string;
+  /** An XML element that every complete answer has. Some requests fail after their status 200 was sent. */
+  readonly element?: string;
   /** Called before each attempt but the first. An earlier attempt may have taken effect. */
   readonly onRetry?: () => void;
 }
@@ -108,7 +108,7 @@ export class S3Client {
       const reason = `there are no credentials from ${origin}: ${(error as Error).message}`;
       return { failure: 'credentials', code: '', reason, isPassing: false };
     }
-    const { method, body, target, maxBytes, workBytes, root } = request;
+    const { method, body, target, maxBytes, workBytes, element } = request;
     const bytes = workBytes ?? body?.bytes.length ?? target?.length ?? maxBytes ?? 0;
     const limitMs =
       this.config.attemptTimeoutMs ?? ATTEMPT_MS + Math.min(bytes, 2 ** 26) / SLOWEST_BYTES_PER_MS;
@@ -127,7 +127,7 @@ export class S3Client {
       return this.failureOf(error as Error & { code?: string }, request);
     }
     const isSuccess = answer.status >= 200 && answer.status < 300;
-    if (isSuccess && (root === undefined || hasRoot(answer.body, root))) return answer;
+    if (isSuccess && (element === undefined || hasElement(answer.body, element))) return answer;
     const { region, bucket } = this.config;
     const refusal = refusalOf(answer, {
       region,
@@ -213,9 +213,9 @@ export class S3Client {
   }
 }
 
-/** Whether the XML is a complete element `root`. An answer that was cut off must not pass as a shorter list. */
-function hasRoot(xml: Buffer, root: string): boolean {
-  return xml.includes(`</${root}>`) || new RegExp(`<${root}\\b[^>]*/>`).test(xml.toString('utf8', 0, 1024));
+/** Whether the XML has all of the `element`. An answer that was cut off must not pass as a shorter list. */
+function hasElement(xml: Buffer, element: string): boolean {
+  return xml.includes(`</${element}>`) || new RegExp(`<${element}\\b[^>]*/>`).test(xml.toString('utf8', 0, 1024));
 }
 
 /** Percent-encodes as signature version 4 does. */

@@ -80,7 +80,7 @@ export class S3Store implements ObjectStore {
   }
 
   async list(prefix: string): Promise<StoredObject[]> {
-    const request = { verb: 'list', right: 's3:ListBucket', key: prefix, root: 'ListBucketResult' };
+    const request = { verb: 'list', right: 's3:ListBucket', key: prefix, element: 'ListBucketResult' };
     const sizes = new Map<string, number>();
     const markers = { 'continuation-token': 'NextContinuationToken' };
     for await (const page of this.pages(request, { 'list-type': '2', prefix }, markers)) {
@@ -146,9 +146,9 @@ export class S3Store implements ObjectStore {
         'CompleteMultipartUpload',
         parts.map(({ xml }) => xml),
       );
-      const root = 'CompleteMultipartUploadResult';
+      const element = 'CompleteMultipartUploadResult';
       await this.client
-        .send({ ...WRITE, method: 'POST', key, query: { uploadId }, body, root, workBytes: size })
+        .send({ ...WRITE, method: 'POST', key, query: { uploadId }, body, element, workBytes: size })
         .catch(async (error: unknown) => {
           if (!(await this.isStored(key, size, mark, parts))) throw error;
         });
@@ -164,14 +164,15 @@ export class S3Store implements ObjectStore {
     const onRetry = (): void => {
       wasRepeated = true;
     };
-    const root = 'InitiateMultipartUploadResult';
+    // Servers differ in the name of the outer element.
+    const element = 'UploadId';
     const request = {
       ...WRITE,
       method: 'POST',
       key,
       query: { uploads: '' },
       headers,
-      root,
+      element,
       onRetry,
     } as const;
     const uploadId = textOf((await this.client.send(request)).body.toString(), 'UploadId');
@@ -206,7 +207,7 @@ export class S3Store implements ObjectStore {
       verb: 'list the unfinished uploads to',
       right: 's3:ListBucketMultipartUploads',
       key: prefix,
-      root: 'ListMultipartUploadsResult',
+      element: 'ListMultipartUploadsResult',
     };
     const markers = { 'key-marker': 'NextKeyMarker', 'upload-id-marker': 'NextUploadIdMarker' };
     const uploads: OpenUpload[] = [];
@@ -252,7 +253,7 @@ export class S3Store implements ObjectStore {
       isForBucket: true,
       query: { delete: '' },
       body,
-      root: 'DeleteResult',
+      element: 'DeleteResult',
     };
     return this.client.send({ ...request, method: 'POST' }).then(
       answer => !answer.body.includes('<Error>'),
@@ -262,7 +263,7 @@ export class S3Store implements ObjectStore {
 
   /** The pages of a list. `markers` maps each parameter for the next page to the element that has its value. */
   private async *pages(
-    request: Pick<S3Request, 'verb' | 'right' | 'key' | 'root'>,
+    request: Pick<S3Request, 'verb' | 'right' | 'key' | 'element'>,
     first: Readonly<Record<string, string>>,
     markers: Readonly<Record<string, string>>,
   ): AsyncGenerator<string> {
@@ -281,9 +282,9 @@ export class S3Store implements ObjectStore {
   }
 }
 
-function xmlBody(root: string, elements: readonly string[]): Part {
+function xmlBody(element: string, children: readonly string[]): Part {
   const bytes = Buffer.from(
-    `<${root} xmlns="http://s3.amazonaws.com/doc/2006-03-01/">${elements.join('')}</${root}>`,
+    `<${element} xmlns="http://s3.amazonaws.com/doc/2006-03-01/">${children.join('')}</${element}>`,
   );
   return { bytes, md5: md5Of(bytes) };
 }
