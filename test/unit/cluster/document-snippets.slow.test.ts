@@ -39,6 +39,12 @@ const isMigration = (place: string): boolean => place.startsWith('docs/MIGRATION
 /** test/unit/server/tier/operator-view.slow.test.ts runs these, on a broker with a tier. */
 const isOfTier = (place: string): boolean => place.startsWith('docs/TIERED-STORAGE.md');
 
+/** test/unit/nodes/restore/restore.slow.test.ts and test/unit/backup/backup-writer.slow.test.ts run these. */
+const isOfBackup = (place: string): boolean => place.startsWith('docs/BACKUP.md');
+
+/** test/unit/tools/odradek/records/search-command.slow.test.ts runs these. */
+const isOfSearch = (place: string): boolean => place.startsWith('docs/SEARCH.md');
+
 test('each snippet is run by some test', () => {
   // The other snippets with these words are run by test/clients/document-snippets.check.ts.
   const elsewhere =
@@ -70,6 +76,8 @@ test('each snippet is run by some test', () => {
     ({ place, text }) =>
       !isMigration(place) &&
       !isOfTier(place) &&
+      !isOfBackup(place) &&
+      !isOfSearch(place) &&
       !isRunbook(text) &&
       !elsewhere.test(text) &&
       !read.test(text) &&
