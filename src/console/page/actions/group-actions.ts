@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import type { Group } from '../../api.ts';
 import { badInput } from '../state/requests.ts';
 import { type Choices, DIGITS, field, numberList, PARTITIONS, TIME, type Values } from '../ui/fields.ts';
-import { timeZone } from '../ui/format.ts';
+
 import { html, type View } from '../ui/html.ts';
 import { changeDialog } from './change-dialog.ts';
 
@@ -45,7 +45,7 @@ function ResetForm({ topics }: { topics: string[] }): View {
   const digits = { ...DIGITS, required: true };
   return html`<div class="fields">
       ${field({ name: 'target', label: 'Move to', choices: TARGETS, input: { onChange } })}
-      ${target === 'time' && field({ name: 'time', label: `Time (${timeZone()})`, input: { ...TIME, required: true } })}
+      ${target === 'time' && field({ name: 'time', label: 'Local time', input: { ...TIME, required: true } })}
       ${target === 'offset' && field({ name: 'offset', label: 'Offset', input: digits })}
       ${['-', '+'].includes(target) && field({ name: 'shift', label: 'Number of offsets', input: digits })}
     </div>

@@ -8,7 +8,7 @@ import { assignments, type Choices, field, type Values } from '../ui/fields.ts';
 import { counted } from '../ui/format.ts';
 import { html, type View } from '../ui/html.ts';
 import { icon } from '../ui/icon.ts';
-import { pairs } from '../ui/parts.ts';
+import { muted } from '../ui/parts.ts';
 
 /** The server's limit for one request to send records again. */
 export const RESEND_MAX = 100;
@@ -93,9 +93,9 @@ export function exportDialog(request: SearchRequest, scope: string): View {
       ${icon('download')}${label}
     </a>`;
   const body = html`<p>The file has ${scope}, not only those on this page.</p>
-    ${pairs([
-      [download('jsonl', 'JSON lines'), 'One record in each line, for programs.'],
-      [download('csv', 'CSV'), 'One record in each row, for spreadsheets.'],
-    ])}`;
+    <div class="downloads">
+      ${download('jsonl', 'JSON lines')}${muted('One record in each line, for programs.')}
+      ${download('csv', 'CSV')}${muted('One record in each row, for spreadsheets.')}
+    </div>`;
   return dialog({ title: `Export from ${request.topic}`, body });
 }

@@ -6,7 +6,7 @@ import { count, counted, duration, size, UNKNOWN } from '../ui/format.ts';
 import { fact, heading } from '../ui/heading.ts';
 import { html, type View } from '../ui/html.ts';
 import { icon } from '../ui/icon.ts';
-import { anchor, badge, card, figures, meter, muted, notice, prose } from '../ui/parts.ts';
+import { anchor, badge, card, figures, firstFew, meter, muted, notice, prose } from '../ui/parts.ts';
 import { empty, loaded } from '../ui/states.ts';
 import { type Column, rowLink, table } from '../ui/table.ts';
 import { whyButton } from '../ui/why.ts';
@@ -36,7 +36,7 @@ function troubles(all: readonly Trouble[]): View {
   if (all.length === 0) {
     return notice(
       'good',
-      html`<p><b>Nothing is wrong.</b> Every partition has a leader and all its replicas in sync.</p>`,
+      html`<p><b>Nothing is wrong.</b> Every partition that you can see has a leader and all its replicas in sync.</p>`,
     );
   }
   const items = all.map(({ severity, message, advice, why }) => {
@@ -44,10 +44,11 @@ function troubles(all: readonly Trouble[]): View {
     return html`<li>
       ${icon(tone, tone)}<span class="unseen">${severity}</span>
       <div>${prose(message)}${advice !== null && html`<div class="muted">${prose(advice)}</div>`}</div>
-      ${why !== null && html`<div class="push">${whyButton(why, 'Why?')}</div>`}
+      ${why !== null && html`<div class="push">${whyButton(why, 'Why?', 'quiet')}</div>`}
     </li>`;
   });
-  return card('Needs attention', html`<ul class="problems">${items}</ul>`);
+  const list = (some: View[]): View => html`<ul class="problems">${some}</ul>`;
+  return card('Needs attention', firstFew(items, list));
 }
 
 function totals({ brokers, topics, partitions }: Cluster): View {

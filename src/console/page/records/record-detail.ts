@@ -6,7 +6,7 @@ import { useFrame } from '../state/frame.ts';
 import { recordLink, topicLink } from '../state/place.ts';
 import { downloadLink } from '../state/requests.ts';
 import { useAnswer } from '../state/use-answer.ts';
-import { counted, localTime, size, timeZone } from '../ui/format.ts';
+import { counted, size, zonedTime } from '../ui/format.ts';
 import { html, type View } from '../ui/html.ts';
 import { icon } from '../ui/icon.ts';
 import { anchor, badge, button, copyButton, muted, notice, pairs, prose } from '../ui/parts.ts';
@@ -48,19 +48,14 @@ export function RecordDetail({ record: given, isFromList, needle }: RecordDetail
         </span>
       </div>
       ${shown.problem !== null && notice('warn', prose(shown.problem))}
+      ${shown.cut && html`<div class="row">${more}${muted(more ? 'Only the beginning is shown.' : 'The rest is too large to show: download the bytes.')}</div>`}
       <pre class="text-block" tabindex="0">${inFull(shown, needle)}${shown.cut && '…'}</pre>
-      ${shown.cut && html`<div class="row">${more}${muted(more ? 'This is only the beginning.' : 'The rest is too large to show: download the bytes.')}</div>`}
     </div>`;
   };
   const facts: [View, View][] = [
     ['Partition', record.partition],
     ['Offset', record.offset],
-    [
-      'Time',
-      timestamp === null
-        ? muted('None')
-        : html`${localTime(timestamp)} ${timeZone()}<br />${muted(timestamp)}`,
-    ],
+    ['Time', timestamp === null ? muted('None') : html`${zonedTime(timestamp)}<br />${muted(timestamp)}`],
   ];
   if (origin !== null) facts.push(['Dead letter of', originLink(origin)]);
   const headerRows = headers.map(
@@ -80,7 +75,7 @@ export function RecordDetail({ record: given, isFromList, needle }: RecordDetail
       <div class="row">
         ${!readOnly && button('Send again', () => open(h(ResendDialog, { records: [record] })), { icon: 'again' })}
         ${copyButton('Copy link', location.origin + recordLink(place, chosenFormats()), 'link')}
-        ${isFromList && html`<a class="button quiet" href=${recordLink(place, chosenFormats())}>Open alone</a>`}
+        ${isFromList && html`<a class="button quiet" href=${recordLink(place, chosenFormats())}>Open as a page</a>`}
       </div>
     </div>
   </div>`;

@@ -2,7 +2,7 @@ import { h } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { ShownRecord } from '../../api.ts';
 import { changeQuery, parameter } from '../state/place.ts';
-import { localTime, size, timeZone, UNKNOWN } from '../ui/format.ts';
+import { localTime, size, UNKNOWN } from '../ui/format.ts';
 import { classes, html, type View } from '../ui/html.ts';
 import { icon } from '../ui/icon.ts';
 import { clickRow } from '../ui/table.ts';
@@ -43,12 +43,12 @@ export function recordTable({ records, needle, selection }: RecordTableProps): V
     <thead>
       <tr>
         ${all && html`<td class="tick">${all}</td>`}
-        <th class="time"><span>Time</span> <span class="wide">(${timeZone()})</span></th>
-        <th class="partition number wide">Partition</th>
-        <th class="offset number wide">Offset</th>
-        <th class="key wide">Key</th>
+        <th class="time">Local time</th>
+        <th class="number wide">Partition</th>
+        <th class="number wide">Offset</th>
+        <th class="key">Key</th>
         <th class="value">Value</th>
-        <th class="size number wide">Size</th>
+        <th class="number wide">Size</th>
       </tr>
     </thead>
     <tbody onClick=${clickRow}>${rows}</tbody>
@@ -66,8 +66,8 @@ function RecordRow(props: { record: ShownRecord; needle: Needle; box: View; isOp
     const { partition, offset, key, value } = record;
     const problem = value?.problem ?? key?.problem;
     return html`<td class="number wide">${partition}</td>
-      <td class="number wide" title=${offset}>${offset}</td>
-      <td class="mono wide">${oneLine(key, needle)}</td>
+      <td class="number wide" >${offset}</td>
+      <td class="key mono">${oneLine(key, needle)}</td>
       <td class="value mono">
         ${problem && html`<span class="flag" role="img" aria-label="Not decoded" title=${problem}>${icon('warn', 'warn')}</span>`}
         ${oneLine(value, needle)}

@@ -13,10 +13,10 @@ import {
   TIME,
   type Values,
 } from '../ui/fields.ts';
-import { localTime, timeZone } from '../ui/format.ts';
+import { localTime } from '../ui/format.ts';
 import { heading } from '../ui/heading.ts';
 import { html, type View } from '../ui/html.ts';
-import { anchor } from '../ui/parts.ts';
+import { anchor, pairs } from '../ui/parts.ts';
 import { empty } from '../ui/states.ts';
 import { RecordResults } from './record-results.ts';
 import { requestOf } from './search-request.ts';
@@ -38,6 +38,16 @@ const RARE = [
   'latestPerKey',
 ];
 
+const EXAMPLES = [
+  ['Fields of JSON, Avro or Protobuf', 'value.amount > 100 && value.customer.country == "DE"'],
+  ['The key and the headers', 'key.startsWith("order-") && headers["source"] == "web"'],
+  ['A regular expression', 'value.name.regex("^A.*z$")'],
+] as const;
+
+function examples(): View {
+  return pairs(EXAMPLES.map(([what, expression]) => [what, html`<code>${expression}</code>`]));
+}
+
 export function SearchView(): View {
   /** Counts the submits, so that the same search can be run twice. */
   const [runs, setRuns] = useState(0);
@@ -52,7 +62,7 @@ export function SearchView(): View {
   const results =
     topic === undefined
       ? html`<div class="card">
-          ${empty('Find any record', 'Choose a topic and say what to look for. The search reads all partitions to their end, and tells you if it could not.')}
+          ${empty('Find any record', 'Choose a topic and say what to look for. The search reads all partitions to their end, and tells you if it could not.', examples())}
         </div>`
       : h(RecordResults, {
           key: runs,
@@ -81,7 +91,7 @@ function SearchForm({ run }: { run: (values: Values) => void }): View {
     const ms = parameter(name);
     return field({
       name,
-      label: `${label} (${timeZone()})`,
+      label: `${label} (local time)`,
       initial: ms && localTime(ms).slice(0, 19),
       input: TIME,
     });
@@ -112,7 +122,7 @@ function SearchForm({ run }: { run: (values: Values) => void }): View {
           ${choice('keyFormat', 'Format of keys', formatChoices(formats))}
           ${choice('valueFormat', 'Format of values', formatChoices(formats))}
         </div>
-        <div class="row">
+        <div class="row switches">
           ${checkbox('ignoreCase', 'Ignore case in the text', isNew || parameter('ignoreCase') !== undefined)}
           ${checkbox('latestPerKey', 'Only the newest record of each key', parameter('latestPerKey') !== undefined)}
           ${checkbox('uncommitted', 'Include open and aborted transactions', parameter('uncommitted') !== undefined)}

@@ -16,7 +16,7 @@ const DEPTH_MAX = 16;
 /** A row has room for fewer characters than this. */
 const LINE_MAX = 240;
 /** A match further right than this may be outside the row. */
-const VISIBLE = 50;
+const VISIBLE = 32;
 
 /** The beginning of the text in one line, or the part around the needle. */
 export function oneLine(shown: ShownBytes | null, needle: Needle): View {
@@ -27,10 +27,12 @@ export function oneLine(shown: ShownBytes | null, needle: Needle): View {
   const text = shown.text.slice(0, LINE_MAX);
   if (!shown.json || at >= 0) return marked(text, needle);
   const tokens = text.match(TOKEN) ?? [];
-  return tokens.map((token, index) => [
-    coloured(token, tokens[index + 1], undefined),
-    /^[,:]$/.test(token) && ' ',
-  ]);
+  // Names lose their quotes, which leaves more room for the values.
+  return tokens.map((token, index) => {
+    const next = tokens[index + 1];
+    const short = next === ':' ? token.replace(/^"(\w+)"$/, '$1') : token;
+    return [coloured(short, next, undefined), /^[,:]$/.test(token) && ' '];
+  });
 }
 
 /** The whole text, with one line for each field of JSON. */

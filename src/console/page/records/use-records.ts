@@ -105,7 +105,11 @@ function summed(earlier: SearchProgress | undefined, line: SearchProgress): Sear
   };
 }
 
-function advanced(state: SearchState, lines: readonly SearchLine[], earlier: SearchProgress | undefined): SearchState {
+function advanced(
+  state: SearchState,
+  lines: readonly SearchLine[],
+  earlier: SearchProgress | undefined,
+): SearchState {
   // A resumed search repeats the records that came after the last cursor.
   const found = lines.flatMap(line => (line.type === 'record' ? [line.record] : []));
   let next = found.length === 0 ? state : { ...state, records: joined(state.records, found) };

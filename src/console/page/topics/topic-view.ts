@@ -9,7 +9,7 @@ import { REFRESH_MS, useAnswer } from '../state/use-answer.ts';
 import { configTable } from '../ui/config-table.ts';
 import { count, size } from '../ui/format.ts';
 import { fact, heading, tabs } from '../ui/heading.ts';
-import type { View } from '../ui/html.ts';
+import { html, type View } from '../ui/html.ts';
 import { usePagedTable } from '../ui/paged-table.ts';
 import { button, iconButton, notice, prose } from '../ui/parts.ts';
 import { empty, loaded } from '../ui/states.ts';
@@ -43,9 +43,14 @@ export function TopicView({ topic }: { topic: string }): View {
   return [
     heading({ title: topic, parent: ['Topics', '/topics'], facts: found && factsOf(found), actions }),
     found?.tier?.problem && notice('warn', prose(found.tier.problem)),
-    loaded(answer, show),
-    answer.problem?.code === 'not-found' && h(WhyCard, { question: { question: 'topic', topic } }),
+    answer.problem?.code === 'not-found' ? missing(topic) : loaded(answer, show),
   ];
+}
+
+function missing(topic: string): View {
+  const all = html`<a class="button" href="/topics">Show all topics</a>`;
+  return html`<div class="card">${empty('There is no such topic', 'It may have been deleted, or the name has a typo.', all)}</div>
+    ${h(WhyCard, { question: { question: 'topic', topic } })}`;
 }
 
 function factsOf(topic: Topic): View[] {

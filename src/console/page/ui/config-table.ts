@@ -21,7 +21,8 @@ const COLUMNS: readonly Column<ConfigEntry>[] = [
   {
     title: 'Key',
     kind: 'text',
-    cell: ({ name, documentation }) => html`<code title=${documentation ?? undefined}>${name}</code>`,
+    cell: ({ name, documentation }) =>
+      html`<code title=${documentation ?? undefined}>${breakable(name)}</code>`,
   },
   { title: 'Value', kind: 'text', cell: shownValue },
   {
@@ -62,5 +63,10 @@ function shownValue({ name, value, sensitive }: ConfigEntry): View {
   const amount = Number(value);
   const isLarge = Number.isSafeInteger(amount) && amount >= 1000;
   const unit = [name.endsWith('.ms') && duration, name.endsWith('.bytes') && size].find(Boolean);
-  return html`<code>${value}</code> ${isLarge && unit && muted(`\u00a0${unit(amount)}`)}`;
+  return html`<code>${breakable(value)}</code> ${isLarge && unit && muted(` ${unit(amount)}`.replaceAll(' ', '\u00a0'))}`;
+}
+
+/** Lets a line end after a dot or a comma. */
+function breakable(text: string): View {
+  return text.split(/(?<=[.,])/).map(part => html`${part}<wbr />`);
 }

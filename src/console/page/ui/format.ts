@@ -61,10 +61,12 @@ export function clockTime(ms: number): string {
   return localTime(ms).slice(11, 19);
 }
 
-/** The short name of the browser's time zone. */
-export function timeZone(): string {
-  const parts = new Intl.DateTimeFormat('en-US', { timeZoneName: 'short' }).formatToParts();
-  return parts.find(part => part.type === 'timeZoneName')!.value;
+/** {@link localTime} with the name that the time zone has at that time. */
+export function zonedTime(ms: Long): string {
+  const date = new Date(Number(ms));
+  if (Number.isNaN(date.getTime())) return ms;
+  const parts = new Intl.DateTimeFormat('en-US', { timeZoneName: 'short' }).formatToParts(date);
+  return `${localTime(ms)} ${parts.find(part => part.type === 'timeZoneName')!.value}`;
 }
 
 /** `0–3, 7` for 0, 1, 2, 3 and 7. */

@@ -103,6 +103,14 @@ export function meter(text: View, share: number, tone?: Tone): View {
   return html`<span class="meter">${text}<progress class=${tone} value=${share || 0} aria-hidden="true" /></span>`;
 }
 
+/** Shows the first items, and folds the others away. `list` draws each of the two parts. */
+export function firstFew(items: View[], list: (items: View[]) => View): View {
+  const few = 4;
+  if (items.length <= few + 1) return list(items);
+  const rest = html`<details><summary>${items.length - few} more</summary>${list(items.slice(few))}</details>`;
+  return [list(items.slice(0, few)), rest];
+}
+
 /** Puts commas between the items. */
 export function listed(items: readonly View[]): View {
   return items.map((item, index) => [index > 0 && ', ', item]);

@@ -6,11 +6,11 @@ import { useAnswer } from '../state/use-answer.ts';
 import { dialog } from './dialog.ts';
 import { localTime } from './format.ts';
 import { html, type View } from './html.ts';
-import { button, card, iconButton, notice, pairs, prose } from './parts.ts';
+import { button, card, firstFew, iconButton, notice, prose } from './parts.ts';
 import { loaded } from './states.ts';
 
-/** There may be one answer for each partition: all but the first are folded away. */
-const FIRST_ANSWERS = 4;
+/** The time between two questions of a card. A question costs the cluster more than a list does. */
+const ASK_MS = 15_000;
 
 function wording(asked: Question): string {
   switch (asked.question) {
@@ -34,44 +34,44 @@ function wording(asked: Question): string {
 }
 
 /** A button that shows the answer in a dialog. Without a label it is an icon. */
-export function whyButton(question: Question, label?: string): View {
-  return h(WhyButton, { question, label });
+export function whyButton(question: Question, label?: string, kind?: 'quiet'): View {
+  return h(WhyButton, { question, label, kind });
 }
 
-function WhyButton({ question, label }: { question: Question; label: string | undefined }): View {
+function WhyButton(props: {
+  question: Question;
+  label: string | undefined;
+  kind: 'quiet' | undefined;
+}): View {
+  const { question, label, kind } = props;
   const { open } = useFrame();
   const show = (): void => open(h(WhyDialog, { question }));
-  return label === undefined
-    ? iconButton('why', wording(question), show)
-    : button(label, show, { icon: 'why' });
+  if (label === undefined) return iconButton('why', wording(question), show);
+  return button(label, show, { icon: 'why', ...(kind && { kind }) });
 }
 
 function WhyDialog({ question }: { question: Question }): View {
-  return dialog({ title: wording(question), body: loaded(useAnswer('GET /api/why', question), explained) });
+  const body = loaded(useAnswer('GET /api/why', question), explanation => explained(explanation, true));
+  return dialog({ title: wording(question), body });
 }
 
 /** Asks at once, and shows the answer in the page. */
 export function WhyCard({ question }: { question: Question }): View {
-  const answer = useAnswer('GET /api/why', question);
-  return card(
-    wording(question),
-    loaded(answer, explanation => html`<div class="card-body stack">${explained(explanation)}</div>`),
-    button('Ask again', answer.reload, { icon: 'again', kind: 'quiet' }),
-  );
+  const show = (explanation: Explanation): View =>
+    html`<div class="card-body stack">${explained(explanation, false)}</div>`;
+  return card(wording(question), loaded(useAnswer('GET /api/why', question, ASK_MS), show));
 }
 
-function explained({ answers, advice, causes, notes }: Explanation): View {
-  const journal = causes.toReversed().map(({ time, broker, subject, message, details }) => {
+function explained({ answers, advice, causes, notes }: Explanation, isJournalOpen: boolean): View {
+  const entries = causes.toReversed().map(({ time, broker, subject, message, details }) => {
     const facts = [`broker ${broker}`, subject, ...details.map(([name, value]) => `${name}: ${value}`)];
-    const entry = html`<p>${message}</p><small class="muted">${facts.join(' · ')}</small>`;
-    return [localTime(time).slice(0, 19), entry] as const;
+    return html`<li><p>${message}</p><small class="muted">${[localTime(time).slice(0, 19), ...facts].join(' · ')}</small></li>`;
   });
-  const [first, rest] = [answers.slice(0, FIRST_ANSWERS), answers.slice(FIRST_ANSWERS)];
-  return html`<div class="stack tight">
-      ${first.map(prose)}
-      ${rest.length > 0 && html`<details><summary>${rest.length} more</summary><div class="stack tight">${rest.map(prose)}</div></details>`}
-    </div>
+  const journal = html`<details open=${isJournalOpen}>
+    <summary>The brokers' journals, newest first</summary><ul class="journal stack">${entries}</ul>
+  </details>`;
+  return html`${firstFew(answers.map(prose), some => html`<div class="stack tight">${some}</div>`)}
     ${advice.length > 0 && notice('info', advice.map(prose))}
-    ${causes.length > 0 && html`<details><summary>The brokers' journals (${causes.length})</summary>${pairs(journal)}</details>`}
+    ${causes.length > 0 && journal}
     ${notes.length > 0 && html`<div class="muted">${notes.map(prose)}</div>`}`;
 }
