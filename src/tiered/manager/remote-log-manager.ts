@@ -213,12 +213,12 @@ export class RemoteLogManager {
     const { queues, copier, expirer, repair } = this;
     const expired = term && expirer.expiredUpTo(term);
     if (expired !== undefined && term?.isCaughtUp) expirer.moveLogStart(term, expired);
-    if (replica.log?.isTiered) this.options.cleanUp(replica.log);
+    const { log } = replica;
+    if (log?.isTiered && log.segments.first!.baseOffset < log.logEndOffset) this.options.cleanUp(log);
     if (term === undefined) return;
     const hasWork = { history: repair.hasWork(term), copy: copier.hasWork(term), deletion: expirer.hasWork(term) };
     if (!term.isCaughtUp) {
-      const { log, isLeader } = term;
-      const isWaiting = isLeader && log.segments.size > 1 && term.remote.lineage === undefined;
+      const isWaiting = term.isLeader && term.log.segments.size > 1 && term.remote.lineage === undefined;
       if (isWaiting || expired !== undefined || Object.values(hasWork).includes(true)) queues.catalog.add(replica);
       return;
     }

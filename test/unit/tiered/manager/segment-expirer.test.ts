@@ -1,0 +1,208 @@
+import { describe, expect, test } from 'vitest';
+import { Errors } from '../../../../src/protocol/errors.ts';
+import { SegmentState } from '../../../../src/tiered/remote-segment.ts';
+import { BATCH_BYTES, TieredCluster, texts } from './manager-fixture.ts';
+
+const OFF = { remoteStorageEnable: false, remoteDeleteOnDisable: true };
+
+/** Two replicas with three segments in the tier and none on their disks. */
+async function allRemote(): Promise<TieredCluster> {
+  const cluster = await TieredCluster.open([1, 2], { localRetentionMs: 0 });
+  await cluster.writeSegments(3, [1, 2]);
+  await cluster.rounds(2);
+  expect([1, 2].map(id => cluster.broker(id).log.localLogStartOffset)).toEqual([30, 30]);
+  return cluster;
+}
+
+describe('retention', () => {
+  test('by time moves the start of all replicas, and removes the objects', async () => {
+    const cluster = await TieredCluster.open([1, 2], { localRetentionMs: 0, retentionMs: 2_000 });
+    await cluster.writeSegments(2, [1, 2]);
+    await cluster.run(1_500);
+    await cluster.writeSegments(1, [1, 2]);
+    await cluster.run(1_200);
+    expect([1, 2].map(id => cluster.broker(id).log.logStartOffset)).toEqual([20, 20]);
+    expect(cluster.segments).toHaveLength(1);
+    expect(cluster.orphans).toEqual([]);
+    expect(cluster.managers.get(1)!.totals).toMatchObject({ deletedSegments: 2, deletedBytes: 20 * BATCH_BYTES });
+    expect(await cluster.consume(1)).toEqual(texts(20, 30));
+  });
+
+  test('case 1: by size counts nothing twice on a new leader that has all segments on its disk', async () => {
+    const cluster = await TieredCluster.open([1, 2], { retentionBytes: 35 * BATCH_BYTES });
+    await cluster.writeSegments(4, [1, 2]);
+    await cluster.rounds(1);
+    cluster.catalog.isLoaded = false;
+    await cluster.elect(2);
+    await cluster.rounds(3);
+    expect(cluster.status(2)).toMatchObject({ isLoaded: false, problem: 'the catalog is not loaded' });
+    cluster.catalog.isLoaded = true;
+    await cluster.run(1_500);
+    expect(cluster.broker(2).log.logStartOffset).toBe(0);
+    expect(cluster.finished).toEqual(['0-9', '10-19', '20-29', '30-39']);
+    await cluster.write(2, 5);
+    await cluster.rounds(3);
+    expect(cluster.broker(2).log.logStartOffset).toBe(10);
+    expect(cluster.finished).toEqual(['10-19', '20-29', '30-39']);
+  });
+
+  test('case 3: overlapping segments of two leaders are read once, and all expire while the start only rises', async () => {
+    const cluster = await TieredCluster.open([1, 2]);
+    for (let i = 1; i <= 8; i++) {
+      await cluster.write(i <= 4 ? 1 : 2, 5);
+      cluster.broker(1 + (i % 2)).log.roll();
+      await cluster.rounds(1);
+      if (i === 4) await cluster.elect(2);
+    }
+    cluster.configure({ localRetentionMs: 0 });
+    await cluster.rounds(3);
+    expect(cluster.finished).toEqual(['0-9', '10-19', '15-24', '25-34', '35-39']);
+    expect(await cluster.consume(2)).toEqual(texts(0, 40));
+    const starts: unknown[] = [];
+    for (const [records, leader] of [[31, 1], [25, 2], [15, 1], [0, 2]] as const) {
+      cluster.configure({ retentionBytes: records * BATCH_BYTES });
+      await cluster.rounds(3);
+      await cluster.elect(leader);
+      const start = Number(cluster.broker(leader).log.logStartOffset);
+      starts.push(start);
+      expect(await cluster.consume(leader)).toEqual(texts(start, 40));
+    }
+    expect(starts).toEqual([0, 10, 25, 40]);
+    expect(cluster.bucket.keys()).toEqual([]);
+  });
+
+  test('case 4: after an unclean election nothing of the lost lineage is served, and copying resumes below it', async () => {
+    const cluster = await TieredCluster.open([1, 2]);
+    await cluster.writeSegments(1, [1, 2]);
+    await cluster.write(1, 5);
+    await cluster.kill(2);
+    await cluster.elect(1, [1]);
+    await cluster.write(1, 5, { mark: 'lost' });
+    cluster.broker(1).log.roll();
+    await cluster.write(1, 10, { mark: 'lost' });
+    cluster.broker(1).log.roll();
+    await cluster.rounds(2);
+    await cluster.kill(1);
+    await cluster.elect(2, [2]);
+    await cluster.restart(2);
+    await cluster.write(2, 20);
+    cluster.configure({ localRetentionMs: 0 });
+    await cluster.rounds(4);
+    expect(cluster.finished).toEqual(['0-9', '10-19', '10-34', '20-29']);
+    expect(cluster.broker(2).log.localLogStartOffset).toBe(35);
+    expect(await cluster.consume(2)).toEqual(texts(0, 35));
+    expect(cluster.status(2).remoteSegments).toBe(2);
+    cluster.broker(2).partition().deleteRecordsOnLeader(20);
+    await cluster.rounds(2);
+    expect(cluster.finished).toEqual(['10-34', '20-29']);
+  });
+
+  test('case 8: the log start is on disk before an object goes, and a fetch in flight ends out of range', async () => {
+    const cluster = await allRemote();
+    const release = cluster.bucket.hold(({ operation }) => operation === 'get' || operation === 'readRange');
+    expect(await cluster.fetchAt(1, 0)).toMatchObject({ errorCode: Errors.NONE, texts: [] });
+    const checkpoints: string[] = [];
+    cluster.catalog.beforeWrite = () =>
+      void checkpoints.push(cluster.broker(1).disk.readFileSync('/data/log-start-offset-checkpoint').toString());
+    const inFlight = cluster.fetchAt(1, 0);
+    cluster.configure({ retentionBytes: 20 * BATCH_BYTES });
+    await cluster.rounds(2);
+    release();
+    expect((await inFlight).errorCode).toBe(Errors.OFFSET_OUT_OF_RANGE);
+    await cluster.rounds(2);
+    expect(checkpoints).toEqual(['0\n1\nt 0 10\n', '0\n1\nt 0 10\n']);
+    expect(await cluster.consume(1)).toEqual(texts(10, 30));
+  });
+
+  test('moves the log start while the store is away, and completes the deletion on the next leader', async () => {
+    const cluster = await allRemote();
+    cluster.bucket.fault = () => ({ fail: 'denied' });
+    cluster.configure({ retentionBytes: 10 * BATCH_BYTES });
+    await cluster.rounds(3);
+    expect(cluster.status(1)).toMatchObject({ deleteLagSegments: 2, deleteLagBytes: 20 * BATCH_BYTES });
+    expect(cluster.status(1).problem).toMatch(/^Segments cannot be deleted.*denied/);
+    await cluster.kill(1);
+    cluster.bucket.fault = () => undefined;
+    await cluster.elect(2, [2]);
+    await cluster.rounds(2);
+    expect(cluster.segments).toHaveLength(1);
+    expect(cluster.orphans).toEqual([]);
+  });
+});
+
+describe('nothing is deleted', () => {
+  test.each<[string, (cluster: TieredCluster, isOn: boolean) => unknown]>([
+    ['has not taken it over', (cluster, isOn) => (cluster.isReadOnly = isOn)],
+    ['no answer from the controller', (cluster, isOn) => (cluster.hasSession = !isOn)],
+    ['segment.ms of the topic', (cluster, isOn) => cluster.configure({ unreadableKeys: isOn ? ['segment.ms'] : [] })],
+  ])('with the problem: %s', async (problem, set) => {
+    const cluster = await allRemote();
+    set(cluster, true);
+    cluster.configure({ retentionBytes: 0 });
+    cluster.broker(1).partition().deleteRecordsOnLeader(10);
+    await cluster.rounds(3);
+    expect(cluster.finished).toHaveLength(3);
+    expect(cluster.broker(1).log.logStartOffset).toBe(10);
+    expect(cluster.status(1).problem).toContain(problem);
+    set(cluster, false);
+    await cluster.rounds(3);
+    expect(cluster.bucket.keys()).toEqual([]);
+  });
+
+  test('by a leader that was replaced without knowing it, and has an old configuration', async () => {
+    const cluster = await allRemote();
+    cluster.reachable = id => id === 2;
+    await cluster.elect(2, [2]);
+    cluster.configure({ retentionMs: 1 }, [1]);
+    await cluster.rounds(4);
+    expect(cluster.broker(1).log.logStartOffset).toBe(30);
+    expect(await cluster.consume(2)).toEqual(texts(0, 30));
+  });
+
+  test('for a topic whose cleanup.policy is empty', async () => {
+    const cluster = await allRemote();
+    cluster.configure({ retentionMs: 1, retentionBytes: 0, cleanupPolicy: new Set() });
+    await cluster.rounds(3);
+    expect(await cluster.consume(1)).toEqual(texts(0, 30));
+  });
+});
+
+describe('switching the tier off', () => {
+  test('deletes all remote segments with one write, also those that are local too', async () => {
+    const cluster = await allRemote();
+    cluster.configure({ localRetentionMs: -1 });
+    await cluster.writeSegments(1, [1, 2]);
+    await cluster.rounds(1);
+    const writes: string[] = [];
+    cluster.catalog.beforeWrite = records => void writes.push(`${records.length} in state ${records[0]!.state}`);
+    cluster.configure(OFF);
+    await cluster.rounds(3);
+    expect(writes).toEqual([`4 in state ${SegmentState.DELETE_STARTED}`, `4 in state ${SegmentState.DELETE_FINISHED}`]);
+    expect(cluster.bucket.keys()).toEqual([]);
+    expect(cluster.managers.get(1)!.statusOf(cluster.broker(1).log)).toBeUndefined();
+    expect(await cluster.consume(1)).toEqual(texts(30, 40));
+  });
+
+  test('without remote.log.delete.on.disable keeps the segments that reach into the log', async () => {
+    const cluster = await allRemote();
+    cluster.configure({ localRetentionMs: -1 });
+    await cluster.writeSegments(1, [1, 2]);
+    await cluster.rounds(1);
+    cluster.configure({ remoteStorageEnable: false });
+    await cluster.rounds(3);
+    expect(cluster.finished).toEqual(['30-39']);
+  });
+
+  test('and on before anything is deleted keeps the finished segments above the start', async () => {
+    const cluster = await allRemote();
+    cluster.configure({ localRetentionMs: -1 });
+    await cluster.writeSegments(1, [1, 2]);
+    await cluster.rounds(1);
+    cluster.configure(OFF);
+    cluster.configure({ remoteStorageEnable: true, localRetentionMs: 0 });
+    await cluster.rounds(3);
+    expect(cluster.finished).toEqual(['30-39']);
+    expect(cluster.managers.get(1)!.totals.copiedSegments).toBe(4);
+    expect(await cluster.consume(1)).toEqual(texts(30, 40));
+  });
+});

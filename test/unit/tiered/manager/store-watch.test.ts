@@ -1,0 +1,31 @@
+import { expect, test } from 'vitest';
+import { MemoryLogger } from '../../../../src/base/logger.ts';
+import { AivenLayout } from '../../../../src/tiered/layout/aiven-layout.ts';
+import { StoreWatch } from '../../../../src/tiered/manager/store-watch.ts';
+import { brokerConfig } from '../../../support/broker-config.ts';
+import { ManualRuntime } from '../../../support/manual-runtime.ts';
+import { MemoryStore } from '../../../support/memory-store.ts';
+
+test('a missing right is named once a restored cluster takes the store over, logged once, and dropped when it is given', async () => {
+  const [runtime, logger, bucket, config] = [new ManualRuntime(), new MemoryLogger(), new MemoryStore(), brokerConfig()];
+  let isReadOnly = true;
+  bucket.fault = ({ operation }) => (operation === 'remove' ? { fail: 'denied' } : undefined);
+  const watch = new StoreWatch({
+    ...{ runtime, logger, brokerId: 1, keyPrefix: '', config: () => config, isReadOnly: () => isReadOnly },
+    store: new AivenLayout(bucket, '', 1024),
+  });
+  watch.start();
+  await runtime.pass(60_000);
+  watch.onMetadataUpdate();
+  expect([watch.problem, bucket.count('list'), bucket.count('put')]).toEqual([undefined, 1, 0]);
+
+  isReadOnly = false;
+  watch.onMetadataUpdate();
+  for (let i = 0; i < 3; i++) await runtime.pass(60_000);
+  expect(watch.problem).toMatch(/^Cannot remove .*denied\.$/);
+  expect([bucket.count('remove'), logger.messages('error').length]).toEqual([4, 1]);
+
+  bucket.fault = () => undefined;
+  await runtime.pass(60_000);
+  expect([watch.problem, runtime.pendingTimers]).toEqual([undefined, 0]);
+});
