@@ -157,8 +157,9 @@ export class FetchScan {
     const { baseOffset, baseTimestamp } = batch;
     const { fromTimeMs = Number.NEGATIVE_INFINITY, toTimeMs = Number.POSITIVE_INFINITY } = query;
     const appendTime = batch.timestampType === TimestampType.LOG_APPEND_TIME ? batch.maxTimestamp : undefined;
-    for (; walk.recordsLeft > 0; walk.recordsLeft--) {
-      if ((walk.recordsLeft & 0xfff) === 0 && turns.isOver) return turns.next();
+    for (let walked = 1; walk.recordsLeft > 0; walk.recordsLeft--, walked++) {
+      // Reading the clock takes longer than passing over a record.
+      if (walked % 1024 === 0 && turns.isOver) return turns.next();
       cursor.next();
       const offset = add64(baseOffset, cursor.offsetDelta);
       if (offset < this.next) continue;

@@ -237,7 +237,7 @@ export class SearchFetcher {
   }
 
   private refused(search: PartitionSearch, error: unknown): void {
-    if (!(error instanceof KafkaError)) throw error;
+    if (!(error instanceof KafkaError) || error.code === Errors.TOPIC_AUTHORIZATION_FAILED) throw error;
     // A new leader may lag for a moment, and brokers answer a failure of remote storage as an unknown error.
     const mayPass = error.code === Errors.OFFSET_OUT_OF_RANGE || error.code === Errors.UNKNOWN_SERVER_ERROR;
     if (mayPass || isRetriable(error.code)) this.fail(search, error.message);

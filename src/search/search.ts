@@ -18,6 +18,7 @@ import { Turns } from './turns.ts';
  * as `stopped`; a caller that needs no end may just leave its loop.
  *
  * The first event rejects with `ToolError` for a wrong query, and with `KafkaError` if the topic cannot be read.
+ * A later event rejects only if the right to read is taken away.
  */
 export async function* search(
   client: ClusterClient,
