@@ -73,13 +73,17 @@ async function timedSearch(
   let kilobytes = 0;
   const watch = setInterval(() => {
     if (child.exitCode !== null || child.signalCode !== null) return;
-    kilobytes = Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, 'utf8'))?.[1] ?? kilobytes);
+    kilobytes = Number(
+      /VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, 'utf8'))?.[1] ?? kilobytes,
+    );
   }, 50);
   const { stdout } = await result.finally(() => clearInterval(watch));
   const seconds = (performance.now() - startedAt) / 1000;
   const found = stdout.split('\n').flatMap(line => (line === '' ? [] : [placeOf(JSON.parse(line))]));
   if (expected.length === 0 || found.sort().join() !== expected.join()) {
-    throw new Error(`the search for ${args.join(' ')} has ${found.length} hits, a full read ${expected.length} or others`);
+    throw new Error(
+      `the search for ${args.join(' ')} has ${found.length} hits, a full read ${expected.length} or others`,
+    );
   }
   return { seconds, megabytes: (kilobytes * 1024) / 1e6 };
 }
@@ -120,11 +124,15 @@ export const searchTopic: PartCase = {
 
 export const searchFailover: PartCase = {
   name: 'search-failover',
-  about: 'a search for a field in 2 million records on three brokers, one of which is killed at the first hits',
+  about:
+    'a search for a field in 2 million records on three brokers, one of which is killed at the first hits',
   figures: { 'for a field': { unit: 's', better: 'less' } },
   async runPart(scale): Promise<Figures> {
     const folder = temporaryFolder('bench-search-failover');
-    const cluster = await ClusterProcess.create({ workDirectory: folder.path, nodes: combinedNodes(odradek()) });
+    const cluster = await ClusterProcess.create({
+      workDirectory: folder.path,
+      nodes: combinedNodes(odradek()),
+    });
     const client = clientAt(cluster.bootstrap);
     try {
       await cluster.start();
@@ -133,7 +141,12 @@ export const searchFailover: PartCase = {
       await cluster.waitUntilHealthy([TOPIC]);
       const { byField } = await expectedHits(client);
       const victim = cluster.node(1).process;
-      const { seconds } = await timedSearch(victim.bootstrap, ['--where', WHERE], byField, () => void victim.kill());
+      const { seconds } = await timedSearch(
+        victim.bootstrap,
+        ['--where', WHERE],
+        byField,
+        () => void victim.kill(),
+      );
       return { 'for a field': seconds };
     } finally {
       client.close();

@@ -23,12 +23,22 @@ async function fill(client: ClusterClient, count: number, replicationFactor: num
   await prepareCodecs();
   await createTopics(client, [{ name: topic, partitions: 6, replicationFactor }]);
   await awaitPropagation(client);
-  const producers = Object.values(CompressionType).map(compression => new RecordProducer(client, topic, { compression }));
+  const producers = Object.values(CompressionType).map(
+    compression => new RecordProducer(client, topic, { compression }),
+  );
   for (let first = 0; first < count; first += 2_000) {
     const records = Array.from({ length: 2_000 }, (_, at) => {
       const n = first + at;
-      const value = { n, tag: n % 101 === 0 ? 'needle' : 'hay', pad: 'x'.repeat(n % 5_003 === 0 ? 300_000 : 300) };
-      return { timestamp: Date.now(), key: Buffer.from(`key-${n}`), value: Buffer.from(JSON.stringify(value)) };
+      const value = {
+        n,
+        tag: n % 101 === 0 ? 'needle' : 'hay',
+        pad: 'x'.repeat(n % 5_003 === 0 ? 300_000 : 300),
+      };
+      return {
+        timestamp: Date.now(),
+        key: Buffer.from(`key-${n}`),
+        value: Buffer.from(JSON.stringify(value)),
+      };
     });
     await producers[(first / 2_000) % producers.length]!.send(records);
   }
@@ -58,19 +68,28 @@ test('a search in Apache Kafka has the hits of a full read, follows, and reads i
     followCursor = start.followCursor;
   }
 
-  await new RecordProducer(client, topic).send([{ timestamp: Date.now(), key: null, value: Buffer.from('new') }]);
-  const followed = await collect(search(client, decoders, { topic, follows: true, cursor: followCursor, limit: 1 }));
+  await new RecordProducer(client, topic).send([
+    { timestamp: Date.now(), key: null, value: Buffer.from('new') },
+  ]);
+  const followed = await collect(
+    search(client, decoders, { topic, follows: true, cursor: followCursor, limit: 1 }),
+  );
   expect(followed.hits[0]!.value.json).toBe('"new"');
 
   await commitOffsets(client, 'billing', [{ topic, partition: 2, offset: 17 }]);
   const where = 'key.data.group == "billing" && value.data.offset == 17';
-  expect((await collect(search(client, decoders, { topic: '__consumer_offsets', where }))).hits).toHaveLength(1);
+  expect((await collect(search(client, decoders, { topic: '__consumer_offsets', where }))).hits).toHaveLength(
+    1,
+  );
 });
 
 describe.each(['oldest', 'newest'] as const)('a search with the %s first', order => {
   test('has the hits of a full read although a leader is killed', async () => {
     const folder = temporaryFolder('search-kill');
-    const cluster = await ClusterProcess.create({ workDirectory: folder.path, nodes: combinedNodes(odradek()) });
+    const cluster = await ClusterProcess.create({
+      workDirectory: folder.path,
+      nodes: combinedNodes(odradek()),
+    });
     onTestFinished(async () => {
       await cluster.dispose();
       folder.remove();
@@ -82,7 +101,10 @@ describe.each(['oldest', 'newest'] as const)('a search with the %s first', order
     await cluster.waitUntilHealthy([topic]);
     const expected = await fullRead(client, topic, isNeedle);
     const events = search(client, decoders, { topic, text: 'needle', order });
-    const { places, end } = await collect(events, (event, hits) => event.type === 'hit' && hits === 1 && victim.kill());
+    const { places, end } = await collect(
+      events,
+      (event, hits) => event.type === 'hit' && hits === 1 && victim.kill(),
+    );
     expect(places.sort()).toEqual(expected);
     expect(end.outcome).toBe('complete');
   });

@@ -26,7 +26,11 @@ beforeAll(async () => {
   registry = await SchemaRegistryMock.start();
   registry.userInfo = 'ann:secret';
   registry.printed = (subject, schema) => (subject === 'protobuf-value' ? ORDER_PROTO : schema);
-  await runCommand(python, [join(projectRoot, 'test/console/python/serialize.py'), broker.bootstrap, registry.url]);
+  await runCommand(python, [
+    join(projectRoot, 'test/console/python/serialize.py'),
+    broker.bootstrap,
+    registry.url,
+  ]);
 });
 
 afterAll(async () => {
@@ -36,7 +40,13 @@ afterAll(async () => {
 
 async function linesOf(...words: string[]): Promise<string[]> {
   const url = registry.url.replace('//', '//ann:secret@');
-  const { exitCode, stdout, stderr } = await runTool([...words, '-b', broker.bootstrap, '--schema-registry', url]);
+  const { exitCode, stdout, stderr } = await runTool([
+    ...words,
+    '-b',
+    broker.bootstrap,
+    '--schema-registry',
+    url,
+  ]);
   expect(exitCode, stderr).toBe(0);
   return stdout.split('\n').slice(0, -1);
 }
@@ -54,15 +64,26 @@ test.each([
     'value.id == -9223372036854775808',
   ],
   ['json', '{"id":9223372036854775807,"name":"Zoë"}', 'value.id == 9223372036854775807'],
-])('%s is decoded and found, with the schema id before the value and in a header', async (topic, json, where) => {
-  expect(await linesOf('consume', topic, '-e', '--key-format', 'int64', '--format', '%k %v\\n')).toEqual([`42 ${json}`, `42 ${json}`]);
-  const hits = (await linesOf('search', topic, '--where', where, '--json')).map(line => JSON.parse(line));
-  expect(hits.map(({ headers }) => headers.map(({ key }: { key: string }) => key))).toEqual([[], ['__value_schema_id']]);
-  expect(await linesOf('search', topic, '"name":"Zoë"')).toHaveLength(2);
-  expect(await linesOf('search', topic, '--where', 'value.id == 9223372036854775806')).toEqual([]);
-});
+])(
+  '%s is decoded and found, with the schema id before the value and in a header',
+  async (topic, json, where) => {
+    expect(await linesOf('consume', topic, '-e', '--key-format', 'int64', '--format', '%k %v\\n')).toEqual([
+      `42 ${json}`,
+      `42 ${json}`,
+    ]);
+    const hits = (await linesOf('search', topic, '--where', where, '--json')).map(line => JSON.parse(line));
+    expect(hits.map(({ headers }) => headers.map(({ key }: { key: string }) => key))).toEqual([
+      [],
+      ['__value_schema_id'],
+    ]);
+    expect(await linesOf('search', topic, '"name":"Zoë"')).toHaveLength(2);
+    expect(await linesOf('search', topic, '--where', 'value.id == 9223372036854775806')).toEqual([]);
+  },
+);
 
 test('numbers are decoded', async () => {
   const formats = ['--key-format', 'int32', '--value-format', 'double'];
-  expect(await linesOf('search', 'numbers', '--key=-7', ...formats, '--format', '%k %v\\n')).toEqual(['-7 0.1']);
+  expect(await linesOf('search', 'numbers', '--key=-7', ...formats, '--format', '%k %v\\n')).toEqual([
+    '-7 0.1',
+  ]);
 });

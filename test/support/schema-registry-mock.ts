@@ -33,8 +33,11 @@ export class SchemaRegistryMock {
 
   static async start(tls?: Issued): Promise<SchemaRegistryMock> {
     const mock = new SchemaRegistryMock();
-    const listener = (request: IncomingMessage, response: ServerResponse) => void mock.answer(request, response);
-    const server = tls ? createTlsServer({ key: tls.privateKey, cert: tls.certificate }, listener) : createServer(listener);
+    const listener = (request: IncomingMessage, response: ServerResponse) =>
+      void mock.answer(request, response);
+    const server = tls
+      ? createTlsServer({ key: tls.privateKey, cert: tls.certificate }, listener)
+      : createServer(listener);
     await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve));
     mock.server = server;
     mock.url = `${tls ? 'https' : 'http'}://127.0.0.1:${(server.address() as AddressInfo).port}`;
@@ -46,7 +49,13 @@ export class SchemaRegistryMock {
     if (known !== undefined) return known;
     const id = this.entries.length + 1;
     const version = this.entries.filter(each => each.subject === subject).length + 1;
-    const entry = { ...schema, subject, id, version, guid: `abcdef00-0000-4000-8000-${String(id).padStart(12, '0')}` };
+    const entry = {
+      ...schema,
+      subject,
+      id,
+      version,
+      guid: `abcdef00-0000-4000-8000-${String(id).padStart(12, '0')}`,
+    };
     this.entries.push(entry);
     return entry;
   }
@@ -60,7 +69,8 @@ export class SchemaRegistryMock {
     const path = request.url!.split('?')[0]!;
     const body = await text(request);
     this.requests.push(path);
-    const isStranger = this.userInfo !== undefined && request.headers.authorization !== `Basic ${btoa(this.userInfo)}`;
+    const isStranger =
+      this.userInfo !== undefined && request.headers.authorization !== `Basic ${btoa(this.userInfo)}`;
     const refusal = this.failsWith ?? (isStranger ? 401 : undefined);
     const found = refusal === undefined ? this.find(request.method!, path, body) : undefined;
     const status = refusal ?? (found === undefined ? 404 : 200);

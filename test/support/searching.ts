@@ -9,7 +9,9 @@ import type { Runtime } from '../../src/runtime/runtime.ts';
 import type { SearchEnd, SearchEvent, SearchHit, SearchStart } from '../../src/search/search-events.ts';
 
 export function clientAt(bootstrap: string, runtime: Runtime = new NodeRuntime()): ClusterClient {
-  const addresses = bootstrap.split(',').map(each => ({ host: each.split(':')[0]!, port: Number(each.split(':')[1]) }));
+  const addresses = bootstrap
+    .split(',')
+    .map(each => ({ host: each.split(':')[0]!, port: Number(each.split(':')[1]) }));
   return new ClusterClient(runtime, silentLogger, addresses);
 }
 
@@ -33,7 +35,8 @@ export async function fullRead(
       for (const record of records) if (filter(record)) places.push(placeOf(record));
       return records.length;
     },
-    afterPoll: next => next.every(({ partition, offset }) => offset >= ends.find(end => end.partition === partition)!.offset),
+    afterPoll: next =>
+      next.every(({ partition, offset }) => offset >= ends.find(end => end.partition === partition)!.offset),
   });
   return places.sort();
 }
@@ -56,7 +59,8 @@ export async function collect(
   for await (const event of events) {
     if (event.type === 'start') start = event;
     if (event.type === 'hit') hits.push(event);
-    if (event.type === 'end') return { start: start!, hits, places: hits.map(hit => placeOf(hit.record)), end: event };
+    if (event.type === 'end')
+      return { start: start!, hits, places: hits.map(hit => placeOf(hit.record)), end: event };
     await onEvent?.(event, hits.length);
   }
   throw new Error('the search had no end');

@@ -111,9 +111,21 @@ test.each([
   [logical('long', 'local-timestamp-micros'), longs(1), '"1970-01-01T00:00:00.000001"'],
   [logical('long', 'constructor'), longs(1), '1'],
   [logical('bytes', 'decimal', { precision: 4, scale: 3 }), Buffer.from([2, 0xfb]), '-0.005'],
-  [logical('fixed', 'decimal', { name: 'D', size: 9, scale: 2 }), Buffer.from('01'.padEnd(18, '0'), 'hex'), '184467440737095516.16'],
-  [logical('fixed', 'uuid', { name: 'U', size: 16 }), Buffer.alloc(16, 0xab), '"abababab-abab-abab-abab-abababababab"'],
-  [logical('fixed', 'duration', { name: 'P', size: 12 }), Buffer.from('010000000200000003000000', 'hex'), '{"months":1,"days":2,"millis":3}'],
+  [
+    logical('fixed', 'decimal', { name: 'D', size: 9, scale: 2 }),
+    Buffer.from('01'.padEnd(18, '0'), 'hex'),
+    '184467440737095516.16',
+  ],
+  [
+    logical('fixed', 'uuid', { name: 'U', size: 16 }),
+    Buffer.alloc(16, 0xab),
+    '"abababab-abab-abab-abab-abababababab"',
+  ],
+  [
+    logical('fixed', 'duration', { name: 'P', size: 12 }),
+    Buffer.from('010000000200000003000000', 'hex'),
+    '{"months":1,"days":2,"millis":3}',
+  ],
   [{ type: 'array', items: 'int' }, longs(-2, 2, 5, 6, 1, 7, 0), '[5,6,7]'],
   [{ type: 'record', name: 'R', fields: [{ name: '__proto__', type: 'int' }] }, longs(1), '{"__proto__":1}'],
 ])('%j is decoded', (schema, encoded, json) => {
@@ -122,7 +134,14 @@ test.each([
 
 test.each([
   [{ type: 'array', items: 'null' }, longs(2 ** 30, 0), 'more than 500000 values'],
-  [{ type: 'array', items: { type: 'record', name: 'R', fields: [{ name: 'n'.repeat(9_000), type: 'null' }] } }, longs(2 ** 30, 0), 'characters'],
+  [
+    {
+      type: 'array',
+      items: { type: 'record', name: 'R', fields: [{ name: 'n'.repeat(9_000), type: 'null' }] },
+    },
+    longs(2 ** 30, 0),
+    'characters',
+  ],
   [{ type: 'record', name: 'R', fields: [{ name: 'r', type: 'R' }] }, longs(), 'more than 100 levels'],
   ['string', longs(2 ** 30), 'bytes wanted'],
   ['int', longs(1, 1), '1 bytes follow'],

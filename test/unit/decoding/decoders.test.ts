@@ -53,11 +53,13 @@ test('any bytes give one line of JSON, in every format and in the topics of Kafk
   const decoders = new Decoders();
   const all = [
     ...decoders.formats.map(valueFormat => decoders.forTopic('t', { valueFormat })),
-    ...['__consumer_offsets', '__transaction_state', '__share_group_state', '__remote_log_metadata'].map(topic =>
-      decoders.forTopic(topic),
+    ...['__consumer_offsets', '__transaction_state', '__share_group_state', '__remote_log_metadata'].map(
+      topic => decoders.forTopic(topic),
     ),
   ];
-  const bytes = fc.array(fc.oneof(fc.nat(3), fc.nat(255)), { maxLength: 30, size: 'max' }).map(each => Buffer.from(each));
+  const bytes = fc
+    .array(fc.oneof(fc.nat(3), fc.nat(255)), { maxLength: 30, size: 'max' })
+    .map(each => Buffer.from(each));
   await fc.assert(
     fc.asyncProperty(bytes, bytes, async (key, value) => {
       for (const decoder of all) {
@@ -73,14 +75,23 @@ test('any bytes give one line of JSON, in every format and in the topics of Kafk
 test('a committed offset is decoded with all its digits', async () => {
   const { key, value } = await new Decoders().forTopic('__consumer_offsets').decode({
     key: encodeKey(OffsetCommitKey, { group: 'g', topic: 't', partition: 2 }),
-    value: encodeValue(OffsetCommitValue, 3, { offset: 2n ** 63n - 1n, leaderEpoch: 1, metadata: '', commitTimestamp: 5 }),
+    value: encodeValue(OffsetCommitValue, 3, {
+      offset: 2n ** 63n - 1n,
+      leaderEpoch: 1,
+      metadata: '',
+      commitTimestamp: 5,
+    }),
   });
   expect(key.json).toBe('{"type":"OffsetCommitKey","data":{"group":"g","topic":"t","partition":2}}');
-  expect(value).toMatchObject({ format: 'kafka', json: expect.stringContaining('"offset":9223372036854775807,') });
+  expect(value).toMatchObject({
+    format: 'kafka',
+    json: expect.stringContaining('"offset":9223372036854775807,'),
+  });
 });
 
 const MONEY = '{"type":"record","name":"shop.Money","fields":[{"name":"cents","type":"long"}]}';
-const ORDER = '{"type":"record","name":"Order","namespace":"shop","fields":[{"name":"price","type":"Money"}]}';
+const ORDER =
+  '{"type":"record","name":"Order","namespace":"shop","fields":[{"name":"price","type":"Money"}]}';
 const MONEY_PROTO = 'syntax = "proto3"; package shop; message Money { int64 cents = 1; }';
 const ORDER_PROTO = `syntax = "proto3"; package shop; import "money.proto";
   message First { int32 a = 1; } message Order { enum E { Z = 0; } message Line { Money price = 1; } }`;
@@ -105,7 +116,10 @@ describe('schema files', () => {
     [{ 'schema.files': 'schemas/a.proto' }, /Money.*Name the imported \.proto files too/],
     [{ 'schema.files': 'none.proto' }, /none\.proto: there is no such file/],
     [{ 'schema.file': 'schemas' }, /Did you mean schema\.files\?/],
-    [{ 'schema.files': 'schemas', 'topic.a.b.key.format': 'avro:shop.Ordr' }, /keys of a\.b.*Did you mean avro:shop\.Order\?/],
+    [
+      { 'schema.files': 'schemas', 'topic.a.b.key.format': 'avro:shop.Ordr' },
+      /keys of a\.b.*Did you mean avro:shop\.Order\?/,
+    ],
     [{ 'schema.registry.url': 'user:secret@localhost' }, /^(?!.*secret).*must be a URL/],
   ])('wrong settings are explained: %j', async (properties, message) => {
     await expect(load(properties)).rejects.toThrow(message);
@@ -123,7 +137,10 @@ describe('a schema registry', () => {
 
   test('is asked once for an Avro schema and its references', async () => {
     registry.register('a/b', { schema: MONEY });
-    const { id } = registry.register('o', { schema: ORDER, references: [{ name: 'shop.Money', subject: 'a/b', version: 1 }] });
+    const { id } = registry.register('o', {
+      schema: ORDER,
+      references: [{ name: 'shop.Money', subject: 'a/b', version: 1 }],
+    });
     for (let time = 0; time < 2; time++) {
       expect(await read(decoders, framed(id, hex('06')))).toEqual({
         format: 'avro',
@@ -142,46 +159,69 @@ describe('a schema registry', () => {
     expect((await read(decoders, framed(id, hex('0402000a020803')))).json).toBe('{"price":{"cents":3}}');
     expect((await read(decoders, framed(id, hex('0208')))).problem).toContain('no message at 4');
     const header = { key: '__value_schema_id', value: hex(`01${guid.replaceAll('-', '')}040200`) };
-    expect(await read(decoders, hex('0a020803'), 'auto', [header])).toMatchObject({ schema: `shop.Order.Line (id ${guid})` });
+    expect(await read(decoders, hex('0a020803'), 'auto', [header])).toMatchObject({
+      schema: `shop.Order.Line (id ${guid})`,
+    });
   });
 
   test('frames JSON, and leaves other bytes alone', async () => {
     const { id } = registry.register('j', { schema: '{}', schemaType: 'JSON' });
-    expect(await read(decoders, framed(id, Buffer.from('{"a":1}')))).toEqual({ format: 'json', json: '{"a":1}', schema: 'id 1' });
-    expect(await read(decoders, hex('000000000000002a'))).toEqual({ format: 'hex', json: '"000000000000002a"' });
+    expect(await read(decoders, framed(id, Buffer.from('{"a":1}')))).toEqual({
+      format: 'json',
+      json: '{"a":1}',
+      schema: 'id 1',
+    });
+    expect(await read(decoders, hex('000000000000002a'))).toEqual({
+      format: 'hex',
+      json: '"000000000000002a"',
+    });
   });
 
   test('is not asked again by one reader for a schema that it lacks, but by the next reader', async () => {
     const reader = decoders.forTopic('t').value;
     const record = { key: null, value: framed(1, hex('06')) };
-    expect((await reader.decode(record)).problem).toMatch(/schema id 1: the schema registry does not have it/);
+    expect((await reader.decode(record)).problem).toMatch(
+      /schema id 1: the schema registry does not have it/,
+    );
     registry.register('m', { schema: MONEY });
     expect((await reader.decode(record)).format).toBe('hex');
     expect((await read(decoders, record.value)).json).toBe('{"cents":3}');
   });
 
   test('whose references form a circle is not asked for ever', async () => {
-    const { id } = registry.register('a', { schema: MONEY, references: [{ name: 'a', subject: 'a', version: 1 }] });
+    const { id } = registry.register('a', {
+      schema: MONEY,
+      references: [{ name: 'a', subject: 'a', version: 1 }],
+    });
     expect((await read(decoders, framed(id, hex('06')))).json).toBe('{"cents":3}');
     expect(registry.requests).toHaveLength(2);
   });
 
   test('is reached over TLS with a login, after another address has failed', async () => {
     const authority = new CertificateAuthority();
-    const secure = await SchemaRegistryMock.start(authority.issue({ subject: [['CN', 'r']], hosts: ['127.0.0.1'] }));
+    const secure = await SchemaRegistryMock.start(
+      authority.issue({ subject: [['CN', 'r']], hosts: ['127.0.0.1'] }),
+    );
     writeFileSync(join(directory, 'ca.pem'), authority.certificate);
     registry.failsWith = 503;
     secure.userInfo = 'ann:p@ss';
     const value = framed(secure.register('m', { schema: MONEY }).id, hex('06'));
     const url = { 'schema.registry.url': `${registry.url}, ${secure.url}/` };
-    const trust = { 'schema.registry.ssl.truststore.location': 'ca.pem', 'schema.registry.ssl.truststore.type': 'PEM' };
+    const trust = {
+      'schema.registry.ssl.truststore.location': 'ca.pem',
+      'schema.registry.ssl.truststore.type': 'PEM',
+    };
     const login = { 'basic.auth.user.info': 'ann:p@ss' };
     const inUrl = { 'schema.registry.url': secure.url.replace('//', '//ann:p%40ss@') };
     try {
       expect((await read(await load({ ...url, ...trust, ...login }), value)).json).toBe('{"cents":3}');
       expect((await read(await load({ ...inUrl, ...trust }), value)).json).toBe('{"cents":3}');
-      expect((await read(await load({ ...url, ...trust }), value)).problem).toMatch(/401.*check basic\.auth\.user\.info/);
-      expect((await read(await load(inUrl), value)).problem).toMatch(/^(?!.*ann).*gave no answer.*certificate/);
+      expect((await read(await load({ ...url, ...trust }), value)).problem).toMatch(
+        /401.*check basic\.auth\.user\.info/,
+      );
+      expect((await read(await load(inUrl), value)).problem).toMatch(
+        /^(?!.*ann).*gave no answer.*certificate/,
+      );
     } finally {
       await secure.close();
     }

@@ -3,13 +3,9 @@ import { expect, test } from 'vitest';
 import { checkedJson, parseExactJson, withoutEscapes } from '../../../src/decoding/exact-json.ts';
 
 test.each([2n ** 63n - 1n, -(2n ** 63n), 2n ** 64n - 1n, 2n ** 53n + 1n])('%s stays exact', integer => {
-  expect(parseExactJson(`["\\"${integer}", ${integer}, 1234567890123456, 1e300, 1.2345678901234567890]`)).toEqual([
-    `"${integer}`,
-    integer,
-    1234567890123456,
-    1e300,
-    Number('1.2345678901234567890'),
-  ]);
+  expect(
+    parseExactJson(`["\\"${integer}", ${integer}, 1234567890123456, 1e300, 1.2345678901234567890]`),
+  ).toEqual([`"${integer}`, integer, 1234567890123456, 1e300, Number('1.2345678901234567890')]);
 });
 
 test('fields may be named __proto__ and constructor', () => {

@@ -6,7 +6,8 @@ import { protobufJson } from '../../../src/decoding/protobuf-json.ts';
 import { parseProtobufSchemas } from '../../../src/decoding/protobuf-schema.ts';
 
 const messageOf = (text: string) => parseProtobufSchemas([{ name: 'test.proto', text }])[0]![0]!.message;
-const decode = (text: string, hex: string): string => protobufJson(messageOf(text), Buffer.from(hex.replaceAll(' ', ''), 'hex'));
+const decode = (text: string, hex: string): string =>
+  protobufJson(messageOf(text), Buffer.from(hex.replaceAll(' ', ''), 'hex'));
 const proto3 = (body: string): string => `syntax = "proto3"; message M { ${body} }`;
 
 const INTEGERS = {
@@ -22,26 +23,44 @@ const INTEGERS = {
   fixed64: [0n, 2n ** 64n - 1n],
 } as const;
 
-test.each(Object.entries(INTEGERS))('%s is decoded exactly as protobufjs has encoded it', (type, [min, max]) => {
-  const text = proto3(`${type} one = 1; repeated ${type} packed = 2; repeated ${type} loose = 3 [packed = false];`);
-  const oracle = protobuf.parse(text).root.lookupType('M');
-  const message = messageOf(text);
-  fc.assert(
-    fc.property(fc.array(fc.bigInt({ min, max }), { minLength: 1 }), integers => {
-      const values = [...integers, min, max].map(String);
-      const bytes = oracle.encode(oracle.fromObject({ one: values[0], packed: values, loose: values })).finish();
-      expect(protobufJson(message, Buffer.from(bytes))).toBe(`{"one":${values[0]},"packed":[${values}],"loose":[${values}]}`);
-    }),
-    { numRuns: 20 },
-  );
-});
+test.each(Object.entries(INTEGERS))(
+  '%s is decoded exactly as protobufjs has encoded it',
+  (type, [min, max]) => {
+    const text = proto3(
+      `${type} one = 1; repeated ${type} packed = 2; repeated ${type} loose = 3 [packed = false];`,
+    );
+    const oracle = protobuf.parse(text).root.lookupType('M');
+    const message = messageOf(text);
+    fc.assert(
+      fc.property(fc.array(fc.bigInt({ min, max }), { minLength: 1 }), integers => {
+        const values = [...integers, min, max].map(String);
+        const bytes = oracle
+          .encode(oracle.fromObject({ one: values[0], packed: values, loose: values }))
+          .finish();
+        expect(protobufJson(message, Buffer.from(bytes))).toBe(
+          `{"one":${values[0]},"packed":[${values}],"loose":[${values}]}`,
+        );
+      }),
+      { numRuns: 20 },
+    );
+  },
+);
 
 const ORDER = proto3(`
   enum State { NEW = 0; SENT = 1; }
   string customer_name = 1; bytes blob = 2; bool paid = 3; double price = 4; float weight = 5; State state = 6;
   optional int32 rank = 7; map<int32, M> parts = 8; oneof pay { string card = 9; int32 cash = 10; } repeated M more = 11;
 `);
-const EMPTY = { customer_name: '', blob: '', paid: false, price: 0, weight: 0, state: 'NEW', parts: {}, more: [] };
+const EMPTY = {
+  customer_name: '',
+  blob: '',
+  paid: false,
+  price: 0,
+  weight: 0,
+  state: 'NEW',
+  parts: {},
+  more: [],
+};
 const FULL = {
   ...{ customer_name: 'Zoë "Z"', blob: 'AP8=', paid: true, price: 1.25, weight: 0.1, state: 'SENT', rank: 0 },
   ...{ parts: { '-1': EMPTY }, cash: 0, more: [EMPTY] },
@@ -64,29 +83,68 @@ test('no code is generated from a schema', () => {
 });
 
 test.each([
-  ['a field named __proto__', proto3('int32 __proto__ = 1; int32 constructor = 2;'), '0805', '{"__proto__":5,"constructor":0}'],
+  [
+    'a field named __proto__',
+    proto3('int32 __proto__ = 1; int32 constructor = 2;'),
+    '0805',
+    '{"__proto__":5,"constructor":0}',
+  ],
   ['the last field of a oneof', proto3('oneof o { int32 a = 1; int32 b = 2; }'), '0801 1002', '{"b":2}'],
-  ['a message in two parts', proto3('message N { int32 a = 1; int32 b = 2; } N n = 1;'), '0a020801 0a021002', '{"n":{"a":1,"b":2}}'],
-  ['an unknown field and enum value', proto3('enum E { Z = 0; } E e = 1;'), '0807 1203616263', '{"e":7,"2":"abc"}'],
+  [
+    'a message in two parts',
+    proto3('message N { int32 a = 1; int32 b = 2; } N n = 1;'),
+    '0a020801 0a021002',
+    '{"n":{"a":1,"b":2}}',
+  ],
+  [
+    'an unknown field and enum value',
+    proto3('enum E { Z = 0; } E e = 1;'),
+    '0807 1203616263',
+    '{"e":7,"2":"abc"}',
+  ],
   ['a field of another wire type', proto3('optional string a = 1;'), '0807', '{"1":7}'],
-  ['a group of proto2', 'message M { optional group G = 1 { optional int32 a = 2; } optional int32 b = 3; }', '0b 1005 0c', '{"g":{"a":5}}'],
-  ['a timestamp', proto3('google.protobuf.Timestamp t = 1;'), '0a06 0801 10c0843d', '{"t":"1970-01-01T00:00:01.001Z"}'],
+  [
+    'a group of proto2',
+    'message M { optional group G = 1 { optional int32 a = 2; } optional int32 b = 3; }',
+    '0b 1005 0c',
+    '{"g":{"a":5}}',
+  ],
+  [
+    'a timestamp',
+    proto3('google.protobuf.Timestamp t = 1;'),
+    '0a06 0801 10c0843d',
+    '{"t":"1970-01-01T00:00:01.001Z"}',
+  ],
   ['a wrapper', proto3('google.protobuf.Int64Value v = 1;'), '0a00', '{"v":0}'],
   ['a type that registries have built in', proto3('.google.type.Date d = 1;'), '0a020805', '{"d":{"1":5}}'],
-  ['a map as a registry prints it', proto3('repeated E m = 1; message E { option map_entry = true; string key = 1; int32 value = 2; }'), '0a05 0a0161 1001', '{"m":{"a":1}}'],
-  ['a schema with its own options', `${proto3('int32 a = 1 [(x) = 1];')} extend google.protobuf.FieldOptions { int32 x = 50000; }`, '0801', '{"a":1}'],
+  [
+    'a map as a registry prints it',
+    proto3('repeated E m = 1; message E { option map_entry = true; string key = 1; int32 value = 2; }'),
+    '0a05 0a0161 1001',
+    '{"m":{"a":1}}',
+  ],
+  [
+    'a schema with its own options',
+    `${proto3('int32 a = 1 [(x) = 1];')} extend google.protobuf.FieldOptions { int32 x = 50000; }`,
+    '0801',
+    '{"a":1}',
+  ],
 ])('%s is decoded', (_, schema, hex, json) => {
   expect(decode(schema, hex)).toBe(json);
 });
 
 test('without a schema, fields have numbers, and bytes are text, a message or base64', () => {
-  const bytes = Buffer.from('08ffffffffffffffffff01 12026869 1a020801 1a020802 2202ff00'.replaceAll(' ', ''), 'hex');
+  const bytes = Buffer.from(
+    '08ffffffffffffffffff01 12026869 1a020801 1a020802 2202ff00'.replaceAll(' ', ''),
+    'hex',
+  );
   expect(protobufJson(undefined, bytes)).toBe('{"1":-1,"2":"hi","3":[{"1":1},{"1":2}],"4":"/wA="}');
 });
 
 test('deep nesting is refused', () => {
   let nested = Buffer.alloc(0);
-  for (let depth = 0; depth < 200; depth++) nested = Buffer.from(protobuf.Writer.create().uint32(10).bytes(nested).finish());
+  for (let depth = 0; depth < 200; depth++)
+    nested = Buffer.from(protobuf.Writer.create().uint32(10).bytes(nested).finish());
   expect(() => protobufJson(messageOf(proto3('M m = 1;')), nested)).toThrow('more than 100 levels');
   expect(protobufJson(undefined, nested)).toMatch(/^(\{"1":){101}"/);
   expect(() => protobufJson(undefined, Buffer.alloc(100_000, 0x0b))).toThrow('more than 100 levels');
@@ -110,7 +168,17 @@ test('damaged messages and schemas give JSON or a MalformedError', () => {
     }),
     { numRuns: 500 },
   );
-  const words = fc.constantFrom('', '{', '}', 'repeated', '__proto__', 'constructor', 'toString', '-1', 'group');
+  const words = fc.constantFrom(
+    '',
+    '{',
+    '}',
+    'repeated',
+    '__proto__',
+    'constructor',
+    'toString',
+    '-1',
+    'group',
+  );
   fc.assert(
     fc.property(fc.constantFrom(...ORDER.matchAll(/\w+/g)), words, ({ index, 0: word }, other) => {
       const text = ORDER.slice(0, index) + other + ORDER.slice(index + word.length);

@@ -7,7 +7,14 @@ const ORDER = `{"id":9007199254740993,"low":-9223372036854775808,"n":7,"price":2
 
 async function run(source: string, json = ORDER) {
   const headers = new Map([['trace', 'x']]);
-  const variables = { key: 'k-1', value: parseExactJson(json), headers, partition: 1n, offset: 2n, timestamp: 3n };
+  const variables = {
+    key: 'k-1',
+    value: parseExactJson(json),
+    headers,
+    partition: 1n,
+    offset: 2n,
+    timestamp: 3n,
+  };
   return (await Expression.compile(source)).test(variables);
 }
 
@@ -29,12 +36,15 @@ test.each([
   expect(await run(`!(${source})`)).toBe(false);
 });
 
-test.each(['value.missing == 1', 'value.toString == 1', 'value.constructor.name == "Object"', 'value.name > 1', 'value.n'])(
-  '%s does not apply',
-  async source => {
-    expect(await run(source, '{"n":1,"name":"x"}')).toMatchObject({ isTooCostly: false });
-  },
-);
+test.each([
+  'value.missing == 1',
+  'value.toString == 1',
+  'value.constructor.name == "Object"',
+  'value.name > 1',
+  'value.n',
+])('%s does not apply', async source => {
+  expect(await run(source, '{"n":1,"name":"x"}')).toMatchObject({ isTooCostly: false });
+});
 
 test.each([
   ['value.name.matches("(a+)+$")', 'Write text.regex'],

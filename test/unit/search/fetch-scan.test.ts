@@ -1,3 +1,4 @@
+import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { CompressionType } from '../../../src/compression/compression-type.ts';
@@ -24,7 +25,11 @@ function record(value: Part, key: Part = null, headers: Record<string, string> =
   return { timestamp: 1, key: bytesOf(key), value: bytesOf(value), headers: list };
 }
 
-function batch(records: RecordInput[], baseOffset: number | bigint = 0, compression: CompressionType = 0): Buffer {
+function batch(
+  records: RecordInput[],
+  baseOffset: number | bigint = 0,
+  compression: CompressionType = 0,
+): Buffer {
   const builder = new RecordBatchBuilder({ baseOffset, compression });
   for (const each of records) builder.append(each);
   return builder.build();
@@ -49,7 +54,9 @@ test('text is found in JSON however its characters are escaped, and nowhere else
   const spell = ([letter, way]: [string, number]): string => {
     if (way === 0) return JSON.stringify(letter).slice(1, -1).replace('/', '\\/');
     const digits = letter.split('').map(unit => unit.charCodeAt(0).toString(16).padStart(4, '0'));
-    return way === 1 || /["\\\n]/.test(letter) ? digits.map(each => `\\u${way === 1 ? each.toUpperCase() : each}`).join('') : letter;
+    return way === 1 || /["\\\n]/.test(letter)
+      ? digits.map(each => `\\u${way === 1 ? each.toUpperCase() : each}`).join('')
+      : letter;
   };
   await fc.assert(
     fc.asyncProperty(
@@ -63,7 +70,9 @@ test('text is found in JSON however its characters are escaped, and nowhere else
         const expected = written.flatMap((json, at) =>
           [json, `["${JSON.parse(json)[0]}"]`].some(each => fold(each).includes(fold(text))) ? [at] : [],
         );
-        expect((await scan(batch(written.map(each => record(each))), { text, ignoresCase })).offsets).toEqual(expected);
+        expect((await scan(batch(written.map(each => record(each))), { text, ignoresCase })).offsets).toEqual(
+          expected,
+        );
       },
     ),
     { numRuns: 300 },
@@ -94,13 +103,16 @@ test.each([
   [{ where: 'value.n >= 1' }, [0, 6], 2, 3],
   [{ where: 'value.n >= 1', valueFormat: 'json' }, [0, 6], 4, 1],
   [{ where: 'value == null || offset == 1' }, [1, 4], 0, 0],
-])('%j has its hits, undecodable and inapplicable records', async (query, offsets, undecodable, inapplicable) => {
-  expect(await scan(MIXED, query)).toMatchObject({
-    offsets,
-    undecodable: { count: undecodable },
-    inapplicable: { count: inapplicable },
-  });
-});
+])(
+  '%j has its hits, undecodable and inapplicable records',
+  async (query, offsets, undecodable, inapplicable) => {
+    expect(await scan(MIXED, query)).toMatchObject({
+      offsets,
+      undecodable: { count: undecodable },
+      inapplicable: { count: inapplicable },
+    });
+  },
+);
 
 test('offsets beyond 2^53 stay exact', async () => {
   const bytes = batch([record('a'), record('b')], 2n ** 62n);
@@ -110,13 +122,14 @@ test('offsets beyond 2^53 stay exact', async () => {
 test('a damaged batch and a batch that expands too far are reported, and the next one is read', async () => {
   const damaged = batch([record('x'), record('x')]);
   damaged[damaged.length - 2]!++;
-  const bomb = batch([record('x')], 2, CompressionType.SNAPPY).subarray(0, 61);
-  // A block of Snappy that declares 256 MiB.
-  const grown = Buffer.concat([bomb, Buffer.from([0x80, 0x80, 0x80, 0x80, 0x01, 0, 0])]);
+  const bomb = batch([record('x')], 2, CompressionType.GZIP).subarray(0, 61);
+  const grown = Buffer.concat([bomb, ...Array<Buffer>(65).fill(gzipSync(Buffer.alloc(1024 * 1024)))]);
   grown.writeInt32BE(grown.length - 12, 8);
   new RecordBatch(grown).updateCrc();
   const cut = batch([record('x')], 4).subarray(0, 40);
-  expect(await scan(Buffer.concat([damaged, grown, batch([record('x')], 3), cut]), { text: 'x' })).toMatchObject({
+  expect(
+    await scan(Buffer.concat([damaged, grown, batch([record('x')], 3), cut]), { text: 'x' }),
+  ).toMatchObject({
     offsets: [3],
     next: 4,
     unread: [
@@ -142,7 +155,10 @@ test('batches with any damage under a right checksum are scanned or reported', a
 test.each([0, 1] as const)('messages of the format v%i are searched', async magic => {
   const records = [record('hay'), record('needle'), record('hay')];
   const bytes = Buffer.concat([batch(records), batch(records, 3, CompressionType.GZIP)]);
-  expect(await scan(downConvert(bytes, magic, 0).records, { text: 'needle' })).toMatchObject({ offsets: [1, 4], next: 6 });
+  expect(await scan(downConvert(bytes, magic, 0).records, { text: 'needle' })).toMatchObject({
+    offsets: [1, 4],
+    next: 6,
+  });
 });
 
 test('a scan that pauses after every record finds each hit once', async () => {
@@ -155,6 +171,8 @@ test('a scan that pauses after every record finds each hit once', async () => {
   };
   const turns = new Turns({ ...runtime, clock, timers: { after: runtime.timers.after, soon } });
   const records = Array.from({ length: 5_000 }, (_, at) => record(`{"n":${at % 1_000}}`));
-  expect((await scan(batch(records), { where: 'value.n == 904' }, turns)).offsets).toEqual([904, 1_904, 2_904, 3_904, 4_904]);
+  expect((await scan(batch(records), { where: 'value.n == 904' }, turns)).offsets).toEqual([
+    904, 1_904, 2_904, 3_904, 4_904,
+  ]);
   expect(pauses).toBeGreaterThanOrEqual(5_000);
 });

@@ -30,7 +30,8 @@ test('any entries give ordered ranges or a ToolError', () => {
     fc.property(fc.stringMatching(/^(-?\d{1,2}[:,]){0,5}\d?$/), entries => {
       const text = Buffer.from(JSON.stringify([1, 'orders', 'id', 'newest', entries])).toString('base64url');
       try {
-        for (const { from, to } of parseCursor(text, OWNER).ranges) expect(from >= 0 && from <= to).toBe(true);
+        for (const { from, to } of parseCursor(text, OWNER).ranges)
+          expect(from >= 0 && from <= to).toBe(true);
       } catch (error) {
         expect(error).toBeInstanceOf(ToolError);
       }

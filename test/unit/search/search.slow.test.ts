@@ -38,7 +38,8 @@ async function fill(topic: NewTopic, records: readonly RoutedRecord[]): Promise<
   const producers = [CompressionType.NONE, CompressionType.LZ4].map(
     compression => new RecordProducer(client, topic.name, { compression }),
   );
-  for (let at = 0; at < records.length; at += 1_000) await producers[(at / 1_000) % 2]!.send(records.slice(at, at + 1_000));
+  for (let at = 0; at < records.length; at += 1_000)
+    await producers[(at / 1_000) % 2]!.send(records.slice(at, at + 1_000));
 }
 
 const orders = (count: number): RoutedRecord[] => Array.from({ length: count }, (_, n) => order(n));
@@ -68,13 +69,24 @@ describe.each(['oldest', 'newest'] as const)('a search with the %s first', direc
     [{ text: 'needle' }, record => numberOf(record) % 97 === 0],
     [{ where: 'value.n % 1000 == 7' }, record => numberOf(record) % 1_000 === 7],
     [{ key: 'key-7', onlyKeyPartition: true }, record => numberOf(record) % 500 === 7],
-    [{ fromTimeMs: START_MS + 5_000, toTimeMs: START_MS + 5_100 }, record => Math.floor(numberOf(record) / 100) === 50],
-    [{ partitions: [1, 3], fromOffset: 10, toOffset: 12 }, ({ partition, offset }) => partition % 2 === 1 && offset >= 10 && offset <= 12],
+    [
+      { fromTimeMs: START_MS + 5_000, toTimeMs: START_MS + 5_100 },
+      record => Math.floor(numberOf(record) / 100) === 50,
+    ],
+    [
+      { partitions: [1, 3], fromOffset: 10, toOffset: 12 },
+      ({ partition, offset }) => partition % 2 === 1 && offset >= 10 && offset <= 12,
+    ],
   ])('for %j has the hits of a full read', async (query, filter) => {
     const { places, end } = await find({ ...query, order: direction });
     expect(places.length).toBeGreaterThan(0);
     expect(sorted(places)).toEqual(await fullRead(client, 'orders', filter));
-    expect(end).toMatchObject({ outcome: 'complete', cursor: undefined, readOffsets: end.totalOffsets, hits: places.length });
+    expect(end).toMatchObject({
+      outcome: 'complete',
+      cursor: undefined,
+      readOffsets: end.totalOffsets,
+      hits: places.length,
+    });
   });
 
   test('gives pages that are merged by time, and together have every record once', async () => {
@@ -94,7 +106,10 @@ describe.each(['oldest', 'newest'] as const)('a search with the %s first', direc
   test('that is cancelled goes on at its cursor', async () => {
     const query = { topic: 'orders', text: 'needle', order: direction };
     const abort = new AbortController();
-    const first = await collect(search(client, decoders, query, abort.signal), (_, hits) => hits === 20 && abort.abort());
+    const first = await collect(
+      search(client, decoders, query, abort.signal),
+      (_, hits) => hits === 20 && abort.abort(),
+    );
     expect(first.end).toMatchObject({ outcome: 'stopped', hits: 20 });
     const rest = await find({ ...query, cursor: first.end.cursor });
     expect([...first.places, ...rest.places]).toEqual((await find(query)).places);
@@ -109,15 +124,23 @@ describe.each(['oldest', 'newest'] as const)('a search with the %s first', direc
       await new RecordProducer(client, topic).send([order(100)]);
     });
     expect(hits.map(({ record }) => record.offset)).toEqual(inOrder([97, 98, 99]));
-    expect(end).toMatchObject({ outcome: 'incomplete', cursor: undefined, unread: [{ fromOffset: 0, toOffset: 96 }] });
+    expect(end).toMatchObject({
+      outcome: 'incomplete',
+      cursor: undefined,
+      unread: [{ fromOffset: 0, toOffset: 96 }],
+    });
   });
 
   test('holds only some of many large hits, and finds all', async () => {
     const topic = `large-${direction}`;
-    const large = Array.from({ length: 60 }, (_, n) => order(n, { value: Buffer.alloc(n < 30 ? 10 : 100_000, 'x'), partition: n % 2 }));
+    const large = Array.from({ length: 60 }, (_, n) =>
+      order(n, { value: Buffer.alloc(n < 30 ? 10 : 100_000, 'x'), partition: n % 2 }),
+    );
     await fill({ name: topic, partitions: 40, replicationFactor: 1 }, large);
     const { hits, end } = await find({ topic, order: direction });
-    expect(hits.map(({ record }) => Number(record.timestamp) - START_MS)).toEqual(inOrder(large.map((_, n) => n)));
+    expect(hits.map(({ record }) => Number(record.timestamp) - START_MS)).toEqual(
+      inOrder(large.map((_, n) => n)),
+    );
     expect(end.outcome).toBe('complete');
   });
 });
@@ -134,7 +157,9 @@ test('the cursor of a progress event goes on after the hits before it', async ()
     if (event.type === 'hit' && hits === 5) await client.pause(300);
     if (event.type === 'progress' && hits >= 5) resumed ??= { cursor: event.cursor, hits };
   });
-  expect((await find({ text: 'needle', cursor: resumed!.cursor })).places).toEqual(all.places.slice(resumed!.hits));
+  expect((await find({ text: 'needle', cursor: resumed!.cursor })).places).toEqual(
+    all.places.slice(resumed!.hits),
+  );
 });
 
 test('a record that came late is found before an end time, unless the order of times is assumed', async () => {
@@ -150,8 +175,12 @@ test('the latest record of each key is found, also page by page, but no deleted 
   const query = { topic: 'table', latestPerKey: true };
   const first = await find({ ...query, limit: 100 });
   const rest = await find({ ...query, cursor: first.end.cursor });
-  expect([...first.hits, ...rest.hits].map(({ record }) => numberOf(record))).toEqual(Array.from({ length: 499 }, (_, at) => 2_999 - at));
-  expect((await find({ ...query, text: 'needle' })).hits.map(({ record }) => numberOf(record))).toEqual([2_910, 2_813, 2_716, 2_619, 2_522]);
+  expect([...first.hits, ...rest.hits].map(({ record }) => numberOf(record))).toEqual(
+    Array.from({ length: 499 }, (_, at) => 2_999 - at),
+  );
+  expect((await find({ ...query, text: 'needle' })).hits.map(({ record }) => numberOf(record))).toEqual([
+    2_910, 2_813, 2_716, 2_619, 2_522,
+  ]);
 });
 
 test('committed records leave out aborted and open transactions, and a marker is no record', async () => {
@@ -190,19 +219,38 @@ test('a registry that is away makes a search incomplete, and its cursor finds th
   const registry = await SchemaRegistryMock.start();
   const properties = new Map([['schema.registry.url', registry.url]]);
   const withRegistry = await decodersOf(client.runtime, properties, { name: 'test', directory: '/' });
-  const { id } = registry.register('v', { schema: '{"type":"record","name":"R","fields":[{"name":"n","type":"int"}]}' });
-  const values = [Buffer.from('{"n":21}'), framed(id, Buffer.from([42])), framed(99, Buffer.from([42])), framed(id, Buffer.from([2]))];
-  await fill({ name: 'avro', partitions: 1, replicationFactor: 1 }, values.map(value => order(0, { key: null, value })));
-  const run = (query: Partial<SearchQuery>) => collect(search(client, withRegistry, { topic: 'avro', ...query }));
+  const { id } = registry.register('v', {
+    schema: '{"type":"record","name":"R","fields":[{"name":"n","type":"int"}]}',
+  });
+  const values = [
+    Buffer.from('{"n":21}'),
+    framed(id, Buffer.from([42])),
+    framed(99, Buffer.from([42])),
+    framed(id, Buffer.from([2])),
+  ];
+  await fill(
+    { name: 'avro', partitions: 1, replicationFactor: 1 },
+    values.map(value => order(0, { key: null, value })),
+  );
+  const run = (query: Partial<SearchQuery>) =>
+    collect(search(client, withRegistry, { topic: 'avro', ...query }));
   try {
     registry.failsWith = 503;
     const first = await run({ where: 'value.n == 21' });
     expect(first.places).toEqual(['0:0']);
-    expect(first.end).toMatchObject({ outcome: 'incomplete', unread: [{ fromOffset: 1, toOffset: 3, reason: expect.stringContaining('503') }] });
+    expect(first.end).toMatchObject({
+      outcome: 'incomplete',
+      unread: [{ fromOffset: 1, toOffset: 3, reason: expect.stringContaining('503') }],
+    });
     registry.failsWith = undefined;
     const rest = await run({ where: 'value.n == 21', cursor: first.end.cursor });
     expect(rest.places).toEqual(['0:1']);
-    expect(rest.end).toMatchObject({ outcome: 'incomplete', undecodable: 1, firstUndecodable: { offset: 2 }, cursor: undefined });
+    expect(rest.end).toMatchObject({
+      outcome: 'incomplete',
+      undecodable: 1,
+      firstUndecodable: { offset: 2 },
+      cursor: undefined,
+    });
     expect((await run({ text: '"n":21' })).places).toEqual(['0:0', '0:1']);
   } finally {
     await registry.close();
@@ -261,7 +309,10 @@ test('a broker that stops loses no hit of its replicated partitions, and its oth
   const during = await collect(started);
   const after = await collect(search(hurriedClient(), decoders, { topic: 'single' }));
   const ofSecond = all.filter(place => place.startsWith('1:'));
-  expect(during.end).toMatchObject({ outcome: 'incomplete', unread: [{ partition: 1, fromOffset: 0, toOffset: ofSecond.length - 1 }] });
+  expect(during.end).toMatchObject({
+    outcome: 'incomplete',
+    unread: [{ partition: 1, fromOffset: 0, toOffset: ofSecond.length - 1 }],
+  });
   expect(after.end).toMatchObject({ outcome: 'incomplete', unread: [{ partition: 1, toOffset: -1 }] });
 
   await cluster.node(2).restart();

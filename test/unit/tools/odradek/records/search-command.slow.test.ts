@@ -25,7 +25,10 @@ beforeAll(async () => {
   const schema = { type: 'record', name: 'shop.Payment', fields: [{ name: 'cents', type: 'long' }] };
   writeFileSync(join(workingDirectory, 'schemas/payment.avsc'), JSON.stringify(schema));
   // The format of the topic is named, so the registry of the snippet is not needed.
-  const settings = snippetWith('topic.payments.value.format').replace('https://localhost:8081', `https://${broker.bootstrap}`);
+  const settings = snippetWith('topic.payments.value.format').replace(
+    'https://localhost:8081',
+    `https://${broker.bootstrap}`,
+  );
   writeFileSync(join(workingDirectory, 'decoders.properties'), settings);
 });
 
@@ -65,7 +68,11 @@ test('--json has the decoded value with all its digits, and the events as JSON',
   const { stdout, stderr } = await odradek(['search', 'orders', '--to', '0', '--json']);
   expect(stdout).toContain(`"key":"customer-7","keyFormat":"text","value":${ORDER},"valueFormat":"json",`);
   expect(JSON.parse(stdout).headers).toEqual([{ key: 'trace', value: '4bf9' }]);
-  expect(JSON.parse(stderr.trim().split('\n').at(-1)!)).toMatchObject({ type: 'end', outcome: 'complete', hits: 1 });
+  expect(JSON.parse(stderr.trim().split('\n').at(-1)!)).toMatchObject({
+    type: 'end',
+    outcome: 'complete',
+    hits: 1,
+  });
 });
 
 test('the cursor that a stopped search prints goes on', async () => {
@@ -77,8 +84,16 @@ test('the cursor that a stopped search prints goes on', async () => {
 });
 
 test('a search that is interrupted, or cannot check a record, ends with 2', async () => {
-  const streams = { input: Readable.from([]), isTyped: false, write: async () => true, onInterrupt: (stop: () => void) => stop() };
-  expect(await odradek(['search', 'orders'], { streams })).toMatchObject({ exitCode: 2, stderr: expect.stringMatching(/stopped.*--cursor/s) });
+  const streams = {
+    input: Readable.from([]),
+    isTyped: false,
+    write: async () => true,
+    onInterrupt: (stop: () => void) => stop(),
+  };
+  expect(await odradek(['search', 'orders'], { streams })).toMatchObject({
+    exitCode: 2,
+    stderr: expect.stringMatching(/stopped.*--cursor/s),
+  });
   expect(await odradek(['search', 'payments', '--where', 'value.cents > 1'])).toMatchObject({
     exitCode: 2,
     stderr: expect.stringMatching(/incomplete.*1 record could not be checked.*name its format/s),
@@ -86,8 +101,16 @@ test('a search that is interrupted, or cannot check a record, ends with 2', asyn
 });
 
 test('no cursor is printed for hits that could not be written', async () => {
-  const streams = { input: Readable.from([]), isTyped: false, write: async () => false, onInterrupt: () => {} };
-  expect(await odradek(['search', 'orders', '-n', '1'], { streams })).toMatchObject({ exitCode: 1, stderr: '' });
+  const streams = {
+    input: Readable.from([]),
+    isTyped: false,
+    write: async () => false,
+    onInterrupt: () => {},
+  };
+  expect(await odradek(['search', 'orders', '-n', '1'], { streams })).toMatchObject({
+    exitCode: 1,
+    stderr: '',
+  });
 });
 
 test('a misspelt field is shown', async () => {
@@ -96,7 +119,9 @@ test('a misspelt field is shown', async () => {
 });
 
 test('consume decodes only when it is asked to, and warns once of records that do not fit', async () => {
-  expect((await odradek(['consume', 'payments', '-e', '--json'])).stdout).toContain('"value":{"base64":"kAM="},"headers"');
+  expect((await odradek(['consume', 'payments', '-e', '--json'])).stdout).toContain(
+    '"value":{"base64":"kAM="},"headers"',
+  );
   expect((await odradek(['consume', 'payments', '-e', '--decode'])).stdout).toBe('9003\n');
   const { exitCode, stdout, stderr } = await odradek(['consume', 'orders', '-e', '--value-format', 'json']);
   expect(stdout).toMatch(/third\n$/);
