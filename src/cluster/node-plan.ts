@@ -82,7 +82,14 @@ export interface PlannedNode {
 /** Checks the options and returns the nodes of the cluster. Throws RangeError. */
 export function planNodes(options: ClusterOptions): PlannedNode[] {
   checkOptions('createCluster', options, OPTIONS);
-  const { brokers = 3, controllers = 'combined', racks = [], properties = {}, port, tiered = false } = options;
+  const {
+    brokers = 3,
+    controllers = 'combined',
+    racks = [],
+    properties = {},
+    port,
+    tiered = false,
+  } = options;
   if (!Number.isInteger(brokers) || brokers < 1 || brokers > NODES_MAX) {
     throw new RangeError(`brokers: ${brokers}: a cluster has between 1 and ${NODES_MAX} brokers`);
   }

@@ -53,14 +53,25 @@ export class TieredCluster {
   }
 
   async configure(name: string, configs: Configs, type: ConfigType = ConfigType.topic): Promise<void> {
-    const changes = new Map(Object.entries(configs).map(([key, value]) => [key, value === null ? null : String(value)]));
+    const changes = new Map(
+      Object.entries(configs).map(([key, value]) => [key, value === null ? null : String(value)]),
+    );
     await alterConfigs(this.client, type, name, changes);
     await awaitPropagation(this.client);
   }
 
   /** Writes one batch. Each value is padded with spaces to `bytes`. */
-  async write(topic: string, texts: readonly string[], { timestamp = Date.now(), bytes = 0 } = {}): Promise<void> {
-    const records = texts.map(text => ({ timestamp, key: null, value: Buffer.from(text.padEnd(bytes)), partition: 0 }));
+  async write(
+    topic: string,
+    texts: readonly string[],
+    { timestamp = Date.now(), bytes = 0 } = {},
+  ): Promise<void> {
+    const records = texts.map(text => ({
+      timestamp,
+      key: null,
+      value: Buffer.from(text.padEnd(bytes)),
+      partition: 0,
+    }));
     await new RecordProducer(this.client, topic).send(records);
   }
 
@@ -71,7 +82,9 @@ export class TieredCluster {
   /** Resolves when the leader has none of the records written so far on its disk. */
   async untilRemote(topic: string): Promise<void> {
     const end = await this.offsetAt(topic, LATEST);
-    await expect.poll(() => this.offsetAt(topic, EARLIEST_LOCAL), { message: `local start of ${topic}` }).toBe(end);
+    await expect
+      .poll(() => this.offsetAt(topic, EARLIEST_LOCAL), { message: `local start of ${topic}` })
+      .toBe(end);
   }
 
   /** The values from `from`, or from the log start, up to the end. */
@@ -82,7 +95,8 @@ export class TieredCluster {
     const texts: string[] = [];
     const deadline = performance.now() + READ_TIMEOUT_MS;
     while (reader.next[0]!.offset < end) {
-      if (performance.now() > deadline) throw new Error(`${topic} is stuck at offset ${reader.next[0]!.offset}`);
+      if (performance.now() > deadline)
+        throw new Error(`${topic} is stuck at offset ${reader.next[0]!.offset}`);
       for (const { value } of await reader.poll(100)) texts.push(String(value).trimEnd());
     }
     return texts;

@@ -67,7 +67,9 @@ test('the quotas limit the bytes to and from the store, and can be lifted while 
   };
   // 2,000 KiB need 7.8 s at this rate, less the bursts. A slow machine only makes it longer.
   expect(await secondsOf(() => write(0, 20))).toBeGreaterThan(6);
-  expect(await secondsOf(async () => expect(await cluster.read('orders')).toEqual(numbers(0, 20)))).toBeGreaterThan(2);
+  expect(
+    await secondsOf(async () => expect(await cluster.read('orders')).toEqual(numbers(0, 20))),
+  ).toBeGreaterThan(2);
 
   // At the old rate this would take longer than the test may wait.
   await cluster.configure('', Object.fromEntries(keys.map(key => [key, 2 ** 40])), ConfigType.broker);
@@ -125,7 +127,9 @@ test('a topic that a recovery of the quorum has lost keeps its objects', async (
   // Nodes 2 and 3 are lost. Node 1 has seen the topic, but its metadata log is from the time before.
   const runtime = new NodeRuntime();
   const configs = [1, 2, 3].map(id =>
-    brokerConfig(`node.id=${id}\nlog.dirs=${directory}/node-${id}\ncontroller.quorum.voters=1@a:1,2@b:1,3@c:1`),
+    brokerConfig(
+      `node.id=${id}\nlog.dirs=${directory}/node-${id}\ncontroller.quorum.voters=1@a:1,2@b:1,3@c:1`,
+    ),
   );
   rmSync(metadata, { recursive: true });
   cpSync(older, metadata, { recursive: true });
@@ -140,7 +144,9 @@ test('a topic that a recovery of the quorum has lost keeps its objects', async (
 
   cluster = await TieredCluster.start({ directory });
   const unknown = async () =>
-    (await describeTier(cluster.client)).flatMap(({ state }) => state?.unknownTopics.map(({ topic }) => topic));
+    (await describeTier(cluster.client)).flatMap(({ state }) =>
+      state?.unknownTopics.map(({ topic }) => topic),
+    );
   await expect.poll(unknown).toEqual(['lost', 'lost', 'lost']);
   // The broker of the last rank would have removed the topic by now.
   await sleep(3_000);

@@ -44,7 +44,11 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
   private readonly backupWriter: BrokerBackup;
 
   /** Does no I/O with the store or with other brokers. */
-  constructor(services: BrokerServices, tierConfig: TierConfig, { newClient, hasSession }: RunningTierOptions) {
+  constructor(
+    services: BrokerServices,
+    tierConfig: TierConfig,
+    { newClient, hasSession }: RunningTierOptions,
+  ) {
     const { runtime, logManager } = services;
     const logger = services.logger.child('tier');
     const config = () => services.config;
@@ -64,7 +68,7 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
       reader: this.reader,
       replicas: services.replicaManager,
       hasSession,
-      cleanUp: log => void logManager.cleanupTieredLog(log),
+      cleanUp: log => logManager.cleanupTieredLog(log),
     });
     this.backupWriter = createBackup(services, this, tierConfig);
   }

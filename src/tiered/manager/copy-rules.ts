@@ -21,7 +21,10 @@ export function nextToCopy(log: UnifiedLog, lineage: Lineage, nowMs: number): Cl
   const [segment] = log.closedSegments(from);
   if (segment === undefined || segment.nextOffset > log.lastStableOffset) return undefined;
   const newerBytes = (): number =>
-    log.segments.all.reduce((sum, each) => sum + (each.baseOffset > segment.baseOffset ? each.writtenBytes : 0), 0);
+    log.segments.all.reduce(
+      (sum, each) => sum + (each.baseOffset > segment.baseOffset ? each.writtenBytes : 0),
+      0,
+    );
   return hasWaited(log.config, diff64(nowMs, segment.maxTimestamp), newerBytes) ? segment : undefined;
 }
 

@@ -49,7 +49,8 @@ export class DeletedTopics {
     const removals = new Map<string, PartitionRemoval>();
     const unknown: PartitionSegments[] = [];
     for (const partition of partitions) {
-      const stored = image.topics.topicById(partition.topicId) === undefined ? catalog.of(partition) : undefined;
+      const stored =
+        image.topics.topicById(partition.topicId) === undefined ? catalog.of(partition) : undefined;
       if (stored === undefined) continue;
       if (stored.deletion === undefined && !this.seen.isDeleted(partition.topicId, image)) {
         unknown.push(stored);
@@ -69,7 +70,8 @@ export class DeletedTopics {
     const { context } = this;
     const { catalog, store, runtime, totals, logger } = context;
     const { partition } = removal;
-    const isDue = this.removals.get(keyOf(partition)) === removal && removal.dueMs <= runtime.clock.monotonicMs();
+    const isDue =
+      this.removals.get(keyOf(partition)) === removal && removal.dueMs <= runtime.clock.monotonicMs();
     if (!isDue || context.isReadOnly()) return false;
     await catalog.catchUp(partition);
     if (!this.isDeleting(partition)) {
@@ -120,7 +122,10 @@ export class DeletedTopics {
     for (const { partition, segments } of unknown) {
       const { topic, topicId } = partition;
       const { remoteBytes = 0, remoteSegments = 0 } = topics.get(topicId) ?? {};
-      const sizes = { remoteBytes: remoteBytes + bytesOf(segments), remoteSegments: remoteSegments + segments.length };
+      const sizes = {
+        remoteBytes: remoteBytes + bytesOf(segments),
+        remoteSegments: remoteSegments + segments.length,
+      };
       topics.set(topicId, { topic, topicId, ...sizes });
     }
     const reported = new Set(this.unknownTopics.map(({ topicId }) => topicId));

@@ -20,11 +20,16 @@ export class FailureReporter {
 
   constructor(context: TierContext) {
     this.context = context;
-    this.limited = new LimitedLogger(context.logger, () => context.runtime.clock.monotonicMs(), LOG_PERIOD_MS);
+    this.limited = new LimitedLogger(
+      context.logger,
+      () => context.runtime.clock.monotonicMs(),
+      LOG_PERIOD_MS,
+    );
   }
 
   onSuccess(kind: WorkKind): void {
-    if (this.failing.delete(kind)) this.limited.info(`${kind} works`, 'work on the tier goes on', { work: kind });
+    if (this.failing.delete(kind))
+      this.limited.info(`${kind} works`, 'work on the tier goes on', { work: kind });
   }
 
   /** Returns a sentence for the status. */

@@ -70,7 +70,8 @@ export class HistoryRepair {
     all: readonly RemoteSegment[],
     start: Offset,
   ): Promise<boolean> {
-    const isInGap = (each: RemoteSegment): boolean => firstOffsetOf(each) < start && each.endOffset >= log.logStartOffset;
+    const isInGap = (each: RemoteSegment): boolean =>
+      firstOffsetOf(each) < start && each.endOffset >= log.logStartOffset;
     if (all.some(each => each.state === SegmentState.COPY_FINISHED && isInGap(each))) return true;
     const known = new Map(all.map(each => [each.id, each]));
     let hasDamaged = false;
@@ -88,7 +89,9 @@ export class HistoryRepair {
 /** The lowest offset from which the tier or the local log has records. It may be below the log start. */
 function firstRecord(log: UnifiedLog, lineage: Lineage): Offset {
   const segment = lineage.chain[lineage.slotFrom(log.logStartOffset)];
-  return segment === undefined ? log.localLogStartOffset : min64(firstOffsetOf(segment), log.localLogStartOffset);
+  return segment === undefined
+    ? log.localLogStartOffset
+    : min64(firstOffsetOf(segment), log.localLogStartOffset);
 }
 
 /** The start of a segment, or the log start at the time of its copy if that was higher. */
@@ -97,7 +100,10 @@ function firstOffsetOf({ epochs, startOffset }: RemoteSegment): Offset {
 }
 
 /** Extends the epochs of a log to the front, with those that were stored beside the remote segment before them. */
-async function readEpochs({ log, remote }: ReplicaTerm, all: readonly RemoteSegment[]): Promise<EpochEntry[]> {
+async function readEpochs(
+  { log, remote }: ReplicaTerm,
+  all: readonly RemoteSegment[],
+): Promise<EpochEntry[]> {
   let epochs = [...log.epochEntries];
   for (;;) {
     const boundary = epochs[0]?.startOffset ?? log.localLogStartOffset;
@@ -126,9 +132,12 @@ function segmentBefore(
   const last = add64(boundary, -1);
   const nextEpoch = history.epochs[0]?.epoch ?? Number.POSITIVE_INFINITY;
   const candidates = all.filter(each => {
-    if (each.state !== SegmentState.COPY_FINISHED || each.startOffset > last || each.endOffset < last) return false;
+    if (each.state !== SegmentState.COPY_FINISHED || each.startOffset > last || each.endOffset < last)
+      return false;
     const epoch = epochAt(each.epochs, last);
-    return epoch !== undefined && epoch <= nextEpoch && (each.endOffset === last || isInLineage(each, history));
+    return (
+      epoch !== undefined && epoch <= nextEpoch && (each.endOffset === last || isInLineage(each, history))
+    );
   });
   const certain = candidates.find(each => each.endOffset > last || epochAt(each.epochs, last) === nextEpoch);
   const epochs = new Set(candidates.map(each => epochAt(each.epochs, last)));

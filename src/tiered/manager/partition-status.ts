@@ -14,10 +14,12 @@ export function partitionStatus(
   const remote = lineage?.segments ?? [];
   const isGivenUp = !log.config.remoteStorageEnable && log.config.remoteDeleteOnDisable;
   const toDelete = segments.filter(
-    ({ state, endOffset }) => isGivenUp || state === SegmentState.DELETE_STARTED || endOffset < log.logStartOffset,
+    ({ state, endOffset }) =>
+      isGivenUp || state === SegmentState.DELETE_STARTED || endOffset < log.logStartOffset,
   );
   const { active } = log.segments;
-  const from = lineage !== undefined && isCopying(log.config) ? firstUncopied(log, lineage) : active.baseOffset;
+  const from =
+    lineage !== undefined && isCopying(log.config) ? firstUncopied(log, lineage) : active.baseOffset;
   const toCopy = from < active.baseOffset ? log.segments.overlapping(from, active.baseOffset) : [];
   return {
     isLoaded: lineage !== undefined,

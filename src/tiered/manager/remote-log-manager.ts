@@ -32,7 +32,7 @@ export interface RemoteLogManagerOptions extends Omit<TierContext, 'totals'> {
     partition(topic: string, partition: number): TierReplica | undefined;
   };
   /** Deletes the local segments of a tiered log that are below its start, or copied and beyond the local retention. */
-  readonly cleanUp: (log: UnifiedLog) => void;
+  readonly cleanUp: (log: UnifiedLog) => Promise<void>;
   readonly clusterId: string;
   /** The directory of the file in which the broker remembers its tiered topics. */
   readonly directory: string;
@@ -69,7 +69,14 @@ export class RemoteLogManager {
 
   constructor(options: RemoteLogManagerOptions) {
     const { runtime, config, catalog } = options;
-    const totals = { copiedBytes: 0, copiedSegments: 0, copyErrors: 0, deletedBytes: 0, deletedSegments: 0, deleteErrors: 0 };
+    const totals = {
+      copiedBytes: 0,
+      copiedSegments: 0,
+      copyErrors: 0,
+      deletedBytes: 0,
+      deletedSegments: 0,
+      deleteErrors: 0,
+    };
     const context = { ...options, totals };
     this.options = options;
     this.context = context;
@@ -197,7 +204,10 @@ export class RemoteLogManager {
   private lookAtPending(): void {
     let looks = 0;
     for (const replica of this.pending) {
-      if (++looks > LOOKS_PER_TURN) return this.options.runtime.timers.soon(() => this.lookAtPending());
+      if (++looks > LOOKS_PER_TURN) {
+        this.options.runtime.timers.soon(() => this.lookAtPending());
+        return;
+      }
       try {
         this.look(replica);
       } catch (error) {
@@ -213,19 +223,34 @@ export class RemoteLogManager {
     const { queues, copier, expirer, repair } = this;
     const expired = term && expirer.expiredUpTo(term);
     if (expired !== undefined && term?.isCaughtUp) expirer.moveLogStart(term, expired);
-    const { log } = replica;
-    if (log?.isTiered && log.segments.first!.baseOffset < log.logEndOffset) this.options.cleanUp(log);
+    this.cleanUp(replica);
     if (term === undefined) return;
-    const hasWork = { history: repair.hasWork(term), copy: copier.hasWork(term), deletion: expirer.hasWork(term) };
+    const hasWork = {
+      history: repair.hasWork(term),
+      copy: copier.hasWork(term),
+      deletion: expirer.hasWork(term),
+    };
     if (!term.isCaughtUp) {
       const isWaiting = term.isLeader && term.log.segments.size > 1 && term.remote.lineage === undefined;
-      if (isWaiting || expired !== undefined || Object.values(hasWork).includes(true)) queues.catalog.add(replica);
+      if (isWaiting || expired !== undefined || Object.values(hasWork).includes(true))
+        queues.catalog.add(replica);
       return;
     }
     for (const kind of ['history', 'copy', 'deletion'] as const) {
       if (hasWork[kind]) queues[kind].add(replica);
-      else if (kind !== 'history' || term.historyStuckAt !== term.log.logStartOffset) term.problems[kind] = undefined;
+      else if (kind !== 'history' || term.historyStuckAt !== term.log.logStartOffset)
+        term.problems[kind] = undefined;
     }
+  }
+
+  private cleanUp(replica: TierReplica): void {
+    const { log } = replica;
+    if (!log?.isTiered || log.segments.first!.baseOffset >= log.logEndOffset) return;
+    const { active } = log.segments;
+    void this.options.cleanUp(log).then(() => {
+      // The local retention has rolled the log, without an append that would report it.
+      if (log.segments.active !== active) this.lookSoon(replica);
+    });
   }
 
   private concerns({ config, topicId }: UnifiedLog): boolean {
@@ -235,7 +260,8 @@ export class RemoteLogManager {
   /** Ends a term that is over. Returns `undefined` for a replica that has nothing to do with the tier now. */
   private termOf(replica: TierReplica): ReplicaTerm | undefined {
     const { log } = replica;
-    const isWanted = log !== undefined && !log.isOffline && this.concerns(log) && (replica.isLeader || !log.hasAllEpochs);
+    const isWanted =
+      log !== undefined && !log.isOffline && this.concerns(log) && (replica.isLeader || !log.hasAllEpochs);
     const known = this.terms.get(replica);
     if (isWanted && known?.isCurrent) return known;
     known?.end();
@@ -278,7 +304,10 @@ export class RemoteLogManager {
 }
 
 /** The topics that `delta` changes, each with the partitions that it concerns. */
-function* changedPartitions(delta: MetadataDelta, image: MetadataImage): Iterable<[TopicImage, Iterable<number>]> {
+function* changedPartitions(
+  delta: MetadataDelta,
+  image: MetadataImage,
+): Iterable<[TopicImage, Iterable<number>]> {
   for (const [id, { partitionChanges }] of delta.topics?.changedTopics ?? []) {
     const topic = image.topics.topicById(id);
     if (topic !== undefined) yield [topic, partitionChanges.keys()];

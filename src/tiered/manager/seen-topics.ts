@@ -36,7 +36,8 @@ export class SeenTopics {
     try {
       this.load(image);
     } catch (error) {
-      const message = 'a file cannot be read: this broker does not remove topics that were deleted while it was down';
+      const message =
+        'a file cannot be read: this broker does not remove topics that were deleted while it was down';
       context.logger.warn(message, { path: this.file.path, error: (error as Error).message });
     }
   }

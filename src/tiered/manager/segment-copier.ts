@@ -56,7 +56,9 @@ export class SegmentCopier {
     const { log } = term;
     // Each segment carries the leader epochs before it, so wait for their repair, unless that has failed for good.
     const hasHistory = log.hasAllEpochs || term.historyStuckAt !== undefined;
-    return term.isLeader && term.isCurrent && isCopying(log.config) && hasHistory && !this.context.isReadOnly();
+    return (
+      term.isLeader && term.isCurrent && isCopying(log.config) && hasHistory && !this.context.isReadOnly()
+    );
   }
 
   private check(term: ReplicaTerm): void {
@@ -112,7 +114,9 @@ export class SegmentCopier {
     if (copy.nextOffset <= log.logStartOffset) throw new Superseded();
     // Such a segment would never count as copied, and would be uploaded again without end.
     if (!isInLineage(segment, { epochs: log.epochEntries, logEndOffset: log.logEndOffset })) {
-      throw new Error(`the leader epochs of segment ${copy.baseOffset} disagree with those of ${log.directory}`);
+      throw new Error(
+        `the leader epochs of segment ${copy.baseOffset} disagree with those of ${log.directory}`,
+      );
     }
     return segment;
   }
@@ -145,6 +149,11 @@ export class SegmentCopier {
     term.uploaded = undefined;
     totals.copiedSegments++;
     totals.copiedBytes += sizeInBytes;
-    logger.info('copied a segment to the tier', { partition: term.name, startOffset, endOffset, bytes: sizeInBytes });
+    logger.info('copied a segment to the tier', {
+      partition: term.name,
+      startOffset,
+      endOffset,
+      bytes: sizeInBytes,
+    });
   }
 }

@@ -40,7 +40,8 @@ export class SegmentExpirer {
     if (unreadableKeys.length > 0) {
       return `Nothing is deleted in the tier until ${unreadableKeys.join(' and ')} of the topic has a valid value.`;
     }
-    if (!log.hasAllEpochs) return 'Nothing is deleted in the tier until the leader epochs are read back from there.';
+    if (!log.hasAllEpochs)
+      return 'Nothing is deleted in the tier until the leader epochs are read back from there.';
     if (this.context.hasSession()) return undefined;
     return 'Nothing is deleted in the tier while the leader gets no answer from the controller.';
   }
@@ -114,6 +115,7 @@ export class SegmentExpirer {
         totals.deletedBytes += bytes;
         logger.info('deleted segments in the tier', {
           partition: term.name,
+          reason: reasonOf(term.log, removed),
           segments: removed.length,
           firstSegment: removed[0]!.startOffset,
           lastSegment: removed.at(-1)!.startOffset,
@@ -149,6 +151,12 @@ export class SegmentExpirer {
     const facts = { segments, lineage, ...own, agreedStart, isGivenUp, retentionMs, uploadOf };
     return deletableSegments(facts, clock.wallMs());
   }
+}
+
+function reasonOf({ config, logStartOffset }: UnifiedLog, removed: readonly RemoteSegment[]): string {
+  if (!config.remoteStorageEnable) return 'the tier of the topic is switched off';
+  if (removed.every(({ endOffset }) => endOffset < logStartOffset)) return 'they are below the log start offset';
+  return 'they are unfinished copies, or no longer part of the log';
 }
 
 function isMarked({ state }: RemoteSegment): boolean {

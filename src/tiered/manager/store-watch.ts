@@ -58,14 +58,19 @@ export class StoreWatch {
     const sentences = errors.map(({ message }) => `${message.replace(/\.$/, '')}.`);
     this.problem = errors.length === 0 ? undefined : sentences.join(' ');
     if (kinds !== this.logged) {
-      if (errors.length === 0) logger.info('the store of the tier works', { store: store.objects.name, isReadOnly });
+      if (errors.length === 0)
+        logger.info('the store of the tier works', { store: store.objects.name, isReadOnly });
       for (const reason of sentences) {
-        logger.error('the check of the store has failed; local records are served, and the check is repeated', { reason });
+        logger.error(
+          'the check of the store has failed; local records are served, and the check is repeated',
+          { reason },
+        );
       }
     }
     this.logged = kinds;
     this.failures = errors.length === 0 ? 0 : this.failures + 1;
     if (errors.length === 0) this.onMetadataUpdate();
-    else this.timer = runtime.timers.after(backoffMs(runtime, config(), this.failures), () => void this.check());
+    else
+      this.timer = runtime.timers.after(backoffMs(runtime, config(), this.failures), () => void this.check());
   }
 }

@@ -16,7 +16,9 @@ describe('a cluster with a tier', () => {
   let cluster: TieredCluster;
 
   beforeAll(async () => {
-    cluster = await TieredCluster.start({ properties: { 'share.coordinator.state.topic.num.partitions': 1 } });
+    cluster = await TieredCluster.start({
+      properties: { 'share.coordinator.state.topic.num.partitions': 1 },
+    });
   });
   afterAll(() => cluster.close());
 
@@ -33,7 +35,11 @@ describe('a cluster with a tier', () => {
       expect(await cluster.offsetAt('history', firstMs + 1)).toBe(10);
     };
     await check();
-    expect(await cluster.tierOf('history')).toMatchObject({ lastCopiedOffset: 29, remoteSegments: 3, problem: null });
+    expect(await cluster.tierOf('history')).toMatchObject({
+      lastCopiedOffset: 29,
+      remoteSegments: 3,
+      problem: null,
+    });
     const leader = await cluster.nodes.leaderOf('history');
     await leader.kill();
     await cluster.nodes.leaderOf('history');
@@ -49,7 +55,10 @@ describe('a cluster with a tier', () => {
     const topic = 'payments';
     await cluster.create(topic, [1, 2, 3], { 'internal.segment.bytes': 1_000 });
     const kafka = new Kafka({ ...cluster.nodes.clientSettings().kafkajs, logLevel: logLevel.NOTHING });
-    const producer = kafka.producer({ transactionalId: 'bank', createPartitioner: Partitioners.DefaultPartitioner });
+    const producer = kafka.producer({
+      transactionalId: 'bank',
+      createPartitioner: Partitioners.DefaultPartitioner,
+    });
     await producer.connect();
     const transact = async (texts: string[], end: 'commit' | 'abort', beforeEnd?: () => Promise<void>) => {
       const transaction = await producer.transaction();
@@ -62,7 +71,9 @@ describe('a cluster with a tier', () => {
     await transact(['x', 'y'], 'abort');
     await transact(['c'], 'commit');
     await expect.poll(() => cluster.offsetAt(topic, -4)).toBe(8);
-    await transact(['z'], 'abort', () => cluster.configure(topic, { 'local.retention.ms': -1, 'local.retention.bytes': 50 }));
+    await transact(['z'], 'abort', () =>
+      cluster.configure(topic, { 'local.retention.ms': -1, 'local.retention.bytes': 50 }),
+    );
     await producer.disconnect();
     await expect.poll(() => cluster.offsetAt(topic, -4)).toBe(9);
     expect(await cluster.tierOf(topic)).toMatchObject({ lastCopiedOffset: 8 });
@@ -105,7 +116,10 @@ describe('a cluster with a tier', () => {
     await cluster.create('switched', [3, 1, 2]);
     await cluster.write('switched', numbers(0, 10));
     await cluster.untilRemote('switched');
-    await cluster.configure('switched', { 'remote.storage.enable': false, 'remote.log.delete.on.disable': true });
+    await cluster.configure('switched', {
+      'remote.storage.enable': false,
+      'remote.log.delete.on.disable': true,
+    });
     await cluster.write('switched', numbers(10, 20));
     await expect.poll(() => cluster.objectsOf('switched')).toEqual([]);
     expect(await cluster.read('switched')).toEqual(numbers(10, 20));
@@ -138,7 +152,9 @@ describe('a cluster with a tier', () => {
     await deleteTopics(cluster.client, ['again']);
     await cluster.create('again', [1]);
     await cluster.write('again', ['new']);
-    await expect.poll(async () => (await cluster.tierOf('again')).problem).toContain(cluster.nodes.tierDirectory);
+    await expect
+      .poll(async () => (await cluster.tierOf('again')).problem)
+      .toContain(cluster.nodes.tierDirectory);
     expect(await cluster.read('again')).toEqual(['new']);
     bringBack();
     await cluster.untilRemote('again');
@@ -152,7 +168,8 @@ describe('a cluster with a tier', () => {
     await cluster.create('local', [2], { 'local.retention.ms': -1 });
     await cluster.write('local', numbers(0, 5));
     const problem = async () => (await describeTier(cluster.client))[1]?.state?.storeProblem;
-    const errors = () => cluster.logger.entries.filter(({ message }) => message.includes('check of the store'));
+    const errors = () =>
+      cluster.logger.entries.filter(({ message }) => message.includes('check of the store'));
     const bringBack = cluster.takeStoreAway();
     await cluster.nodes.brokers[1]!.restart();
     await expect.poll(problem).toContain(cluster.nodes.tierDirectory);

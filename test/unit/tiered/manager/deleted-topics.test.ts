@@ -14,14 +14,27 @@ const CATALOG_ID = 'Y2F0YWxvZy1vZi10ZXN0cw';
 const ROUNDS = 14;
 
 /** Gives a manager the metadata at `offset`, with or without the topic. */
-function tell(cluster: TieredCluster, id: number, offset: number, hasTopic: boolean, catalogId = CATALOG_ID): void {
-  const all = [{ name: InternalTopic.REMOTE_LOG_METADATA, id: catalogId }, { name: TOPIC, id: TOPIC_ID }]
+function tell(
+  cluster: TieredCluster,
+  id: number,
+  offset: number,
+  hasTopic: boolean,
+  catalogId = CATALOG_ID,
+): void {
+  const all = [
+    { name: InternalTopic.REMOTE_LOG_METADATA, id: catalogId },
+    { name: TOPIC, id: TOPIC_ID },
+  ]
     .slice(0, hasTopic ? 2 : 1)
     .map(topic => ({ ...topic, partitions: [] }));
   const by = (key: 'id' | 'name') => PersistentMap.from(all.map(topic => [topic[key], topic] as const));
   const topics = new TopicsImage(by('id'), by('name'), PersistentMap.empty(), 0);
   const provenance = { lastContainedOffset: offset, lastContainedEpoch: 1, lastContainedLogTimeMs: 0 };
-  const image = new MetadataImage(provenance, { ...MetadataImage.EMPTY, topics, cluster: cluster.image.cluster });
+  const image = new MetadataImage(provenance, {
+    ...MetadataImage.EMPTY,
+    topics,
+    cluster: cluster.image.cluster,
+  });
   cluster.managers.get(id)!.onMetadataUpdate(new MetadataDelta(image), image);
 }
 
@@ -50,7 +63,10 @@ describe('the objects of a topic', () => {
     await cluster.bucket.put(late!, Buffer.from('late'));
     await cluster.rounds(6);
     expect(cluster.bucket.keys()).toEqual([]);
-    expect(cluster.catalog.of(PARTITION)).toMatchObject({ segments: [], deletion: PartitionDeletion.FINISHED });
+    expect(cluster.catalog.of(PARTITION)).toMatchObject({
+      segments: [],
+      deletion: PartitionDeletion.FINISHED,
+    });
   });
 
   test('are removed if it was deleted while the broker was down', async () => {
@@ -86,7 +102,11 @@ describe('the objects of a topic', () => {
     ['the cluster has a new id', cluster => (cluster.clusterId = 'cmVjb3ZlcmVkLWNsdXN0ZQ'), 101],
     ['the metadata is older than before', () => {}, 99],
     ['the metadata was formatted anew', () => {}, 101, 'YW5vdGhlci1jYXRhbG9nLQ'],
-    ['the file of seen topics is lost', cluster => cluster.broker(1).disk.removeFileSync(`/data/${SEEN_TOPICS_FILE}`), 101],
+    [
+      'the file of seen topics is lost',
+      cluster => cluster.broker(1).disk.removeFileSync(`/data/${SEEN_TOPICS_FILE}`),
+      101,
+    ],
     [
       'the file of seen topics is damaged',
       cluster => cluster.broker(1).disk.replaceFileSync(`/data/${SEEN_TOPICS_FILE}`, Buffer.from('0\n2\nx')),

@@ -67,7 +67,11 @@ describe('case 6: the history is read back from the tier, and nothing is deleted
 
   test('not from one of two lineages that both could be right, and deleting the records ends the problem', async () => {
     const cluster = await threeEpochs();
-    const other = { ...cluster.segments.at(-1)!, id: 'b3RoZXItbGluZWFnZS1pZA', epochs: [{ epoch: 1, startOffset: 30 }] };
+    const other = {
+      ...cluster.segments.at(-1)!,
+      id: 'b3RoZXItbGluZWFnZS1pZA',
+      epochs: [{ epoch: 1, startOffset: 30 }],
+    };
     cluster.catalog.addFinished(other);
     await restartAfter(cluster, 1, { [EPOCHS]: undefined });
     cluster.configure({ retentionBytes: 0 });

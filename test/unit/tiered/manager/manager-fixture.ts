@@ -2,6 +2,7 @@ import type { Offset } from '../../../../src/base/int64.ts';
 import { MemoryLogger } from '../../../../src/base/logger.ts';
 import type { LogConfig } from '../../../../src/config/log-config.ts';
 import { tierConfigOf } from '../../../../src/config/tier-config.ts';
+import type { RemoteLog } from '../../../../src/log/remote-log.ts';
 import type { PartitionRegistration } from '../../../../src/metadata/partition-registration.ts';
 import { batchesOf } from '../../../../src/record/record-batch.ts';
 import { openSegmentStore } from '../../../../src/tiered/layout/open-segment-store.ts';
@@ -45,14 +46,25 @@ export class TieredCluster extends TestCluster {
     logConfig: Partial<LogConfig> = {},
     { lines = '', partitions = [{ replicas: brokerIds }] as Partial<PartitionRegistration>[] } = {},
   ): Promise<TieredCluster> {
-    const copying = { remoteCopyDisable: false, remoteDeleteOnDisable: false, remoteCopyLagMs: 0, remoteCopyLagBytes: -1 };
+    const copying = {
+      remoteCopyDisable: false,
+      remoteDeleteOnDisable: false,
+      remoteCopyLagMs: 0,
+      remoteCopyLagBytes: -1,
+    };
     const cluster = new TieredCluster(brokerIds, {
       lines: LINES + lines,
-      logConfig: { remoteStorageEnable: true, localRetentionMs: -1, localRetentionBytes: -1, ...copying, ...logConfig },
+      logConfig: {
+        remoteStorageEnable: true,
+        localRetentionMs: -1,
+        localRetentionBytes: -1,
+        ...copying,
+        ...logConfig,
+      },
     });
     cluster.remoteOf = log => {
       const owner = brokerIds.find(id => cluster.broker(id).logManager.getLog(log.topicPartition) === log);
-      return cluster.managers.get(owner ?? -1)?.remoteOf(log)!;
+      return cluster.managers.get(owner ?? -1)?.remoteOf(log) as RemoteLog;
     };
     await cluster.start(...partitions);
     for (const id of brokerIds) cluster.startManager(id);
@@ -95,7 +107,7 @@ export class TieredCluster extends TestCluster {
       directory: '/data',
       replicas: replicaManager,
       hasSession: () => this.hasSession,
-      cleanUp: log => void logManager.cleanupTieredLog(log),
+      cleanUp: log => logManager.cleanupTieredLog(log),
     });
     this.managers.set(id, manager);
     this.closers.set(id, () => {
@@ -130,7 +142,11 @@ export class TieredCluster extends TestCluster {
   }
 
   /** Appends `count` records on `leader`. The text of each is `mark` and its offset. */
-  async write(leader: number, count: number, { mark = 'r', timestamp = this.clock.clock.wallMs() } = {}): Promise<void> {
+  async write(
+    leader: number,
+    count: number,
+    { mark = 'r', timestamp = this.clock.clock.wallMs() } = {},
+  ): Promise<void> {
     const broker = this.broker(leader);
     for (let i = 0; i < count; i++) {
       broker.append(batchOf({ text: `${mark}${broker.log.stagedEndOffset}`, valueBytes: 100, timestamp }), 1);
@@ -151,9 +167,17 @@ export class TieredCluster extends TestCluster {
   }
 
   /** One fetch of a consumer. */
-  async fetchAt(id: number, fetchOffset: Offset): Promise<{ errorCode: number; texts: string[]; next: Offset }> {
+  async fetchAt(
+    id: number,
+    fetchOffset: Offset,
+  ): Promise<{ errorCode: number; texts: string[]; next: Offset }> {
     const partitions = [{ partition: 0, fetchOffset, partitionMaxBytes: 1_000_000 }];
-    const request = { maxWaitMs: 100, minBytes: 1, maxBytes: 1_000_000, topics: [{ topicId: TOPIC_ID, partitions }] };
+    const request = {
+      maxWaitMs: 100,
+      minBytes: 1,
+      maxBytes: 1_000_000,
+      topics: [{ topicId: TOPIC_ID, partitions }],
+    };
     let isAnswered = false;
     const asked = this.broker(id)
       .fetch(request)
@@ -178,7 +202,8 @@ export class TieredCluster extends TestCluster {
     let offset = log.logStartOffset;
     for (let fetches = 0; offset < log.highWatermark; fetches++) {
       const { errorCode, texts, next } = await this.fetchAt(id, offset);
-      if (errorCode !== 0 || fetches > 200) throw new Error(`the fetch at ${offset} ends with error ${errorCode}`);
+      if (errorCode !== 0 || fetches > 200)
+        throw new Error(`the fetch at ${offset} ends with error ${errorCode}`);
       all.push(...texts);
       offset = next;
     }

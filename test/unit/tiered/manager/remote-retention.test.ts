@@ -71,7 +71,11 @@ const logs = fc
       localLogStartOffset: Math.max(start, kept[0]![0]),
       chain: new Lineage(remote.sort(byStart), HISTORY).chain,
       localSegments: () =>
-        kept.map(([from, to]) => ({ baseOffset: from, nextOffset: to, sizeInBytes: sum(sizes.slice(from, to)) })),
+        kept.map(([from, to]) => ({
+          baseOffset: from,
+          nextOffset: to,
+          sizeInBytes: sum(sizes.slice(from, to)),
+        })),
     };
     return { partition, sizes, times, copied, start };
   });
@@ -111,7 +115,13 @@ describe('the new log start', () => {
       fc.property(cuts, fc.nat(END), (ranges, retentionBytes) => {
         const [from, to] = ranges.at(-1)!;
         const partition: RetainedPartition = {
-          ...{ retentionMs: -1, retentionBytes, logStartOffset: 0, localLogStartOffset: from, highWatermark: END },
+          ...{
+            retentionMs: -1,
+            retentionBytes,
+            logStartOffset: 0,
+            localLogStartOffset: from,
+            highWatermark: END,
+          },
           chain: ranges.slice(0, -1).map(range => segment(...range)),
           localSegments: () => [{ baseOffset: from, nextOffset: to, sizeInBytes: to - from }],
         };
@@ -123,7 +133,13 @@ describe('the new log start', () => {
 
   test('stops before local records that the tier lacks', () => {
     const partition: RetainedPartition = {
-      ...{ retentionMs: 0, retentionBytes: -1, logStartOffset: 0, localLogStartOffset: 10, highWatermark: END },
+      ...{
+        retentionMs: 0,
+        retentionBytes: -1,
+        logStartOffset: 0,
+        localLogStartOffset: 10,
+        highWatermark: END,
+      },
       chain: [segment(0, 10, { maxTimestamp: 1 }), segment(20, 30, { maxTimestamp: 1 })],
       localSegments: () => [],
     };
@@ -136,30 +152,50 @@ describe('the segments that are deleted', () => {
     const segments = all.toSorted(byStart);
     const lineage = new Lineage(segments, HISTORY);
     const own = { leaderEpoch: 2, logStartOffset: 0 };
-    return { segments, lineage, ...own, agreedStart: 0, isGivenUp: false, retentionMs: -1, uploadOf: () => 'over', ...fields };
+    return {
+      segments,
+      lineage,
+      ...own,
+      agreedStart: 0,
+      isGivenUp: false,
+      retentionMs: -1,
+      uploadOf: () => 'over',
+      ...fields,
+    };
   };
   const anySegment = fc
     .tuple(fc.nat(END - 11), fc.integer({ min: 1, max: 10 }), fc.nat(2), fc.nat(1), fc.nat(NOW_MS))
     .map(([from, length, state, epoch, maxTimestamp]) =>
-      segment(from, from + length, { state: state as SegmentState, maxTimestamp, epochs: [{ epoch, startOffset: from }] }),
+      segment(from, from + length, {
+        state: state as SegmentState,
+        maxTimestamp,
+        epochs: [{ epoch, startOffset: from }],
+      }),
     );
 
   test('leave every offset from the start on that a replica may count as copied, also if unfinished copies finish', () => {
     const segments = fc.uniqueArray(anySegment, { selector: ({ id }) => id, maxLength: 30, size: 'max' });
     fc.assert(
-      fc.property(segments, fc.nat(30), fc.integer({ min: -1, max: NOW_MS }), (all, agreedStart, retentionMs) => {
-        const facts = factsOf(all, { agreedStart, retentionMs });
-        const deleted = new Set(deletableSegments(facts, NOW_MS));
-        const finish = (each: RemoteSegment): RemoteSegment =>
-          each.state === SegmentState.COPY_STARTED ? { ...each, state: SegmentState.COPY_FINISHED } : each;
-        const before = new Lineage(facts.segments.map(finish), HISTORY);
-        const after = new Lineage(facts.segments.filter(each => !deleted.has(each)).map(finish), HISTORY);
-        for (let offset = agreedStart; offset < END; offset++) {
-          expect(after.firstMissingFrom(offset)).toBe(before.firstMissingFrom(offset));
-        }
-        const unneeded = all.filter(each => each.endOffset < agreedStart || each.state === SegmentState.DELETE_STARTED);
-        expect(unneeded.filter(each => !deleted.has(each))).toEqual([]);
-      }),
+      fc.property(
+        segments,
+        fc.nat(30),
+        fc.integer({ min: -1, max: NOW_MS }),
+        (all, agreedStart, retentionMs) => {
+          const facts = factsOf(all, { agreedStart, retentionMs });
+          const deleted = new Set(deletableSegments(facts, NOW_MS));
+          const finish = (each: RemoteSegment): RemoteSegment =>
+            each.state === SegmentState.COPY_STARTED ? { ...each, state: SegmentState.COPY_FINISHED } : each;
+          const before = new Lineage(facts.segments.map(finish), HISTORY);
+          const after = new Lineage(facts.segments.filter(each => !deleted.has(each)).map(finish), HISTORY);
+          for (let offset = agreedStart; offset < END; offset++) {
+            expect(after.firstMissingFrom(offset)).toBe(before.firstMissingFrom(offset));
+          }
+          const unneeded = all.filter(
+            each => each.endOffset < agreedStart || each.state === SegmentState.DELETE_STARTED,
+          );
+          expect(unneeded.filter(each => !deleted.has(each))).toEqual([]);
+        },
+      ),
     );
   });
 
@@ -169,7 +205,9 @@ describe('the segments that are deleted', () => {
     expect(deletableSegments(factsOf([stranger], { retentionMs: 500 }), NOW_MS)).toEqual([]);
     expect(deletableSegments(factsOf([stranger], { retentionMs: 499 }), NOW_MS)).toEqual([stranger]);
     expect(deletableSegments(factsOf([stranger], { retentionMs: 499, leaderEpoch: 0 }), NOW_MS)).toEqual([]);
-    expect(deletableSegments(factsOf([stranger], { retentionMs: 499, logStartOffset: 20 }), NOW_MS)).toEqual([]);
+    expect(deletableSegments(factsOf([stranger], { retentionMs: 499, logStartOffset: 20 }), NOW_MS)).toEqual(
+      [],
+    );
   });
 
   test('include a failed upload at once, and never a running one', () => {

@@ -17,7 +17,10 @@ describe('a leader', () => {
     await cluster.write(1, 25);
     await cluster.clock.settle();
     expect(cluster.finished).toEqual(['0-9', '10-19']);
-    expect(cluster.managers.get(1)!.totals).toMatchObject({ copiedSegments: 2, copiedBytes: 20 * BATCH_BYTES });
+    expect(cluster.managers.get(1)!.totals).toMatchObject({
+      copiedSegments: 2,
+      copiedBytes: 20 * BATCH_BYTES,
+    });
     expect(cluster.managers.get(2)!.totals.copiedSegments).toBe(0);
     expect(cluster.status(2)).toMatchObject({ remoteSegments: 2, remoteBytes: 20 * BATCH_BYTES });
   });
@@ -38,7 +41,10 @@ describe('a leader', () => {
   });
 
   test('waits for remote.copy.lag.ms or remote.copy.lag.bytes, but not for a timestamp of the future', async () => {
-    const cluster = await TieredCluster.open([1], { remoteCopyLagMs: 2_000, remoteCopyLagBytes: 20 * BATCH_BYTES });
+    const cluster = await TieredCluster.open([1], {
+      remoteCopyLagMs: 2_000,
+      remoteCopyLagBytes: 20 * BATCH_BYTES,
+    });
     await cluster.writeSegments(3);
     await cluster.rounds(2);
     expect(cluster.finished).toEqual(['0-9']);
@@ -84,7 +90,9 @@ describe('a leader', () => {
     expect(cluster.bucket.count('put')).toBe(2);
     release();
     await cluster.rounds(1);
-    const order = cluster.catalog.records.filter(({ type }) => type === 'segment').map(each => each.partition.partition);
+    const order = cluster.catalog.records
+      .filter(({ type }) => type === 'segment')
+      .map(each => each.partition.partition);
     expect(order).toHaveLength(10);
     expect(new Set(order.slice(0, 5)).size).toBe(5);
   });
@@ -118,12 +126,17 @@ describe('an attempt that does not finish', () => {
     const cluster = await TieredCluster.open([1], { retentionBytes: 45 * BATCH_BYTES });
     await cluster.writeSegments(2);
     await cluster.rounds(1);
-    cluster.bucket.fault = ({ operation }) => (operation === 'put' ? { loseAnswer: true } : { fail: 'unavailable' });
+    cluster.bucket.fault = ({ operation }) =>
+      operation === 'put' ? { loseAnswer: true } : { fail: 'unavailable' };
     await cluster.writeSegments(2);
     await cluster.run(6_000);
     expect(cluster.segments.length).toBeGreaterThan(6);
     expect(cluster.broker(1).log.logStartOffset).toBe(0);
-    expect(cluster.status(1)).toMatchObject({ remoteSegments: 2, copyLagSegments: 2, copyLagBytes: 20 * BATCH_BYTES });
+    expect(cluster.status(1)).toMatchObject({
+      remoteSegments: 2,
+      copyLagSegments: 2,
+      copyLagBytes: 20 * BATCH_BYTES,
+    });
     expect(cluster.status(1).problem).toMatch(/^A segment cannot be copied.*memory:\/\/bucket/);
     expect(cluster.lines.messages('warn')).toHaveLength(2);
     cluster.bucket.fault = () => undefined;
@@ -172,7 +185,10 @@ describe('an attempt that does not finish', () => {
     release();
     await cluster.elect(2, [2]);
     await cluster.rounds(2);
-    expect(cluster.segments.map(({ state }) => state)).toEqual([SegmentState.COPY_STARTED, SegmentState.COPY_FINISHED]);
+    expect(cluster.segments.map(({ state }) => state)).toEqual([
+      SegmentState.COPY_STARTED,
+      SegmentState.COPY_FINISHED,
+    ]);
     await cluster.rounds(5);
     expect(cluster.segments).toHaveLength(1);
     expect(cluster.orphans).toEqual([]);

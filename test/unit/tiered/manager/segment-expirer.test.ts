@@ -24,7 +24,10 @@ describe('retention', () => {
     expect([1, 2].map(id => cluster.broker(id).log.logStartOffset)).toEqual([20, 20]);
     expect(cluster.segments).toHaveLength(1);
     expect(cluster.orphans).toEqual([]);
-    expect(cluster.managers.get(1)!.totals).toMatchObject({ deletedSegments: 2, deletedBytes: 20 * BATCH_BYTES });
+    expect(cluster.managers.get(1)!.totals).toMatchObject({
+      deletedSegments: 2,
+      deletedBytes: 20 * BATCH_BYTES,
+    });
     expect(await cluster.consume(1)).toEqual(texts(20, 30));
   });
 
@@ -59,7 +62,12 @@ describe('retention', () => {
     expect(cluster.finished).toEqual(['0-9', '10-19', '15-24', '25-34', '35-39']);
     expect(await cluster.consume(2)).toEqual(texts(0, 40));
     const starts: unknown[] = [];
-    for (const [records, leader] of [[31, 1], [25, 2], [15, 1], [0, 2]] as const) {
+    for (const [records, leader] of [
+      [31, 1],
+      [25, 2],
+      [15, 1],
+      [0, 2],
+    ] as const) {
       cluster.configure({ retentionBytes: records * BATCH_BYTES });
       await cluster.rounds(3);
       await cluster.elect(leader);
@@ -103,7 +111,9 @@ describe('retention', () => {
     expect(await cluster.fetchAt(1, 0)).toMatchObject({ errorCode: Errors.NONE, texts: [] });
     const checkpoints: string[] = [];
     cluster.catalog.beforeWrite = () =>
-      void checkpoints.push(cluster.broker(1).disk.readFileSync('/data/log-start-offset-checkpoint').toString());
+      void checkpoints.push(
+        cluster.broker(1).disk.readFileSync('/data/log-start-offset-checkpoint').toString(),
+      );
     const inFlight = cluster.fetchAt(1, 0);
     cluster.configure({ retentionBytes: 20 * BATCH_BYTES });
     await cluster.rounds(2);
@@ -134,7 +144,10 @@ describe('nothing is deleted', () => {
   test.each<[string, (cluster: TieredCluster, isOn: boolean) => unknown]>([
     ['has not taken it over', (cluster, isOn) => (cluster.isReadOnly = isOn)],
     ['no answer from the controller', (cluster, isOn) => (cluster.hasSession = !isOn)],
-    ['segment.ms of the topic', (cluster, isOn) => cluster.configure({ unreadableKeys: isOn ? ['segment.ms'] : [] })],
+    [
+      'segment.ms of the topic',
+      (cluster, isOn) => cluster.configure({ unreadableKeys: isOn ? ['segment.ms'] : [] }),
+    ],
   ])('with the problem: %s', async (problem, set) => {
     const cluster = await allRemote();
     set(cluster, true);
@@ -174,10 +187,14 @@ describe('switching the tier off', () => {
     await cluster.writeSegments(1, [1, 2]);
     await cluster.rounds(1);
     const writes: string[] = [];
-    cluster.catalog.beforeWrite = records => void writes.push(`${records.length} in state ${records[0]!.state}`);
+    cluster.catalog.beforeWrite = records =>
+      void writes.push(`${records.length} in state ${records[0]!.state}`);
     cluster.configure(OFF);
     await cluster.rounds(3);
-    expect(writes).toEqual([`4 in state ${SegmentState.DELETE_STARTED}`, `4 in state ${SegmentState.DELETE_FINISHED}`]);
+    expect(writes).toEqual([
+      `4 in state ${SegmentState.DELETE_STARTED}`,
+      `4 in state ${SegmentState.DELETE_FINISHED}`,
+    ]);
     expect(cluster.bucket.keys()).toEqual([]);
     expect(cluster.managers.get(1)!.statusOf(cluster.broker(1).log)).toBeUndefined();
     expect(await cluster.consume(1)).toEqual(texts(30, 40));

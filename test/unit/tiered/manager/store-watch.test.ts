@@ -7,7 +7,12 @@ import { ManualRuntime } from '../../../support/manual-runtime.ts';
 import { MemoryStore } from '../../../support/memory-store.ts';
 
 test('a missing right is named once a restored cluster takes the store over, logged once, and dropped when it is given', async () => {
-  const [runtime, logger, bucket, config] = [new ManualRuntime(), new MemoryLogger(), new MemoryStore(), brokerConfig()];
+  const [runtime, logger, bucket, config] = [
+    new ManualRuntime(),
+    new MemoryLogger(),
+    new MemoryStore(),
+    brokerConfig(),
+  ];
   let isReadOnly = true;
   bucket.fault = ({ operation }) => (operation === 'remove' ? { fail: 'denied' } : undefined);
   const watch = new StoreWatch({
