@@ -9,6 +9,7 @@ import type { RemoteSegment, SegmentState, TopicIdPartition } from '../remote-se
 import type { StoredPosition } from './catalog-cursor.ts';
 import type { PartitionDeletion, PartitionSegments } from './segment-catalog.ts';
 import { SegmentTable } from './segment-table.ts';
+import { StoredSegment } from './stored-segment.ts';
 
 /*
  * A broker's copy of the catalog, so that a start need not read all of `__remote_log_metadata`. Without the file the
@@ -160,8 +161,9 @@ function readRun(reader: ByteReader, table: SegmentTable): void {
   const topicId = reader.uuid();
   const entry = table.entryOf({ topicId, topic: reader.utf8(reader.int16()), partition: reader.int32() });
   const deletion = reader.int8();
-  const segments: RemoteSegment[] = [];
-  for (let left = reader.int32(); left > 0; left--) segments.push(readSegment(reader, entry.partition));
+  const segments: StoredSegment[] = [];
+  for (let left = reader.int32(); left > 0; left--)
+    segments.push(new StoredSegment(entry.partition, readSegment(reader, entry.partition)));
   entry.load(segments, deletion === NONE ? undefined : (deletion as PartitionDeletion));
 }
 
@@ -171,8 +173,9 @@ function writeSegment(writer: ByteWriter, segment: RemoteSegment): void {
   writer.int64(segment.endOffset);
   writer.int64(segment.maxTimestamp);
   writer.int32(segment.sizeInBytes);
-  writer.uvarint(segment.epochs.length);
-  for (const { epoch, startOffset } of segment.epochs) {
+  const { epochs } = segment;
+  writer.uvarint(epochs.length);
+  for (const { epoch, startOffset } of epochs) {
     writer.int32(epoch);
     writer.int64(startOffset);
   }
@@ -204,7 +207,7 @@ function readSegment(reader: ByteReader, partition: TopicIdPartition): RemoteSeg
 function readEpochs(reader: ByteReader): EpochEntry[] {
   const count = reader.uvarint();
   if (count > reader.remaining) throw new MalformedError(`a segment has ${count} epochs`);
-  // An array that grows by `push` reserves 17 slots, which would double the memory of a segment.
+  // An array that grows by `push` reserves 17 slots.
   const epochs = new Array<EpochEntry>(count);
   for (let slot = 0; slot < count; slot++)
     epochs[slot] = { epoch: reader.int32(), startOffset: reader.int64() };

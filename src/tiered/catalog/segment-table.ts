@@ -3,6 +3,7 @@ import type { Uuid } from '../../base/uuid.ts';
 import { type RemoteSegment, SegmentState, type TopicIdPartition } from '../remote-segment.ts';
 import type { CatalogRecord, SegmentUpdate } from './catalog-records.ts';
 import { PartitionDeletion, type PartitionSegments } from './segment-catalog.ts';
+import { StoredSegment } from './stored-segment.ts';
 
 /**
  * The segments of one partition. A record that the states do not allow changes nothing, so a repeated record and a
@@ -48,7 +49,7 @@ export class PartitionEntry {
   }
 
   /** Appends segments of a snapshot, which are in order and refer to {@link partition}. */
-  load(segments: readonly RemoteSegment[], deletion: PartitionDeletion | undefined): void {
+  load(segments: readonly StoredSegment[], deletion: PartitionDeletion | undefined): void {
     this.beforeChange();
     this.deletion = deletion;
     for (const segment of segments) this.segments.push(segment);
@@ -87,7 +88,7 @@ export class PartitionEntry {
       }
     }
     this.beforeChange();
-    this.segments.splice(slot, 0, this.stored(segment, segment));
+    this.segments.splice(slot, 0, new StoredSegment(this.partition, segment));
     this.lastSlot = slot;
   }
 
@@ -99,7 +100,7 @@ export class PartitionEntry {
       segment.state === SegmentState.COPY_STARTED && update.state === SegmentState.DELETE_STARTED;
     if (update.state !== segment.state + 1 && !isAbandoned) return;
     this.beforeChange();
-    this.segments[slot] = this.stored(segment, update);
+    this.segments[slot] = new StoredSegment(this.partition, segment, update);
     if (update.state !== SegmentState.DELETE_FINISHED) return;
     if (++this.finishedDeletions * 2 > this.segments.length) this.compact();
   }
@@ -115,24 +116,6 @@ export class PartitionEntry {
     this.finishedDeletions = 0;
   }
 
-  /** All segments of a partition share one `partition`, and have no fields beyond those of the interface. */
-  private stored(segment: RemoteSegment, change: SegmentUpdate | RemoteSegment): RemoteSegment {
-    return {
-      partition: this.partition,
-      id: segment.id,
-      startOffset: segment.startOffset,
-      endOffset: segment.endOffset,
-      maxTimestamp: segment.maxTimestamp,
-      sizeInBytes: segment.sizeInBytes,
-      epochs: segment.epochs,
-      isTxnIndexEmpty: segment.isTxnIndexEmpty,
-      customMetadata: change.customMetadata ?? segment.customMetadata,
-      brokerId: change.brokerId,
-      changedMs: change.changedMs,
-      state: change.state,
-    };
-  }
-
   /** The slot of the first segment that starts above `segment`. */
   private slotAfter({ startOffset }: RemoteSegment): number {
     let low = 0;
@@ -146,7 +129,7 @@ export class PartitionEntry {
   }
 
   /**
-   * Returns -1 if the segment is unknown or deleted. An index by id would add a fifth to the memory. The search goes
+   * Returns -1 if the segment is unknown or deleted. An index by id would add a quarter to the memory. The search goes
    * outwards from the latest slot and wraps around: copies change the last segments, and deletions the first.
    */
   private slotOf(id: Uuid): number {
