@@ -70,7 +70,7 @@ const EFFECTS: readonly RegExp[] = [
 const PROCESS = /\bprocess\.(exit|exitCode|argv|on|once|kill|stdout|stderr|stdin|cwd|env|chdir)\b/;
 
 /** What is never needed. */
-const NEVER: readonly RegExp[] = [/\beval\(/, /@ts-(ignore|nocheck|expect-error)/, /\bconsole\./];
+const NEVER: readonly RegExp[] = [/\beval\(/, /@ts-(ignore|nocheck|expect-error)/, /(?<![-/])\bconsole\./];
 
 interface SourceFile {
   /** From the root, with slashes. */

@@ -3,6 +3,7 @@ import type { AnyBenchCase } from './bench-case.ts';
 import { clusterPartitions, clusterStart, failover } from './cluster-cases.ts';
 import { commands } from './commands-case.ts';
 import { compaction } from './compaction-case.ts';
+import { webConsole } from './console-case.ts';
 import { manyFollowers, oldData, rawFetch } from './fetch-cases.ts';
 import { connections, manyPartitions, memory, start } from './footprint-cases.ts';
 import { GROUP_CASES } from './group-cases.ts';
@@ -11,7 +12,10 @@ import { metrics } from './metrics-case.ts';
 import { offsetsLoad } from './offsets-load-case.ts';
 import { CODEC_CASES, keyedOnCluster, REQUEST_CASES, rawProduceOverTls } from './produce-cases.ts';
 import { hostScale } from './scale-case.ts';
+import { searchFailover, searchTopic } from './search-case.ts';
 import { shareGroup } from './share-group-case.ts';
+import { tierCopyAndRead, tierSlowStore } from './tier-cases.ts';
+import { tierStart } from './tier-start-case.ts';
 import { tlsStorm } from './tls-storm-case.ts';
 import { consumeCommitted, transactionalIds, transactions } from './transaction-cases.ts';
 
@@ -26,6 +30,8 @@ export const GROUPS: Readonly<Record<string, readonly AnyBenchCase[]>> = {
   security: [rawProduceOverTls, produceOverTls, tlsStorm, acl],
   groups: [...GROUP_CASES, shareGroup],
   footprint: [start, connections, transactionalIds, clusterStart, commands],
+  tier: [tierCopyAndRead, tierSlowStore, tierStart],
+  console: [webConsole, searchTopic, searchFailover],
   long: [memory, manyPartitions, offsetsLoad, compaction, failover, clusterPartitions, metrics, hostScale],
 };
 
