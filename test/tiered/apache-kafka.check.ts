@@ -9,11 +9,13 @@ import { launchOf, temporaryFolder } from '../support/broker-target.ts';
 import { ClusterProcess } from '../support/cluster-process.ts';
 import { createTopic, reassign, waitForReassignment } from '../support/cluster-process-admin.ts';
 import { localTieredProperties } from '../support/local-tiered-storage.ts';
-import { localSegments, viewOf, waitUntilTiered, withClient } from './partition-view.ts';
+import { localSegments, type PartitionView, viewOf, waitUntilTiered, withClient } from './partition-view.ts';
 
 /* Apache Kafka with LocalTieredStorage and Odradek share one tier: one after the other, and in one cluster. */
 
 const TIERED = { 'remote.storage.enable': 'true', 'internal.segment.bytes': '1024', 'local.retention.bytes': '1' };
+/** The ids of the nodes of the mixed cluster. */
+const [APACHE, ODRADEK] = [1, 2];
 /** Values of a tiered topic at the borders of Apache Kafka's rules. */
 const CONFIG_CASES = [
   'cleanup.policy=compact',
@@ -136,8 +138,6 @@ test('Apache Kafka, Odradek and Apache Kafka again give the same records and off
     await to.start();
     await waitUntilTiered(to, 'orders');
     const after = await viewOf(to, 'orders', writer.timestamps);
-    // The end of the log is named with the epoch of the present leader.
-    for (const view of [before, after]) view.offsets['0 -1']!.leaderEpoch = -1;
     expect(after).toEqual(before);
     expect(tierFiles()).toEqual(files);
     for (const producer of producers) await producer.reconnect(port);
@@ -161,8 +161,8 @@ test('in a mixed cluster, a new follower of either kind starts from the tier and
   const cluster = await ClusterProcess.create({
     workDirectory: path,
     nodes: [
-      { id: 1, roles: ['broker'], launch: apache },
-      { id: 2, roles: ['broker', 'controller'], launch: ours },
+      { id: APACHE, roles: ['broker'], launch: apache },
+      { id: ODRADEK, roles: ['broker', 'controller'], launch: ours },
     ],
     properties: {
       ...properties,
@@ -174,33 +174,46 @@ test('in a mixed cluster, a new follower of either kind starts from the tier and
   onTestFinished(() => cluster.dispose());
   await cluster.start();
 
-  const move = async (topic: string, from: number, to: number): Promise<void> => {
-    const [leader, follower] = [cluster.node(from).process, cluster.node(to).process];
-    await createTopic(cluster, { name: topic, partitions: 1, assignments: [[from]], configs: TIERED });
+  const writer = new Writer();
+  const processOf = (id: number): BrokerProcess => cluster.node(id).process;
+  const settledView = async (topic: string, id: number): Promise<PartitionView> => {
+    await waitUntilTiered(processOf(id), topic);
+    return viewOf(processOf(id), topic, writer.timestamps);
+  };
+  const fill = async (topic: string, id: number): Promise<PartitionView> => {
+    await createTopic(cluster, { name: topic, partitions: 1, assignments: [[id]], configs: TIERED });
     await cluster.waitUntilHealthy([topic]);
-    const writer = new Writer();
-    // Only the snapshot in the tier tells the follower of the early producer.
-    const [early, late] = [await WireProducer.open(leader.port, null), await WireProducer.open(leader.port, null)];
-    onTestFinished(() => [early, late].forEach(each => void each.close()));
-    await writer.write(early, topic, 'early');
-    for (let count = 0; count < 20; count++) await writer.write(late, topic, 'late', count === 19);
-    await waitUntilTiered(leader, topic);
-    const before = await viewOf(leader, topic, writer.timestamps);
-    expect([before.batches.length, before.producers.length]).toEqual([21, 2]);
-
-    const replicas = new Map([[0, [to]]]);
+    // Only the snapshot in the tier tells a follower of the first producer.
+    for (const batches of [1, 20]) await write(topic, id, batches);
+    const view = await settledView(topic, id);
+    expect([view.batches.length, view.producers.length]).toEqual([21, 2]);
+    return view;
+  };
+  const write = async (topic: string, id: number, batches: number): Promise<void> => {
+    const producer = await WireProducer.open(processOf(id).port, null);
+    for (let left = batches; left > 0; left--) await writer.write(producer, topic, 'plain', left === 1);
+    producer.close();
+  };
+  const move = async (topic: string, id: number): Promise<PartitionView> => {
+    const replicas = new Map([[0, [id]]]);
     await reassign(cluster, topic, replicas);
     await waitForReassignment(cluster, topic, replicas);
-    await waitUntilTiered(follower, topic);
-    const after = await viewOf(follower, topic, writer.timestamps);
-    for (const view of [before, after]) for (const level of [0, 1]) view.offsets[`${level} -1`]!.leaderEpoch = -1;
-    expect(after).toEqual(before);
-
-    await early.reconnect(follower.port);
-    for (let count = 0; count < 10; count++) await writer.write(early, topic, 'again');
-    await waitUntilTiered(follower, topic);
-    expect((await viewOf(follower, topic, [])).committed[0]).toHaveLength(31 * 3);
+    return settledView(topic, id);
   };
-  await move('from-apache', 1, 2);
-  await move('from-odradek', 2, 1);
+
+  const ofApache = await fill('from-apache', APACHE);
+  expect(await move('from-apache', ODRADEK)).toEqual(ofApache);
+  // Apache Kafka 4.4 forgets the producers that only the tier has, also from a snapshot that it has stored itself.
+  expect(await move('from-apache', APACHE)).toEqual({ ...ofApache, producers: ofApache.producers.slice(1) });
+
+  const ofOdradek = await fill('from-odradek', ODRADEK);
+  expect(await move('from-odradek', APACHE)).toEqual({ ...ofOdradek, producers: ofOdradek.producers.slice(1) });
+
+  // Each kind copies on after the segments of the other.
+  for (const [id, other] of [[APACHE, ODRADEK], [ODRADEK, APACHE]] as const) {
+    await write('from-odradek', id, 10);
+    const view = await settledView('from-odradek', id);
+    expect(await move('from-odradek', other)).toEqual({ ...view, producers: expect.anything() });
+  }
+  expect((await settledView('from-odradek', APACHE)).committed[0]).toHaveLength(41 * 3);
 });

@@ -50,6 +50,8 @@ export function viewOf(broker: BrokerProcess, topic: string, timestamps: readonl
         view.offsets[`${isolation} ${timestamp}`] = await listOffset(client, topic, timestamp, isolation);
       }
     }
+    // Both kinds of broker name the end of the log with the epoch of the present leader, which each start raises.
+    for (const isolation of [0, COMMITTED]) view.offsets[`${isolation} ${LATEST}`]!.leaderEpoch = -1;
     const [end, stable] = [view.offsets['0 -1']!.offset, view.offsets['1 -1']!.offset];
     for await (const { batch } of read(client, topic, 0, end, 0)) view.batches.push(batch.bytes.toString('hex'));
     for (let start = 0; start < stable; start += 23) {
@@ -64,7 +66,7 @@ export function viewOf(broker: BrokerProcess, topic: string, timestamps: readonl
     for (const { producerId, producerEpoch, lastSequence, currentTxnStartOffset } of topics[0]!.partitions[0]!.activeProducers) {
       view.producers.push(`${producerId} ${producerEpoch} ${lastSequence} ${currentTxnStartOffset}`);
     }
-    view.producers.sort();
+    view.producers.sort((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10));
     return view;
   });
 }
