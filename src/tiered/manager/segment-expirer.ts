@@ -155,7 +155,8 @@ export class SegmentExpirer {
 
 function reasonOf({ config, logStartOffset }: UnifiedLog, removed: readonly RemoteSegment[]): string {
   if (!config.remoteStorageEnable) return 'the tier of the topic is switched off';
-  if (removed.every(({ endOffset }) => endOffset < logStartOffset)) return 'they are below the log start offset';
+  if (removed.every(({ endOffset }) => endOffset < logStartOffset))
+    return 'they are below the log start offset';
   return 'they are unfinished copies, or no longer part of the log';
 }
 

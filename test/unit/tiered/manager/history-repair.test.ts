@@ -85,6 +85,24 @@ describe('case 6: the history is read back from the tier, and nothing is deleted
     expect(cluster.status(1).problem).toBeUndefined();
     expect(cluster.bucket.keys()).toEqual([]);
   });
+
+  test('and if that is not possible, another replica that leads serves all records', async () => {
+    const cluster = await TieredCluster.open([1, 2], { localRetentionBytes: 1 });
+    await cluster.writeSegments(1, [1, 2]);
+    await cluster.rounds(1);
+    await cluster.elect(1);
+    await cluster.elect(1);
+    await cluster.write(1, 5);
+    await cluster.rounds(2);
+    const epochs = [{ epoch: 1, startOffset: 0 }];
+    cluster.catalog.addFinished({ ...cluster.segments[0]!, id: 'b3RoZXItbGluZWFnZS1pZA', epochs });
+    await restartAfter(cluster, 1, { [EPOCHS]: undefined });
+    await cluster.rounds(3);
+    expect(cluster.status(1).problem).toContain('Let another replica lead');
+    await cluster.elect(2);
+    await cluster.rounds(1);
+    expect(await cluster.consume(2)).toEqual(texts(0, 15));
+  });
 });
 
 describe('a leader whose log starts below the first remote segment', () => {

@@ -80,6 +80,22 @@ describe('a leader', () => {
     expect(cluster.finished).toHaveLength(12);
   });
 
+  test('ends an upload that waits for the quota when it stops, and keeps no timer', async () => {
+    const cluster = await TieredCluster.open(
+      [1],
+      {},
+      { lines: 'remote.log.manager.copy.max.bytes.per.second=1' },
+    );
+    await cluster.writeSegments(2);
+    await cluster.rounds(1);
+    const timers = cluster.clock.pendingTimers;
+    cluster.stopManager(1);
+    await cluster.clock.settle();
+    expect(timers - cluster.clock.pendingTimers).toBe(2);
+    expect(cluster.finished).toEqual(['0-9']);
+    expect(cluster.lines.messages('warn')).toEqual([]);
+  });
+
   test('uploads no more segments at a time than the pool size, and gives each partition its turn', async () => {
     const partitions = Array.from({ length: 5 }, () => ({ replicas: [1] }));
     const lines = 'remote.log.manager.copier.thread.pool.size=2';
