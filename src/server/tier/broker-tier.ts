@@ -29,9 +29,9 @@ export interface RunningTierOptions {
 }
 
 /**
- * Joins the parts of tiered storage for one broker. A broker without a tier never loads this module. Neither the start nor
- * the stop of a broker waits for the store, and a broker whose store fails is still ready: it serves its local records,
- * and all brokers share the store, so none of them would serve better.
+ * Joins the parts of tiered storage for one broker. A broker without a tier never loads this module. Neither the
+ * start nor the stop of a broker waits for the store. A broker whose store fails is still ready: it serves its local
+ * records, and all brokers share the store, so none of them would serve better.
  */
 export class RunningTier implements BrokerTier, MetadataPublisher {
   readonly name = 'tier';

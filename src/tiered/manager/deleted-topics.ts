@@ -32,7 +32,7 @@ export class DeletedTopics {
   private readonly seen: SeenTopics;
   private readonly image: () => MetadataImage;
   private removals = new Map<string, PartitionRemoval>();
-  /** The unknown topics of the latest look. A topic may be missing once because the metadata lags behind the catalog. */
+  /** The unknown topics of the latest look. A topic may be missing once if the metadata lags behind the catalog. */
   private missing: ReadonlySet<Uuid> = new Set();
 
   constructor(context: TierContext, seen: SeenTopics, image: () => MetadataImage) {

@@ -79,8 +79,8 @@ function rangeOf(segment: RemoteSegment): ClosedSegment {
 }
 
 /**
- * Returns a function that gives the bytes which the log certainly has from an offset on: the largest sum of segments that
- * do not overlap. The size of an overlap is not known, and an estimate that is too high would delete records early.
+ * Returns a function that gives the bytes which the log certainly has from an offset on: the largest sum of segments
+ * that do not overlap. The size of an overlap is not known, and too high an estimate would delete records early.
  */
 function certainBytes(ranges: SizedRange[]): (offset: Offset) => number {
   const sorted = ranges
@@ -142,7 +142,7 @@ export function deletableSegments(facts: DeletionFacts, nowMs: number): RemoteSe
   const isExpiredStranger = (segment: RemoteSegment): boolean => {
     if (retentionMs < 0 || segment.maxTimestamp < 0) return false;
     if (diff64(nowMs, segment.maxTimestamp) <= retentionMs) return false;
-    // Segments below the own log start, and those of a later leader, are outside the lineage too, but others may need them.
+    // Segments below the log start or of a later leader are outside the lineage too, but other replicas may need them.
     const isOfLaterLeader = (segment.epochs.at(-1)?.epoch ?? -1) >= facts.leaderEpoch;
     if (segment.endOffset < facts.logStartOffset || isOfLaterLeader) return false;
     inLineage ??= new Set(lineage.segments.map(({ id }) => id));

@@ -86,8 +86,8 @@ export class ReplicaTerm {
   }
 
   /**
-   * The lowest log start offset of the in-sync replicas. A leader that was replaced without knowing it gets no fetches, so
-   * this offset stands still there.
+   * The lowest log start offset of the in-sync replicas. A leader that was replaced without knowing it gets no
+   * fetches, so this offset stands still there.
    */
   get agreedStart(): Offset {
     const { maximalIsr } = this.replica.partitionState;

@@ -12,8 +12,8 @@ export const SEEN_TOPICS_FILE = 'tiered-topics-checkpoint';
 const KEEP_MS = 24 * 3_600_000;
 
 /**
- * The ids of the tiered topics that this broker has seen in the metadata. Only a topic that was there and is gone counts
- * as deleted: a recovery of the quorum or an old copy of the metadata can lack a topic that nobody has deleted.
+ * The ids of the tiered topics that this broker has seen in the metadata. Only a topic that was there and is gone
+ * counts as deleted: a recovered quorum or an old copy of the metadata can lack a topic that nobody has deleted.
  *
  * The first entry of the file is `<cluster id> <id of __remote_log_metadata> <metadata offset>`, and each further entry
  * is a topic id. The ids count only if the metadata continues that history.

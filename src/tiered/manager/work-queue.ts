@@ -23,8 +23,8 @@ export function backoffMs(runtime: Runtime, config: KafkaConfig, failures: numbe
 
 /**
  * Works on items in turns, a limited number at a time, and on one item never twice at a time. An item that fails waits
- * longer after each failure. While the store fails, the whole queue pauses too and tries one item at a time: each attempt
- * to copy leaves a record in the catalog for ever, so an outage must not cause one for every partition.
+ * longer after each failure. While the store fails, the whole queue pauses too and tries one item at a time: each
+ * attempt to copy leaves a record in the catalog for ever, so an outage must not cause one for every partition.
  */
 export class WorkQueue<Item> {
   private readonly runtime: Runtime;
