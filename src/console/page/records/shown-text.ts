@@ -13,8 +13,9 @@ const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*(?:"|\\?$)|[{}[\],:]|[^\s"{}[\],:]+/gs;
 const DECORATED_MAX = 50_000;
 /** Deeper levels are not indented further, so that the text cannot grow with the square of its length. */
 const DEPTH_MAX = 16;
-/** A row has room for fewer characters than this. */
+/** A row has room for fewer characters and tokens than this. */
 const LINE_MAX = 240;
+const LINE_TOKENS_MAX = 60;
 /** A match further right than this may be outside the row. */
 const VISIBLE = 32;
 
@@ -23,16 +24,20 @@ export function oneLine(shown: ShownBytes | null, needle: Needle): View {
   if (shown === null) return muted('null');
   if (shown.text === '') return muted('empty');
   const at = indexIn(shown.text, needle);
-  if (at > VISIBLE) return ['…', marked(shown.text.slice(at - VISIBLE / 2, at + LINE_MAX), needle)];
-  const text = shown.text.slice(0, LINE_MAX);
-  if (!shown.json || at >= 0) return marked(text, needle);
-  const tokens = text.match(TOKEN) ?? [];
-  // Names lose their quotes, which leaves more room for the values.
-  return tokens.map((token, index) => {
-    const next = tokens[index + 1];
+  const tokens = shown.json ? (shown.text.match(TOKEN) ?? []) : [];
+  const hit = tokens.findIndex(token => indexIn(token.slice(0, VISIBLE), needle) >= 0);
+  if (!shown.json || (at >= 0 && hit < 0)) {
+    const start = at > VISIBLE ? at - VISIBLE / 2 : 0;
+    return [start > 0 && '…', marked(shown.text.slice(start, start + LINE_MAX), needle)];
+  }
+  const start = at > VISIBLE ? Math.max(0, hit - 2) : 0;
+  const line = tokens.slice(start, start + LINE_TOKENS_MAX).map((token, index) => {
+    const next = tokens[start + index + 1];
+    // Names lose their quotes, which leaves more room for the values.
     const short = next === ':' ? token.replace(/^"(\w+)"$/, '$1') : token;
-    return [coloured(short, next, undefined), /^[,:]$/.test(token) && ' '];
+    return [coloured(short.slice(0, LINE_MAX), next, needle), /^[,:]$/.test(token) && ' '];
   });
+  return [start > 0 && '…', line];
 }
 
 /** The whole text, with one line for each field of JSON. */

@@ -145,20 +145,27 @@ export function useLive(request: SearchRequest, round: string, cursor: string | 
     const abort = new AbortController();
     let now = NOT_LIVE;
     let painted = NOT_LIVE;
+    let arrived: ShownRecord[] = [];
     const painter = setInterval(() => {
-      if (painted !== now) setLive((painted = now));
+      if (arrived.length > 0) {
+        // The partitions deliver in turns, so the records of one period are put in the order of their times.
+        const newest = arrived.reverse().sort((a, b) => Number(b.timestamp) - Number(a.timestamp));
+        now = { ...now, records: [...newest, ...now.records].slice(0, LIVE_MAX) };
+        arrived = [];
+      }
+      if (painted !== now) setLive(now);
+      painted = now;
     }, LIVE_PAINT_MS);
     const fail = (problem: Problem): void => {
       now = { problem, ...now };
     };
     stream('POST /api/live', { ...filter, cursor }, abort.signal, lines => {
-      const arrived = lines.flatMap(line => (line.type === 'record' ? [line.record] : [])).reverse();
-      const skipped = lines.reduce(
-        (sum, line) => sum + (line.type === 'skipped' ? line.records : 0),
-        now.skipped,
-      );
-      now = { records: joined(arrived, now.records).slice(0, LIVE_MAX), isConnected: true, skipped };
-      for (const line of lines) if (line.type === 'error') fail(line.error);
+      if (!now.isConnected) now = { ...now, isConnected: true };
+      for (const line of lines) {
+        if (line.type === 'record') arrived.push(line.record);
+        if (line.type === 'skipped') now = { ...now, skipped: now.skipped + line.records };
+        if (line.type === 'error') fail(line.error);
+      }
     }).then(
       () => fail(NO_ANSWER),
       error => fail(problemOf(error)),
