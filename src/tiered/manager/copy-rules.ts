@@ -29,8 +29,8 @@ export function nextToCopy(log: UnifiedLog, lineage: Lineage, nowMs: number): Cl
 }
 
 /**
- * Whether a closed segment has waited for `remote.copy.lag.ms` or for `remote.copy.lag.bytes` (KIP-1241). `ageMs` is the
- * age of its newest record, and `newerBytes` returns the size of the segments after it.
+ * Whether a closed segment has waited for `remote.copy.lag.ms` or for `remote.copy.lag.bytes` (KIP-1241). `ageMs` is
+ * the age of its newest record, and `newerBytes` returns the size of the segments after it.
  */
 function hasWaited(config: LogConfig, ageMs: number, newerBytes: () => number): boolean {
   const lagMs = lagOf(config.remoteCopyLagMs, config.localRetentionMs, config.retentionMs);

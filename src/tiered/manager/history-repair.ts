@@ -121,8 +121,8 @@ async function readEpochs(
 }
 
 /**
- * The finished segment that has the offset before `boundary`, where the known epochs begin. Returns `undefined` if there
- * is none, or if an unclean election has left several that differ and the known epochs do not tell which one is right.
+ * The finished segment that has the offset before `boundary`, where the known epochs begin. Returns `undefined` if
+ * there is none, or if an unclean election has left several and the known epochs do not tell which one is right.
  */
 function segmentBefore(
   boundary: Offset,
