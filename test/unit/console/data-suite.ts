@@ -235,6 +235,29 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
       expect(seen).toEqual(['between', 'new']);
     });
 
+    test('that come live faster than a page can show them are counted', async () => {
+      const topic = 'flooded';
+      await makeTopic(client, topic);
+      const seen = { shown: 0, skipped: 0 };
+      const lines = api.lines('POST /api/live', { topic });
+      await lines.next();
+      await api.call('POST /api/produce', { topic, records: Array(1_000).fill({ value: 'x' }) });
+      for await (const line of lines) {
+        if (line.type === 'record') seen.shown++;
+        if (line.type === 'skipped') seen.skipped += line.records;
+        if (seen.shown + seen.skipped >= 1_000) break;
+      }
+      expect(seen.shown + seen.skipped).toBe(1_000);
+      expect(seen.skipped).toBeGreaterThan(0);
+    });
+
+    test('that cannot be decoded make a search incomplete, and an export fail', async () => {
+      await filled('garbled', [{ value: { base64: 'AAAABw==' } }, 'no number']);
+      const request = { topic: 'garbled', valueFormat: 'int32', where: 'value == 7' };
+      expect(await searched(api, request)).toMatchObject({ values: ['7'], end: { outcome: 'incomplete', undecodable: 1 } });
+      await expect(api.send('GET /api/export', { search: JSON.stringify(request), format: 'csv' })).rejects.toThrow();
+    });
+
     test('are exported as consume prints them, and as CSV without formulas', async () => {
       await filled('exported', [{ key: '=1+1', value: 'say "hi",\nthen go' }, { value: { base64: '/wA=' } }]);
       const search = JSON.stringify({ topic: 'exported', order: 'oldest' });

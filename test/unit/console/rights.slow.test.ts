@@ -1,4 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { awaitPropagation } from '../../../src/client/admin/metadata-propagation.ts';
+import { alterScramCredentials } from '../../../src/client/admin/scram-users.ts';
 import type { ClusterClient } from '../../../src/client/cluster/cluster-client.ts';
 import { type Cluster, createCluster } from '../../../src/cluster/create-cluster.ts';
 import { connectionSecurity } from '../../../src/tools/frame/command-config.ts';
@@ -47,6 +49,15 @@ test('users log in by each mechanism with a password, and are listed', async () 
   expect(
     await api.problem('POST /api/login', { user: 'a', password: 'b', mechanism: 'OAUTHBEARER' }),
   ).toMatchObject({ status: 400 });
+});
+
+test('a session ends when a broker refuses its login on a new connection', async () => {
+  const api = new ConsoleClient(cluster.consoleUrl!);
+  await api.call('POST /api/login', { user: 'short', password: 'short-secret', mechanism: 'SCRAM-SHA-256' });
+  await alterScramCredentials(client, [], [{ name: 'short', mechanism: 1 }]);
+  await awaitPropagation(client);
+  expect(await api.problem('POST /api/search', { topic: 'any' })).toMatchObject({ code: 'no-session' });
+  expect((await api.call('GET /api/session', {})).active).toBeNull();
 });
 
 // This test comes last, because it uses up the logins of this address.
