@@ -119,7 +119,10 @@ export class UserSession {
     for (const client of [this.client, this.quorumClient, ...this.streamClients]) client.close();
   }
 
-  private connect(addresses: readonly HostAndPort[], options: { retryTimeoutMs?: number } = {}): ClusterClient {
+  private connect(
+    addresses: readonly HostAndPort[],
+    options: { retryTimeoutMs?: number } = {},
+  ): ClusterClient {
     const { runtime, security } = this.settings;
     return new ClusterClient(runtime, silentLogger, addresses, { ...security, sasl: this.login }, options);
   }

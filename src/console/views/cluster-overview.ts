@@ -63,7 +63,9 @@ export async function clusterOverview(session: UserSession): Promise<Cluster> {
 }
 
 /** Resolves to the state of the quorum and the reassignments, or to an error in their place if they take too long. */
-function askController(session: UserSession): Promise<[QuorumHealth | KafkaError, Reassignment[] | undefined]> {
+function askController(
+  session: UserSession,
+): Promise<[QuorumHealth | KafkaError, Reassignment[] | undefined]> {
   const { client, quorumClient } = session;
   for (const address of client.knownAddresses) quorumClient.remember(address);
   const answers = session.cached('controller', () =>

@@ -3,7 +3,13 @@ import { formatTime } from '../../base/time-text.ts';
 import type { ToolContext } from './tool-context.ts';
 
 /** A line of a log as JSON, with the fields that a node logs. `name` is that of the logger. */
-export function jsonLogLine({ runtime }: ToolContext, name: string, level: LogLevel, msg: string, node?: number): string {
+export function jsonLogLine(
+  { runtime }: ToolContext,
+  name: string,
+  level: LogLevel,
+  msg: string,
+  node?: number,
+): string {
   return JSON.stringify({ node, level, time: formatTime(runtime.clock.wallMs()), name, msg });
 }
 

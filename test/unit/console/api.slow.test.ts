@@ -9,7 +9,15 @@ describe('with one broker', () => {
   let cluster: Cluster;
 
   beforeAll(async () => {
-    cluster = await createCluster({ brokers: 1, tiered: true, properties: { ...DATA_PROPERTIES, 'log.retention.check.interval.ms': 100, 'log.initial.task.delay.ms': 0 } });
+    cluster = await createCluster({
+      brokers: 1,
+      tiered: true,
+      properties: {
+        ...DATA_PROPERTIES,
+        'log.retention.check.interval.ms': 100,
+        'log.initial.task.delay.ms': 0,
+      },
+    });
   });
   afterAll(() => cluster.close());
 
@@ -30,10 +38,15 @@ describe('with one broker', () => {
     onTestFinished(() => served.close());
     const api = await ConsoleClient.open(served.link());
     const topic = 'tiered';
-    const settings = { 'remote.storage.enable': 'true', 'segment.bytes': '1048576', 'local.retention.ms': '1' };
+    const settings = {
+      'remote.storage.enable': 'true',
+      'segment.bytes': '1048576',
+      'local.retention.ms': '1',
+    };
     const configs = Object.entries(settings).map(([name, value]) => ({ name, value }));
     await api.call('POST /api/create-topic', { topic, configs });
-    for (const letter of 'ab') await api.call('POST /api/produce', { topic, records: [{ value: letter.repeat(600_000) }] });
+    for (const letter of 'ab')
+      await api.call('POST /api/produce', { topic, records: [{ value: letter.repeat(600_000) }] });
     await expect
       .poll(async () => Number((await api.call('GET /api/topic', { topic })).tier?.remoteOnlyRecords))
       .toBeGreaterThan(0);
@@ -99,7 +112,9 @@ test('the console of a cluster shows what is wrong when a broker and the control
     .toMatchObject({
       topics: 2,
       quorum: { absent: expect.any(String) },
-      troubles: expect.arrayContaining([expect.objectContaining({ message: 'No active controller answers.' })]),
+      troubles: expect.arrayContaining([
+        expect.objectContaining({ message: 'No active controller answers.' }),
+      ]),
     });
   await cluster.close();
   await expect(api.call('GET /api/session', {})).rejects.toThrow('ECONNREFUSED');

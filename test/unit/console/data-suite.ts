@@ -254,8 +254,13 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
     test('that cannot be decoded make a search incomplete, and an export fail', async () => {
       await filled('garbled', [{ value: { base64: 'AAAABw==' } }, 'no number']);
       const request = { topic: 'garbled', valueFormat: 'int32', where: 'value == 7' };
-      expect(await searched(api, request)).toMatchObject({ values: ['7'], end: { outcome: 'incomplete', undecodable: 1 } });
-      await expect(api.send('GET /api/export', { search: JSON.stringify(request), format: 'csv' })).rejects.toThrow();
+      expect(await searched(api, request)).toMatchObject({
+        values: ['7'],
+        end: { outcome: 'incomplete', undecodable: 1 },
+      });
+      await expect(
+        api.send('GET /api/export', { search: JSON.stringify(request), format: 'csv' }),
+      ).rejects.toThrow();
     });
 
     test('are exported as consume prints them, and as CSV without formulas', async () => {

@@ -158,7 +158,10 @@ export function describeRights(target: () => SecuredTarget): void {
         quorum: { absent: expect.stringContaining('lacks the right') },
         brokers: [{ version: null, disks: { absent: expect.stringContaining('lacks the right') } }],
       });
-      expect((await nobody.call('GET /api/history', {})).samples.at(-1)).toMatchObject({ bytes: null, lag: null });
+      expect((await nobody.call('GET /api/history', {})).samples.at(-1)).toMatchObject({
+        bytes: null,
+        lag: null,
+      });
     });
 
     test('to describe give names and offsets, and neither records nor changes', async () => {

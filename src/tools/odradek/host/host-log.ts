@@ -8,7 +8,9 @@ export function jsonOutput(context: ToolContext): NodeOutput {
     format: 'json',
     log(node, line) {
       const isJson = line.startsWith('{"level":') && line.endsWith('}');
-      context.print(isJson ? `{"node":${node},${line.slice(1)}` : jsonLogLine(context, 'host', 'info', line, node));
+      context.print(
+        isJson ? `{"node":${node},${line.slice(1)}` : jsonLogLine(context, 'host', 'info', line, node),
+      );
     },
     error: (node, line) => context.complain(jsonLogLine(context, 'host', 'error', line, node)),
     event: (node, level, text) => context.print(jsonLogLine(context, 'host', level, text, node)),
