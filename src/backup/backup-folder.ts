@@ -54,7 +54,8 @@ export function backupRootOf(tier: TierConfig): string {
 export async function listBackups(store: ObjectStore, root: string): Promise<Map<string, number>> {
   const backups = new Map<string, number>();
   for (const { key } of await store.list(root)) {
-    const [, name, time] = /^([\w-]+\.[\w-]{22})\/manifests\/\d+-\d+-(\d{1,15})$/.exec(key.slice(root.length)) ?? [];
+    const [, name, time] =
+      /^([\w-]+\.[\w-]{22})\/manifests\/\d+-\d+-(\d{1,15})$/.exec(key.slice(root.length)) ?? [];
     if (name !== undefined) backups.set(name, Math.max(backups.get(name) ?? 0, Number(time)));
   }
   return backups;

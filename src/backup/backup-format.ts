@@ -84,7 +84,13 @@ export interface Manifest extends ManifestHead {
 }
 
 /** The key of a partition in maps. */
-export function entryKey({ topicId, partition }: { readonly topicId: Uuid; readonly partition: number }): string {
+export function entryKey({
+  topicId,
+  partition,
+}: {
+  readonly topicId: Uuid;
+  readonly partition: number;
+}): string {
   return `${topicId}:${partition}`;
 }
 

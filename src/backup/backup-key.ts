@@ -42,7 +42,8 @@ export function hasBackupKey(config: KafkaConfig): boolean {
 export function backupKeyOf(disk: Disk, config: KafkaConfig): BackupKey | undefined {
   const given = config.optionalString('backup.key');
   const file = config.optionalString('backup.key.file');
-  if (given !== null && file !== null) throw new ToolError('give either backup.key or backup.key.file, not both');
+  if (given !== null && file !== null)
+    throw new ToolError('give either backup.key or backup.key.file, not both');
   const secret = (file === null ? given : readKeyFile(disk, config.absolutePath(file)))?.trim();
   if (secret === undefined) return undefined;
   if (secret.length < KEY_MIN_CHARACTERS) {

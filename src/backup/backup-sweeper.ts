@@ -20,7 +20,9 @@ export class BackupSweeper {
   due(survey: BackupSurvey, image: MetadataImage, nowMs: number): string[] {
     const before = this.unusedSince;
     this.unusedSince = new Map(unusedKeys(survey, image).map(key => [key, before.get(key) ?? nowMs]));
-    return [...this.unusedSince].filter(([, sinceMs]) => nowMs - sinceMs >= this.historyMs).map(([key]) => key);
+    return [...this.unusedSince]
+      .filter(([, sinceMs]) => nowMs - sinceMs >= this.historyMs)
+      .map(([key]) => key);
   }
 }
 

@@ -165,13 +165,15 @@ export class BackupWriter {
   private async backUp(progress: Progress): Promise<string | undefined> {
     const { runtime, options, pause } = this;
     const { folder } = progress;
-    const isKnown = (each: LedPartition) => progress.entries.get(entryKey(each))?.leaderEpoch === each.leaderEpoch;
+    const isKnown = (each: LedPartition) =>
+      progress.entries.get(entryKey(each))?.leaderEpoch === each.leaderEpoch;
     const led = this.ledPartitions();
     const image = options.metadata();
     const capturedMs = runtime.clock.wallMs();
     const capturedAtMs = runtime.clock.monotonicMs();
     // A new leader goes on with the pieces of the leader before it.
-    const others = progress.round === undefined || !led.every(isKnown) ? await this.survey(progress) : undefined;
+    const others =
+      progress.round === undefined || !led.every(isKnown) ? await this.survey(progress) : undefined;
 
     const round = ++progress.round!;
     let serial = 0;
@@ -187,7 +189,9 @@ export class BackupWriter {
       lineageOf: log => options.lineageOf(log),
       onDiverged: (log, previous) => this.warnOfLoss(log, previous),
     });
-    const entries = new Map([...progress.entries].filter(([, { topicId }]) => image.topics.topicById(topicId)));
+    const entries = new Map(
+      [...progress.entries].filter(([, { topicId }]) => image.topics.topicById(topicId)),
+    );
     let problem: string | undefined;
     let isComplete = true;
     await mapLimited(led, COPIES_AT_ONCE, async each => {
@@ -195,13 +199,16 @@ export class BackupWriter {
       const previous = entries.get(key) ?? others?.entries.get(key);
       const { topicPartition } = each.log;
       try {
-        entries.set(key, this.isLeftOut(topicPartition.topic) ? copier.leftOut(each) : await copier.copy(each, previous));
+        entries.set(
+          key,
+          this.isLeftOut(topicPartition.topic) ? copier.leftOut(each) : await copier.copy(each, previous),
+        );
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error;
         if (!each.isStillLed()) return;
         isComplete = false;
-        // Retention has deleted records during the copy. The next round begins at the new log start.
-        if (error.code === Errors.OFFSET_OUT_OF_RANGE) return;
+        // Retention has deleted records during the copy, or the catalog is being read. The next round can go on.
+        if (error.code === Errors.OFFSET_OUT_OF_RANGE || error.code === Errors.REPLICA_NOT_AVAILABLE) return;
         problem ??= `the backup cannot read ${logDirectoryName(topicPartition)}: ${error.message}`;
       }
       await pause();
@@ -209,7 +216,11 @@ export class BackupWriter {
     await copier.flush();
 
     let { metadata } = progress;
-    if (metadata === undefined || progress.missing.has(metadata.object) || !hasSameContent(metadata.image, image)) {
+    if (
+      metadata === undefined ||
+      progress.missing.has(metadata.object) ||
+      !hasSameContent(metadata.image, image)
+    ) {
       metadata = { image, object: nextName() };
       await put(metadata.object, await options.key.encrypt(image, runtime.random, pause));
     }
@@ -219,7 +230,10 @@ export class BackupWriter {
     await this.put(folder.manifestKey(name), await encodeManifest(manifest, pause));
     progress.entries = entries;
     progress.metadata = metadata;
-    this.sizeInBytes = led.reduce((sum, each) => sum + sizeOfPieces(entries.get(entryKey(each))?.pieces ?? []), 0);
+    this.sizeInBytes = led.reduce(
+      (sum, each) => sum + sizeOfPieces(entries.get(entryKey(each))?.pieces ?? []),
+      0,
+    );
     if (isComplete) this.completeAtMs = capturedAtMs;
     return problem;
   }
@@ -249,11 +263,14 @@ export class BackupWriter {
   }
 
   private warnOfLoss(log: UnifiedLog, { capturedMs, endOffset }: PartitionEntry): void {
-    this.logger.warn('the backup has records that this leader lacks; they stay in the store for backup.history.ms', {
-      partition: logDirectoryName(log.topicPartition),
-      backupEndOffset: String(endOffset),
-      backupTimeMs: capturedMs,
-    });
+    this.logger.warn(
+      'the backup has records that this leader lacks; they stay in the store for backup.history.ms',
+      {
+        partition: logDirectoryName(log.topicPartition),
+        backupEndOffset: String(endOffset),
+        backupTimeMs: capturedMs,
+      },
+    );
   }
 
   /** Reads the folder, and brings `progress` in line with it. */
@@ -286,7 +303,8 @@ export class BackupWriter {
     const keys = progress.sweeper.due(survey, this.options.metadata(), nowMs);
     if (keys.length > 0 && !this.isClosed) await this.options.store.remove(keys);
     // While there is a problem, look again in every round, so that its end shows soon.
-    progress.nextSweepMs = nowMs + (this.surveyProblem === undefined ? this.historyMs / SWEEPS_PER_HISTORY : 0);
+    progress.nextSweepMs =
+      nowMs + (this.surveyProblem === undefined ? this.historyMs / SWEEPS_PER_HISTORY : 0);
   }
 
   /** Names a damaged manifest, or the leaders that make no backup. They cannot report that themselves. */
@@ -310,6 +328,15 @@ export class BackupWriter {
 
 /** Most new images differ only in their offset, and share all parts with the image before. */
 function hasSameContent(a: MetadataImage, b: MetadataImage): boolean {
-  const parts = ['features', 'topics', 'configs', 'clientQuotas', 'producerIds', 'acls', 'scram', 'delegationTokens'] as const;
+  const parts = [
+    'features',
+    'topics',
+    'configs',
+    'clientQuotas',
+    'producerIds',
+    'acls',
+    'scram',
+    'delegationTokens',
+  ] as const;
   return parts.every(part => a[part] === b[part]);
 }

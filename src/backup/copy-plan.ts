@@ -24,13 +24,18 @@ export function levelOfRound(round: number): number {
 
 export type PlannedLog = Pick<
   UnifiedLog,
-  'logStartOffset' | 'localLogStartOffset' | 'logEndOffset' | 'epochEntries' | 'sizeInBytes' | 'cleanerCheckpoint'
+  | 'logStartOffset'
+  | 'localLogStartOffset'
+  | 'logEndOffset'
+  | 'epochEntries'
+  | 'sizeInBytes'
+  | 'cleanerCheckpoint'
 > & { readonly config: Pick<LogConfig, 'cleanupPolicy' | 'deleteRetentionMs'> };
 
 export interface CopyRequest {
   readonly log: PlannedLog;
-  /** The finished remote segments; `undefined` if they are not known, or the topic is not tiered. */
-  readonly lineage: Pick<Lineage, 'chain' | 'firstMissingFrom'> | undefined;
+  /** The finished remote segments; `undefined` if the topic is not tiered. */
+  readonly lineage: Pick<Lineage, 'chain' | 'firstMissingFrom'> | 'not-loaded' | undefined;
   readonly highWatermark: Offset;
   readonly isTransactional: boolean;
   /** The last entry for the partition, from any leader. */
@@ -55,7 +60,7 @@ export interface CopyPlan {
 export function planCopy(request: CopyRequest): CopyPlan {
   const { log, previous, missing, level } = request;
   const old = previous?.pieces ?? [];
-  const agreeing = leading(old, piece => isInLog(piece, previous!, log));
+  const agreeing = leading(old, piece => isInLog(piece.endOffset, previous!, log));
   const usable = leading(agreeing, ({ object }) => !missing.has(object));
   // The high watermark of a new leader can be below records that the leader before it has committed.
   const committed = max64(request.highWatermark, usable.at(-1)?.endOffset ?? 0);
@@ -84,7 +89,7 @@ function leading(pieces: readonly Piece[], holds: (piece: Piece) => boolean): re
 }
 
 /** Two logs that have the same leader epoch at one offset are equal up to that offset. */
-function isInLog({ endOffset }: Piece, entry: PartitionEntry, log: PlannedLog): boolean {
+function isInLog(endOffset: Offset, entry: PartitionEntry, log: PlannedLog): boolean {
   if (endOffset <= log.logStartOffset) return true;
   const last = add64(endOffset, -1);
   return endOffset <= log.logEndOffset && epochAt(entry.epochs, last) === epochAt(log.epochEntries, last);
@@ -94,12 +99,19 @@ function isInLog({ endOffset }: Piece, entry: PartitionEntry, log: PlannedLog): 
 function baseOf(request: CopyRequest, pieces: readonly Piece[], committed: Offset): Offset {
   const { log, lineage, previous, nowMs } = request;
   const { logStartOffset, localLogStartOffset } = log;
+  if (lineage === 'not-loaded') {
+    // After a start, the last entry tells how far the tier goes. Without it all local records would be copied again.
+    const isValid = previous?.isLeftOut === false && isInLog(previous.baseOffset, previous, log);
+    const isJoined = isValid && (pieces.at(-1)?.endOffset ?? previous.baseOffset) >= localLogStartOffset;
+    return isJoined ? max64(previous.baseOffset, logStartOffset) : localLogStartOffset;
+  }
   const copiedTo = lineage?.firstMissingFrom(localLogStartOffset) ?? localLogStartOffset;
   const boundaryUpTo = (limit: Offset): Offset => {
     const last = lineage?.chain.findLast(({ endOffset }) => endOffset < min64(limit, copiedTo));
     return last === undefined ? logStartOffset : max64(add64(last.endOffset, 1), logStartOffset);
   };
-  const isRecent = ({ capturedMs }: { readonly capturedMs: number }): boolean => nowMs - capturedMs < RECENT_MS;
+  const isRecent = ({ capturedMs }: { readonly capturedMs: number }): boolean =>
+    nowMs - capturedMs < RECENT_MS;
   if (!request.isTransactional || previous === undefined || previous.isLeftOut || !isRecent(previous))
     return max64(boundaryUpTo(committed), localLogStartOffset);
   const settled = pieces.findLast(piece => !isRecent(piece))?.endOffset ?? 0;

@@ -62,7 +62,9 @@ export class PartitionCopier {
     const { log, highWatermark } = led;
     const { logStartOffset } = log;
     const isTransactional = hasTransactions(log);
-    const lineage = log.isTiered ? round.lineageOf(log) : undefined;
+    const lineage = log.isTiered ? (round.lineageOf(log) ?? ('not-loaded' as const)) : undefined;
+    if (lineage === 'not-loaded' && previous === undefined && log.segments.size > 1)
+      throw new KafkaError(Errors.REPLICA_NOT_AVAILABLE, 'it is not known yet which segments are in the tier');
     const request = { log, lineage, highWatermark, isTransactional, previous, missing: round.missing };
     const planAt = (level: number): CopyPlan => planCopy({ ...request, level, nowMs: round.capturedMs });
     let plan = planAt(round.level);
@@ -82,7 +84,15 @@ export class PartitionCopier {
     if (plan.hasDiverged) round.onDiverged(log, previous!);
     const { baseOffset } = plan;
     const endOffset = max64(plan.endOffset, chunk.endOffset);
-    return { ...this.leftOut(led), isLeftOut: false, isTransactional, logStartOffset, baseOffset, endOffset, pieces };
+    return {
+      ...this.leftOut(led),
+      isLeftOut: false,
+      isTransactional,
+      logStartOffset,
+      baseOffset,
+      endOffset,
+      pieces,
+    };
   }
 
   /** The entry of a partition whose records the backup does not hold. */
@@ -111,7 +121,13 @@ export class PartitionCopier {
 
   private async store({ bytes, startOffset, endOffset }: Chunk, isSealed: boolean): Promise<Piece> {
     const { round } = this;
-    const piece = { sizeInBytes: bytes.length, crc: crc32c(bytes), startOffset, endOffset, capturedMs: round.capturedMs };
+    const piece = {
+      sizeInBytes: bytes.length,
+      crc: crc32c(bytes),
+      startOffset,
+      endOffset,
+      capturedMs: round.capturedMs,
+    };
     if (isSealed) {
       const object = round.nextName();
       await round.put(object, bytes);

@@ -57,7 +57,8 @@ export function readNodes(
   for (const path of paths.flatMap(each => filesAt(context, each))) {
     const { config } = loadConfig(context, path, overrides);
     const other = byId.get(config.nodeId);
-    if (other !== undefined) throw new ToolError(`${other.path} and ${path} are both of node ${config.nodeId}`);
+    if (other !== undefined)
+      throw new ToolError(`${other.path} and ${path} are both of node ${config.nodeId}`);
     byId.set(config.nodeId, { path, overrides, config });
   }
   return [...byId.values()].sort((a, b) => a.config.nodeId - b.config.nodeId);

@@ -31,16 +31,25 @@ export interface LiveComparison {
 }
 
 /** Compares the topics, the offsets and the last batch of each partition of a restore with the running original. */
-export async function compareWithLive(client: ClusterClient, { plans, samples, source }: Restored): Promise<LiveComparison> {
+export async function compareWithLive(
+  client: ClusterClient,
+  { plans, samples, source }: Restored,
+): Promise<LiveComparison> {
   const topics = (await listTopics(client)).filter(({ name }) => name !== InternalTopic.REMOTE_LOG_METADATA);
   const live = new Map(
-    topics.flatMap(({ name, id, partitions }) => partitions.map(({ partition }) => [`${name}-${partition}`, id])),
+    topics.flatMap(({ name, id, partitions }) =>
+      partitions.map(({ partition }) => [`${name}-${partition}`, id]),
+    ),
   );
   const isLive = ({ name, partition }: PartitionPlan): boolean => live.get(name) === partition.topicId;
   const common = new Set(plans.filter(isLive).map(({ name }) => name));
   const compared = plans.filter(plan => isLive(plan) && plan.coverage !== 'left-out');
   const offsetsAt = (timestamp: number) =>
-    listOffsets(client, compared.map(({ partition }) => ({ ...partition, timestamp })), { waitMs: REPORT_WAIT_MS });
+    listOffsets(
+      client,
+      compared.map(({ partition }) => ({ ...partition, timestamp })),
+      { waitMs: REPORT_WAIT_MS },
+    );
   const [starts, ends] = [await offsetsAt(EARLIEST), await offsetsAt(LATEST)];
   const leaders = new TopicLeaders(client, [...new Set(compared.map(({ partition }) => partition.topic))]);
   await leaders.refresh();
@@ -52,7 +61,8 @@ export async function compareWithLive(client: ClusterClient, { plans, samples, s
     const [start, end] = [starts.get(name)!, ends.get(name)!];
     if (start instanceof KafkaError) return `${name} cannot be compared: ${start.message}`;
     if (end instanceof KafkaError) return `${name} cannot be compared: ${end.message}`;
-    if (end.offset < endOffset) return `${name} ends at ${endOffset} in the backup, but at ${end.offset} in the cluster`;
+    if (end.offset < endOffset)
+      return `${name} ends at ${endOffset} in the backup, but at ${end.offset} in the cluster`;
     offsetsBehind += diff64(end.offset, endOffset);
     if (start.offset < logStartOffset)
       return `${name} begins at ${start.offset} in the cluster, but only at ${logStartOffset} in the backup`;
@@ -87,7 +97,10 @@ async function liveChecksum(
     'read records',
     leader,
     { request: FetchRequest, response: FetchResponse },
-    { maxBytes: 1, topics: [{ topic, partitions: [{ partition, fetchOffset: offset, partitionMaxBytes: 1 }] }] },
+    {
+      maxBytes: 1,
+      topics: [{ topic, partitions: [{ partition, fetchOffset: offset, partitionMaxBytes: 1 }] }],
+    },
     { minVersion: 4, maxVersion: LAST_VERSION_WITH_NAMES },
   );
   const answer = responses[0]?.partitions[0];

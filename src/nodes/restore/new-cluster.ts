@@ -69,7 +69,9 @@ export function planCluster(
     // All replicas get the same records. The first one that starts is elected.
     const registration = {
       replicas: ids,
-      directories: own.map(({ nodeId, logDir }) => directoryIdOf(nodes.find(node => node.nodeId === nodeId)!, logDir)),
+      directories: own.map(({ nodeId, logDir }) =>
+        directoryIdOf(nodes.find(node => node.nodeId === nodeId)!, logDir),
+      ),
       isr: ids,
       removingReplicas: [],
       addingReplicas: [],
@@ -80,7 +82,11 @@ export function planCluster(
       leaderEpoch,
       partitionEpoch: 0,
     };
-    const record = metadataRecord('PartitionRecord', partitionRecord(topicId, partition, registration, version), version);
+    const record = metadataRecord(
+      'PartitionRecord',
+      partitionRecord(topicId, partition, registration, version),
+      version,
+    );
     return partition === 0 ? [metadataRecord('TopicRecord', { name: topic, topicId }), record] : [record];
   });
   const records = [...metadataRecords(image, topics, takesOver ? undefined : source.folder.name)].map(
@@ -142,7 +148,9 @@ function placeReplicas(
   plans: readonly PartitionPlan[],
   random: Random,
 ): Map<string, Replica[]> {
-  const brokers = new Map(nodes.filter(({ isBroker }) => isBroker).map(node => [node.nodeId, { node, count: 0 }]));
+  const brokers = new Map(
+    nodes.filter(({ isBroker }) => isBroker).map(node => [node.nodeId, { node, count: 0 }]),
+  );
   const placeable = [...brokers.values()].map(({ node: { nodeId, rack, host } }) => ({
     id: nodeId,
     rack,
@@ -175,7 +183,9 @@ function seedOf(
 ): string {
   const manifests = survey.manifests.map(({ object }) => object.name).sort();
   const hash = createHash('sha256');
-  hash.update(JSON.stringify([folder.name, backups, manifests, takesOver, nodes.map(({ addresses }) => addresses)]));
+  hash.update(
+    JSON.stringify([folder.name, backups, manifests, takesOver, nodes.map(({ addresses }) => addresses)]),
+  );
   for (const { name, logStartOffset, baseOffset, endOffset, segments, obsolete } of plans) {
     const ids = [...segments, ...obsolete].map(({ id }) => id);
     hash.update(`${name} ${logStartOffset} ${baseOffset} ${endOffset} ${ids.join()}\n`);

@@ -52,6 +52,15 @@ export function newNodesOf(nodes: readonly SupervisedNode[]): NewNode[] {
       );
     }
   }
+  const voters = controllers.filter(({ config }) => config.quorumVoters.length === 0);
+  const addresses = voters.map(({ config }) => formatHostAndPort(config.advertisedControllerListeners[0]!));
+  const twice = addresses.findIndex((address, index) => addresses.indexOf(address) < index);
+  if (twice >= 0) {
+    throw new ToolError(
+      `${voters[twice]!.path}: another controller also has the address ${addresses[twice]}. Give each controller ` +
+        'listener its own host in advertised.listeners',
+    );
+  }
   return nodes.map(({ config }) => {
     const isVoter = config.processRoles.has('controller') && config.quorumVoters.length === 0;
     const isBroker = config.processRoles.has('broker');
@@ -106,7 +115,8 @@ export class NodeDirectories {
         throw error instanceof LockedError ? inUseError(error) : error;
       }
       const [name] = this.dataIn(path);
-      if (name === undefined || (unfinished && readMetaProperties(disk, path)?.clusterId === unfinished)) continue;
+      if (name === undefined || (unfinished && readMetaProperties(disk, path)?.clusterId === unfinished))
+        continue;
       throw new ToolError(
         `${path} is not empty: it has ${name}. A restore replaces nothing. Move the directory away, or name an empty ` +
           `one. If node ${this.node.nodeId} is restored already, choose the other nodes with --node`,
@@ -124,7 +134,11 @@ export class NodeDirectories {
     }
     disk.replaceFileSync(this.marker, Buffer.from(clusterId));
     for (const path of this.paths)
-      writeMetaProperties(disk, path, { clusterId, nodeId: this.node.nodeId, directoryId: directoryIdOf(path) });
+      writeMetaProperties(disk, path, {
+        clusterId,
+        nodeId: this.node.nodeId,
+        directoryId: directoryIdOf(path),
+      });
   }
 
   /** Makes all files durable, with one call for each file system where the system has one. */

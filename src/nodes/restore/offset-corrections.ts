@@ -100,7 +100,8 @@ function shareCorrections({ image, endOf }: RestoredEnds): OffsetCorrections {
         const topic = image.topics.topicById(key.topicId);
         const end = topic && endOf(topic.name, key.partition);
         if (end === undefined) return [];
-        if (value.startOffset <= end && value.stateBatches.every(({ lastOffset }) => lastOffset < end)) return [];
+        if (value.startOffset <= end && value.stateBatches.every(({ lastOffset }) => lastOffset < end))
+          return [];
         const stateBatches = value.stateBatches
           .filter(({ firstOffset }) => firstOffset < end)
           .map(batch => ({ ...batch, lastOffset: min64(batch.lastOffset, add64(end, -1)) }));

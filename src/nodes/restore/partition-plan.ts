@@ -63,7 +63,11 @@ export async function planPartition(
   const hasRemotePart = entry !== undefined && !entry.isLeftOut && entry.baseOffset > entry.logStartOffset;
   const isTiered = hasRemotePart || isTieredTopic(source.image.configs.topic(partition.topic));
   const listed = isTiered
-    ? await source.segments.list(partition, () => undefined, message => source.damaged.add(message))
+    ? await source.segments.list(
+        partition,
+        () => undefined,
+        message => source.damaged.add(message),
+      )
     : [];
   const all = listed.toSorted((a, b) => compare64(a.startOffset, b.startOffset) || (a.id < b.id ? -1 : 1));
   const range = (await rangeOfSegments(source, all, entry)) ?? rangeOfEntry(entry);
@@ -71,18 +75,25 @@ export async function planPartition(
 
   // The disks begin at the end of a segment, because only there the producers are known.
   const [last] = lineage.segments
-    .filter(({ startOffset, endOffset }) => startOffset < range.baseOffset && add64(endOffset, 1) >= range.baseOffset)
+    .filter(
+      ({ startOffset, endOffset }) =>
+        startOffset < range.baseOffset && add64(endOffset, 1) >= range.baseOffset,
+    )
     .filter(() => range.baseOffset > range.logStartOffset)
     .sort((a, b) => compare64(a.endOffset, b.endOffset));
   const baseOffset = last === undefined ? range.baseOffset : add64(last.endOffset, 1);
-  const isUsed = ({ endOffset }: RemoteSegment): boolean => endOffset >= range.logStartOffset && endOffset < baseOffset;
+  const isUsed = ({ endOffset }: RemoteSegment): boolean =>
+    endOffset >= range.logStartOffset && endOffset < baseOffset;
   const segments = lineage.segments.filter(isUsed);
   const obsolete = [
     ...all.filter(({ endOffset }) => endOffset < range.logStartOffset),
     ...lineage.segments.filter(({ endOffset }) => endOffset >= baseOffset),
   ];
   // Segments at the start have expired after the backup was written.
-  const logStartOffset = max64(range.logStartOffset, min64(segments[0]?.startOffset ?? baseOffset, baseOffset));
+  const logStartOffset = max64(
+    range.logStartOffset,
+    min64(segments[0]?.startOffset ?? baseOffset, baseOffset),
+  );
   const epochs = [registration.leaderEpoch, entry?.leaderEpoch ?? 0, ...all.map(lastEpochOf)];
   const capturedMs = entry?.capturedMs ?? emptyUntilMs(source, registration);
   return {
@@ -118,7 +129,9 @@ async function rangeOfSegments(
   all: readonly RemoteSegment[],
   entry: PartitionEntry | undefined,
 ): Promise<RestoredRange | undefined> {
-  const [newest] = all.toSorted((a, b) => lastEpochOf(b) - lastEpochOf(a) || compare64(b.endOffset, a.endOffset));
+  const [newest] = all.toSorted(
+    (a, b) => lastEpochOf(b) - lastEpochOf(a) || compare64(b.endOffset, a.endOffset),
+  );
   if (newest === undefined) return undefined;
   const endOffset = add64(newest.endOffset, 1);
   if (entry !== undefined && endOffset <= entry.logStartOffset) return undefined;
@@ -126,7 +139,8 @@ async function rangeOfSegments(
     const isLater = endOffset > entry.endOffset && lastEpochOf(newest) >= entry.leaderEpoch;
     if (!isLater || source.isEarlier || entry.isTransactional) return undefined;
     // The other partitions of these transactions may end before them.
-    if ((await producersAfter(source, newest)).some(({ coordinatorEpoch }) => coordinatorEpoch >= 0)) return undefined;
+    if ((await producersAfter(source, newest)).some(({ coordinatorEpoch }) => coordinatorEpoch >= 0))
+      return undefined;
   }
   const stored = await readIndex(source, newest, 'leaderEpochs', content => parseEpochs(content, 'the file'));
   const epochs = stored ?? newest.epochs;
@@ -169,10 +183,14 @@ async function readIndex<Content>(
     const content = await (await segments.open(segment)).index(kind);
     return content === undefined || content.length === 0 ? undefined : parse(content);
   } catch (error) {
-    if (!(error instanceof CorruptSnapshotError || error instanceof CorruptCheckpointError || isDamage(error)))
+    if (
+      !(error instanceof CorruptSnapshotError || error instanceof CorruptCheckpointError || isDamage(error))
+    )
       throw error;
     const name = topicPartitionKey(segment.partition);
-    damaged.add(`an index of the remote segment of ${name} at offset ${segment.startOffset} cannot be read: ${error.message}`);
+    damaged.add(
+      `an index of the remote segment of ${name} at offset ${segment.startOffset} cannot be read: ${error.message}`,
+    );
     return undefined;
   }
 }

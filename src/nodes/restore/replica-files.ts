@@ -29,7 +29,8 @@ export class ReplicaFiles {
   private readonly plan: PartitionPlan;
   private readonly directories: readonly string[];
   private segment: { readonly baseOffset: Offset; sizeInBytes: number } | undefined;
-  private unwritten: { readonly baseOffset: Offset; readonly position: number; readonly parts: Buffer[] }[] = [];
+  private unwritten: { readonly baseOffset: Offset; readonly position: number; readonly parts: Buffer[] }[] =
+    [];
 
   constructor(disk: Disk, plan: PartitionPlan, logDirs: readonly string[]) {
     this.disk = disk;
@@ -45,20 +46,32 @@ export class ReplicaFiles {
   /** Adds a batch that has its offsets. Its bytes must stay unchanged until {@link flush}. */
   add(batch: RecordBatch): void {
     const isTooFar = (baseOffset: Offset): boolean => diff64(batch.lastOffset, baseOffset) > SEGMENT_OFFSETS;
-    if (this.segment === undefined || this.segment.sizeInBytes >= SEGMENT_BYTES || isTooFar(this.segment.baseOffset)) {
+    if (
+      this.segment === undefined ||
+      this.segment.sizeInBytes >= SEGMENT_BYTES ||
+      isTooFar(this.segment.baseOffset)
+    ) {
       // Recovery takes a hole between two segments for damage, so a hole goes into the next segment if it can.
       const first = firstOffsetOf(batch);
-      this.segment = { baseOffset: isTooFar(this.nextOffset) ? first : min64(first, this.nextOffset), sizeInBytes: 0 };
+      this.segment = {
+        baseOffset: isTooFar(this.nextOffset) ? first : min64(first, this.nextOffset),
+        sizeInBytes: 0,
+      };
     }
     const { baseOffset, sizeInBytes: position } = this.segment;
-    if (this.unwritten.at(-1)?.baseOffset !== baseOffset) this.unwritten.push({ baseOffset, position, parts: [] });
+    if (this.unwritten.at(-1)?.baseOffset !== baseOffset)
+      this.unwritten.push({ baseOffset, position, parts: [] });
     this.unwritten.at(-1)!.parts.push(batch.bytes);
     this.segment.sizeInBytes += batch.sizeInBytes;
     this.nextOffset = batch.nextOffset;
   }
 
   /** Gives a new batch its offset and the leader epoch, adds it, and returns it. */
-  append(bytes: Buffer, offset = this.nextOffset, leaderEpoch: LeaderEpoch = this.plan.leaderEpoch): RecordBatch {
+  append(
+    bytes: Buffer,
+    offset = this.nextOffset,
+    leaderEpoch: LeaderEpoch = this.plan.leaderEpoch,
+  ): RecordBatch {
     const batch = new RecordBatch(bytes);
     batch.setBaseOffset(offset);
     batch.setPartitionLeaderEpoch(leaderEpoch);
@@ -74,7 +87,8 @@ export class ReplicaFiles {
   async finish(): Promise<void> {
     const { baseOffset, epochs, producers } = this.plan;
     await this.flush();
-    if (this.segment === undefined) await this.write(offsetPrefix(baseOffset) + LOG_SUFFIX, Buffer.alloc(0), 0);
+    if (this.segment === undefined)
+      await this.write(offsetPrefix(baseOffset) + LOG_SUFFIX, Buffer.alloc(0), 0);
     if (epochs.length > 0) await this.write(LEADER_EPOCH_CHECKPOINT, formatEpochs(epochs), 0);
     if (producers.length === 0) return;
     const snapshot = ProducerSnapshotFile.format(producers, producers.length);

@@ -67,7 +67,11 @@ export interface Restored {
  * Writes the directories of the local nodes, which the caller then flushes and finishes. `__transaction_state` stays
  * empty: no transaction is open any more, and each transactional id gets a new producer id.
  */
-export async function restoreCluster(disk: Disk, source: RestoreSource, options: RestoreOptions): Promise<Restored> {
+export async function restoreCluster(
+  disk: Disk,
+  source: RestoreSource,
+  options: RestoreOptions,
+): Promise<Restored> {
   const { image, newestMs } = source;
   const counter = (step: RestoreProgress['step'], total: number) => {
     let done = 0;
@@ -80,7 +84,12 @@ export async function restoreCluster(disk: Disk, source: RestoreSource, options:
     .filter(({ coverage, capturedMs }) => coverage === 'covered' && newestMs - capturedMs <= STALE_MS)
     .reduce((oldest, { capturedMs }) => Math.min(oldest, capturedMs), newestMs);
   const reader = new PieceReader(source, options.skipsDamaged);
-  const history = await readTransactionHistory(plans, reader, oldestMs, counter('transactions', plans.length));
+  const history = await readTransactionHistory(
+    plans,
+    reader,
+    oldestMs,
+    counter('transactions', plans.length),
+  );
   const cut = cutTransactions(history);
 
   const cluster = planCluster(source, options.nodes, all, options.takesOver);
@@ -112,7 +121,9 @@ export async function restoreCluster(disk: Disk, source: RestoreSource, options:
   for (const logDir of options.local.flatMap(({ node }) => node.logDirs)) {
     const own = written.filter(({ logDirs }) => logDirs.includes(logDir));
     const checkpoint = (name: string, offsetOf: (log: (typeof own)[number]) => Offset): void => {
-      const lines = own.map(log => `${log.plan.partition.topic} ${log.plan.partition.partition} ${offsetOf(log)}`);
+      const lines = own.map(
+        log => `${log.plan.partition.topic} ${log.plan.partition.partition} ${offsetOf(log)}`,
+      );
       disk.replaceFileSync(join(logDir, name), CheckpointFile.format(lines));
     };
     checkpoint(LOG_START_OFFSET_CHECKPOINT, ({ plan }) => plan.logStartOffset);
@@ -124,7 +135,10 @@ export async function restoreCluster(disk: Disk, source: RestoreSource, options:
 function planPartitions(source: RestoreSource, onPlanned: () => void): Promise<PartitionPlan[]> {
   const topics = [...source.image.topics.topics()].sort((a, b) => (a.name < b.name ? -1 : 1));
   const partitions = topics.flatMap(({ name, id, partitions }) =>
-    partitions.map((registration, partition) => ({ id: { topic: name, topicId: id, partition }, registration })),
+    partitions.map((registration, partition) => ({
+      id: { topic: name, topicId: id, partition },
+      registration,
+    })),
   );
   return mapLimited(partitions, PARTITIONS_AT_ONCE, async ({ id, registration }) => {
     const plan = await planPartition(source, id, registration);
@@ -137,7 +151,9 @@ function planPartitions(source: RestoreSource, onPlanned: () => void): Promise<P
 function localLogs(plans: readonly PartitionPlan[], cluster: NewCluster, local: readonly NodeDirectories[]) {
   const ids = new Set(local.map(({ node }) => node.nodeId));
   const logs = plans.flatMap(plan => {
-    const logDirs = cluster.replicas.get(plan.name)!.flatMap(({ nodeId, logDir }) => (ids.has(nodeId) ? [logDir] : []));
+    const logDirs = cluster.replicas
+      .get(plan.name)!
+      .flatMap(({ nodeId, logDir }) => (ids.has(nodeId) ? [logDir] : []));
     return logDirs.length === 0 ? [] : [{ plan: asWritten(plan, cluster), logDirs }];
   });
   const placeOf = ({ plan }: (typeof logs)[number]): string => plan.pieces.at(-1)?.object ?? '';
@@ -153,9 +169,14 @@ function asWritten(plan: PartitionPlan, { catalogId }: NewCluster): PartitionPla
 }
 
 /** The records for each of the `count` partitions of the catalog. Obsolete segments are deleted after the take-over. */
-function catalogRecords(plans: readonly PartitionPlan[], count: number, changedMs: number): CatalogRecord[][][] {
+function catalogRecords(
+  plans: readonly PartitionPlan[],
+  count: number,
+  changedMs: number,
+): CatalogRecord[][][] {
   const groups = Array.from({ length: count }, (): CatalogRecord[][] => []);
-  const finished = (segment: RemoteSegment) => finishedSegmentRecords({ ...segment, brokerId: -1, changedMs });
+  const finished = (segment: RemoteSegment) =>
+    finishedSegmentRecords({ ...segment, brokerId: -1, changedMs });
   for (const { partition, segments, obsolete } of plans) {
     const own = groups[catalogPartitionOf(partition, count)]!;
     for (const segment of segments) own.push(finished(segment));

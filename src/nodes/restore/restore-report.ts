@@ -7,7 +7,8 @@ export type RestoreReport = ReturnType<typeof reportOf>;
 
 /** A restore as the operator sees it. */
 export function reportOf({ source, clusterId, plans, oldestMs, cut, sizeInBytes }: Restored) {
-  const names = (holds: (plan: PartitionPlan) => boolean): string[] => plans.filter(holds).map(({ name }) => name);
+  const names = (holds: (plan: PartitionPlan) => boolean): string[] =>
+    plans.filter(holds).map(({ name }) => name);
   const sum = (countOf: (plan: PartitionPlan) => number): number =>
     plans.reduce((total, plan) => total + countOf(plan), 0);
   const undoesCommits = [...cut.partitions.values()].some(({ aborts }) => aborts.size > 0);
@@ -38,6 +39,12 @@ export function reportOf({ source, clusterId, plans, oldestMs, cut, sizeInBytes 
 }
 
 /** Whether the report names anything that the backup should have and lacks. */
-export function hasLosses({ notCovered, stale, gaps, doubtfulTransactions, damaged }: RestoreReport): boolean {
+export function hasLosses({
+  notCovered,
+  stale,
+  gaps,
+  doubtfulTransactions,
+  damaged,
+}: RestoreReport): boolean {
   return [notCovered, stale, gaps, doubtfulTransactions, damaged].some(({ length }) => length > 0);
 }

@@ -1,4 +1,10 @@
-import { type BackupSurvey, BackupFolder, backupRootOf, isDamage, listBackups } from '../../backup/backup-folder.ts';
+import {
+  type BackupSurvey,
+  BackupFolder,
+  backupRootOf,
+  isDamage,
+  listBackups,
+} from '../../backup/backup-folder.ts';
 import { OBJECT_MAX_BYTES } from '../../backup/backup-format.ts';
 import { type BackupKey, backupKeyOf, WrongKeyError } from '../../backup/backup-key.ts';
 import { pacer } from '../../backup/pacer.ts';
@@ -64,11 +70,16 @@ export async function withBackupStore<Result>(
 }
 
 /** Reads the manifests and the metadata of a backup. Throws {@link ToolError}. */
-export async function readSource(store: BackupStore, { from, untilMs }: SourceChoice): Promise<RestoreSource> {
+export async function readSource(
+  store: BackupStore,
+  { from, untilMs }: SourceChoice,
+): Promise<RestoreSource> {
   const { runtime, segments, root, node } = store;
   const key = backupKeyOf(runtime.disk, node.config);
   if (key === undefined) {
-    throw new ToolError(`${node.path} has no backup.key.file: give the key with which the backup was written`);
+    throw new ToolError(
+      `${node.path} has no backup.key.file: give the key with which the backup was written`,
+    );
   }
   const backups = await listBackups(segments.objects, root);
   const name = chooseBackup(backups, from, `${segments.objects.name}/${root}`);
@@ -76,7 +87,9 @@ export async function readSource(store: BackupStore, { from, untilMs }: SourceCh
   const survey = await folder.survey(pacer(runtime), untilMs);
   if (survey.manifests.length === 0) {
     const first = Math.min(...(await folder.listManifests()).map(({ capturedMs }) => capturedMs!));
-    throw new ToolError(survey.damaged.join('\n') || `the backup ${name} goes back only to ${formatTime(first)}`);
+    throw new ToolError(
+      survey.damaged.join('\n') || `the backup ${name} goes back only to ${formatTime(first)}`,
+    );
   }
   const damaged = new Set(survey.damaged);
   return {
@@ -103,8 +116,11 @@ function chooseBackup(backups: ReadonlyMap<string, number>, from: string | undef
   const lines = [...backups]
     .sort(([, a], [, b]) => b - a)
     .map(([name, newestMs]) => `  --from=${name}   last written ${formatTime(newestMs)}`);
-  const problem = fitting.length === 0 ? `no backup whose name begins with ${from}` : 'the backups of several clusters';
-  throw new ToolError(`${place} has ${problem}. Each name begins with a cluster id. Choose one:\n${lines.join('\n')}`);
+  const problem =
+    fitting.length === 0 ? `no backup whose name begins with ${from}` : 'the backups of several clusters';
+  throw new ToolError(
+    `${place} has ${problem}. Each name begins with a cluster id. Choose one:\n${lines.join('\n')}`,
+  );
 }
 
 /** Takes the newest metadata that can be read. Each broker has stored its own copy. */

@@ -74,14 +74,20 @@ export async function writeRestoredLog(
   const records = corrections?.records() ?? [];
   while (records.length > 0) {
     const builder = new RecordBatchBuilder();
-    for (const { key, value } of records.splice(0, CORRECTIONS_PER_BATCH)) builder.append({ timestamp: timeMs, key, value });
+    for (const { key, value } of records.splice(0, CORRECTIONS_PER_BATCH))
+      builder.append({ timestamp: timeMs, key, value });
     files.append(builder.build());
   }
   return last;
 }
 
 /** The coordinator epoch does not matter: no coordinator of the restored cluster knows these producers. */
-function marker(producerId: ProducerId, producerEpoch: number, isCommit: boolean, timestamp: Timestamp): Buffer {
+function marker(
+  producerId: ProducerId,
+  producerEpoch: number,
+  isCommit: boolean,
+  timestamp: Timestamp,
+): Buffer {
   return transactionMarkerBatch(
     { producerId, producerEpoch, coordinatorEpoch: 0, isCommit, transactionVersion: 0 },
     timestamp,

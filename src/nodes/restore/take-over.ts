@@ -18,7 +18,9 @@ export async function isStillWritten(
   const known = new Set(objects.map(({ key }) => key));
   const waitMs = Math.max(
     0,
-    ...manifests.map(({ capturedMs, intervalMs }) => 2 * intervalMs + LOOK_MS - Math.max(0, clock.wallMs() - capturedMs)),
+    ...manifests.map(
+      ({ capturedMs, intervalMs }) => 2 * intervalMs + LOOK_MS - Math.max(0, clock.wallMs() - capturedMs),
+    ),
   );
   if (waitMs > 0) onWait(waitMs);
   for (const endMs = clock.monotonicMs() + waitMs; clock.monotonicMs() < endMs; ) {

@@ -13,6 +13,8 @@ import type { Offset, ProducerId } from '../../base/int64.ts';
 
 /** The clocks of the brokers must differ by less than this. */
 export const CLOCK_SKEW_MS = 2_000;
+/** Clocks that are kept in step differ by less than this. */
+const USUAL_SKEW_MS = 5;
 
 /** The record with which a coordinator has ended a transaction. Times are on the coordinator's clock. */
 export interface Decision {
@@ -30,7 +32,7 @@ export interface Decision {
 export interface ProducerHistory {
   /** In order. */
   readonly decisions: readonly Decision[];
-  /** The time of the producer's last record in the coordinator's log. */
+  /** When the coordinator's log was captured. The markers of all later decisions were written after that. */
   readonly knownUntilMs: number;
 }
 
@@ -48,13 +50,17 @@ export interface PartitionHistory {
   readonly capturedMs: number;
   /** Whether earlier markers may be in remote segments, where they cannot be changed. */
   readonly hasRemotePart: boolean;
-  /** In order, from {@link historyStartMs} on. */
+  /** `markers` has all markers from this time on; `Infinity` if that is not known. */
+  readonly markersSinceMs: number;
+  /** In order. Markers from long before `oldestMs` may be left out, unless their decision was waiting. */
   readonly markers: readonly Marker[];
 }
 
 export interface TransactionHistory {
   /** Partitions that were captured before this time are stale: the cut does not go back for them. */
   readonly oldestMs: number;
+  /** When the oldest of the coordinators' logs was captured. */
+  readonly coordinatorsMs: number;
   readonly producers: ReadonlyMap<ProducerId, ProducerHistory>;
   /** By name. Transactions need not be whole in partitions that are not listed. */
   readonly partitions: ReadonlyMap<string, PartitionHistory>;
@@ -76,29 +82,26 @@ export interface TransactionCut {
   readonly doubtful: ReadonlySet<string>;
 }
 
-/** The time from which markers and completed decisions are needed. A longer series is easier to pair. */
-export function historyStartMs(oldestMs: number): number {
-  return oldestMs - 5 * CLOCK_SKEW_MS;
-}
-
 /** The markers of one producer in one partition, and that producer's decisions which name the partition. */
 interface Series {
   readonly name: string;
+  readonly partition: PartitionHistory;
   readonly producerId: ProducerId;
+  readonly knownUntilMs: number;
   readonly markers: Marker[];
   readonly decisions: Decision[];
 }
 
-/** For each marker its decision; `later` if it was decided after the end of the coordinator's log; else `unknown`. */
-type Pairing = readonly (Decision | 'later' | 'unknown')[];
+/** The decision of a marker; `later` if it was decided after the end of the coordinator's log; else `unknown`. */
+type Match = Decision | 'later' | 'unknown';
 
 export function cutTransactions(history: TransactionHistory): TransactionCut {
-  const { oldestMs, producers, partitions } = history;
+  const { oldestMs } = history;
   const paired = seriesOf(history).map(series => {
-    const pairing = pair(series, producers.get(series.producerId)?.knownUntilMs ?? 0);
+    const { pairing, disputed } = pair(series);
     const marked = new Set(pairing);
     const unmarked = series.decisions.filter(decision => decision.isCommit && !marked.has(decision));
-    return { ...series, pairing, unmarked, partition: partitions.get(series.name)! };
+    return { ...series, pairing, disputed, unmarked };
   });
   // A producer commits only after its records are committed in their partitions.
   const hasRecords = ({ capturedMs }: PartitionHistory, { decidedMs }: Decision): boolean =>
@@ -107,7 +110,8 @@ export function cutTransactions(history: TransactionHistory): TransactionCut {
   const earliestMs = oldestMs - 2 * CLOCK_SKEW_MS;
   const doubtful = new Set<string>();
   let cutMs = Infinity;
-  for (const { name, partition, markers, pairing, unmarked } of paired) {
+  for (const { name, partition, markers, pairing, disputed, unmarked } of paired) {
+    for (const { decidedMs } of disputed) if (decidedMs >= earliestMs) cutMs = Math.min(cutMs, decidedMs);
     const lacking = unmarked.find(decision => !hasRecords(partition, decision));
     if (lacking !== undefined && partition.capturedMs >= oldestMs) cutMs = Math.min(cutMs, lacking.decidedMs);
     const later = markers.find(({ isCommit }, index) => isCommit && pairing[index] === 'later');
@@ -122,7 +126,8 @@ export function cutTransactions(history: TransactionHistory): TransactionCut {
     cuts.set(name, cut);
     markers.forEach(({ isCommit, timeMs, offset }, index) => {
       const decision = pairing[index]!;
-      if (isCommit && (typeof decision === 'string' ? timeMs : decision.decidedMs) >= cutMs) cut.aborts.add(offset);
+      if (isCommit && (typeof decision === 'string' ? timeMs : decision.decidedMs) >= cutMs)
+        cut.aborts.add(offset);
     });
     for (const decision of unmarked) {
       const wasMarked = decision.completedMs + CLOCK_SKEW_MS <= partition.capturedMs;
@@ -136,11 +141,13 @@ export function cutTransactions(history: TransactionHistory): TransactionCut {
   return { cutMs, partitions: cuts, doubtful };
 }
 
-function seriesOf({ producers, partitions }: TransactionHistory): Series[] {
+function seriesOf({ producers, partitions, coordinatorsMs }: TransactionHistory): Series[] {
   const all = new Map<string, Series>();
   const of = (name: string, producerId: ProducerId): Series => {
     const key = `${producerId} ${name}`;
-    const series = all.get(key) ?? { name, producerId, markers: [], decisions: [] };
+    const knownUntilMs = producers.get(producerId)?.knownUntilMs ?? coordinatorsMs;
+    const partition = partitions.get(name)!;
+    const series = all.get(key) ?? { name, partition, producerId, knownUntilMs, markers: [], decisions: [] };
     all.set(key, series);
     return series;
   };
@@ -149,29 +156,47 @@ function seriesOf({ producers, partitions }: TransactionHistory): Series[] {
   }
   for (const [producerId, { decisions }] of producers) {
     for (const decision of decisions) {
-      for (const name of decision.partitions) if (partitions.has(name)) of(name, producerId).decisions.push(decision);
+      for (const name of decision.partitions)
+        if (partitions.has(name)) of(name, producerId).decisions.push(decision);
     }
   }
   return [...all.values()];
 }
 
 /** As a rule, consecutive decisions have one marker each. Takes the start that needs the least difference of clocks. */
-function pair(series: Series, knownUntilMs: number): Pairing {
+function pair(series: Series): { readonly pairing: readonly Match[]; readonly disputed: readonly Decision[] } {
   const { markers, decisions } = series;
-  let best: { readonly start: number; readonly skewMs: number } | undefined;
+  let best = { start: 0, skewMs: Infinity };
   for (let start = 0; start <= decisions.length; start++) {
-    const skewMs = skewFor(series, start, knownUntilMs);
-    if (skewMs < (best?.skewMs ?? Infinity)) best = { start, skewMs };
+    const skewMs = skewFor(series, start);
+    if (skewMs < best.skewMs) best = { start, skewMs };
   }
-  if (best === undefined) return pairByTime(series, knownUntilMs);
-  const { start } = best;
-  return markers.map((_, index) => decisions[start + index] ?? 'later');
+  if (best.skewMs === Infinity) return { pairing: Array.from(byTime(series), ({ match }) => match), disputed: [] };
+  const pairing = markers.map((_, index): Match => decisions[best.start + index] ?? 'later');
+  return { pairing, disputed: best.skewMs === 0 ? [] : disputedIn(series, pairing) };
 }
 
-/** The least difference of the clocks with which the first marker belongs to the decision at `start`, and so on. */
-function skewFor({ markers, decisions }: Series, start: number, knownUntilMs: number): number {
-  let low = -CLOCK_SKEW_MS;
-  let high = CLOCK_SKEW_MS;
+/** The decisions that would get other markers if the clocks agreed and a marker was repeated, if that fits too. */
+function disputedIn(series: Series, pairing: readonly Match[]): Decision[] {
+  const disputed: Match[] = [];
+  let index = 0;
+  for (const { match, isExact } of byTime(series)) {
+    if (!isExact) return [];
+    const other = pairing[index++]!;
+    if (match !== other) disputed.push(match, other);
+  }
+  return disputed.filter(each => typeof each !== 'string');
+}
+
+/**
+ * The least difference of the clocks with which the first marker belongs to the decision at `start`, and so on.
+ * `low` and `high` bound the time by which the coordinator's clock is ahead.
+ */
+function skewFor({ markers, decisions, partition, knownUntilMs }: Series, start: number): number {
+  // The decisions before and after the series must have their markers outside of the known part of the partition.
+  const [before, after] = [decisions[start - 1], decisions[start + markers.length]];
+  let low = Math.max(-CLOCK_SKEW_MS, (before?.decidedMs ?? -Infinity) - partition.markersSinceMs);
+  let high = Math.min(CLOCK_SKEW_MS, (after?.completedMs ?? Infinity) - partition.capturedMs);
   for (const [index, marker] of markers.entries()) {
     const decision = decisions[start + index];
     if (decision === undefined ? isRepeated(marker, decisions.at(-1)) : !agree(marker, decision)) return Infinity;
@@ -182,28 +207,38 @@ function skewFor({ markers, decisions }: Series, start: number, knownUntilMs: nu
   return Math.max(0, low, -high);
 }
 
-/** For a series in which the coordinator has repeated a marker, or from which compaction has removed something. */
-function pairByTime({ markers, decisions }: Series, knownUntilMs: number): Pairing {
+/** Gives each marker the nearest decision. The coordinator may have repeated markers, and compaction removed records. */
+function* byTime({ markers, decisions, knownUntilMs }: Series): Iterable<{ match: Match; isExact: boolean }> {
+  const byEpoch = new Map(decisions.filter(hasOwnEpoch).map(decision => [decision.producerEpoch, decision]));
   const taken = new Set<Decision>();
-  return markers.map(marker => {
+  let first = 0;
+  for (const marker of markers) {
     const { timeMs } = marker;
+    const identified = byEpoch.get(marker.producerEpoch);
+    if (identified?.isCommit === marker.isCommit) {
+      yield { match: identified, isExact: true };
+      continue;
+    }
     const distance = ({ decidedMs, completedMs }: Decision): number =>
-      Math.max(0, decidedMs - timeMs, timeMs - completedMs);
+      Math.max(0, decidedMs - timeMs - USUAL_SKEW_MS, timeMs - completedMs - USUAL_SKEW_MS);
+    while ((decisions[first]?.completedMs ?? Infinity) < timeMs - CLOCK_SKEW_MS) first++;
     let nearest: Decision | undefined;
-    for (const decision of decisions) {
+    for (let index = first; (decisions[index]?.decidedMs ?? Infinity) <= timeMs + CLOCK_SKEW_MS; index++) {
+      const decision = decisions[index]!;
       if (!agree(marker, decision)) continue;
-      if (hasOwnEpoch(decision)) return decision;
-      // Without the time of its completion, a decision would also attract the markers of all later transactions.
-      if (taken.has(decision) && decision.completedMs === Infinity) continue;
       const gain = nearest === undefined ? 1 : distance(nearest) - distance(decision);
       if (gain > 0 || (gain === 0 && taken.has(nearest!))) nearest = decision;
     }
-    const isPast = nearest === undefined || (taken.has(nearest) && distance(nearest) > 0);
-    if (isPast && timeMs >= knownUntilMs) return 'later';
-    if (nearest === undefined || distance(nearest) > CLOCK_SKEW_MS) return 'unknown';
-    taken.add(nearest);
-    return nearest;
-  });
+    const isAfter = timeMs + USUAL_SKEW_MS >= knownUntilMs;
+    if (nearest === undefined) {
+      yield { match: timeMs + CLOCK_SKEW_MS >= knownUntilMs ? 'later' : 'unknown', isExact: isAfter };
+    } else if (isAfter && (taken.has(nearest) || distance(nearest) > 0)) {
+      yield { match: 'later', isExact: true };
+    } else {
+      taken.add(nearest);
+      yield { match: nearest, isExact: distance(nearest) === 0 };
+    }
+  }
 }
 
 function agree(marker: Marker, decision: Decision): boolean {

@@ -1,5 +1,8 @@
 import type { ProducerId } from '../../base/int64.ts';
-import { supportsEpochBump, type TransactionMetadata } from '../../coordinator/transaction/transaction-metadata.ts';
+import {
+  supportsEpochBump,
+  type TransactionMetadata,
+} from '../../coordinator/transaction/transaction-metadata.ts';
 import { listPartitions } from '../../coordinator/transaction/transaction-partitions.ts';
 import { transactionRecordSerde } from '../../coordinator/transaction/transaction-records.ts';
 import { isPrepared, TransactionState } from '../../coordinator/transaction/transaction-state.ts';
@@ -14,7 +17,6 @@ import type { PieceReader } from './piece-reader.ts';
 import {
   CLOCK_SKEW_MS,
   type Decision,
-  historyStartMs,
   type Marker,
   type PartitionHistory,
   type ProducerHistory,
@@ -22,6 +24,8 @@ import {
 } from './transaction-cut.ts';
 
 const READS_AT_ONCE = 8;
+/** The cut needs the markers of two clock skews before the oldest backup. A longer series is easier to pair. */
+const HISTORY_MS = 4 * CLOCK_SKEW_MS;
 
 /** Whether a batch commits or aborts a transaction; `undefined` for other batches, and for a marker without its record. */
 export function outcomeOf(batch: RecordBatch): 'commit' | 'abort' | undefined {
@@ -39,35 +43,57 @@ export async function readTransactionHistory(
   oldestMs: number,
   onRead: () => void,
 ): Promise<TransactionHistory> {
-  const startMs = historyStartMs(oldestMs);
+  const startMs = oldestMs - HISTORY_MS;
+  const isOfCoordinator = ({ partition }: PartitionPlan) => partition.topic === InternalTopic.TRANSACTION_STATE;
   const producers = new Map<ProducerId, ProducerHistory>();
-  const partitions = new Map<string, PartitionHistory>();
-  await mapLimited(plans, READS_AT_ONCE, async plan => {
-    if (plan.partition.topic === InternalTopic.TRANSACTION_STATE) {
-      for (const [id, history] of await readDecisions(plan, reader, startMs - CLOCK_SKEW_MS)) producers.set(id, history);
-    } else if (plan.coverage !== 'left-out') {
-      const markers = plan.isTransactional ? await readMarkers(plan, reader, startMs) : [];
-      partitions.set(plan.name, { capturedMs: plan.capturedMs, hasRemotePart: plan.segments.length > 0, markers });
-    }
+  await mapLimited(plans.filter(isOfCoordinator), READS_AT_ONCE, async plan => {
+    for (const [id, history] of await readDecisions(plan, reader, startMs)) producers.set(id, history);
     onRead();
   });
-  return { oldestMs, producers, partitions };
+  // A decision can wait long for a partition without a leader. Its other partitions have had their markers since.
+  const waitingSince = new Map<string, Map<ProducerId, number>>();
+  for (const [producerId, { decisions }] of producers) {
+    const waiting = decisions.find(({ decidedMs, completedMs }) => decidedMs < startMs && completedMs >= startMs);
+    for (const name of waiting?.partitions ?? [])
+      waitingSince.set(name, (waitingSince.get(name) ?? new Map()).set(producerId, waiting!.decidedMs));
+  }
+  const partitions = new Map<string, PartitionHistory>();
+  const others = plans.filter(plan => !isOfCoordinator(plan));
+  await mapLimited(others, READS_AT_ONCE, async plan => {
+    const { name, capturedMs, segments } = plan;
+    const markers = await readMarkers(plan, reader, startMs, waitingSince.get(name));
+    if (plan.coverage !== 'left-out') partitions.set(name, { capturedMs, hasRemotePart: segments.length > 0, ...markers });
+    onRead();
+  });
+  const coordinatorsMs = Math.min(oldestMs, ...plans.filter(isOfCoordinator).map(({ capturedMs }) => capturedMs));
+  return { oldestMs, coordinatorsMs, producers, partitions };
 }
 
-async function readMarkers(plan: PartitionPlan, reader: PieceReader, startMs: number): Promise<Marker[]> {
+async function readMarkers(
+  plan: PartitionPlan,
+  reader: PieceReader,
+  startMs: number,
+  waitingSince: ReadonlyMap<ProducerId, number> = new Map(),
+): Promise<Pick<PartitionHistory, 'markers' | 'markersSinceMs'>> {
   const markers: Marker[] = [];
-  for (const piece of plan.pieces.filter(({ capturedMs }) => capturedMs >= startMs)) {
+  const earliestMs = Math.min(startMs, ...waitingSince.values()) - CLOCK_SKEW_MS;
+  // Newer markers than those that are wanted may lie below the base offset, deleted or in the tier.
+  let hasAll = plan.baseOffset === 0 || plan.pieces.some(({ capturedMs }) => capturedMs < earliestMs);
+  for (const piece of plan.pieces.filter(({ capturedMs }) => plan.isTransactional && capturedMs >= earliestMs)) {
     for (const batch of storedBatchesOf(await reader.read(plan.name, piece))) {
-      const outcome = batch.maxTimestamp >= startMs && batch.baseOffset >= plan.baseOffset && outcomeOf(batch);
-      if (!outcome) continue;
+      if (!batch.isControlBatch || batch.baseOffset < plan.baseOffset) continue;
       const { producerId, producerEpoch, baseOffset: offset } = batch;
-      markers.push({ producerId, producerEpoch, isCommit: outcome === 'commit', timeMs: Number(batch.maxTimestamp), offset });
+      const timeMs = Number(batch.maxTimestamp);
+      hasAll ||= timeMs < earliestMs;
+      const outcome = outcomeOf(batch);
+      if (outcome !== undefined && timeMs >= (waitingSince.get(producerId) ?? startMs) - CLOCK_SKEW_MS)
+        markers.push({ producerId, producerEpoch, isCommit: outcome === 'commit', timeMs, offset });
     }
   }
-  return markers;
+  return { markers, markersSinceMs: hasAll ? startMs - CLOCK_SKEW_MS : Infinity };
 }
 
-/** Keeps the decisions that were not complete by `startMs`. */
+/** Keeps the decisions that can have the markers which {@link readMarkers} returns. */
 async function readDecisions(
   plan: PartitionPlan,
   reader: PieceReader,
@@ -86,13 +112,14 @@ async function readDecisions(
         const timeMs = Number(metadata.lastUpdateTimestamp);
         const before = lastOf.get(transactionalId);
         if (before?.decisions.at(-1)?.completedMs === Infinity) {
-          const completed = { ...before.decisions.pop()!, completedMs: timeMs };
-          if (timeMs >= startMs) before.decisions.push(completed);
-          before.knownUntilMs = timeMs;
+          before.decisions.push({ ...before.decisions.pop()!, completedMs: timeMs });
         }
-        const producer = producers.get(metadata.producerId) ?? { decisions: [], knownUntilMs: 0 };
-        producer.knownUntilMs = timeMs;
-        if (isPrepared(metadata.state)) producer.decisions.push(decisionOf(metadata));
+        const producer = producers.get(metadata.producerId) ?? { decisions: [], knownUntilMs: plan.capturedMs };
+        if (isPrepared(metadata.state)) {
+          const { decisions } = producer;
+          while (timeMs < startMs && (decisions[0]?.completedMs ?? timeMs) < timeMs - 2 * CLOCK_SKEW_MS) decisions.shift();
+          decisions.push(decisionOf(metadata));
+        }
         producers.set(metadata.producerId, producer);
         lastOf.set(transactionalId, producer);
       }

@@ -19,7 +19,8 @@ export function createBackup(
   if (key === undefined) {
     return {
       status: { state: 'no-key', ageMs: 0, sizeInBytes: 0, problem: undefined },
-      start: () => logger.info('the cluster cannot be restored from its store: set backup.key.file to back it up'),
+      start: () =>
+        logger.info('the cluster cannot be restored from its store: set backup.key.file to back it up'),
       close: () => {},
     };
   }

@@ -113,7 +113,11 @@ const restore = command({
       default: false,
       describe: 'Let the new cluster write and delete in the store from its first start',
     },
-    'skip-damaged': { type: 'boolean', default: false, describe: 'Go on without the records of damaged objects' },
+    'skip-damaged': {
+      type: 'boolean',
+      default: false,
+      describe: 'Go on without the records of damaged objects',
+    },
     rehearse: {
       type: 'boolean',
       default: false,

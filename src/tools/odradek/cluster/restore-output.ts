@@ -44,12 +44,16 @@ export function printReport(context: ToolContext, report: RestoreReport): void {
   printList(
     context,
     'The store lacks these offsets; consumers have to be moved past them',
-    report.gaps.map(({ partition, firstOffset, lastOffset }) => `${partition}: ${firstOffset} to ${lastOffset}`),
+    report.gaps.map(
+      ({ partition, firstOffset, lastOffset }) => `${partition}: ${firstOffset} to ${lastOffset}`,
+    ),
   );
   printList(context, 'Transactions may be half there in these partitions', report.doubtfulTransactions);
   printList(context, 'Damaged, and not used', report.damaged);
   if (unusedSegments > 0)
-    context.print(`${unusedSegments} remote segments do not fit the restored logs. They stay in the store, unused.`);
+    context.print(
+      `${unusedSegments} remote segments do not fit the restored logs. They stay in the store, unused.`,
+    );
 }
 
 export function printComparison(context: ToolContext, live: LiveComparison): void {

@@ -1,9 +1,11 @@
 import { join, resolve } from 'node:path';
-import { BackupFolder } from '../../../backup/backup-folder.ts';
+import { BackupFolder, backupName } from '../../../backup/backup-folder.ts';
 import { RESTORED_FROM_KEY } from '../../../backup/store-read-only.ts';
 import { durationText, parseTime } from '../../../base/time-text.ts';
 import { alterConfigs, ConfigType, ownSettings } from '../../../client/admin/configs.ts';
+import { listTopics } from '../../../client/admin/topics.ts';
 import { describeCluster } from '../../../client/cluster/cluster-nodes.ts';
+import { InternalTopic } from '../../../metadata/topic-name.ts';
 import { readNodes } from '../../../nodes/configuration-files.ts';
 import { compareWithLive } from '../../../nodes/restore/live-comparison.ts';
 import { type NewNode, NodeDirectories, newNodesOf } from '../../../nodes/restore/new-nodes.ts';
@@ -38,7 +40,9 @@ export interface RestoreArguments extends StoreArguments {
 /** `odradek cluster restore`. Resolves to the exit code. */
 export async function restore(context: ToolContext, args: RestoreArguments): Promise<number> {
   if (args.rehearse && (args.takeOver || args.node.length > 0))
-    throw new ToolError('--rehearse restores all partitions into a temporary place: leave out --take-over and --node');
+    throw new ToolError(
+      '--rehearse restores all partitions into a temporary place: leave out --take-over and --node',
+    );
   const untilMs = args.until === undefined ? undefined : parseTime(args.until);
   if (args.until !== undefined && untilMs === undefined)
     throw new ToolError(`--until ${args.until}: it must be a time such as 2026-01-31T08:00:30Z`);
@@ -68,7 +72,9 @@ async function restoreNodes(
     const source = await readSource(store, { from: args.from, untilMs });
     if (args.takeOver && !args.force) await refuseLiveOriginal(context, source.folder);
     const options = { nodes, local, takesOver: args.takeOver, skipsDamaged: args.skipDamaged };
-    const report = reportOf(await restoreCluster(disk, source, { ...options, onProgress: restoreProgress(context) }));
+    const report = reportOf(
+      await restoreCluster(disk, source, { ...options, onProgress: restoreProgress(context) }),
+    );
     for (const directories of local) await directories.flush();
     for (const directories of local) directories.finish();
     const nodeIds = local.map(({ node }) => node.nodeId);
@@ -79,12 +85,16 @@ async function restoreNodes(
       if (local.length < nodes.length)
         context.print('Restore the other nodes before you start any. They must get the same cluster id.');
       if (!args.takeOver)
-        context.print("The cluster writes nothing to the store, and has no backup, until 'odradek cluster take-over'.");
+        context.print(
+          "The cluster writes nothing to the store, and has no backup, until 'odradek cluster take-over'.",
+        );
     }
     return 0;
   } catch (error) {
     if (!isSystemError(error)) throw error;
-    throw new ToolError(`${error.message}\nThe restore is not complete. Remove the cause, and run this again`);
+    throw new ToolError(
+      `${(error as Error).message}\nThe restore is not complete. Remove the cause, and run this again`,
+    );
   } finally {
     for (const directories of local) directories.unlock();
   }
@@ -99,17 +109,35 @@ async function rehearse(
   const { disk, clock } = context.runtime;
   const temporary = resolve(context.workingDirectory, context.environment.TMPDIR || '/tmp');
   if (disk.statSync(temporary)?.isDirectory !== true)
-    throw new ToolError(`${temporary}: there is no such directory. Set TMPDIR to one with room for the backup`);
+    throw new ToolError(
+      `${temporary}: there is no such directory. Set TMPDIR to one with room for the backup`,
+    );
   return await withCluster(context, args, async client => {
-    const from = args.from ?? `${(await describeCluster(client)).clusterId}.`;
+    const catalog = (await listTopics(client)).find(({ name }) => name === InternalTopic.REMOTE_LOG_METADATA);
+    const from = args.from ?? backupName((await describeCluster(client)).clusterId, catalog?.id ?? '');
     const startedMs = clock.wallMs();
     const source = await readSource(store, { from, untilMs });
     const place = makeTemporaryDirectory(join(temporary, 'odradek-rehearsal-'));
-    const node = { nodeId: 0, isBroker: true, rack: null, host: '', addresses: '', voterEndpoints: undefined };
+    const node = {
+      nodeId: 0,
+      isBroker: true,
+      rack: null,
+      host: '',
+      addresses: '',
+      voterEndpoints: undefined,
+    };
     const directories = new NodeDirectories(disk, { ...node, logDirs: [place], metadataLogDir: place });
     try {
-      const options = { nodes: [directories.node], local: [directories], takesOver: false, skipsDamaged: true };
-      const restored = await restoreCluster(disk, source, { ...options, onProgress: restoreProgress(context) });
+      const options = {
+        nodes: [directories.node],
+        local: [directories],
+        takesOver: false,
+        skipsDamaged: true,
+      };
+      const restored = await restoreCluster(disk, source, {
+        ...options,
+        onProgress: restoreProgress(context),
+      });
       const tookMs = clock.wallMs() - startedMs;
       const report = reportOf(restored);
       const live = await compareWithLive(client, restored);
@@ -120,13 +148,17 @@ async function rehearse(
       else {
         printReport(context, report);
         printComparison(context, live);
-        context.print(`The backup was ${durationText(ageMs)} old${isOld ? ', which is too old' : ''}. The restore took ${durationText(tookMs)}.`);
+        context.print(
+          `The backup was ${durationText(ageMs)} old${isOld ? ', which is too old' : ''}. The restore took ${durationText(tookMs)}.`,
+        );
         context.print(isGood ? 'The rehearsal has passed.' : 'The rehearsal has failed.');
       }
       return isGood ? 0 : 1;
     } catch (error) {
       if (!isSystemError(error)) throw error;
-      throw new ToolError(`${error.message}\nThe rehearsal needs room for one copy of the backup: set TMPDIR to such a place`);
+      throw new ToolError(
+        `${(error as Error).message}\nThe rehearsal needs room for one copy of the backup: set TMPDIR to such a place`,
+      );
     } finally {
       await disk.removeTree(place);
     }
@@ -162,7 +194,9 @@ export async function takeOver(context: ToolContext, args: StoreArguments): Prom
 
 async function refuseLiveOriginal(context: ToolContext, folder: BackupFolder): Promise<void> {
   const onWait = (ms: number): void =>
-    context.complain(`Watching for up to ${durationText(ms)} whether the original cluster still writes; --force skips this`);
+    context.complain(
+      `Watching for up to ${durationText(ms)} whether the original cluster still writes; --force skips this`,
+    );
   if (!(await isStillWritten(context.runtime, folder, onWait))) return;
   throw new ToolError(
     `the original cluster still writes to ${folder.store.name}. Both clusters would delete segments that the other ` +
