@@ -2,6 +2,7 @@ import * as http from 'node:http';
 import * as https from 'node:https';
 import { checkServerIdentity } from 'node:tls';
 import type { HttpAnswer, HttpClient, HttpRequest, TlsSettings } from '../runtime.ts';
+import { freeBuffer } from './free-buffer.ts';
 import { contextOptions } from './node-tls.ts';
 
 /** A body is written in slices, one in a turn of the event loop: TLS encrypts all bytes of a write at once. */
@@ -75,6 +76,7 @@ function send(request: http.ClientRequest, body: Uint8Array | undefined): void {
 class BodyReceiver {
   private readonly question: HttpRequest;
   private isStopped = false;
+  private onStop = (): void => {};
 
   constructor(question: HttpRequest) {
     this.question = question;
@@ -86,6 +88,7 @@ class BodyReceiver {
     const maxBytes = target?.length ?? this.question.maxBytes;
     const chunks: Buffer[] = [];
     let size = 0;
+    if (target !== undefined) this.freeReadsOf(response);
     return new Promise((resolve, reject) => {
       response.on('error', reject);
       response.on('data', (chunk: Buffer) => {
@@ -98,6 +101,7 @@ class BodyReceiver {
         } else if (target === undefined) chunks.push(chunk);
         else target.set(chunk, size);
         size += chunk.length;
+        if (target !== undefined) freeBuffer(chunk);
       });
       response.on('end', () => {
         const headers = new Map(
@@ -111,6 +115,17 @@ class BodyReceiver {
 
   stop(): void {
     this.isStopped = true;
+    this.onStop();
+  }
+
+  /** The parser has seen each read before this listener does. Only chunks that wait in `response` could still need it. */
+  private freeReadsOf(response: http.IncomingMessage): void {
+    const { socket } = response;
+    const onData = (read: Buffer): void => {
+      if (!response.complete && response.readableLength === 0) freeBuffer(read);
+    };
+    socket.on('data', onData);
+    this.onStop = () => socket.off('data', onData);
   }
 }
 
