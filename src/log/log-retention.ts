@@ -51,7 +51,9 @@ export function deletableSegments(
     const tooMuch = excessBytes >= segment.writtenBytes && excessBytes > 0;
     const belowStart = next !== undefined && next.baseOffset <= log.logStartOffset;
     if (!tooOld && !tooMuch && !belowStart) {
-      if (byPolicy && config.retentionMs >= 0 && isOfTheFuture(segment, nowMs)) onFuture(segment);
+      // A tiered log is checked often, and local retention frees its disk regardless of the timestamps.
+      const expires = byPolicy && config.retentionMs >= 0 && !config.remoteStorageEnable;
+      if (expires && isOfTheFuture(segment, nowMs)) onFuture(segment);
       // Compaction can leave a segment empty. Delete it only together with the next one.
       if (segment.stagedBytes > 0) break;
       empty.push(segment);

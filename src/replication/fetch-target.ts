@@ -90,6 +90,15 @@ export class FetchTarget implements PartitionWatcher {
     return this.logStartOffset >= 0 && result.logStartOffset > this.logStartOffset;
   }
 
+  /**
+   * Makes the next result count as news if the follower says that it lacks the log start that it was sent. It takes no
+   * offsets from an answer with a divergence, for example.
+   */
+  repeatMissedStart(): void {
+    const { logStartOffset } = this.wanted;
+    if (logStartOffset >= 0 && logStartOffset < this.logStartOffset) this.highWatermark = -1;
+  }
+
   /** Records that `result` was sent in a response. */
   told(result: FetchPartitionResult): void {
     // After an error the next result is always sent, because the client has dropped its state.

@@ -147,7 +147,7 @@ class Worker {
     if (this.seeds++ % SEEDS_PER_WORKER === 0) this.stop();
     const path = fileURLToPath(new URL('./simulate-worker.js', import.meta.url));
     this.child ??= fork(path, this.mutant === undefined ? [] : [this.mutant], {
-      execArgv: ['--max-old-space-size=1500'],
+      execArgv: ['--max-old-space-size=1500', '--max-semi-space-size=64'],
     });
     const { child } = this;
     return new Promise(resolve => {

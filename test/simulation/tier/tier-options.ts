@@ -1,8 +1,8 @@
 import type { SimRandom } from '../sim-random.ts';
 import { drawOptions, type FaultKind, type WorldOptions } from '../world-options.ts';
 
-/** A run with more nodes costs more, and shows nothing more of the tier. */
-const NODES_MAX = 4;
+/** Faults that end a process or cut it off. They interrupt copies, and make followers fall behind. */
+const INTERRUPTIONS: readonly FaultKind[] = ['kill', 'crashPoint', 'powerLoss', 'restart', 'isolate', 'wipe', 'diskFull'];
 
 /**
  * Draws the options of a tiered seed: a small cluster, a short run, and rounds of copying and deleting that take a
@@ -10,8 +10,10 @@ const NODES_MAX = 4;
  */
 export function drawTieredOptions(random: SimRandom): WorldOptions {
   let drawn: WorldOptions;
+  // A run with more nodes costs more, and shows nothing more of the tier.
+  const nodesMax = random.pick([3, 3, 4]);
   do drawn = drawOptions(random);
-  while (drawn.nodes.length > NODES_MAX || (drawn.replicationFactor === 1 && random.chance(0.7)));
+  while (drawn.nodes.length > nodesMax || (drawn.replicationFactor === 1 && random.chance(0.7)));
   const ms = (low: number, high: number): number => Math.round(random.scaled(low, high));
   const own = {
     'remote.log.storage.system.enable': true,
@@ -29,23 +31,31 @@ export function drawTieredOptions(random: SimRandom): WorldOptions {
     'log.cleaner.backoff.ms': 15_000,
     'metadata.max.idle.interval.ms': 2_000,
     'request.timeout.ms': 3_000,
-    'replica.fetch.wait.max.ms': ms(100, 250),
+    'replica.fetch.wait.max.ms': ms(150, 250),
+    'replica.fetch.backoff.ms': ms(150, 500),
+    'offsets.topic.num.partitions': 1,
+    'transaction.state.log.num.partitions': 1,
+    'share.coordinator.state.topic.num.partitions': 1,
+    'metadata.log.max.record.bytes.between.snapshots': 20_000,
+    'metadata.log.max.snapshot.interval.ms': 10_000,
     'replica.fetch.max.bytes': ms(1_000, 100_000),
     'unclean.leader.election.enable': false,
   };
   const properties = new Map(drawn.properties);
   for (const [key, value] of Object.entries(own)) properties.set(key, String(value));
   // `rot` also changes the page cache, from which a new segment is copied without a check of its batches.
-  const faults = new Set<FaultKind>([...drawn.faults].filter(kind => kind !== 'rot'));
+  const favourites = ['crashPoint' as const, random.pick(INTERRUPTIONS), random.pick(INTERRUPTIONS)];
+  const faults = new Set<FaultKind>([...drawn.faults, ...favourites].filter(kind => kind !== 'rot'));
   return {
     ...drawn,
     isTiered: true,
     lossAllowed: false,
     segmentBytes: ms(2_048, 8_192),
-    safetyMs: random.between(4_000, 7_000),
+    safetyMs: random.between(3_500, 5_500),
     latencyMaxMs: Math.min(drawn.latencyMaxMs, 10),
     faults,
-    favourites: drawn.favourites.filter(kind => faults.has(kind)),
+    favourites,
+    faultIntervalMs: random.scaled(150, 600),
     properties,
   };
 }

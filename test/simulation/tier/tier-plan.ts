@@ -45,7 +45,7 @@ export class TierPlan {
       ...(expires ? [{ name: 'retention.bytes', value: String(EXPIRING_BYTES) }] : []),
     ];
     const plan = this.tiered({ topic: expires ? EXPIRING_TOPIC : PASSING_TOPIC, partitions: 1, configs }, 2_048);
-    this.writer = { plan, keys: 1_000, tombstones: 0, thinkMs: 40, valueBytes: 300, maxBatches: 80 };
+    this.writer = { plan, keys: 1_000, tombstones: 0, thinkMs: 100, valueBytes: 300, maxBatches: 30 };
   }
 
   tiered(plan: TopicPlan, segmentBytes = this.options.segmentBytes): TopicPlan {
@@ -64,15 +64,16 @@ export class TierPlan {
     const { random } = this;
     const [first] = swarm.dataTopics;
     const topics = [first!.topic];
-    const writing = { topics, thinkMs: 40, valueBytes: 300, maxBatchRecords: 3, maxBatches: 100 };
+    const writing = { topics, thinkMs: 80, retryBackoffMs: 100, valueBytes: 500, maxBatchRecords: 3, maxBatches: 45 };
     const [producer, consumer] = [swarm.producers[0]!, swarm.consumers[0]!];
     return {
       ...swarm,
       dataTopics: [this.tiered({ ...first!, partitions: random.between(1, 2) })],
       producers: [{ ...producer, ...writing }],
       consumers: [{ ...consumer, topics, fetchMaxWaitMs: random.pick([50, 500]), seeks: 0.05 }],
+      shortLived: ['fleeting-1'],
       admins: 1,
-      adminThinkMs: random.pick([200, 600]),
+      adminThinkMs: random.pick([250, 600]),
       reassigns: true,
       elects: true,
     };
@@ -83,7 +84,7 @@ export class TierPlan {
     if (!this.random.chance(0.4)) return undefined;
     const plan = this.tiered({ ...writer.plan, partitions: 1 }, 2_048);
     return {
-      writer: { ...writer, plan, thinkMs: 20, valueBytes: 300, maxBatches: 40 },
+      writer: { ...writer, plan, thinkMs: 20, valueBytes: 300, maxBatches: 20 },
       admin: { ...admin, partitionsMax: 1 },
       members: members.slice(0, 2).map(member => ({ ...member, thinkMs: 200, maxRecords: 50 })),
     };
@@ -93,7 +94,7 @@ export class TierPlan {
     const producers = plan.producers.slice(0, 2);
     return {
       topic: this.tiered({ ...plan.topic, partitions: 1 }),
-      producers: producers.map(each => ({ ...each, thinkMs: 20, valueBytes: 300, maxTransactions: 25, offsets: 0 })),
+      producers: producers.map(each => ({ ...each, thinkMs: 40, valueBytes: 500, maxTransactions: 12, offsets: 0 })),
       featureAdmin: undefined,
     };
   }

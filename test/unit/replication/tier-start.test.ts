@@ -137,6 +137,20 @@ describe('a follower that lacks records which are only in the tier', () => {
   });
 });
 
+describe('a follower that has diverged from an idle leader', () => {
+  it('learns the log start after its truncation', async () => {
+    const cluster = await leaderAhead();
+    await link(cluster);
+    cluster.isLinked = () => false;
+    await cluster.elect(2);
+    cluster.broker(1).log.maybeIncrementLogStartOffset(2, 'retention.bytes');
+    await cluster.elect(1);
+    await link(cluster);
+    await cluster.run(600);
+    expect(cluster.broker(1).partition().replica(2)!.logStartOffset).toBe(2);
+  });
+});
+
 describe('a follower whose tier is switched off', () => {
   it('tells an idle leader its new log start, also if it has moved it first', async () => {
     const cluster = await leaderAhead();
