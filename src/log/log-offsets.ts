@@ -37,8 +37,9 @@ export class LogOffsets {
   }
 
   get localLogStartOffset(): Offset {
-    const { baseOffset } = this.log.segments.first!;
-    return baseOffset > this.start ? baseOffset : this.start;
+    // A log whose disk has failed while it was emptied has no segment.
+    const { first } = this.log.segments;
+    return first !== undefined && first.baseOffset > this.start ? first.baseOffset : this.start;
   }
 
   get highWatermark(): Offset {

@@ -1,7 +1,7 @@
 import type { LeaderEpoch, Offset, Timestamp } from '../base/int64.ts';
 import type { EpochEntry } from './leader-epoch-file-cache.ts';
 import type { FetchDataInfo } from './read/fetch-data-info.ts';
-import type { TimestampAndOffset } from './read/log-offset-lookup.ts';
+import type { TimestampAndOffset } from './read/timestamp-and-offset.ts';
 
 /** The last offset that is in the tier, inclusive, and its leader epoch. */
 export interface LastCopied {

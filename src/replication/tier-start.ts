@@ -62,6 +62,8 @@ export async function startFromTier(
 ): Promise<void> {
   const { log } = state;
   const isWanted = (): boolean => state.status === 'waiting' && log.isTiered;
+  // A new start creates files, and a failure there would take the log directory offline.
+  if (log.hasNoRoom) log.checkSpace();
   if (last === undefined) {
     if (log.logEndOffset < logStartOffset) log.truncateFullyAndStartAt(logStartOffset);
     return;

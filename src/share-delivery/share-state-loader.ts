@@ -124,12 +124,19 @@ function succeeded<Result extends SharePartitionResult>(result: Result | undefin
   return result!;
 }
 
+/** A look-up in the tier can fail at once, and members fetch again without a pause. */
+const LOOKUP_FAILURE_DELAY_MS = 400;
+
 /** The offset at which the group begins with a partition that is new to it. */
 async function resetOffset({ runtime, log, config }: ShareStateSource): Promise<Offset> {
   const { offsetReset, isolation } = config();
   if (offsetReset.type === 'earliest') return log.logStartOffset;
   if (offsetReset.type === 'by_duration') {
-    const found = await log.offsetForTimestamp(toInt64(runtime.clock.wallMs() - offsetReset.durationMs));
+    const target = toInt64(runtime.clock.wallMs() - offsetReset.durationMs);
+    const found = await log.offsetForTimestamp(target).catch(async (error: unknown) => {
+      await new Promise<void>(resolve => runtime.timers.after(LOOKUP_FAILURE_DELAY_MS, resolve));
+      throw error;
+    });
     if (found !== undefined) return found;
   }
   return log.endOffset(isolation);

@@ -1,10 +1,13 @@
-import { max64, type LeaderEpoch, type Offset, type Timestamp } from '../../base/int64.ts';
+import { max64, type Offset, type Timestamp } from '../../base/int64.ts';
 import type { RecordBatch } from '../../record/record-batch.ts';
 import type { LeaderEpochFileCache } from '../leader-epoch-file-cache.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
 import type { TimestampOffset } from '../segment/time-index.ts';
+import type { TimestampAndOffset } from './timestamp-and-offset.ts';
+
+export type { TimestampAndOffset } from './timestamp-and-offset.ts';
 
 /** The special timestamps of ListOffsets. */
 export const ListOffsetsTimestamp = {
@@ -15,15 +18,6 @@ export const ListOffsetsTimestamp = {
   LATEST_TIERED: -5,
   EARLIEST_PENDING_UPLOAD: -6,
 } as const;
-
-export interface TimestampAndOffset {
-  /** -1 for the special timestamps that do not select a record. */
-  readonly timestamp: Timestamp;
-  /** -1 if there is none, as for LATEST_TIERED without tiered storage. */
-  readonly offset: Offset;
-  /** -1 if it is unknown. */
-  readonly leaderEpoch: LeaderEpoch;
-}
 
 /** The log in which offsets are looked up. */
 export interface OffsetLookupLog {

@@ -1,10 +1,10 @@
 import { MemoryReference } from '../../base/counted-memory.ts';
 import { min64, type Offset } from '../../base/int64.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
-import { storedBatch } from '../../record/stored-batch.ts';
 import type { LogDirectoryState, LogEnvironment } from '../log-environment.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
+import { cutAt, skipBelow } from './batch-cuts.ts';
 import { DiskReader } from './disk-reader.ts';
 import { type FetchSlice, LoadedSlice, type LogOffsetMetadata } from './fetch-data-info.ts';
 import type { TailCacheOfLog } from './tail-cache.ts';
@@ -287,36 +287,4 @@ class ColdSlice implements FetchSlice {
   release(): void {
     this.loaded?.release();
   }
-}
-
-/** The position in `records` of the first batch whose last offset is >= `offset`. */
-function skipBelow(records: Buffer, offset: Offset): number {
-  let at = 0;
-  while (at < records.length) {
-    const batch = storedBatch(records, at);
-    if (batch.lastOffset >= offset) return at;
-    at = batch.end;
-  }
-  return at;
-}
-
-/**
- * The end position of the batches of `records` from `from` on that fit into `maxBytes` and whose last offset is below
- * `maxOffset`. With `firstWhole` the first batch may be larger than `maxBytes`.
- */
-export function cutAt(
-  records: Buffer,
-  from: number,
-  maxBytes: number,
-  maxOffset: Offset,
-  firstWhole: boolean,
-): number {
-  let end = from;
-  while (end < records.length) {
-    const batch = storedBatch(records, end);
-    if (batch.lastOffset >= maxOffset) return end;
-    if (batch.end - from > maxBytes && !(firstWhole && end === from)) return end;
-    end = batch.end;
-  }
-  return end;
 }

@@ -263,7 +263,7 @@ export class LogTier {
         }
         throw error;
       }
-      cutter.skipTo(nextOffset, epochs);
+      local.dir.onDisk(() => cutter.skipTo(nextOffset, epochs));
       await local.syncNames();
     });
   }

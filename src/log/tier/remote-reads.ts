@@ -8,7 +8,7 @@ import {
   type FetchSlice,
   LoadedSlice,
 } from '../read/fetch-data-info.ts';
-import { cutAt } from '../read/log-reader.ts';
+import { cutAt } from '../read/batch-cuts.ts';
 import type { RemoteRead, RemoteRecordSource } from '../remote-log.ts';
 
 const MIB = 1024 * 1024;
