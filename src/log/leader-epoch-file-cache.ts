@@ -241,8 +241,7 @@ function entriesOf(lines: readonly string[], name: string): EpochEntry[] {
     const [epochText, offsetText, ...rest] = line.trim().split(/\s+/);
     const startOffset = offsetText === undefined ? undefined : parseInt64(offsetText);
     const last = read.at(-1);
-    const ordered =
-      last === undefined || (Number(epochText) > last.epoch && startOffset! > last.startOffset);
+    const ordered = last === undefined || (Number(epochText) > last.epoch && startOffset! > last.startOffset);
     if (
       !/^\d{1,10}$/.test(epochText ?? '') ||
       startOffset === undefined ||

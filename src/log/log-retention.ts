@@ -43,7 +43,7 @@ export function deletableSegments(
     const next = all[slot + 1];
     if (log.highWatermark < (next?.baseOffset ?? log.stagedEndOffset)) break;
     if (next === undefined && segment.stagedBytes === 0) break;
-    // The remote part goes with the segment, and its timestamps may be later. It was written before the segment, though.
+    // The remote part goes with the segment. Its timestamps may be later, but it was written before the segment.
     const tooOld =
       byPolicy &&
       isTooOld(segment, config.retentionMs, nowMs) &&

@@ -49,7 +49,8 @@ const TIMELINE_LINES = 50;
 export async function runSeed(seed: number, options: RunOptions = {}): Promise<SeedResult> {
   // Loaded once in a process, by a real import: no seed may wait for it.
   await prepareCodecs();
-  const tiered = options.tiered === true ? drawTieredOptions(new SimRandom(seed, 'tiered options')) : undefined;
+  const tiered =
+    options.tiered === true ? drawTieredOptions(new SimRandom(seed, 'tiered options')) : undefined;
   if (tiered !== undefined) await import('../../src/server/tier/broker-tier.ts');
   const world = new World(seed, options.world ?? tiered);
   world.scheduler.trace.listener = options.onTrace;
@@ -134,7 +135,12 @@ async function restartAll(world: World, workload: Workload): Promise<void> {
   await scheduler.run(world.nowMs + restMs(world), hasFailed);
   twice.disk.faults.crashAfterChanges = Number.POSITIVE_INFINITY;
   if (!hasFailed())
-    await reach(world, WHOLE_MS, 'the cluster is whole after the last restart', () => world.lack() ?? workload.lack?.());
+    await reach(
+      world,
+      WHOLE_MS,
+      'the cluster is whole after the last restart',
+      () => world.lack() ?? workload.lack?.(),
+    );
   if (!hasFailed()) await scheduler.run(world.nowMs + restMs(world), hasFailed);
 }
 

@@ -97,7 +97,8 @@ export class ClusterNode implements SimNode {
   start(): void {
     const own = this.process.start();
     const { store } = this.identity;
-    const runtime = store === undefined ? own : { ...own, objectStore: () => store.connect(this.process, own.timers) };
+    const runtime =
+      store === undefined ? own : { ...own, objectStore: () => store.connect(this.process, own.timers) };
     const { incarnation } = this.process;
     const isCurrent = (): boolean => this.process.isCurrent(incarnation);
     const logger = new SimLogger(this.process.scheduler, this.process.name, isCurrent);

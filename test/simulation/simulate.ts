@@ -315,8 +315,7 @@ async function main(): Promise<number> {
   });
   const { mutant } = values;
   const variant = { mutant, tiered: values.tiered || mutants.get(mutant ?? '')?.needsTier === true };
-  if (values.seed !== undefined)
-    return replay(Number(values.seed), variant, values.twice, values.trace);
+  if (values.seed !== undefined) return replay(Number(values.seed), variant, values.twice, values.trace);
   const minutes = values.minutes === undefined ? undefined : Number(values.minutes);
   const first = Math.floor(Math.random() * 1e9);
   const failed = await campaign({

@@ -73,7 +73,7 @@ export async function syncSnapshot(
   await disk.syncDirectory(log.directory);
 }
 
-/** Checks a snapshot from the tier. A missing one counts as a snapshot without producers. Throws KAFKA_STORAGE_ERROR. */
+/** Checks a snapshot from the tier. A missing one counts as empty. Throws KAFKA_STORAGE_ERROR. */
 export function checkedSnapshot(content: Buffer | undefined, offset: Offset): Buffer {
   if (content === undefined || content.length === 0) return ProducerSnapshotFile.format([], 0);
   try {

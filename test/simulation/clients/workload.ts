@@ -57,7 +57,8 @@ export function createWorkload(world: World): Workload {
   const racks = world.options.nodes.flatMap(({ rack }) => (rack === undefined ? [] : [rack]));
   const { minInsyncReplicas, segmentBytes } = world.options;
   const bounds = { minInsyncReplicas, segmentBytes, racks, meetsDamage: meetsDamage(world) };
-  const tier = world.options.isTiered === true ? new TierPlan(world.randomFor('tier'), world.options) : undefined;
+  const tier =
+    world.options.isTiered === true ? new TierPlan(world.randomFor('tier'), world.options) : undefined;
   const drawn = drawSwarm(world.randomFor('swarm'), bounds);
   const swarm = tier?.swarm(drawn) ?? drawn;
   const probe = new Probe(world, history);
@@ -139,7 +140,13 @@ function drawPlans(world: WorldView, tier: TierPlan | undefined) {
   };
 }
 
-function makeClients(world: WorldView, swarm: Swarm, history: History, makeClient: ClientMaker, tier: TierPlan | undefined): SimClient[] {
+function makeClients(
+  world: WorldView,
+  swarm: Swarm,
+  history: History,
+  makeClient: ClientMaker,
+  tier: TierPlan | undefined,
+): SimClient[] {
   const { keyed, transactions, sharing, group, retention } = drawPlans(world, tier);
   const admins: AdminSettings = {
     dataTopics: swarm.dataTopics,

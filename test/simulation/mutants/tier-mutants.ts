@@ -1,5 +1,5 @@
 import { ReplicaRemoteLog } from '../../../src/tiered/read/replica-remote-log.ts';
-import { type Mutant, patch } from './mutant.ts';
+import { type Inner, type Mutant, patch } from './mutant.ts';
 
 /** Defects of tiered storage. Only seeds with `--tiered` can find them. */
 export const tierMutants: readonly Mutant[] = [
@@ -9,5 +9,21 @@ export const tierMutants: readonly Mutant[] = [
     caughtBy: ['S13'],
     needsTier: true,
     apply: () => patch(ReplicaRemoteLog, 'isCopied', () => () => true),
+  },
+  {
+    name: 'remote-aborts-forgotten',
+    description: 'A read from the tier names no aborted transactions.',
+    caughtBy: ['T5'],
+    needsTier: true,
+    apply: () =>
+      patch(
+        ReplicaRemoteLog,
+        'read',
+        original =>
+          async function (this: Inner, request: Inner) {
+            const data = await original.call(this, request);
+            return data && { ...data, abortedTransactions: data.abortedTransactions && [] };
+          },
+      ),
   },
 ];

@@ -26,7 +26,8 @@ export class BucketContents {
   *segmentObjects(): Iterable<SegmentObject> {
     for (const key of this.objects.keys()) {
       const [, topic, topicId, partition, segmentId] = SEGMENT_OBJECT.exec(key) ?? [];
-      if (topic !== undefined) yield { key, topic, topicId: topicId!, partition: Number(partition), segmentId: segmentId! };
+      if (topic !== undefined)
+        yield { key, topic, topicId: topicId!, partition: Number(partition), segmentId: segmentId! };
     }
   }
 

@@ -43,7 +43,9 @@ export class SimStore {
 
   private get fault(): ActiveFault | undefined {
     const { active, world } = this;
-    return world.phase === 'safety' && active !== undefined && world.nowMs < active.untilMs ? active : undefined;
+    return world.phase === 'safety' && active !== undefined && world.nowMs < active.untilMs
+      ? active
+      : undefined;
   }
 
   private begin(): void {
@@ -60,7 +62,8 @@ export class SimStore {
   connect(process: SimProcess, timers: Timers): ObjectStore {
     const { incarnation } = process;
     const connection = this.bucket.connect(timers);
-    connection.fault = request => (process.isCurrent(incarnation) ? this.faultOf(process, request) : { until: NEVER });
+    connection.fault = request =>
+      process.isCurrent(incarnation) ? this.faultOf(process, request) : { until: NEVER };
     return connection;
   }
 
@@ -73,7 +76,8 @@ export class SimStore {
     const delayMs = random.scaled(0.5, this.latencyMaxMs);
     const kind = (fault?.process ?? process) === process ? fault?.kind : undefined;
     if (kind === 'storeSlow') return { delayMs: random.scaled(50, 1_000) };
-    if (kind === 'storeAway' || (kind === 'storeFlaky' && random.chance(0.25))) return { delayMs, fail: 'unavailable' };
+    if (kind === 'storeAway' || (kind === 'storeFlaky' && random.chance(0.25)))
+      return { delayMs, fail: 'unavailable' };
     return { delayMs, loseAnswer: kind === 'storeFlaky' && random.chance(0.3) };
   }
 }

@@ -2,7 +2,15 @@ import type { SimRandom } from '../sim-random.ts';
 import { drawOptions, type FaultKind, type WorldOptions } from '../world-options.ts';
 
 /** Faults that end a process or cut it off. They interrupt copies, and make followers fall behind. */
-const INTERRUPTIONS: readonly FaultKind[] = ['kill', 'crashPoint', 'powerLoss', 'restart', 'isolate', 'wipe', 'diskFull'];
+const INTERRUPTIONS: readonly FaultKind[] = [
+  'kill',
+  'crashPoint',
+  'powerLoss',
+  'restart',
+  'isolate',
+  'wipe',
+  'diskFull',
+];
 
 /**
  * Draws the options of a tiered seed: a small cluster, a short run, and rounds of copying and deleting that take a

@@ -1,7 +1,13 @@
 import { ConfigResourceType } from '../../../src/metadata/config-resource.ts';
 import { Errors, errorName } from '../../../src/protocol/errors.ts';
-import { CreateTopicsRequest, CreateTopicsResponse } from '../../../src/protocol/messages/19-create-topics.ts';
-import { DeleteTopicsRequest, DeleteTopicsResponse } from '../../../src/protocol/messages/20-delete-topics.ts';
+import {
+  CreateTopicsRequest,
+  CreateTopicsResponse,
+} from '../../../src/protocol/messages/19-create-topics.ts';
+import {
+  DeleteTopicsRequest,
+  DeleteTopicsResponse,
+} from '../../../src/protocol/messages/20-delete-topics.ts';
 import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
@@ -44,7 +50,10 @@ export class TierPlan {
       { name: 'min.insync.replicas', value: String(options.minInsyncReplicas) },
       ...(expires ? [{ name: 'retention.bytes', value: String(EXPIRING_BYTES) }] : []),
     ];
-    const plan = this.tiered({ topic: expires ? EXPIRING_TOPIC : PASSING_TOPIC, partitions: 1, configs }, 2_048);
+    const plan = this.tiered(
+      { topic: expires ? EXPIRING_TOPIC : PASSING_TOPIC, partitions: 1, configs },
+      2_048,
+    );
     this.writer = { plan, keys: 1_000, tombstones: 0, thinkMs: 100, valueBytes: 300, maxBatches: 30 };
   }
 
@@ -64,7 +73,14 @@ export class TierPlan {
     const { random } = this;
     const [first] = swarm.dataTopics;
     const topics = [first!.topic];
-    const writing = { topics, thinkMs: 80, retryBackoffMs: 100, valueBytes: 500, maxBatchRecords: 3, maxBatches: 45 };
+    const writing = {
+      topics,
+      thinkMs: 80,
+      retryBackoffMs: 100,
+      valueBytes: 500,
+      maxBatchRecords: 3,
+      maxBatches: 45,
+    };
     const [producer, consumer] = [swarm.producers[0]!, swarm.consumers[0]!];
     return {
       ...swarm,
@@ -94,7 +110,13 @@ export class TierPlan {
     const producers = plan.producers.slice(0, 2);
     return {
       topic: this.tiered({ ...plan.topic, partitions: 1 }),
-      producers: producers.map(each => ({ ...each, thinkMs: 40, valueBytes: 500, maxTransactions: 12, offsets: 0 })),
+      producers: producers.map(each => ({
+        ...each,
+        thinkMs: 40,
+        valueBytes: 500,
+        maxTransactions: 12,
+        offsets: 0,
+      })),
       featureAdmin: undefined,
     };
   }
@@ -103,7 +125,8 @@ export class TierPlan {
 /** Deletes and creates {@link PASSING_TOPIC}, and switches its tier off and on. */
 export class SimTierAdmin extends SimWorker<WorkerSettings & { plan: TopicPlan; replicationFactor: number }> {
   protected override async prepare(): Promise<void> {
-    while (!this.isStopping && !(await this.call('is created', () => this.create()))) await this.cluster.sleep(200);
+    while (!this.isStopping && !(await this.call('is created', () => this.create())))
+      await this.cluster.sleep(200);
   }
 
   protected override async work(): Promise<void> {
@@ -131,13 +154,22 @@ export class SimTierAdmin extends SimWorker<WorkerSettings & { plan: TopicPlan; 
   }
 
   private async delete(): Promise<number> {
-    const body = { topics: [{ name: PASSING_TOPIC }], topicNames: [PASSING_TOPIC], timeoutMs: CALL_TIMEOUT_MS };
+    const body = {
+      topics: [{ name: PASSING_TOPIC }],
+      topicNames: [PASSING_TOPIC],
+      timeoutMs: CALL_TIMEOUT_MS,
+    };
     return (await this.cluster.ask(NO_BROKER, DELETE_TOPICS, () => body)).responses[0]!.errorCode;
   }
 
   private async create(): Promise<number> {
     const { plan, replicationFactor } = this.settings;
-    const topic = { name: plan.topic, numPartitions: plan.partitions, replicationFactor, configs: plan.configs };
+    const topic = {
+      name: plan.topic,
+      numPartitions: plan.partitions,
+      replicationFactor,
+      configs: plan.configs,
+    };
     const body = { topics: [topic], timeoutMs: CALL_TIMEOUT_MS };
     return (await this.cluster.ask(NO_BROKER, CREATE_TOPICS, () => body)).topics[0]!.errorCode;
   }

@@ -51,7 +51,8 @@ export class TierProbe {
   private look(node: SimNode, log: UnifiedLog): void {
     const { logStartOffset, localLogStartOffset, logEndOffset } = log;
     const before = this.looks.get(log);
-    const isSame = before?.logStartOffset === logStartOffset && before.localLogStartOffset === localLogStartOffset;
+    const isSame =
+      before?.logStartOffset === logStartOffset && before.localLogStartOffset === localLogStartOffset;
     if (isSame && before.logEndOffset === logEndOffset) return;
     this.looks.set(log, { logStartOffset, localLogStartOffset, logEndOffset });
     if (isSame) return;
@@ -61,8 +62,10 @@ export class TierProbe {
     }
     if (logStartOffset === localLogStartOffset) return;
     if (before === undefined) this.world.sometimes('a log with a remote part was opened');
-    else if (localLogStartOffset > before.logEndOffset) this.world.sometimes('a follower started from the tier');
-    else if (localLogStartOffset > before.localLogStartOffset) this.world.sometimes('a copied segment left a disk');
+    else if (localLogStartOffset > before.logEndOffset)
+      this.world.sometimes('a follower started from the tier');
+    else if (localLogStartOffset > before.localLogStartOffset)
+      this.world.sometimes('a copied segment left a disk');
     this.checkCopied(node, log);
   }
 
@@ -77,11 +80,13 @@ export class TierProbe {
       this.world.sometimes('a log gave up its remote part');
     } else if (topic === EXPIRING_TOPIC) {
       // A start that comes from the disk or from a leader that has just died was not seen when it moved.
-      if (!hasJustMoved || node.server?.services?.replicaManager.partition(topic, 0)?.isLeader !== true) return;
+      if (!hasJustMoved || node.server?.services?.replicaManager.partition(topic, 0)?.isLeader !== true)
+        return;
       this.world.sometimes('retention moved the start of a tiered log');
       const remote = this.bucket.batchesBelow(log, logStartOffset);
       const bytes = remote.reduce((sum, batch) => sum + batch.sizeInBytes, log.sizeInBytes);
-      if (bytes < EXPIRING_BYTES) this.report('S9', node, log, `retention has left ${bytes} of ${EXPIRING_BYTES} bytes`);
+      if (bytes < EXPIRING_BYTES)
+        this.report('S9', node, log, `retention has left ${bytes} of ${EXPIRING_BYTES} bytes`);
     } else if (logStartOffset > (this.history.deletedBelow().get(keyOf(log)) ?? 0)) {
       this.report('S9', node, log, 'nobody has deleted the records below its log start');
     }
@@ -90,7 +95,8 @@ export class TierProbe {
   private checkCopied(node: SimNode, log: UnifiedLog): void {
     if (log.logStartOffset === log.localLogStartOffset || !this.isStillNeeded(log)) return;
     const missing = this.bucket.firstMissing(log, max64(log.logStartOffset, this.startOf(log)));
-    if (missing !== undefined) this.report('S13', node, log, `offset ${missing} is neither local nor in the bucket`);
+    if (missing !== undefined)
+      this.report('S13', node, log, `offset ${missing} is neither local nor in the bucket`);
   }
 
   /** A broker may not have heard yet that the topic is deleted, or that its tier was switched off. */
@@ -113,8 +119,14 @@ export class TierProbe {
       if (leader === undefined) return `the object ${key} of a deleted topic is an orphan`;
       const services = world.nodes.find(({ id }) => id === leader)?.server?.services;
       const log = services?.replicaManager.partition(topic, partition)?.log;
-      const segment = services?.tier?.catalog.of({ topic, topicId, partition })?.segments.find(({ id }) => id === segmentId);
-      if (log === undefined || segment?.state !== SegmentState.COPY_FINISHED || segment.endOffset < log.logStartOffset)
+      const segment = services?.tier?.catalog
+        .of({ topic, topicId, partition })
+        ?.segments.find(({ id }) => id === segmentId);
+      if (
+        log === undefined ||
+        segment?.state !== SegmentState.COPY_FINISHED ||
+        segment.endOffset < log.logStartOffset
+      )
         return `the object ${key} is an orphan: state ${segment?.state}, log start ${log?.logStartOffset}`;
     }
     for (const { server } of world.nodes) {
@@ -142,7 +154,9 @@ export class TierProbe {
 
   /** Returns `rest` without the records that have been deleted since, and without the catalog, which may have grown. */
   withoutDeleted(rest: Rest): Rest {
-    const replicas = rest.replicas.filter(({ name }) => !name.startsWith(InternalTopic.REMOTE_LOG_METADATA)).map(each => startingAt(each, this.starts.get(each.partition) ?? 0));
+    const replicas = rest.replicas
+      .filter(({ name }) => !name.startsWith(InternalTopic.REMOTE_LOG_METADATA))
+      .map(each => startingAt(each, this.starts.get(each.partition) ?? 0));
     return { ...rest, replicas };
   }
 }

@@ -29,7 +29,11 @@ export class TieredCluster extends TestCluster {
     const log = this.leaderOf(partition).partition(partition).log!;
     log.roll();
     const timestamp = NOW_MS + Number(log.logEndOffset);
-    this.leaderOf(partition).append(batchOf({ valueBytes: RECORD_BYTES, timestamp, ...options }), 1, partition);
+    this.leaderOf(partition).append(
+      batchOf({ valueBytes: RECORD_BYTES, timestamp, ...options }),
+      1,
+      partition,
+    );
     await this.clock.settle();
   }
 

@@ -12,7 +12,9 @@ const PRODUCER = { producerId: 7, producerEpoch: 0 };
  * Broker 1 leads, and broker 2 cannot reach it. Offsets 0 and 1 are of epoch 0 and of producer 7. Offset 2 is of epoch
  * 2, and 3 and 4 are of epoch 4. The epochs 1 and 3 have no records. Nothing is copied yet.
  */
-async function leaderAhead(options: ConstructorParameters<typeof TieredCluster>[1] = {}): Promise<TieredCluster> {
+async function leaderAhead(
+  options: ConstructorParameters<typeof TieredCluster>[1] = {},
+): Promise<TieredCluster> {
   const cluster = new TieredCluster([1, 2], options);
   cluster.isLinked = () => false;
   await cluster.start({ replicas: [1, 2], isr: [1] });
@@ -40,8 +42,12 @@ describe('a follower that lacks records which are only in the tier', () => {
     await cluster.offload();
     cluster.broker(1).log.maybeIncrementLogStartOffset(1, 'DeleteRecords');
     const fetchAt = async (fetchOffset: number) => {
-      const topics = [{ topicId: TOPIC_ID, partitions: [{ partition: 0, fetchOffset, partitionMaxBytes: 10_000 }] }];
-      const answer = await cluster.broker(1).fetch({ replicaState: { replicaId: 2 }, sessionEpoch: -1, topics });
+      const topics = [
+        { topicId: TOPIC_ID, partitions: [{ partition: 0, fetchOffset, partitionMaxBytes: 10_000 }] },
+      ];
+      const answer = await cluster
+        .broker(1)
+        .fetch({ replicaState: { replicaId: 2 }, sessionEpoch: -1, topics });
       return answer!.responses[0]!.partitions[0]!;
     };
     const moved = { errorCode: Errors.OFFSET_MOVED_TO_TIERED_STORAGE, highWatermark: 5, logStartOffset: 1 };
@@ -55,26 +61,29 @@ describe('a follower that lacks records which are only in the tier', () => {
     [0, 3],
     [0, 4],
     [1, 3],
-  ])('case 9: with the log start %i starts at the local start %i, and as leader knows old producers', async (start, localStart) => {
-    const cluster = await leaderAhead();
-    const [leader, follower] = [cluster.broker(1), cluster.broker(2)];
-    await cluster.tier.copy(leader.log, localStart);
-    await leader.logManager.cleanupTieredLog(leader.log);
-    leader.log.maybeIncrementLogStartOffset(start, 'DeleteRecords');
-    await link(cluster);
-    expect(offsetsOf(follower)).toEqual([start, localStart, 5]);
-    expect(follower.log.epochEntries).toEqual(leader.log.epochEntries);
-    expect(cluster.partitions[0]!.isr).toEqual([1, 2]);
-    cluster.expectSameLogs(1, 2);
+  ])(
+    'case 9: with the log start %i starts at the local start %i, and as leader knows old producers',
+    async (start, localStart) => {
+      const cluster = await leaderAhead();
+      const [leader, follower] = [cluster.broker(1), cluster.broker(2)];
+      await cluster.tier.copy(leader.log, localStart);
+      await leader.logManager.cleanupTieredLog(leader.log);
+      leader.log.maybeIncrementLogStartOffset(start, 'DeleteRecords');
+      await link(cluster);
+      expect(offsetsOf(follower)).toEqual([start, localStart, 5]);
+      expect(follower.log.epochEntries).toEqual(leader.log.epochEntries);
+      expect(cluster.partitions[0]!.isr).toEqual([1, 2]);
+      cluster.expectSameLogs(1, 2);
 
-    await follower.crash();
-    await follower.start();
-    await cluster.elect(2, [2]);
-    const repeated = follower.append(batchOf({ ...PRODUCER, baseSequence: 1, timestamp: NOW_MS }));
-    await cluster.clock.settle();
-    expect(repeated.result).toMatchObject({ errorCode: Errors.NONE, baseOffset: 1 });
-    expect(offsetsOf(follower)).toEqual([start, localStart, 5]);
-  });
+      await follower.crash();
+      await follower.start();
+      await cluster.elect(2, [2]);
+      const repeated = follower.append(batchOf({ ...PRODUCER, baseSequence: 1, timestamp: NOW_MS }));
+      await cluster.clock.settle();
+      expect(repeated.result).toMatchObject({ errorCode: Errors.NONE, baseOffset: 1 });
+      expect(offsetsOf(follower)).toEqual([start, localStart, 5]);
+    },
+  );
 
   it.each([
     [false, 2],
@@ -129,7 +138,9 @@ describe('a follower that lacks records which are only in the tier', () => {
     await cluster.offload();
     await follower.logManager.cleanupTieredLog(follower.log);
     expect(offsetsOf(follower)).toEqual([0, 5, 6]);
-    const topics = [{ topicId: TOPIC_ID, partitions: [{ partition: 0, fetchOffset: 3, partitionMaxBytes: 10_000 }] }];
+    const topics = [
+      { topicId: TOPIC_ID, partitions: [{ partition: 0, fetchOffset: 3, partitionMaxBytes: 10_000 }] },
+    ];
     const answer = follower.fetch({ rackId: 'a', maxBytes: 10_000, sessionEpoch: -1, topics });
     await cluster.clock.settle();
     const { records } = (await answer)!.responses[0]!.partitions[0]!;

@@ -20,7 +20,11 @@ async function begin(
   fields: Input<typeof FetchRequest> = {},
   version?: number,
 ) {
-  const partitions = offsets.map((fetchOffset, partition) => ({ partition, fetchOffset, partitionMaxBytes: MIB }));
+  const partitions = offsets.map((fetchOffset, partition) => ({
+    partition,
+    fetchOffset,
+    partitionMaxBytes: MIB,
+  }));
   const topics = [{ topic: TOPIC, topicId: TOPIC_ID, partitions }];
   const fetch: { answer?: FetchResponse | undefined } = {};
   void cluster
@@ -41,22 +45,25 @@ function contentOf({ answer }: { answer?: FetchResponse | undefined }) {
 }
 
 describe('a fetch of remote offsets', () => {
-  it.each([0, 100, 10_000])('waits remote.fetch.max.wait.ms for the store, with max.wait.ms=%i', async maxWaitMs => {
-    const cluster = await offloadedPartitions(1, 'remote.fetch.max.wait.ms=300');
-    const release = cluster.holdStore();
-    const first = await begin(cluster, [1], { maxWaitMs });
-    await cluster.clock.pass(299);
-    expect(first.answer).toBeUndefined();
-    await cluster.clock.pass(1);
-    expect(contentOf(first)).toEqual([[]]);
+  it.each([0, 100, 10_000])(
+    'waits remote.fetch.max.wait.ms for the store, with max.wait.ms=%i',
+    async maxWaitMs => {
+      const cluster = await offloadedPartitions(1, 'remote.fetch.max.wait.ms=300');
+      const release = cluster.holdStore();
+      const first = await begin(cluster, [1], { maxWaitMs });
+      await cluster.clock.pass(299);
+      expect(first.answer).toBeUndefined();
+      await cluster.clock.pass(1);
+      expect(contentOf(first)).toEqual([[]]);
 
-    const second = await begin(cluster, [1], { maxWaitMs, minBytes: MIB });
-    await cluster.clock.pass(200);
-    release();
-    await cluster.clock.settle();
-    expect(contentOf(second)).toEqual([[1, 2]]);
-    expect(cluster.tier.reads).toHaveLength(1);
-  });
+      const second = await begin(cluster, [1], { maxWaitMs, minBytes: MIB });
+      await cluster.clock.pass(200);
+      release();
+      await cluster.clock.settle();
+      expect(contentOf(second)).toEqual([[1, 2]]);
+      expect(cluster.tier.reads).toHaveLength(1);
+    },
+  );
 
   it('gets its records in a session that does not name the partition again', async () => {
     const cluster = await offloadedPartitions(1);
@@ -89,12 +96,16 @@ describe('a fetch of remote offsets', () => {
     let fetch = await begin(cluster, [0, 0, 0, 0, 0], { maxBytes, sessionEpoch: 0 });
     const { sessionId } = fetch.answer!;
     for (let sessionEpoch = 1; served.length < 9; sessionEpoch++) {
-      const full = fetch.answer!.responses.flatMap(each => each.partitions).filter(each => each.records!.length > 0);
+      const full = fetch
+        .answer!.responses.flatMap(each => each.partitions)
+        .filter(each => each.records!.length > 0);
       expect(full.map(({ records }) => records!.length <= maxBytes)).toEqual([true]);
       const partition = full[0]!.partitionIndex;
       served.push(partition);
       const fetchOffset = served.filter(each => each === partition).length;
-      const topics = [{ topicId: TOPIC_ID, partitions: [{ partition, fetchOffset, partitionMaxBytes: MIB }] }];
+      const topics = [
+        { topicId: TOPIC_ID, partitions: [{ partition, fetchOffset, partitionMaxBytes: MIB }] },
+      ];
       fetch = await begin(cluster, [], { maxBytes, sessionId, sessionEpoch, topics });
     }
     // The fetch that opens the session does not change the order, so the first partition has one turn more.
@@ -156,7 +167,9 @@ describe('a fetch of remote offsets', () => {
     for (let offset = 2; offset < 4; offset++) await cluster.write();
     await cluster.offload();
     const { answer } = await begin(cluster, [0], { isolationLevel: 1 });
-    expect(answer!.responses[0]!.partitions[0]!.abortedTransactions).toEqual([{ producerId: 7, firstOffset: 0 }]);
+    expect(answer!.responses[0]!.partitions[0]!.abortedTransactions).toEqual([
+      { producerId: 7, firstOffset: 0 },
+    ]);
     const old = (await begin(cluster, [1], {}, 3)).answer!.responses[0]!.partitions[0]!.records!;
     expect([old.readBigInt64BE(0), old[16]]).toEqual([2n, 1]);
   });
@@ -168,7 +181,9 @@ describe('ListOffsets of a tiered partition', () => {
     return cluster
       .broker(1)
       .listOffsets({ replicaId: -1, timeoutMs, topics: [{ name: TOPIC, partitions }] })
-      .then(({ topics }) => topics[0]!.partitions.map(({ errorCode, offset }) => (errorCode ? { errorCode } : offset)));
+      .then(({ topics }) =>
+        topics[0]!.partitions.map(({ errorCode, offset }) => (errorCode ? { errorCode } : offset)),
+      );
   }
 
   it('case 23: knows both starts, the end of the tier, and remote records by time', async () => {
@@ -191,18 +206,25 @@ describe('ListOffsets of a tiered partition', () => {
   it.each([
     [0, 2_000],
     [700, 700],
-  ])('case 23: with a timeout of %i ms ends after %i ms, for all partitions at once', async (timeoutMs, afterMs) => {
-    const cluster = await offloadedPartitions(3, 'remote.list.offsets.request.timeout.ms=2000');
-    cluster.holdStore(partition => partition < 2);
-    let answer: unknown;
-    void list(cluster, NOW_MS, timeoutMs).then(found => {
-      answer = found;
-    });
-    await cluster.clock.pass(afterMs - 1);
-    expect([answer, await list(cluster, -1)]).toEqual([undefined, [4, 4, 4]]);
-    await cluster.clock.pass(1);
-    expect(answer).toEqual([{ errorCode: Errors.REQUEST_TIMED_OUT }, { errorCode: Errors.REQUEST_TIMED_OUT }, 0]);
-  });
+  ])(
+    'case 23: with a timeout of %i ms ends after %i ms, for all partitions at once',
+    async (timeoutMs, afterMs) => {
+      const cluster = await offloadedPartitions(3, 'remote.list.offsets.request.timeout.ms=2000');
+      cluster.holdStore(partition => partition < 2);
+      let answer: unknown;
+      void list(cluster, NOW_MS, timeoutMs).then(found => {
+        answer = found;
+      });
+      await cluster.clock.pass(afterMs - 1);
+      expect([answer, await list(cluster, -1)]).toEqual([undefined, [4, 4, 4]]);
+      await cluster.clock.pass(1);
+      expect(answer).toEqual([
+        { errorCode: Errors.REQUEST_TIMED_OUT },
+        { errorCode: Errors.REQUEST_TIMED_OUT },
+        0,
+      ]);
+    },
+  );
 
   it('case 23: ends when the leadership moves', async () => {
     const cluster = await offloadedPartitions(1);

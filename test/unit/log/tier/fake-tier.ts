@@ -46,9 +46,12 @@ export class FakeTier {
     const { partition } = log.topicPartition;
     const all = this.segments.filter(segment => segment.partition === partition);
     const isOwn = ({ lastOffset, partitionLeaderEpoch }: RecordBatch): boolean =>
-      lastOffset < log.logEndOffset && log.leaderEpochCache.epochForOffset(lastOffset) === partitionLeaderEpoch;
+      lastOffset < log.logEndOffset &&
+      log.leaderEpochCache.epochForOffset(lastOffset) === partitionLeaderEpoch;
     const own = this.isLoaded ? all.filter(({ batches }) => isOwn(batches.at(-1)!)) : [];
-    const batches = [...new Map(own.flatMap(each => each.batches).map(each => [each.baseOffset, each])).values()];
+    const batches = [
+      ...new Map(own.flatMap(each => each.batches).map(each => [each.baseOffset, each])).values(),
+    ];
     const request = async (): Promise<void> => {
       if (!this.isLoaded) throw new KafkaError(Errors.REPLICA_NOT_AVAILABLE);
       await this.beforeRequest(partition);
@@ -56,7 +59,13 @@ export class FakeTier {
     const records = async (): Promise<TimestampAndOffset[]> => {
       await request();
       return batches
-        .flatMap(batch => Array.from(batch.records(), ({ offset, timestamp }) => ({ offset, timestamp, leaderEpoch: batch.partitionLeaderEpoch })))
+        .flatMap(batch =>
+          Array.from(batch.records(), ({ offset, timestamp }) => ({
+            offset,
+            timestamp,
+            leaderEpoch: batch.partitionLeaderEpoch,
+          })),
+        )
         .filter(({ offset }) => offset >= log.logStartOffset && offset < log.localLogStartOffset);
     };
     const last = batches.at(-1);
@@ -66,7 +75,8 @@ export class FakeTier {
       lastCopied: last && { offset: last.lastOffset, leaderEpoch: last.partitionLeaderEpoch },
       isCopied(from, to) {
         let next = from;
-        for (const batch of batches) if (batch.baseOffset <= next && next < batch.nextOffset) next = batch.nextOffset;
+        for (const batch of batches)
+          if (batch.baseOffset <= next && next < batch.nextOffset) next = batch.nextOffset;
         return next >= to;
       },
       read: async read => {
@@ -83,7 +93,10 @@ export class FakeTier {
         await request();
         const found = all.find(segment =>
           segment.batches.some(
-            each => each.baseOffset <= offset && offset <= each.lastOffset && each.partitionLeaderEpoch === leaderEpoch,
+            each =>
+              each.baseOffset <= offset &&
+              offset <= each.lastOffset &&
+              each.partitionLeaderEpoch === leaderEpoch,
           ),
         );
         if (found === undefined) throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `no segment has ${offset}`);
@@ -98,7 +111,8 @@ export class FakeTier {
     const slices: LoadedSlice[] = [];
     let sizeInBytes = 0;
     for (const batch of batches.filter(({ lastOffset }) => lastOffset >= offset && lastOffset < end)) {
-      if (batch.lastOffset >= maxOffset || (sizeInBytes > 0 && sizeInBytes + batch.sizeInBytes > maxBytes)) break;
+      if (batch.lastOffset >= maxOffset || (sizeInBytes > 0 && sizeInBytes + batch.sizeInBytes > maxBytes))
+        break;
       slices.push(new LoadedSlice(batch.bytes));
       sizeInBytes += batch.sizeInBytes;
     }
@@ -108,6 +122,11 @@ export class FakeTier {
       .filter(({ lastOffset }) => lastOffset >= offset)
       .map(({ producerId, firstOffset }) => ({ producerId, firstOffset }));
     const fetchOffset = { offset, segmentBaseOffset: offset, relativePositionInSegment: 0 };
-    return { fetchOffset, slices, sizeInBytes, abortedTransactions: onlyCommitted ? abortedTransactions : undefined };
+    return {
+      fetchOffset,
+      slices,
+      sizeInBytes,
+      abortedTransactions: onlyCommitted ? abortedTransactions : undefined,
+    };
   }
 }

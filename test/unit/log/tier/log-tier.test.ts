@@ -21,7 +21,11 @@ import {
 } from '../log-fixture.ts';
 import { FakeTier } from './fake-tier.ts';
 
-const TIERED: Partial<LogConfig> = { remoteStorageEnable: true, localRetentionBytes: 1, fileDeleteDelayMs: 0 };
+const TIERED: Partial<LogConfig> = {
+  remoteStorageEnable: true,
+  localRetentionBytes: 1,
+  fileDeleteDelayMs: 0,
+};
 const EPOCHS = `${DIRECTORY}/leader-epoch-checkpoint`;
 const STARTS = `${LOG_DIR}/log-start-offset-checkpoint`;
 const HOUR_MS = 3_600_000;
@@ -34,7 +38,10 @@ function open(tier: FakeTier, config: Partial<LogConfig> = {}, disk?: MemoryDisk
 }
 
 /** Four segments of two records of producer 7, each in an epoch of its own. The last one is active. */
-async function filled(config: Partial<LogConfig> = {}, batch: (segment: number) => BatchOptions = () => ({})) {
+async function filled(
+  config: Partial<LogConfig> = {},
+  batch: (segment: number) => BatchOptions = () => ({}),
+) {
   const tier = new FakeTier();
   const opened = await open(tier, config);
   const { log, runtime } = opened;
@@ -109,18 +116,21 @@ describe('local retention', () => {
     expect([...starts(log), log.sizeInBytes]).toEqual([0, 8, 0]);
   });
 
-  it.each([true, false])('case 18: keeps uncopied segments until retention.ms (catalog loaded: %s)', async isLoaded => {
-    const { log, manager, runtime, tier } = await filled({ retentionMs: HOUR_MS, retentionBytes: 1 });
-    await tier.copy(log, 2);
-    await manager.cleanupLogs();
-    tier.isLoaded = isLoaded;
-    runtime.nowMs += HOUR_MS;
-    await manager.cleanupLogs();
-    expect(starts(log)).toEqual([0, 2]);
-    runtime.nowMs += 1;
-    await manager.cleanupLogs();
-    expect(starts(log)).toEqual([8, 8]);
-  });
+  it.each([true, false])(
+    'case 18: keeps uncopied segments until retention.ms (catalog loaded: %s)',
+    async isLoaded => {
+      const { log, manager, runtime, tier } = await filled({ retentionMs: HOUR_MS, retentionBytes: 1 });
+      await tier.copy(log, 2);
+      await manager.cleanupLogs();
+      tier.isLoaded = isLoaded;
+      runtime.nowMs += HOUR_MS;
+      await manager.cleanupLogs();
+      expect(starts(log)).toEqual([0, 2]);
+      runtime.nowMs += 1;
+      await manager.cleanupLogs();
+      expect(starts(log)).toEqual([8, 8]);
+    },
+  );
 
   it('does not give up the remote part for local records with old timestamps', async () => {
     const { log, manager } = await tiered({}, segment => (segment === 3 ? { timestamp: 1_000 } : {}));
@@ -144,18 +154,21 @@ describe('local retention', () => {
 });
 
 describe('the log start of a tiered log', () => {
-  it.each(['clean', 'keep', 'lose'] as const)('case 5: stays with the epochs and producers after a %s stop', async mode => {
-    const before = await tiered({}, segment => (segment === 3 ? { producerId: 8, baseSequence: 0 } : {}));
-    const { disk } = before.runtime;
-    await before.log.flush();
-    if (mode === 'clean') await closeManager(before);
-    else disk.crash(mode);
-    const { log } = await open(before.tier, {}, disk);
-    expect([log.logStartOffset, log.hasAllEpochs]).toEqual([0, true]);
-    expect(log.highWatermark).toBeGreaterThanOrEqual(log.localLogStartOffset);
-    expect(log.epochEntries).toEqual(HISTORY);
-    expect(log.activeProducers.get(7)?.lastSequence).toBe(5);
-  });
+  it.each(['clean', 'keep', 'lose'] as const)(
+    'case 5: stays with the epochs and producers after a %s stop',
+    async mode => {
+      const before = await tiered({}, segment => (segment === 3 ? { producerId: 8, baseSequence: 0 } : {}));
+      const { disk } = before.runtime;
+      await before.log.flush();
+      if (mode === 'clean') await closeManager(before);
+      else disk.crash(mode);
+      const { log } = await open(before.tier, {}, disk);
+      expect([log.logStartOffset, log.hasAllEpochs]).toEqual([0, true]);
+      expect(log.highWatermark).toBeGreaterThanOrEqual(log.localLogStartOffset);
+      expect(log.epochEntries).toEqual(HISTORY);
+      expect(log.activeProducers.get(7)?.lastSequence).toBe(5);
+    },
+  );
 
   it('case 5: stays if the broker starts with metadata in which the topic is not tiered yet', async () => {
     const before = await tiered();
@@ -211,7 +224,9 @@ describe('the log start of a tiered log', () => {
     await refused;
 
     expect(await log.restoreRemoteHistory([{ epoch: 4, startOffset: 0 }], 0)).toBe(false);
-    expect(await log.restoreRemoteHistory([...HISTORY.slice(0, 3), { epoch: 5, startOffset: 7 }], 0)).toBe(false);
+    expect(await log.restoreRemoteHistory([...HISTORY.slice(0, 3), { epoch: 5, startOffset: 7 }], 0)).toBe(
+      false,
+    );
     expect(await log.restoreRemoteHistory(HISTORY.slice(0, 3), 2)).toBe(true);
     disk.crash('lose');
     const restored = (await open(before.tier, {}, disk)).log;
@@ -250,7 +265,9 @@ describe('a copy of a segment', () => {
     const bytes = Buffer.alloc(copy.sizeInBytes);
     await copy.read(bytes, 0);
     const file = (suffix: string) => runtime.disk.contentOf(snapshotPath(2).replace('snapshot', suffix));
-    expect([bytes, copy.indexes.offsets, copy.indexes.times]).toEqual(['log', 'index', 'timeindex'].map(file));
+    expect([bytes, copy.indexes.offsets, copy.indexes.times]).toEqual(
+      ['log', 'index', 'timeindex'].map(file),
+    );
     expect(copy).toMatchObject({ maxTimestamp: NOW_MS, epochs: [{ epoch: 1, startOffset: 2 }] });
     expect(copy.indexes.leaderEpochs.toString()).toBe('0\n2\n0 0\n1 2\n');
     expect(await log.openCopy(6)).toBeUndefined();
@@ -348,7 +365,9 @@ describe('a log that starts after a remote segment', () => {
   it('refuses a damaged producer snapshot before it changes anything', async () => {
     const { log } = await filled();
     const state = { nextOffset: 20, epochs: HISTORY, producerSnapshot: Buffer.alloc(56, 1) };
-    await expect(log.startAfter(state, 0, () => true)).rejects.toThrow(/snapshot at offset 20 in the tier is damaged/);
+    await expect(log.startAfter(state, 0, () => true)).rejects.toThrow(
+      /snapshot at offset 20 in the tier is damaged/,
+    );
     expect(log.logEndOffset).toBe(8);
   });
 });
