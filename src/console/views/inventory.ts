@@ -4,6 +4,7 @@ import { listTopics, type TopicPartitionState, type TopicState } from '../../cli
 import { type ClusterDescription, describeCluster } from '../../client/cluster/cluster-nodes.ts';
 import { listOffsets } from '../../client/cluster/list-offsets.ts';
 import { partitionKey, type TopicPartition } from '../../client/cluster/topic-partition.ts';
+import { InternalTopic } from '../../metadata/topic-name.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import type { Health } from '../api.ts';
 import { ifGiven, orRefusal } from '../problem.ts';
@@ -17,7 +18,12 @@ export function clusterOf(session: UserSession): Promise<ClusterDescription> {
 
 /** The topics that the user may describe. */
 export function topicsOf(session: UserSession): Promise<TopicState[]> {
-  return session.cached('topics', () => listTopics(session.client));
+  return session.cached('topics', async () => (await listTopics(session.client)).map(withInternalMark));
+}
+
+/** Brokers do not call the tier's catalog internal, but it is the cluster's own topic too. */
+export function withInternalMark(topic: TopicState): TopicState {
+  return topic.name === InternalTopic.REMOTE_LOG_METADATA ? { ...topic, isInternal: true } : topic;
 }
 
 export function partitionsOf({ name, partitions }: TopicState): TopicPartition[] {

@@ -7,7 +7,15 @@ import { partitionKey } from '../../client/cluster/topic-partition.ts';
 import type { Health, Page, PartitionRow, Routes, Topic, TopicRow } from '../api.ts';
 import { ifGiven } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
-import { healthOf, offsetsOf, partitionsOf, sizesOf, sumOfKnown, topicsOf } from './inventory.ts';
+import {
+  healthOf,
+  offsetsOf,
+  partitionsOf,
+  sizesOf,
+  sumOfKnown,
+  topicsOf,
+  withInternalMark,
+} from './inventory.ts';
 import { longOf, numberOf, pageOf } from './paging.ts';
 
 /** The special timestamp of ListOffsets for the first offset on the leader's disk. */
@@ -102,7 +110,7 @@ export async function partitionPage(
 
 /** Rejects if the topic does not exist or the user may not describe it. */
 export async function topicNamed({ client }: UserSession, name: string): Promise<TopicState> {
-  return (await describeTopics(client, [name]))[0]!;
+  return withInternalMark((await describeTopics(client, [name]))[0]!);
 }
 
 export async function topicRows(session: UserSession, topics: readonly TopicState[]): Promise<TopicRow[]> {

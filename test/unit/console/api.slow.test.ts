@@ -58,6 +58,9 @@ describe('with one broker', () => {
     const { records, end } = await searched(api, { topic, text: 'aaa' });
     expect(records).toMatchObject([{ offset: '0' }]);
     expect(end.remote).toBeGreaterThan(0);
+    const catalog = { filter: '__remote_log_metadata' };
+    expect((await api.call('GET /api/topics', catalog)).rows).toEqual([]);
+    expect((await api.call('GET /api/topics', { ...catalog, internal: true })).rows).toHaveLength(1);
   });
 
   test('streams are limited, free their place when they are closed, and end with their session', async () => {

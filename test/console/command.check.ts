@@ -2,11 +2,11 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { CertificateAuthority } from '../../../../support/certificate-authority.ts';
-import { ConsoleClient } from '../../../../support/console-client.ts';
-import { freePort } from '../../../../support/free-ports.ts';
-import { HostFolder, type RunningNodes } from '../../../../support/host-folder.ts';
-import { runTool } from '../../../../support/tool-runner.ts';
+import { CertificateAuthority } from '../support/certificate-authority.ts';
+import { ConsoleClient } from '../support/console-client.ts';
+import { freePort } from '../support/free-ports.ts';
+import { HostFolder, type RunningNodes } from '../support/host-folder.ts';
+import { runTool } from '../support/tool-runner.ts';
 
 const LINK = /https?:\/\/127\.0\.0\.1:\d+\/(#token=[\w-]+)?/;
 
