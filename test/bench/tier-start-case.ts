@@ -62,7 +62,9 @@ export const tierStart: PartCase = {
         connection.close();
       };
       const restartWith = async (from: number, to: number) => {
-        await addSegments(port, topic, from, to);
+        // A start reads the last batch of each log, which is small when brokers write it. The others are large to save time.
+        if (from < to - 1) await addSegments(port, topic, from, to - 1);
+        await addSegments(port, topic, to - 1, to);
         await untilKnown(to);
         await node.stop();
         const ms = await timed(() => node.start().then(() => untilKnown(to)));

@@ -4,8 +4,8 @@ import { someOf } from '../some-of.ts';
 import type { MigrationFinding } from './finding.ts';
 
 /**
- * Judges whether Odradek can serve the tiered topics of a cluster. `config` is that of the node whose file is checked. A
- * broker with an unusable store starts with a warning and leaves its tiered replicas offline, so the move must stop here.
+ * Judges whether Odradek can serve the tiered topics of a cluster. `config` is that of the node whose file is checked.
+ * A broker with an unusable store would start and leave its tiered replicas offline, so the move must stop before.
  */
 export function tierFindings(names: readonly string[], config: KafkaConfig | undefined): MigrationFinding[] {
   const subject = 'tiered topics';
