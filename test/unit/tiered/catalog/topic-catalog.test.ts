@@ -8,7 +8,7 @@ import type { CatalogChannel } from '../../../../src/tiered/catalog/catalog-chan
 import { pause } from '../../../../src/tiered/catalog/catalog-fetcher.ts';
 import { TopicCatalog } from '../../../../src/tiered/catalog/topic-catalog.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
-import { sampleRecords } from '../../metadata/support/records.ts';
+import { sampleRecords } from '../../metadata/support/sample-records.ts';
 import { ORDERS } from './catalog-fixture.ts';
 
 /* Long failures, on a virtual clock. The topic is empty, and its leader answers every request with `errorCode`. */
@@ -47,7 +47,9 @@ function catalogWith(errorCode: number) {
 }
 
 function publishTopic(catalog: TopicCatalog): void {
-  const { data } = sampleRecords.find(({ type }) => type === 'PartitionRecord') as MetadataRecordOf<'PartitionRecord'>;
+  const { data } = sampleRecords.find(
+    ({ type }) => type === 'PartitionRecord',
+  ) as MetadataRecordOf<'PartitionRecord'>;
   const delta = new MetadataDelta(MetadataImage.EMPTY);
   delta.replay(metadataRecord('TopicRecord', { name: '__remote_log_metadata', topicId: TOPIC_ID }));
   delta.replay(metadataRecord('PartitionRecord', { ...data, topicId: TOPIC_ID, partitionId: 0, leader: 2 }));
@@ -58,7 +60,9 @@ test('case 17: a refused catalog is retried for ever, slowly and quietly, and na
   const { runtime, logger, leader, catalog, pass } = catalogWith(Errors.TOPIC_AUTHORIZATION_FAILED);
   publishTopic(catalog);
   await pass(300);
-  expect(catalog.problem).toMatch(/^__remote_log_metadata-0 cannot be read: .*needs Read and Write.*broker 2/);
+  expect(catalog.problem).toMatch(
+    /^__remote_log_metadata-0 cannot be read: .*needs Read and Write.*broker 2/,
+  );
   expect(catalog.of(ORDERS)).toBeUndefined();
   expect(catalog.isStarting).toBe(false);
   expect(leader.requests).toBeLessThan(75);
