@@ -50,7 +50,11 @@ function typeOf(
 ): AvroType {
   checkDepth(depth);
   const inner = (each: unknown): AvroType => typeOf(each, namespace, named, depth + 1);
-  if (Array.isArray(definition)) return { kind: 'union', branches: definition.map(inner) };
+  if (Array.isArray(definition)) {
+    const branches = definition.map(inner);
+    if (branches.some(({ kind }) => kind === 'union')) throw new MalformedError('a union is in a union');
+    return { kind: 'union', branches };
+  }
   if (typeof definition === 'string') {
     const kind = PRIMITIVES.find(each => each === definition);
     const type = kind ? { kind } : (named.get(fullName(definition, namespace)) ?? named.get(definition));

@@ -44,7 +44,8 @@ const NOT_BOOLEAN = { reason: 'the expression gives neither true nor false', isT
 
 /** A condition in the Common Expression Language. It is interpreted, and its work for one record is limited. */
 export class Expression {
-  private readonly used = new Set<string>();
+  /** For each variable, the fields that are read of it. An empty path stands for all of it. */
+  private readonly paths = new Map<string, (readonly string[])[]>();
   private readonly patterns = new Map<string, RE2JS>();
   private readonly program: ReturnType<Environment['parse']>;
   private readonly outOfSteps = new Error(TOO_COSTLY.reason);
@@ -59,7 +60,7 @@ export class Expression {
     try {
       if (source.length > CHARACTERS_MAX) throw new Error(`It has more than ${CHARACTERS_MAX} characters.`);
       this.program = this.environment().parse(source);
-      this.prepare(this.program.ast, true, regexes);
+      this.prepare(this.program.ast, undefined, regexes);
       const { error, type } = this.program.check();
       if (error !== undefined) throw error;
       if (type !== 'bool' && type !== 'dyn') throw new Error(`It must give true or false, not a ${type}.`);
@@ -72,7 +73,13 @@ export class Expression {
   }
 
   uses(variable: VariableName): boolean {
-    return this.used.has(variable);
+    return this.paths.has(variable);
+  }
+
+  /** The paths of the fields that the expression reads of a variable; `undefined` if it needs the whole variable. */
+  pathsIn(variable: VariableName): readonly (readonly string[])[] | undefined {
+    const paths = this.paths.get(variable);
+    return paths?.every(path => path.length > 0) ? paths : undefined;
   }
 
   /** `variables` must have the variables that the expression {@link uses}. */
@@ -110,9 +117,16 @@ export class Expression {
     return environment;
   }
 
-  /** Checks the calls below `node`, notes its variables, and makes it count its steps if it `isOperand`. */
-  private prepare(node: ASTNode, isOperand: boolean, regexes: typeof RE2JS | undefined): void {
-    if (node.op === 'id') this.used.add(node.args);
+  /**
+   * Checks the calls below `node`, notes its variables, and makes it count its steps. `picked` has the names of the
+   * fields that are picked from the node's result; it is `undefined` if nothing is picked, and the result is an operand.
+   */
+  private prepare(
+    node: ASTNode,
+    picked: readonly string[] | undefined,
+    regexes: typeof RE2JS | undefined,
+  ): void {
+    if (node.op === 'id') this.paths.set(node.args, [...(this.paths.get(node.args) ?? []), picked ?? []]);
     let steps = 1;
     if (node.op === 'call' || node.op === 'rcall') {
       const [name] = node.args;
@@ -130,10 +144,11 @@ export class Expression {
     }
     const children = node.op === 'value' ? [] : [node.args].flat(3).filter(each => typeof each === 'object');
     for (const [index, child] of (children as ASTNode[]).entries()) {
-      // Picking a field or an element takes one step, however large the rest is.
-      this.prepare(child, index > 0 || (node.op !== '.' && node.op !== '[]'), regexes);
+      this.prepare(child, index === 0 ? pickedBy(node, picked) : undefined, regexes);
     }
-    if (isOperand) this.meter(node, steps);
+    // Picking a field or an element costs nothing, however large the rest is.
+    const isFree = picked !== undefined || (node.op === 'value' && node.end - node.start < 32);
+    if (!isFree) this.meter(node, steps);
   }
 
   /**
@@ -179,6 +194,14 @@ export class Expression {
       }
     }
   }
+}
+
+/** The names that `node`, and then its parents, pick from its first child; `undefined` if it does not pick. */
+function pickedBy(node: ASTNode, above: readonly string[] = []): readonly string[] | undefined {
+  if (node.op === '.') return [node.args[1], ...above];
+  if (node.op !== '[]') return undefined;
+  const [, index] = node.args;
+  return index.op === 'value' && typeof index.args === 'string' ? [index.args, ...above] : [];
 }
 
 function compiledPattern(regexes: typeof RE2JS, pattern: string): RE2JS {

@@ -1,4 +1,4 @@
-import { diff64, max64, min64, type Offset, sub64 } from '../base/int64.ts';
+import { add64, diff64, max64, min64, type Offset, sub64 } from '../base/int64.ts';
 import type { FetchedPartition, ReadRecord } from '../client/consumer/fetched-records.ts';
 import { FetchScan, keyId, type ScanContext } from './fetch-scan.ts';
 import type { OffsetRange } from './search-cursor.ts';
@@ -112,11 +112,9 @@ export class PartitionSearch {
     const { partition, nextHit, range } = this;
     const { isNewestFirst, query } = this.context;
     const from = isNewestFirst ? this.from : (nextHit?.offset ?? this.from);
-    const to = isNewestFirst && nextHit !== undefined ? sub64(nextHit.offset, -1) : min64(this.to, range.to);
+    const to = isNewestFirst && nextHit !== undefined ? add64(nextHit.offset, 1) : min64(this.to, range.to);
     const top = query.latestPerKey === true ? (range.top ?? range.to) : undefined;
-    if (from < to) return { partition, from, to, top };
-    // The start of the log may have been deleted behind hits that still wait.
-    return nextHit && { partition, from: this.held[0]!.offset, to, top };
+    return from < to ? { partition, from, to, top } : undefined;
   }
 
   unreadRange(reason: string): UnreadRange {

@@ -2,7 +2,7 @@ import type { ReadRecord } from '../client/consumer/fetched-records.ts';
 import { jsonBytes } from '../client/consumer/json-line.ts';
 import type { Decoded, DecodedParts } from '../decoding/decoded.ts';
 
-/** A decoded record as one line of JSON. Keys and values are embedded as JSON, and all numbers have all their digits. */
+/** A decoded record as one line of JSON. Key and value are embedded as JSON, and numbers have all their digits. */
 export function hitJson({ record, key, value }: DecodedParts & { readonly record: ReadRecord }): string {
   const { topic, partition, offset, timestamp } = record;
   const headers = record.headers.map(header => ({ key: header.key, value: jsonBytes(header.value) }));

@@ -3,6 +3,7 @@ import type { Offset, Timestamp } from '../base/int64.ts';
 import { type Decoded, shownText } from '../decoding/decoded.ts';
 import type { RecordDecoder } from '../decoding/decoders.ts';
 import { parseExactJson } from '../decoding/exact-json.ts';
+import { JsonPicker } from '../decoding/json-picker.ts';
 import { PARSED_BYTES_MAX } from '../decoding/limits.ts';
 import type { PartDecoder, RecordBytes } from '../decoding/part-decoder.ts';
 import type { RecordCursor } from '../record/record-cursor.ts';
@@ -26,7 +27,12 @@ export class RecordMatcher {
   private readonly key: { readonly text: string; readonly bytes: Buffer } | undefined;
   private readonly headers: readonly { readonly key: string; readonly value: Buffer | undefined }[];
   private readonly expression: Expression | undefined;
-  private readonly usedParts: readonly PartDecoder[];
+  /** The parts that the expression reads, with a picker if it reads only some of their fields. */
+  private readonly usedParts: readonly {
+    readonly decoder: PartDecoder;
+    readonly picker: JsonPicker | undefined;
+  }[];
+  private readonly uses: Readonly<Record<'headers' | 'partition' | 'offset' | 'timestamp', boolean>>;
   private readonly variables: Record<VariableName, unknown> = {
     key: null,
     value: null,
@@ -54,7 +60,19 @@ export class RecordMatcher {
       value: value === undefined ? undefined : Buffer.from(value),
     }));
     this.expression = expression;
-    this.usedParts = [decoder.key, decoder.value].filter(({ part }) => expression?.uses(part));
+    const uses = (name: VariableName): boolean => expression?.uses(name) === true;
+    this.usedParts = [decoder.key, decoder.value]
+      .filter(({ part }) => uses(part))
+      .map(each => {
+        const paths = expression!.pathsIn(each.part);
+        return { decoder: each, picker: paths && new JsonPicker(paths) };
+      });
+    this.uses = {
+      headers: uses('headers'),
+      partition: uses('partition'),
+      offset: uses('offset'),
+      timestamp: uses('timestamp'),
+    };
   }
 
   mayHaveKey(cursor: RecordCursor): boolean {
@@ -147,9 +165,9 @@ export class RecordMatcher {
   ): Verdict {
     const { variables } = this;
     let unparsed: string | undefined;
-    for (const decoder of this.usedParts) {
+    for (const { decoder, picker } of this.usedParts) {
       const { part } = decoder;
-      let value = this.plainJson(decoder, cursor);
+      let value = this.plainJson(decoder, picker, cursor);
       if (value === undefined) {
         const decoded = decoder.decodeNow(bytesOf(cursor));
         if (decoded.problem !== undefined) return undecodable(decoded);
@@ -163,12 +181,12 @@ export class RecordMatcher {
       }
       variables[part] = value;
     }
-    if (expression.uses('headers')) {
+    if (this.uses.headers) {
       variables.headers = new Map(cursor.headers().map(({ key, value }) => [key, value?.toString() ?? null]));
     }
-    if (expression.uses('partition')) variables.partition = BigInt(partition);
-    if (expression.uses('offset')) variables.offset = BigInt(offset);
-    if (expression.uses('timestamp')) variables.timestamp = BigInt(timestamp);
+    if (this.uses.partition) variables.partition = BigInt(partition);
+    if (this.uses.offset) variables.offset = BigInt(offset);
+    if (this.uses.timestamp) variables.timestamp = BigInt(timestamp);
     const result = expression.test(variables);
     if (typeof result === 'boolean') return result;
     if (unparsed !== undefined) return { kind: 'undecodable', reason: unparsed };
@@ -176,7 +194,7 @@ export class RecordMatcher {
   }
 
   /** Parses the usual case, a JSON object or array, only once. Returns `undefined` for all other cases. */
-  private plainJson(decoder: PartDecoder, cursor: RecordCursor): unknown {
+  private plainJson(decoder: PartDecoder, picker: JsonPicker | undefined, cursor: RecordCursor): unknown {
     const isKey = decoder.part === 'key';
     const start = isKey ? cursor.keyStart : cursor.valueStart;
     const length = isKey ? cursor.keyLength : cursor.valueLength;
@@ -184,6 +202,8 @@ export class RecordMatcher {
     if (length <= 0 || length > PARSED_BYTES_MAX || (first !== OPEN_BRACE && first !== OPEN_BRACKET))
       return undefined;
     if (decoder.formatName === 'text' || !this.isPlain(decoder, cursor, start)) return undefined;
+    const picked = picker?.pick(cursor.buffer, start, start + length);
+    if (picked !== undefined) return picked;
     const text = cursor.buffer.toString('utf8', start, start + length);
     // The replacement character may stand for bytes that are not UTF-8.
     if (text.includes('\ufffd')) return undefined;

@@ -26,17 +26,20 @@ export interface CursorState {
   readonly ranges: readonly OffsetRange[];
   /** The partitions whose offsets could not be looked up. */
   readonly unplanned: readonly number[];
+  /** The times of the first search. A bound such as "two hours ago" must not move when the search goes on. */
+  readonly fromTimeMs?: number | undefined;
+  readonly toTimeMs?: number | undefined;
 }
 
-/** A cursor is JSON in base64url. It has no secret and gives no right: it only names offsets. */
+/** A cursor is JSON in base64url. It has no secret and gives no right: it only names offsets and times. */
 export function cursorText(
   { topic, topicId, mode }: CursorOwner,
-  { ranges, unplanned }: CursorState,
+  { ranges, unplanned, fromTimeMs, toTimeMs }: CursorState,
 ): string {
   const entries = ranges.map(({ partition, from, to, top }) =>
     [partition, from, to, top ?? []].flat().join(':'),
   );
-  const json = JSON.stringify([VERSION, topic, topicId, mode, [...entries, ...unplanned].join(',')]);
+  const json = JSON.stringify([VERSION, topic, topicId, mode, [...entries, ...unplanned].join(','), fromTimeMs, toTimeMs]);
   return Buffer.from(json).toString('base64url');
 }
 
@@ -45,7 +48,11 @@ export function parseCursor(text: string, owner: CursorOwner): CursorState {
   const broken = new ToolError(
     'The cursor is broken or cut off. Copy all of it, or search again without it.',
   );
-  const [version, topic, topicId, mode, entries] = fieldsOf(text);
+  const [version, topic, topicId, mode, entries, ...times] = fieldsOf(text);
+  const [fromTimeMs, toTimeMs] = times.map(time => {
+    if (time !== null && !(Number.isSafeInteger(time) && (time as number) >= 0)) throw broken;
+    return (time as number | null) ?? undefined;
+  });
   if (version !== VERSION || typeof entries !== 'string') throw broken;
   if (topic !== owner.topic || mode !== owner.mode) {
     throw new ToolError(
@@ -70,7 +77,7 @@ export function parseCursor(text: string, owner: CursorOwner): CursorState {
     if (from === undefined) unplanned.push(partition);
     else ranges.push({ partition, from, to: to!, top });
   }
-  return { ranges, unplanned };
+  return { ranges, unplanned, fromTimeMs, toTimeMs };
 }
 
 function fieldsOf(text: string): readonly unknown[] {

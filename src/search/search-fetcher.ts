@@ -60,7 +60,7 @@ export class SearchFetcher {
   private requestCount = 0;
   /** When each partition may be fetched again; infinite while it has a request. */
   private readonly dueMs = new Map<PartitionSearch, number>();
-  /** A leader guarantees a batch only to the first partition of a request, and may read only one from remote storage. */
+  /** Partitions that got nothing, and go first in their next request: only the first is sure to get a batch. */
   private readonly alone = new Set<PartitionSearch>();
   private refreshAtMs = Number.POSITIVE_INFINITY;
   private isRefreshing = false;

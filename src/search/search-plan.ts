@@ -20,6 +20,8 @@ const OPERATIONS_UNKNOWN = -0x8000_0000;
 
 /** The offsets that a search will read. They are fixed at its start, unless it follows. */
 export interface SearchPlan {
+  /** The query, with the times of its cursor. */
+  readonly query: SearchQuery;
   readonly owner: CursorOwner;
   readonly ranges: readonly OffsetRange[];
   /** The end of each partition at the start. */
@@ -32,18 +34,19 @@ export interface SearchPlan {
 /** Rejects with `ToolError` for a wrong partition or cursor, and with `KafkaError` if the topic cannot be read. */
 export async function planSearch(
   client: ClusterClient,
-  query: SearchQuery,
+  asked: SearchQuery,
   decoder: RecordDecoder,
 ): Promise<SearchPlan> {
-  const { topic, follows = false } = query;
+  const { topic, follows = false } = asked;
   const { topicId, count } = await describeReadable(client, topic);
-  const ordered = isNewestFirst(query) ? 'newest' : 'oldest';
+  const ordered = isNewestFirst(asked) ? 'newest' : 'oldest';
   const owner = {
     topic,
     topicId,
-    mode: follows ? 'follow' : query.latestPerKey ? 'latest' : ordered,
+    mode: follows ? 'follow' : asked.latestPerKey ? 'latest' : ordered,
   } as const;
-  const cursor = query.cursor === undefined ? undefined : parseCursor(query.cursor, owner);
+  const cursor = asked.cursor === undefined ? undefined : parseCursor(asked.cursor, owner);
+  const query = { ...asked, fromTimeMs: cursor?.fromTimeMs ?? asked.fromTimeMs, toTimeMs: cursor?.toTimeMs ?? asked.toTimeMs };
   const resumed = new Map(cursor?.ranges.map(range => [range.partition, range]));
   const retried = new Set(cursor?.unplanned);
   const partitions = partitionsOf(query, count, decoder);
@@ -99,7 +102,7 @@ export async function planSearch(
       },
     ),
   };
-  return { owner, ranges, ends, unplanned, start };
+  return { query, owner, ranges, ends, unplanned, start };
 }
 
 /** Also tells the client of all brokers, because the broker that it was given may be the one that dies. */

@@ -149,7 +149,9 @@ export class SearchRun {
 
   private cursor(): string {
     const ranges = this.partitions.flatMap(each => each.remaining ?? []);
-    return cursorText(this.plan.owner, { ranges, unplanned: [...this.plan.unplanned.keys()] });
+    const { owner, unplanned, query } = this.plan;
+    const { fromTimeMs, toTimeMs } = query;
+    return cursorText(owner, { ranges, unplanned: [...unplanned.keys()], fromTimeMs, toTimeMs });
   }
 
   private progress(): SearchProgress {

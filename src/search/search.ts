@@ -34,7 +34,7 @@ export async function* search(
   yield plan.start;
   yield* new SearchRun(
     client,
-    { query, matcher, turns: new Turns(client.runtime), signal },
+    { query: plan.query, matcher, turns: new Turns(client.runtime), signal },
     decoder,
     plan,
   ).events();

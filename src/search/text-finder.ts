@@ -1,8 +1,6 @@
 import type { Decoded } from '../decoding/decoded.ts';
 import { withoutEscapes } from '../decoding/exact-json.ts';
 
-const BACKSLASH = 0x5c;
-
 /** Returns the first position at or after `from` at which a text may start, or -1. */
 export type CandidateFinder = (from: number) => number;
 
@@ -30,10 +28,8 @@ export class TextFinder {
     );
   }
 
-  /** The finder for the bytes of a batch. It misses no place at which {@link isIn} would find the text in plain data. */
+  /** The finder for the bytes of a batch. It misses no place of the text in records that are text or JSON. */
   candidatesIn(data: Buffer): CandidateFinder {
-    if (this.anyCase === undefined && !data.includes(BACKSLASH))
-      return from => data.indexOf(this.bytes, from);
     const text = data.toString('latin1');
     return from => {
       this.anySpelling.lastIndex = from;

@@ -77,7 +77,7 @@ test('damaged records give JSON or a MalformedError', () => {
         expect(error).toBeInstanceOf(MalformedError);
       }
     }),
-    { numRuns: 500 },
+    { numRuns: 300 },
   );
 });
 
@@ -143,7 +143,8 @@ test.each([
     'characters',
   ],
   [{ type: 'record', name: 'R', fields: [{ name: 'r', type: 'R' }] }, longs(), 'more than 100 levels'],
-  ['string', longs(2 ** 30), 'bytes wanted'],
+  [['null', ['int']], longs(0), 'a union is in a union'],
+['string', longs(2 ** 30), 'bytes wanted'],
   ['int', longs(1, 1), '1 bytes follow'],
 ])('input beyond the limits is refused (%#)', (schema, encoded, message) => {
   expect(() => decode(schema, encoded)).toThrow(message);

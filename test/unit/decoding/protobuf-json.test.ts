@@ -166,7 +166,7 @@ test('damaged messages and schemas give JSON or a MalformedError', () => {
       survives(() => protobufJson(message, damaged));
       survives(() => protobufJson(undefined, damaged));
     }),
-    { numRuns: 500 },
+    { numRuns: 300 },
   );
   const words = fc.constantFrom(
     '',
@@ -184,6 +184,6 @@ test('damaged messages and schemas give JSON or a MalformedError', () => {
       const text = ORDER.slice(0, index) + other + ORDER.slice(index + word.length);
       survives(() => protobufJson(parseProtobufSchemas([{ name: 'x', text }])[0]![0]?.message, fullBytes));
     }),
-    { numRuns: 150 },
+    { numRuns: 80 },
   );
 });

@@ -77,3 +77,17 @@ test('each record has the whole limit, and one field of a large record is cheap'
   const variables = { key: null, value, headers: null, partition: null, offset: null, timestamp: null };
   expect(Array.from({ length: 8 }, () => expression.test(variables))).toEqual(Array(8).fill(true));
 });
+
+test.each([
+  ['value.a.b == 1 && value["c"].d == 1 && value.e[0].f.size() > value.g[key].h', 'a.b c.d e g'],
+  ['value.a.exists(x, x.b == value.c)', 'a c'],
+  ['value.a == 1 && size(value) == 2', undefined],
+  ['value[key] == 1', undefined],
+])('%s reads the fields %s', async (source, fields) => {
+  expect(
+    (await Expression.compile(source))
+      .pathsIn('value')
+      ?.map(path => path.join('.'))
+      .join(' '),
+  ).toBe(fields);
+});

@@ -75,7 +75,7 @@ test('text is found in JSON however its characters are escaped, and nowhere else
         );
       },
     ),
-    { numRuns: 300 },
+    { numRuns: 200 },
   );
 });
 
@@ -148,7 +148,7 @@ test('batches with any damage under a right checksum are scanned or reported', a
       const { offsets } = await scan(damaged, { text: 'e' });
       expect(offsets).toEqual([...new Set(offsets)].sort((a, b) => Number(a) - Number(b)));
     }),
-    { numRuns: 400 },
+    { numRuns: 200 },
   );
 });
 

@@ -162,6 +162,12 @@ test('the cursor of a progress event goes on after the hits before it', async ()
   );
 });
 
+test('a search goes on with the times that it has started with', async () => {
+  const { end } = await find({ fromTimeMs: START_MS + 10, toTimeMs: START_MS + 13, limit: 1 });
+  const { hits } = await find({ fromTimeMs: START_MS + 12, toTimeMs: START_MS + 15, cursor: end.cursor });
+  expect(hits.map(({ record }) => numberOf(record))).toEqual([11, 12]);
+});
+
 test('a record that came late is found before an end time, unless the order of times is assumed', async () => {
   await fill({ name: 'late', partitions: 1, replicationFactor: 1 }, [order(1), order(9), order(2)]);
   const query = { topic: 'late', toTimeMs: START_MS + 5 };
