@@ -39,7 +39,15 @@ export function cursorText(
   const entries = ranges.map(({ partition, from, to, top }) =>
     [partition, from, to, top ?? []].flat().join(':'),
   );
-  const json = JSON.stringify([VERSION, topic, topicId, mode, [...entries, ...unplanned].join(','), fromTimeMs, toTimeMs]);
+  const json = JSON.stringify([
+    VERSION,
+    topic,
+    topicId,
+    mode,
+    [...entries, ...unplanned].join(','),
+    fromTimeMs,
+    toTimeMs,
+  ]);
   return Buffer.from(json).toString('base64url');
 }
 

@@ -46,7 +46,11 @@ export async function planSearch(
     mode: follows ? 'follow' : asked.latestPerKey ? 'latest' : ordered,
   } as const;
   const cursor = asked.cursor === undefined ? undefined : parseCursor(asked.cursor, owner);
-  const query = { ...asked, fromTimeMs: cursor?.fromTimeMs ?? asked.fromTimeMs, toTimeMs: cursor?.toTimeMs ?? asked.toTimeMs };
+  const query = {
+    ...asked,
+    fromTimeMs: cursor?.fromTimeMs ?? asked.fromTimeMs,
+    toTimeMs: cursor?.toTimeMs ?? asked.toTimeMs,
+  };
   const resumed = new Map(cursor?.ranges.map(range => [range.partition, range]));
   const retried = new Set(cursor?.unplanned);
   const partitions = partitionsOf(query, count, decoder);

@@ -5,6 +5,7 @@ import type { ClusterClient } from '../../src/client/cluster/cluster-client.ts';
 import { commitOffsets } from '../../src/client/cluster/group-offsets.ts';
 import type { ReadRecord } from '../../src/client/consumer/fetched-records.ts';
 import { RecordProducer } from '../../src/client/producer/record-producer.ts';
+import { createCluster } from '../../src/cluster/create-cluster.ts';
 import { prepareCodecs } from '../../src/compression/codecs.ts';
 import { CompressionType } from '../../src/compression/compression-type.ts';
 import { Decoders } from '../../src/decoding/decoders.ts';
@@ -19,9 +20,14 @@ const topic = 'orders';
 const isNeedle = ({ value }: ReadRecord): boolean => value!.includes('needle');
 
 /** Writes records with every codec. A few are larger than a first fetch. */
-async function fill(client: ClusterClient, count: number, replicationFactor: number): Promise<void> {
+async function fill(
+  client: ClusterClient,
+  count: number,
+  replicationFactor: number,
+  configs = new Map<string, string>(),
+): Promise<void> {
   await prepareCodecs();
-  await createTopics(client, [{ name: topic, partitions: 6, replicationFactor }]);
+  await createTopics(client, [{ name: topic, partitions: 6, replicationFactor, configs }]);
   await awaitPropagation(client);
   const producers = Object.values(CompressionType).map(
     compression => new RecordProducer(client, topic, { compression }),
@@ -81,6 +87,24 @@ test('a search in Apache Kafka has the hits of a full read, follows, and reads i
   expect((await collect(search(client, decoders, { topic: '__consumer_offsets', where }))).hits).toHaveLength(
     1,
   );
+});
+
+test('a search says how much is in remote storage, and has the hits of a full read there', async () => {
+  const cluster = await createCluster({ brokers: 1, tiered: true });
+  onTestFinished(() => cluster.close());
+  const client = connected(cluster.bootstrapServers);
+  const configs = { 'remote.storage.enable': 'true', 'segment.bytes': '1048576', 'local.retention.ms': '1' };
+  await fill(client, 100_000, 1, new Map(Object.entries(configs)));
+  const expected = await fullRead(client, topic, isNeedle);
+  const remoteOffsets = async () =>
+    (await collect(search(client, decoders, { topic, limit: 1 }))).start.remoteOffsets;
+  await expect.poll(remoteOffsets, { interval: 500 }).toBeGreaterThan(30_000);
+  for (const order of ['oldest', 'newest'] as const) {
+    const { start, places, end } = await collect(search(client, decoders, { topic, text: 'needle', order }));
+    expect(start.remoteOffsets).toBeLessThanOrEqual(start.totalOffsets);
+    expect(places.sort()).toEqual(expected);
+    expect(end.outcome).toBe('complete');
+  }
 });
 
 describe.each(['oldest', 'newest'] as const)('a search with the %s first', order => {

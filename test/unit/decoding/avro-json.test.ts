@@ -144,7 +144,7 @@ test.each([
   ],
   [{ type: 'record', name: 'R', fields: [{ name: 'r', type: 'R' }] }, longs(), 'more than 100 levels'],
   [['null', ['int']], longs(0), 'a union is in a union'],
-['string', longs(2 ** 30), 'bytes wanted'],
+  ['string', longs(2 ** 30), 'bytes wanted'],
   ['int', longs(1, 1), '1 bytes follow'],
 ])('input beyond the limits is refused (%#)', (schema, encoded, message) => {
   expect(() => decode(schema, encoded)).toThrow(message);
