@@ -56,7 +56,7 @@ export function whyNoTier(config: KafkaConfig): string | undefined {
 }
 
 /**
- * Checks the keys of the store and the catalog. An unusable store prevents the start only with `remote.log.storage.url`.
+ * Checks the keys of the store and the catalog. An unusable store prevents the start only if it was chosen by its URL.
  * A file that was written for Apache Kafka gets a warning, and its broker serves the topics that are not tiered.
  */
 export function checkTierConfig(config: KafkaConfig): {

@@ -274,9 +274,9 @@ export interface HttpRequest {
   readonly timeoutMs: number;
   /** The largest body of an answer. */
   readonly maxBytes: number;
-  /** Takes the body of an answer with a status 2xx, and is its limit. It is not written after the promise has settled. */
+  /** Takes and limits the body of an answer with a status 2xx. It is not written after the promise has settled. */
   readonly target?: Buffer | undefined;
-  /** Whether the request may use an open connection, and leave one. It then may fail on a connection that just closed. */
+  /** Whether the request may share a connection. It then fails if the server has just closed that connection. */
   readonly keepsAlive?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
   /** For `https:`. Left out: the server needs a certificate of a public authority. */

@@ -13,7 +13,11 @@ import { localSegments, type PartitionView, viewOf, waitUntilTiered, withClient 
 
 /* Apache Kafka with LocalTieredStorage and Odradek share one tier: one after the other, and in one cluster. */
 
-const TIERED = { 'remote.storage.enable': 'true', 'internal.segment.bytes': '1024', 'local.retention.bytes': '1' };
+const TIERED = {
+  'remote.storage.enable': 'true',
+  'internal.segment.bytes': '1024',
+  'local.retention.bytes': '1',
+};
 /** The ids of the nodes of the mixed cluster. */
 const [APACHE, ODRADEK] = [1, 2];
 /** Values of a tiered topic at the borders of Apache Kafka's rules. */
@@ -54,8 +58,15 @@ async function setUp(label: string) {
     'log.segment.delete.delay.ms': '0',
     'transaction.state.log.num.partitions': '1',
   };
-  const tierFiles = () => readdirSync(tier, { recursive: true, encoding: 'utf8' }).filter(name => /\d{20}-/.test(name));
-  return { path: folder.path, properties, tierFiles, apache: await launchOf('apache-kafka-4.4.0'), ours: await launchOf('odradek') };
+  const tierFiles = () =>
+    readdirSync(tier, { recursive: true, encoding: 'utf8' }).filter(name => /\d{20}-/.test(name));
+  return {
+    path: folder.path,
+    properties,
+    tierFiles,
+    apache: await launchOf('apache-kafka-4.4.0'),
+    ours: await launchOf('odradek'),
+  };
 }
 
 /** Writes batches, and remembers their timestamps. These lie after those of markers, and do not always rise. */
@@ -79,7 +90,11 @@ function create(broker: BrokerProcess, name: string, values: Record<string, stri
   const configs = Object.entries(values).map(([key, value]) => ({ name: key, value }));
   const topics = [{ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs }];
   return withClient(broker, async client => {
-    const answer = await client.send(CreateTopicsRequest, CreateTopicsResponse, 7, { topics, timeoutMs: 30_000, validateOnly });
+    const answer = await client.send(CreateTopicsRequest, CreateTopicsResponse, 7, {
+      topics,
+      timeoutMs: 30_000,
+      validateOnly,
+    });
     return answer.topics[0]!.errorCode;
   });
 }
@@ -88,7 +103,9 @@ async function verdictsOf(broker: BrokerProcess): Promise<string[]> {
   const verdicts: string[] = [];
   for (const text of CONFIG_CASES) {
     const values = Object.fromEntries(text.split(' ').map(pair => pair.split('=')));
-    verdicts.push(`${text}: ${await create(broker, 'tried', { 'remote.storage.enable': 'true', ...values }, true)}`);
+    verdicts.push(
+      `${text}: ${await create(broker, 'tried', { 'remote.storage.enable': 'true', ...values }, true)}`,
+    );
   }
   return verdicts;
 }
@@ -97,7 +114,12 @@ test('Apache Kafka, Odradek and Apache Kafka again give the same records and off
   const { path, properties, tierFiles, ...launches } = await setUp('tier-exchange');
   const apache = await BrokerProcess.create(launches.apache, { workDirectory: path, properties });
   const { port, controllerPort } = apache;
-  const ours = await BrokerProcess.create(launches.ours, { workDirectory: path, properties, port, controllerPort });
+  const ours = await BrokerProcess.create(launches.ours, {
+    workDirectory: path,
+    properties,
+    port,
+    controllerPort,
+  });
   onTestFinished(async () => void (await Promise.all([apache.kill(), ours.kill()])));
   const writer = new Writer();
   const expected: string[] = [];
@@ -207,10 +229,16 @@ test('in a mixed cluster, a new follower of either kind starts from the tier and
   expect(await move('from-apache', APACHE)).toEqual({ ...ofApache, producers: ofApache.producers.slice(1) });
 
   const ofOdradek = await fill('from-odradek', ODRADEK);
-  expect(await move('from-odradek', APACHE)).toEqual({ ...ofOdradek, producers: ofOdradek.producers.slice(1) });
+  expect(await move('from-odradek', APACHE)).toEqual({
+    ...ofOdradek,
+    producers: ofOdradek.producers.slice(1),
+  });
 
   // Each kind copies on after the segments of the other.
-  for (const [id, other] of [[APACHE, ODRADEK], [ODRADEK, APACHE]] as const) {
+  for (const [id, other] of [
+    [APACHE, ODRADEK],
+    [ODRADEK, APACHE],
+  ] as const) {
     await write('from-odradek', id, 10);
     const view = await settledView('from-odradek', id);
     expect(await move('from-odradek', other)).toEqual({ ...view, producers: expect.anything() });

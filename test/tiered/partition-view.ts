@@ -3,7 +3,10 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { FetchRequest, FetchResponse } from '../../src/protocol/messages/01-fetch.ts';
 import { ListOffsetsRequest, ListOffsetsResponse } from '../../src/protocol/messages/02-list-offsets.ts';
-import { DescribeProducersRequest, DescribeProducersResponse } from '../../src/protocol/messages/61-describe-producers.ts';
+import {
+  DescribeProducersRequest,
+  DescribeProducersResponse,
+} from '../../src/protocol/messages/61-describe-producers.ts';
 import { batchesOf } from '../../src/record/record-batch.ts';
 import { WireClient } from '../oracle/wire-client.ts';
 import type { BrokerProcess } from '../support/broker-process.ts';
@@ -20,7 +23,10 @@ export interface PartitionView {
   /** The values that a consumer with read_committed gets, by the offset at which it starts. */
   readonly committed: Record<number, string[]>;
   /** The answers of ListOffsets, by isolation level and timestamp. */
-  readonly offsets: Record<string, { errorCode: number; offset: number; timestamp: number; leaderEpoch: number }>;
+  readonly offsets: Record<
+    string,
+    { errorCode: number; offset: number; timestamp: number; leaderEpoch: number }
+  >;
   readonly producers: string[];
 }
 
@@ -34,15 +40,26 @@ export function localSegments(broker: BrokerProcess, topic: string): number[] {
 export async function waitUntilTiered(broker: BrokerProcess, topic: string): Promise<void> {
   const isTiered = () =>
     withClient(broker, async client => {
-      const offsetAt = async (timestamp: number) => (await listOffset(client, topic, timestamp, COMMITTED)).offset;
-      const [stable, local, tiered] = [await offsetAt(LATEST), await offsetAt(EARLIEST_LOCAL), await offsetAt(LATEST_TIERED)];
+      const offsetAt = async (timestamp: number) =>
+        (await listOffset(client, topic, timestamp, COMMITTED)).offset;
+      const [stable, local, tiered] = [
+        await offsetAt(LATEST),
+        await offsetAt(EARLIEST_LOCAL),
+        await offsetAt(LATEST_TIERED),
+      ];
       const [first, second = Infinity] = localSegments(broker, topic);
-      return local > 0 && local === first && tiered >= local - 1 && second > stable ? 'yes' : { stable, local, tiered, first, second };
+      return local > 0 && local === first && tiered >= local - 1 && second > stable
+        ? 'yes'
+        : { stable, local, tiered, first, second };
     });
   await expect.poll(isTiered, { interval: 200, message: `${broker.name} tiers ${topic}` }).toBe('yes');
 }
 
-export function viewOf(broker: BrokerProcess, topic: string, timestamps: readonly number[]): Promise<PartitionView> {
+export function viewOf(
+  broker: BrokerProcess,
+  topic: string,
+  timestamps: readonly number[],
+): Promise<PartitionView> {
   return withClient(broker, async client => {
     const view: PartitionView = { batches: [], committed: {}, offsets: {}, producers: [] };
     for (const isolation of [0, COMMITTED]) {
@@ -53,17 +70,20 @@ export function viewOf(broker: BrokerProcess, topic: string, timestamps: readonl
     // Both kinds of broker name the end of the log with the epoch of the present leader, which each start raises.
     for (const isolation of [0, COMMITTED]) view.offsets[`${isolation} ${LATEST}`]!.leaderEpoch = -1;
     const [end, stable] = [view.offsets['0 -1']!.offset, view.offsets['1 -1']!.offset];
-    for await (const { batch } of read(client, topic, 0, end, 0)) view.batches.push(batch.bytes.toString('hex'));
+    for await (const { batch } of read(client, topic, 0, end, 0))
+      view.batches.push(batch.bytes.toString('hex'));
     for (let start = 0; start < stable; start += 23) {
       const values: string[] = [];
       for await (const { batch, isAborted } of read(client, topic, start, stable, COMMITTED)) {
-        if (!batch.isControlBatch && !isAborted) values.push(...[...batch.records()].map(({ value }) => String(value)));
+        if (!batch.isControlBatch && !isAborted)
+          values.push(...[...batch.records()].map(({ value }) => String(value)));
       }
       view.committed[start] = values;
     }
     const body = { topics: [{ name: topic, partitionIndexes: [0] }] };
     const { topics } = await client.send(DescribeProducersRequest, DescribeProducersResponse, 0, body);
-    for (const { producerId, producerEpoch, lastSequence, currentTxnStartOffset } of topics[0]!.partitions[0]!.activeProducers) {
+    for (const { producerId, producerEpoch, lastSequence, currentTxnStartOffset } of topics[0]!.partitions[0]!
+      .activeProducers) {
       view.producers.push(`${producerId} ${producerEpoch} ${lastSequence} ${currentTxnStartOffset}`);
     }
     view.producers.sort((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10));
@@ -71,7 +91,10 @@ export function viewOf(broker: BrokerProcess, topic: string, timestamps: readonl
   });
 }
 
-export async function withClient<T>(broker: BrokerProcess, use: (client: WireClient) => Promise<T>): Promise<T> {
+export async function withClient<T>(
+  broker: BrokerProcess,
+  use: (client: WireClient) => Promise<T>,
+): Promise<T> {
   const client = await WireClient.openAt(broker, 40_000);
   try {
     return await use(client);
@@ -83,7 +106,8 @@ export async function withClient<T>(broker: BrokerProcess, use: (client: WireCli
 async function listOffset(client: WireClient, name: string, timestamp: number, isolationLevel: number) {
   const topics = [{ name, partitions: [{ partitionIndex: 0, timestamp }] }];
   const body = { replicaId: -1, isolationLevel, topics, timeoutMs: 30_000 };
-  const answer = (await client.send(ListOffsetsRequest, ListOffsetsResponse, 11, body)).topics[0]!.partitions[0]!;
+  const answer = (await client.send(ListOffsetsRequest, ListOffsetsResponse, 11, body)).topics[0]!
+    .partitions[0]!;
   const { errorCode, leaderEpoch } = answer;
   return { errorCode, offset: Number(answer.offset), timestamp: Number(answer.timestamp), leaderEpoch };
 }
@@ -98,7 +122,9 @@ async function* read(client: WireClient, topic: string, start: number, end: numb
     expect(answer.errorCode, `the fetch at ${fetchOffset}`).toBe(0);
     const aborted = [...(answer.abortedTransactions ?? [])];
     for (const batch of batchesOf(answer.records ?? Buffer.alloc(0))) {
-      const slot = aborted.findIndex(each => each.producerId === batch.producerId && each.firstOffset <= batch.lastOffset);
+      const slot = aborted.findIndex(
+        each => each.producerId === batch.producerId && each.firstOffset <= batch.lastOffset,
+      );
       if (batch.isControlBatch && slot >= 0) aborted.splice(slot, 1);
       if (batch.baseOffset < end) yield { batch, isAborted: slot >= 0 };
       fetchOffset = Number(batch.nextOffset);

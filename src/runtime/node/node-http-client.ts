@@ -118,7 +118,7 @@ class BodyReceiver {
     this.onStop();
   }
 
-  /** The parser has seen each read before this listener does. Only chunks that wait in `response` could still need it. */
+  /** The parser sees each read before this listener does. Only chunks that wait in `response` could need it. */
   private freeReadsOf(response: http.IncomingMessage): void {
     const { socket } = response;
     const onData = (read: Buffer): void => {

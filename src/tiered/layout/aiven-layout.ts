@@ -39,8 +39,8 @@ interface StoredManifest extends Manifest {
  * The objects of Aiven's plug-in: `<prefix><topic>-<topic id>/<partition>/<start offset>-<segment id>` with the endings
  * `.log`, `.indexes` and `.rsm-manifest`. The manifest is written last, and marks a complete upload.
  *
- * The plug-in has no checksums. Ours lie in `.indexes`, outside of the places that the manifest names, where the plug-in
- * does not read. So one request gets an index with its checksum:
+ * The plug-in has no checksums. Ours lie in `.indexes`, between the places that the manifest names, where the
+ * plug-in does not read. So one request gets an index with its checksum:
  *
  *     offset index | CRC-32C | time index | CRC-32C | ... | last index | CRC-32C | CRC-32C of the manifest
  */

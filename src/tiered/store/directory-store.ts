@@ -44,7 +44,16 @@ export class DirectoryStore implements ObjectStore {
     const name = `${uploadTag(path)}-${clock.wallMs()}-${random.bytes(8).toString('hex')}`;
     const temporary = join(dirname(path), UPLOADS, name);
     const step = <T>(work: () => Promise<T>): Promise<T> => this.call(this.writes, 'write', key, work);
-    const file = await step(() => this.create(temporary));
+    const file = await this.call(this.writes, 'write', key, async commit => {
+      const created = await this.create(temporary);
+      try {
+        commit();
+      } catch (error) {
+        await created.close();
+        throw error;
+      }
+      return created;
+    });
     // A call that was given up may still use the file, and its descriptor must not be reused before that call ends.
     let lastUse: Promise<unknown> = Promise.resolve();
     const use = (work: () => Promise<void>): Promise<void> =>

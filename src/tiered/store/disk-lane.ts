@@ -20,8 +20,8 @@ export class DiskLane {
   }
 
   /**
-   * `work` may go on after the promise has rejected. Before it writes to the caller's memory it calls `commit`, which
-   * throws in that case, and else makes the promise wait for `work` without a limit.
+   * `work` may go on after the promise has rejected. Before it writes to the caller's memory or hands over a file, it
+   * calls `commit`. That throws if the promise has rejected, and else makes it wait for `work` without a limit.
    */
   run<T>(work: (commit: () => void) => Promise<T>): Promise<T> {
     if (this.isClosed) return Promise.reject(new Error('the store is closed'));

@@ -48,7 +48,7 @@ export interface ObjectStore {
   remove(keys: readonly string[]): Promise<void>;
   /** Removes all objects and unfinished uploads whose keys start with `prefix`, which must end with `/`. */
   removeAll(prefix: string): Promise<void>;
-  /** Starts an upload in parts and aborts it, to test the rights for that. Left out if the store has no such uploads. */
+  /** Starts an upload in parts and aborts it, to test the rights. Left out if the store has no such uploads. */
   tryUnfinishedUpload?(key: string): Promise<void>;
   /** Makes running operations fail, and closes the connections. */
   close(): void;

@@ -215,7 +215,9 @@ export class S3Client {
 
 /** Whether the XML has all of the `element`. An answer that was cut off must not pass as a shorter list. */
 function hasElement(xml: Buffer, element: string): boolean {
-  return xml.includes(`</${element}>`) || new RegExp(`<${element}\\b[^>]*/>`).test(xml.toString('utf8', 0, 1024));
+  return (
+    xml.includes(`</${element}>`) || new RegExp(`<${element}\\b[^>]*/>`).test(xml.toString('utf8', 0, 1024))
+  );
 }
 
 /** Percent-encodes as signature version 4 does. */

@@ -24,7 +24,7 @@ interface OpenUpload {
   readonly uploadId: string;
 }
 
-/** A bucket of Amazon S3, or of a server with its API. It never depends on conditional writes: some servers ignore them. */
+/** A bucket of Amazon S3, or of a server with its API. It uses no conditional writes: some servers ignore them. */
 export class S3Store implements ObjectStore {
   readonly name: string;
   private readonly runtime: Runtime;

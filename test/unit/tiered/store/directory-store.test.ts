@@ -131,7 +131,7 @@ test('a file system that hangs takes two threads, fails its callers in time, and
   disk.hangs = () => true;
   const target = Buffer.alloc(7);
   const operations = [1, 2, 3]
-    .flatMap(() => [store.readRange('a/x', 0, target), store.remove(['a/y'])])
+    .flatMap(() => [store.readRange('a/x', 0, target), store.put('a/y', CONTENT)])
     .map(failureOf);
   await runtime.pass(60_000);
   expect(disk.hanging).toHaveLength(2);
