@@ -90,7 +90,7 @@ export class Tab {
     for (const text of texts) await vi.waitFor(async () => expect(await shown()).toMatch(text), PATIENCE_MS);
   }
 
-  /** Checks what is shown now: no serious finding of axe in light and dark, and no sideways scroll in a narrow window. */
+  /** Expects no serious finding of axe in light and dark, and no sideways scroll in a narrow window. */
   async inspect(): Promise<void> {
     const { page } = this;
     await expect.poll(() => this.front.locator('.loading').count()).toBe(0);

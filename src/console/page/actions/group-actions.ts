@@ -50,7 +50,11 @@ function ResetForm({ topics }: { topics: string[] }): View {
       ${['-', '+'].includes(target) && field({ name: 'shift', label: 'Number of offsets', input: digits })}
     </div>
     <div class="fields">
-      ${field({ name: 'topic', label: 'Topic', choices: [['', 'All topics of the group'], ...topics.map(name => [name, name] as const)] })}
+      ${field({
+        name: 'topic',
+        label: 'Topic',
+        choices: [['', 'All topics of the group'], ...topics.map(name => [name, name] as const)],
+      })}
       ${field({ name: 'partitions', label: 'Partitions', input: PARTITIONS })}
     </div>`;
 }

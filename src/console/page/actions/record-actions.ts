@@ -43,7 +43,11 @@ export function ProduceDialog({ topic, partitions }: { topic: string; partitions
     ${field({ name: 'value', label: 'Value', rows: 7, input: { disabled: encoding === 'null' } })}
     <div class="fields">
       ${field({ name: 'encoding', label: 'Kind of value', choices: ENCODINGS, input: { onChange } })}
-      ${field({ name: 'partition', label: 'Partition', input: { type: 'number', min: 0, max: partitions - 1, placeholder: 'Chosen by the key' } })}
+      ${field({
+        name: 'partition',
+        label: 'Partition',
+        input: { type: 'number', min: 0, max: partitions - 1, placeholder: 'Chosen by the key' },
+      })}
     </div>
     ${field({ name: 'headers', label: 'Headers', rows: 2, hint: 'Optional. One name=value in each line.' })}`;
   return dialog({ title: `Produce to ${topic}`, body, submit: { label: 'Produce', run } });

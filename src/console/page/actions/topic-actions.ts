@@ -21,7 +21,12 @@ export function CreateTopicDialog(): View {
   };
   const number = { type: 'number', min: 1, placeholder: "The cluster's default" };
   const body = html`
-    ${field({ name: 'topic', label: 'Name', hint: 'Letters, digits, dots, hyphens and underscores.', input: { required: true } })}
+    ${field({
+      name: 'topic',
+      label: 'Name',
+      hint: 'Letters, digits, dots, hyphens and underscores.',
+      input: { required: true },
+    })}
     <div class="fields">
       ${field({ name: 'partitions', label: 'Partitions', input: number })}
       ${field({ name: 'replicas', label: 'Replicas', input: number })}

@@ -36,19 +36,23 @@ export function RecordDetail({ record: given, isFromList, needle }: RecordDetail
 
   const part = (title: string, name: 'key' | 'value', shown: ShownBytes | null, absent: string): View => {
     if (shown === null) return html`<div class="row part"><b>${title}</b>${muted(absent)}</div>`;
+    const cutNote = more
+      ? 'Only the beginning is shown.'
+      : 'The rest is too large to show: download the bytes.';
     const download = downloadLink('GET /api/record-bytes', { ...place, part: name });
     return html`<div class="stack tight">
       <div class="row part">
         <b>${title}</b>${badge(shown.format)}${shown.schema}${muted(size(shown.bytes))}
         <span class="push">
           ${!shown.cut && copyButton(`Copy ${name}`, shown.text)}
-          <a class="button quiet" download href=${download} aria-label="Download the ${name}" title="Download the bytes">
+          <a class="button quiet" download href=${download}
+            aria-label="Download the ${name}" title="Download the bytes">
             ${icon('download')}
           </a>
         </span>
       </div>
       ${shown.problem !== null && notice('warn', prose(shown.problem))}
-      ${shown.cut && html`<div class="row">${more}${muted(more ? 'Only the beginning is shown.' : 'The rest is too large to show: download the bytes.')}</div>`}
+      ${shown.cut && html`<div class="row">${more}${muted(cutNote)}</div>`}
       <pre class="text-block" tabindex="0">${inFull(shown, needle)}${shown.cut && '…'}</pre>
     </div>`;
   };
@@ -71,7 +75,10 @@ export function RecordDetail({ record: given, isFromList, needle }: RecordDetail
     <div class="stack">
       ${part('Key', 'key', key, 'None')}${pairs(facts)}
       ${headers.length > 0 && html`<div class="stack tight"><b>Headers</b>${pairs(headerRows)}</div>`}
-      ${areHeadersCut && html`<div class="row">${more}${moreHeaders > 0 && muted(`${counted(moreHeaders, 'header')} left out.`)}</div>`}
+      ${
+        areHeadersCut &&
+        html`<div class="row">${more}${moreHeaders > 0 && muted(`${counted(moreHeaders, 'header')} left out.`)}</div>`
+      }
       <div class="row">
         ${!readOnly && button('Send again', () => open(h(ResendDialog, { records: [record] })), { icon: 'again' })}
         ${copyButton('Copy link', location.origin + recordLink(place, chosenFormats()), 'link')}
@@ -83,7 +90,8 @@ export function RecordDetail({ record: given, isFromList, needle }: RecordDetail
 
 function headerValue(shown: ShownBytes | null, needle: Needle): View {
   if (shown === null) return muted('null');
-  return html`<code>${inFull({ ...shown, json: false }, needle)}${shown.cut && '…'}</code> ${shown.format === 'hex' && badge('hex')}`;
+  const text = inFull({ ...shown, json: false }, needle);
+  return html`<code>${text}${shown.cut && '…'}</code> ${shown.format === 'hex' && badge('hex')}`;
 }
 
 function originLink({ topic, partition, offset }: NonNullable<ShownRecord['origin']>): View {

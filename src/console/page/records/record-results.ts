@@ -52,7 +52,12 @@ export function RecordResults({ request, isSearch, tools, none }: RecordResultsP
     <div class="card-head row">
       ${tools}
       <div class="row push">
-        ${ticked.length > 0 && button(`Send ${ticked.length} again`, () => open(h(ResendDialog, { records: ticked })), { icon: 'again' })}
+        ${
+          ticked.length > 0 &&
+          button(`Send ${ticked.length} again`, () => open(h(ResendDialog, { records: ticked })), {
+            icon: 'again',
+          })
+        }
         ${iconButton('again', 'Read again', reload)}
         ${button('Export', () => open(exportDialog(request, scope)), { icon: 'download' })}
         ${button('Live', toggleLive, { icon: isLive ? 'pause' : 'play', pressed: isLive, disabled: !canFollow })}
@@ -61,7 +66,10 @@ export function RecordResults({ request, isSearch, tools, none }: RecordResultsP
     ${isSearch && searchStatus(search)}${gaps(search)}
     ${search.problem && failure(search.problem, search.resume)}
     ${isLive && (live.problem ? failure(live.problem, reload) : liveStatus(live))}
-    ${records.length > 0 && recordTable({ records, needle, selection: readOnly ? undefined : { records: ticked, change } })}
+    ${
+      records.length > 0 &&
+      recordTable({ records, needle, selection: readOnly ? undefined : { records: ticked, change } })
+    }
     ${records.length === 0 && (isOver ? none : !isSearch && search.phase === 'running' && loading())}
     ${records.length > 0 && footer(search, records.length, hasGap)}
   </section>`;
@@ -81,6 +89,10 @@ function footer({ phase, progress, end, resume }: Search, shown: number, hasGap:
   const hasMore = isRunning || (progress?.cursor && end?.outcome !== 'incomplete');
   return html`<div class="card-foot row">
     ${counted(shown, 'record')}${end?.outcome === 'complete' && '. There are no more.'}
-    ${hasMore && html`<button type="button" class="button push" aria-disabled=${isRunning} onClick=${() => isRunning || resume()}>Show more</button>`}
+    ${
+      hasMore &&
+      html`<button type="button" class="button push" aria-disabled=${isRunning}
+        onClick=${() => isRunning || resume()}>Show more</button>`
+    }
   </div>`;
 }

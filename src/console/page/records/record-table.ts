@@ -69,7 +69,10 @@ function RecordRow(props: { record: ShownRecord; needle: Needle; box: View; isOp
       <td class="number wide" >${offset}</td>
       <td class="key mono">${oneLine(key, needle)}</td>
       <td class="value mono">
-        ${problem && html`<span class="flag" role="img" aria-label="Not decoded" title=${problem}>${icon('warn', 'warn')}</span>`}
+        ${
+          problem &&
+          html`<span class="flag" role="img" aria-label="Not decoded" title=${problem}>${icon('warn', 'warn')}</span>`
+        }
         ${oneLine(value, needle)}
       </td>
       <td class="number muted wide">${size((key?.bytes ?? 0) + (value?.bytes ?? 0))}</td>`;
@@ -78,6 +81,7 @@ function RecordRow(props: { record: ShownRecord; needle: Needle; box: View; isOp
   const [, date, clock = time] = time.match(/^(.* )(.*)$/) ?? [];
   // Opening a record pauses the live list, which would push it out of sight.
   const toggle = (): void => changeQuery({ open: !isOpen && idOf(record), live: undefined }, 'replace');
+  const detail = isOpen && h(RecordDetail, { record, needle, isFromList: true });
   return html`<tr class=${classes(isOpen && 'open')}>
       ${box && html`<td class="tick">${box}</td>`}
       <td class="time">
@@ -88,5 +92,5 @@ function RecordRow(props: { record: ShownRecord; needle: Needle; box: View; isOp
       </td>
       ${cells}
     </tr>
-    ${isOpen && html`<tr class="detail"><td colspan=${box ? 7 : 6}>${h(RecordDetail, { record, needle, isFromList: true })}</td></tr>`}`;
+    ${detail && html`<tr class="detail"><td colspan=${box ? 7 : 6}>${detail}</td></tr>`}`;
 }

@@ -62,7 +62,11 @@ export function SearchView(): View {
   const results =
     topic === undefined
       ? html`<div class="card">
-          ${empty('Find any record', 'Choose a topic and say what to look for. The search reads all partitions to their end, and tells you if it could not.', examples())}
+          ${empty(
+            'Find any record',
+            'Choose a topic and say what to look for. The search reads all partitions to their end, and tells you if it could not.',
+            examples(),
+          )}
         </div>`
       : h(RecordResults, {
           key: runs,

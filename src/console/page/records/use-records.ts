@@ -134,7 +134,7 @@ export interface Live {
 
 const NOT_LIVE: Live = { records: [], isConnected: false, skipped: 0 };
 
-/** Collects the records that arrive after `cursor`, while there is one. They stay until `request` or `round` changes. */
+/** Collects records after `cursor`, while there is one. They stay until `request` or `round` changes. */
 export function useLive(request: SearchRequest, round: string, cursor: string | undefined): Live {
   const key = JSON.stringify(request) + round;
   const [live, setLive] = useStateOf(key, NOT_LIVE);

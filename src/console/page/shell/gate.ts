@@ -97,9 +97,16 @@ function loginForm(
       <h1>Log in</h1>
       <p class="muted">Use your Kafka login. The cluster's ACLs decide what you can see and do.</p>
     </div>
-    ${field({ name: 'user', label: 'User', input: { required: true, autocomplete: 'username', autocapitalize: 'none' } })}
+    ${field({
+      name: 'user',
+      label: 'User',
+      input: { required: true, autocomplete: 'username', autocapitalize: 'none' },
+    })}
     ${field({ name: 'password', label: 'Password', input: password })}
-    ${mechanisms.length > 1 && field({ name: 'mechanism', label: 'Mechanism', choices: mechanisms.map(name => [name, name]) })}
+    ${
+      mechanisms.length > 1 &&
+      field({ name: 'mechanism', label: 'Mechanism', choices: mechanisms.map(name => [name, name]) })
+    }
     ${remark}
     <button class="button primary" aria-disabled=${isBusy}>Log in</button>
   </form>`;

@@ -61,7 +61,11 @@ export function currentView(): View {
     default:
       return html`${heading({ title: 'No such page' })}
         <div class="card">
-          ${empty('The console has nothing at this address', 'The link may be cut off.', html`<a class="button" href="/">Show the cluster</a>`)}
+          ${empty(
+            'The console has nothing at this address',
+            'The link may be cut off.',
+            html`<a class="button" href="/">Show the cluster</a>`,
+          )}
         </div>`;
   }
 }

@@ -7,7 +7,7 @@ import { pairs } from '../ui/parts.ts';
 import { JumpDialog } from './jump-dialog.ts';
 import { SECTIONS } from './sections.ts';
 
-/** Acts on the keys that {@link shortcutsDialog} lists. In a field, letters are text; in a dialog, no shortcut works. */
+/** Acts on the keys that {@link shortcutsDialog} lists. Letters are no shortcuts in a field or a dialog. */
 export function useShortcuts(open: (dialog: View) => void): void {
   useEffect(() => {
     let isAfterG = false;

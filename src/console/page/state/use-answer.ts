@@ -3,7 +3,7 @@ import type { Problem } from '../../api.ts';
 import { useFrame } from './frame.ts';
 import { ask, type JsonRoute, problemOf, type RequestOf, type ResponseOf } from './requests.ts';
 
-/** While the first request is under way, both `data` and `problem` are missing. After a failed refresh, both are there. */
+/** Before the first answer, `data` and `problem` are missing. After a failed refresh, both are there. */
 export interface Answer<Data> {
   readonly data?: Data | undefined;
   readonly problem?: Problem | undefined;

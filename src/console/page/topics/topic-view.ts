@@ -49,7 +49,8 @@ export function TopicView({ topic }: { topic: string }): View {
 
 function missing(topic: string): View {
   const all = html`<a class="button" href="/topics">Show all topics</a>`;
-  return html`<div class="card">${empty('There is no such topic', 'It may have been deleted, or the name has a typo.', all)}</div>
+  const text = empty('There is no such topic', 'It may have been deleted, or the name has a typo.', all);
+  return html`<div class="card">${text}</div>
     ${h(WhyCard, { question: { question: 'topic', topic } })}`;
 }
 

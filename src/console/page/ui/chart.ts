@@ -72,7 +72,9 @@ function Chart({ title, measure, history }: ChartProps): View {
     <div class="plot ${colour}" onPointerMove=${onPointerMove} onPointerLeave=${() => setPointer(undefined)}>
       ${isDrawn ? drawing : html`<p>${whyBlank(history)}</p>`}
     </div>
-    <div class="axis"><span>${isDrawn ? clockTime(start) : '\u00a0'}</span><span>${isDrawn && clockTime(end)}</span></div>
+    <div class="axis">
+      <span>${isDrawn ? clockTime(start) : '\u00a0'}</span><span>${isDrawn && clockTime(end)}</span>
+    </div>
   </figure>`;
 }
 

@@ -63,7 +63,8 @@ function shownValue({ name, value, sensitive }: ConfigEntry): View {
   const amount = Number(value);
   const isLarge = Number.isSafeInteger(amount) && amount >= 1000;
   const unit = [name.endsWith('.ms') && duration, name.endsWith('.bytes') && size].find(Boolean);
-  return html`<code>${breakable(value)}</code> ${isLarge && unit && muted(` ${unit(amount)}`.replaceAll(' ', '\u00a0'))}`;
+  const meaning = isLarge && unit && muted(` ${unit(amount)}`.replaceAll(' ', '\u00a0'));
+  return html`<code>${breakable(value)}</code> ${meaning}`;
 }
 
 /** Lets a line end after a dot or a comma. */

@@ -96,7 +96,9 @@ export function picker(
   onChange: (value: string) => void,
 ): View {
   return html`<select aria-label=${label} title=${label} value=${value}
-    onChange=${(event: Event) => onChange((event.target as HTMLSelectElement).value)}>${options(choices, value)}</select>`;
+    onChange=${(event: Event) => onChange((event.target as HTMLSelectElement).value)}>
+    ${options(choices, value)}
+  </select>`;
 }
 
 /** A list of a toolbar that sets one parameter of the URL. */

@@ -5,8 +5,8 @@ import { type ComponentChildren, h } from 'preact';
 export type View = ComponentChildren;
 
 /**
- * Builds elements from a template. The compiler cannot check a template, so components are placed with `h`, which checks
- * their properties, and never with a tag.
+ * Builds elements from a template. The compiler cannot check a template, so components are placed with `h`, which
+ * checks their properties, and never with a tag.
  */
 export const html: (strings: TemplateStringsArray, ...values: unknown[]) => View = htm.bind(h);
 

@@ -19,7 +19,7 @@ export interface Order<Sort extends string> {
   change(sort: Sort, descending: boolean): void;
 }
 
-/** The main link of a row: a click anywhere in the row follows it, and the keys `j` and `k` step through these links. */
+/** The main link of a row: a click in the row follows it, and the keys `j` and `k` step through these links. */
 export function rowLink(href: string, text: View): View {
   return html`<a data-row href=${href}>${text}</a>`;
 }

@@ -65,7 +65,8 @@ export function WhyCard({ question }: { question: Question }): View {
 function explained({ answers, advice, causes, notes }: Explanation, isJournalOpen: boolean): View {
   const entries = causes.toReversed().map(({ time, broker, subject, message, details }) => {
     const facts = [`broker ${broker}`, subject, ...details.map(([name, value]) => `${name}: ${value}`)];
-    return html`<li><p>${message}</p><small class="muted">${[localTime(time).slice(0, 19), ...facts].join(' · ')}</small></li>`;
+    const line = [localTime(time).slice(0, 19), ...facts].join(' · ');
+    return html`<li><p>${message}</p><small class="muted">${line}</small></li>`;
   });
   const journal = html`<details open=${isJournalOpen}>
     <summary>The brokers' journals, newest first</summary><ul class="journal stack">${entries}</ul>
