@@ -102,10 +102,13 @@ export class LogTier {
     const { log } = this;
     const { local, offsets, queries } = this.parts;
     local.checkOnline();
-    if (target === ListOffsetsTimestamp.LATEST_TIERED) return latestTiered(log, log.remote);
-    if (target === ListOffsetsTimestamp.EARLIEST_PENDING_UPLOAD)
-      return earliestPendingUpload(log, log.remote);
     const bound = offsets.upperBound(isolation);
+    const { LATEST_TIERED, EARLIEST_PENDING_UPLOAD } = ListOffsetsTimestamp;
+    if (target === LATEST_TIERED || target === EARLIEST_PENDING_UPLOAD) {
+      const edge = (target === LATEST_TIERED ? latestTiered : earliestPendingUpload)(log, log.remote);
+      // As in Apache Kafka, a consumer is not told an offset that it cannot read yet.
+      return isolation === 'logEnd' || edge.offset < bound ? edge : undefined;
+    }
     let found = await queries.fetchOffsetByTimestamp(target, 'logEnd');
     if (log.logStartOffset < log.localLogStartOffset)
       found = await bestOfBoth(this.readableRemote(), target, found);
