@@ -1,3 +1,4 @@
+import type { Offset } from '../../../base/int64.ts';
 import type { PartitionTier } from '../../../client/admin/tier.ts';
 import { printTable } from '../../frame/output.ts';
 import { bytesText } from '../../frame/text-table.ts';
@@ -13,9 +14,9 @@ export function printTier(context: ToolContext, topic: string, partitions: reado
     ['partition', 'log start', 'local start', 'copied up to', 'in the tier', 'to copy'],
     partitions.map(each => [
       each.partition,
-      String(each.logStartOffset ?? UNKNOWN),
-      String(each.localStartOffset ?? UNKNOWN),
-      each.lastCopiedOffset === -1 ? 'nothing' : String(each.lastCopiedOffset ?? UNKNOWN),
+      offsetCell(each.logStartOffset),
+      offsetCell(each.localStartOffset),
+      each.lastCopiedOffset === -1 ? 'nothing' : offsetCell(each.lastCopiedOffset),
       amountText(each.remoteBytes, each.remoteSegments),
       amountText(each.copyLagBytes, each.copyLagSegments),
     ]),
@@ -26,6 +27,10 @@ export function printTier(context: ToolContext, topic: string, partitions: reado
   context.print(`${topic}-${first.partition}: ${first.problem}`);
   if (troubled.length > 1)
     context.print(`${troubled.length} partitions have a problem: 'odradek why tier ${topic}' explains them.`);
+}
+
+function offsetCell(offset: Offset | null): string | number {
+  return typeof offset === 'number' ? offset : String(offset ?? UNKNOWN);
 }
 
 function amountText(bytes: number | null, segments: number | null): string {
