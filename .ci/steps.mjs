@@ -84,12 +84,7 @@ const GATE = [
     name: 'package',
     summary: 'the package, installed outside the checkout',
     limitMinutes: 10,
-    concerns: [
-      ...PROGRAMS,
-      'bin/',
-      'config/',
-      'test/released/package-install',
-    ],
+    concerns: [...PROGRAMS, 'bin/', 'config/', 'test/released/package-install'],
     ...checks({ paths: ['test/released/package-install'] }),
   },
 ];
@@ -169,7 +164,9 @@ const FULL = [
     summary: `the tier with S3 servers and with Apache Kafka, the restore, and ${TIERED_SIMULATION_SEEDS} seeds of the simulator`,
     limitMinutes: 25,
     concerns: [...BROKER, ...sources('nodes'), ...tests('tiered', 'simulation')],
-    ...checks({ paths: ['test/tiered/'] }, (run, seed) => simulate(run, seed, TIERED_SIMULATION_SEEDS, '--tiered')),
+    ...checks({ paths: ['test/tiered/'] }, (run, seed) =>
+      simulate(run, seed, TIERED_SIMULATION_SEEDS, '--tiered'),
+    ),
   },
   {
     name: 'console',

@@ -90,8 +90,8 @@ export function batchJob(records: Buffer, config: ValidatorConfig): BatchJob | u
  * busy with such work. The validator finds the results with `scannedBatch`. A worker only confirms valid batches: the
  * validator checks every other batch itself, so its answer does not depend on the load.
  *
- * While the workers are full, requests wait in a queue, and the event loop takes one of them in each of its turns. Short
- * turns let it refill the workers in time, so all cores stay busy.
+ * While the workers are full, requests wait in a queue, and the event loop takes one of them in each of its turns.
+ * Short turns let it refill the workers in time, so all cores stay busy.
  */
 export class BatchOffloader {
   private readonly runtime: Pick<Runtime, 'clock' | 'executor' | 'timers'>;

@@ -43,7 +43,9 @@ export interface ScanBatchInput {
   readonly records: Uint8Array;
   readonly maxDecompressedBytes: number;
   readonly target?: Recompression | undefined;
-  /** Default true, which saves the decompression of a damaged batch. The validator verifies the checksum in any case. */
+  /**
+   * Default true, which saves the decompression of a damaged batch. The validator verifies the checksum in any case.
+   */
   readonly checksCrc?: boolean;
 }
 

@@ -1,3 +1,4 @@
+import { countWhile } from '../../base/count-while.ts';
 import { add64, compare64, diff64, type LeaderEpoch, max64, type Offset } from '../../base/int64.ts';
 import type { LogConfig } from '../../config/log-config.ts';
 import type { ClosedSegment } from '../../log/segment-copy.ts';
@@ -87,16 +88,8 @@ function certainBytes(ranges: SizedRange[]): (offset: Offset) => number {
     .filter(({ baseOffset, nextOffset }) => baseOffset < nextOffset)
     .sort((a, b) => compare64(a.baseOffset, b.baseOffset));
   const sums = new Float64Array(sorted.length + 1);
-  const bytesFrom = (offset: Offset): number => {
-    let low = 0;
-    let high = sorted.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (sorted[middle]!.baseOffset < offset) low = middle + 1;
-      else high = middle;
-    }
-    return sums[low]!;
-  };
+  const bytesFrom = (offset: Offset): number =>
+    sums[countWhile(sorted.length, slot => sorted[slot]!.baseOffset < offset)]!;
   for (let slot = sorted.length - 1; slot >= 0; slot--) {
     const { sizeInBytes, nextOffset } = sorted[slot]!;
     sums[slot] = Math.max(sums[slot + 1]!, sizeInBytes + bytesFrom(nextOffset));

@@ -177,7 +177,9 @@ export class RemoteReader {
     return this.indexes.use(`${segment.id} ${kind}`, download, index => index);
   }
 
-  /** Returns the error that names a damaged segment, and forgets the segment, so that the next read downloads it again. */
+  /**
+   * Returns the error that names a damaged segment, and forgets the segment, so that the next read downloads it again.
+   */
   async damaged(segment: RemoteSegment, problem: string): Promise<StoreError> {
     const { name } = await this.open(segment);
     this.forget(segment);

@@ -3,6 +3,7 @@ import { Errors, KafkaError } from '../../../../src/protocol/errors.ts';
 import type { CatalogRecord } from '../../../../src/tiered/catalog/catalog-records.ts';
 import { SegmentState } from '../../../../src/tiered/remote-segment.ts';
 import { brokerConfig } from '../../../support/broker-config.ts';
+import type { StoreFault } from '../../../support/memory-store.ts';
 import { batchOf, markerOf } from '../../log/log-fixture.ts';
 import { BATCH_BYTES, TieredCluster, texts } from './manager-fixture.ts';
 
@@ -24,6 +25,26 @@ describe('a leader', () => {
     expect(cluster.managers.get(2)!.totals.copiedSegments).toBe(0);
     expect(cluster.status(2)).toMatchObject({ remoteSegments: 2, remoteBytes: 20 * BATCH_BYTES });
   });
+
+  test.each(['they are back', 'their records are deleted'])(
+    'copies nothing into a store that lacks the earlier segments, until %s',
+    async remedy => {
+      const cluster = await TieredCluster.open([1]);
+      await cluster.writeSegments(2);
+      await cluster.rounds(2);
+      const unmounted = new Map(cluster.bucket.objects);
+      cluster.bucket.objects.clear();
+      await cluster.writeSegments(1);
+      await cluster.rounds(3);
+      expect(cluster.bucket.keys()).toEqual([]);
+      expect(cluster.status(1).problem).toMatch(/mounted.*delete the records below offset 20/);
+      if (remedy === 'they are back')
+        for (const [key, bytes] of unmounted) cluster.bucket.objects.set(key, bytes);
+      else cluster.broker(1).log.maybeIncrementLogStartOffset(20, 'DeleteRecords');
+      await cluster.run(10_000);
+      expect(cluster.finished.at(-1)).toBe('20-29');
+    },
+  );
 
   test('copies no segment with an open transaction', async () => {
     const cluster = await TieredCluster.open([1]);
@@ -142,8 +163,8 @@ describe('an attempt that does not finish', () => {
     const cluster = await TieredCluster.open([1], { retentionBytes: 45 * BATCH_BYTES });
     await cluster.writeSegments(2);
     await cluster.rounds(1);
-    cluster.bucket.fault = ({ operation }) =>
-      operation === 'put' ? { loseAnswer: true } : { fail: 'unavailable' };
+    const faults: Record<string, StoreFault> = { put: { loseAnswer: true }, remove: { fail: 'unavailable' } };
+    cluster.bucket.fault = ({ operation }) => faults[operation];
     await cluster.writeSegments(2);
     await cluster.run(6_000);
     expect(cluster.segments.length).toBeGreaterThan(6);
