@@ -12,15 +12,15 @@ const value = fc.oneof(
 );
 
 /** The result, or the message of the error. */
-function outcome(action) {
+function outcome(action: () => unknown): unknown {
   try {
     return action();
   } catch (error) {
-    return error.message;
+    return (error as Error).message;
   }
 }
 
-test.each(['readInt16BE', 'readInt32BE', 'readUInt32BE'])(
+test.each(['readInt16BE', 'readInt32BE', 'readUInt32BE'] as const)(
   '%s gives the results and errors of Buffer',
   name => {
     fc.assert(
@@ -32,7 +32,7 @@ test.each(['readInt16BE', 'readInt32BE', 'readUInt32BE'])(
   },
 );
 
-test.each(['writeInt16BE', 'writeInt32BE'])('%s gives the bytes and errors of Buffer', name => {
+test.each(['writeInt16BE', 'writeInt32BE'] as const)('%s gives the bytes and errors of Buffer', name => {
   fc.assert(
     fc.property(bytes, position, value, (content, at, number) => {
       const [ours, theirs] = [Buffer.from(content), Buffer.from(content)];

@@ -7,7 +7,7 @@ import { batchesOf } from '../../../../src/record/record-batch.ts';
 import { RecordBatchBuilder } from '../../../../src/record/record-batch-builder.ts';
 import { CHUNK_BYTES, RemoteReader } from '../../../../src/tiered/read/remote-reader.ts';
 import { ReplicaRemoteLog } from '../../../../src/tiered/read/replica-remote-log.ts';
-import { SegmentState } from '../../../../src/tiered/remote-segment.ts';
+import { type RemoteSegment, SegmentState } from '../../../../src/tiered/remote-segment.ts';
 import { StoreError } from '../../../../src/tiered/store/object-store.ts';
 import { brokerConfig } from '../../../support/broker-config.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
@@ -46,13 +46,13 @@ function setUp(configLines = '') {
     store.requests.push(what);
     await store.before?.();
   };
-  const open = async ({ id, startOffset }) => ({
+  const open = async ({ id, startOffset }: RemoteSegment) => ({
     name: `store/${startOffset}.log`,
     read: async (target: Buffer, position: number) => {
       await request(`${startOffset}@${position / CHUNK_BYTES}`);
       stored.get(id).log.copy(target, 0, position, position + target.length);
     },
-    index: async kind => {
+    index: async (kind: string) => {
       await request(`${startOffset} ${kind}`);
       return stored.get(id)[kind] && Buffer.from(stored.get(id)[kind]);
     },
@@ -178,7 +178,7 @@ describe('a read from the tier', () => {
     add(0, 3, batches(0, 4));
     add(10, 13, batches(10, 14));
     await expect(read(4)).rejects.toMatchObject({ code: Errors.KAFKA_STORAGE_ERROR });
-    expect(logger.entries[0]!.fields.reason).toMatch(/offsets 4 to 9.*continue at offset 10/);
+    expect(logger.entries[0]!.fields?.['reason']).toMatch(/offsets 4 to 9.*continue at offset 10/);
     expect((await read(10)).bases).toEqual([10, 12]);
   });
 
@@ -225,7 +225,7 @@ describe('a damaged object', () => {
         // A lower leader epoch is what a log without its epoch file legitimately has.
         if (bit === 1 && isLeaderEpoch(at)) continue;
         const { add, readAll } = setUp();
-        add(0, 5, batches(0, 6, 1)).log[at] ^= bit;
+        add(0, 5, batches(0, 6, 1)).log[at]! ^= bit;
         const { bytes, error } = await readAll(from);
         const good = whole.subarray((from / 2) * (whole.length / 3));
         expect(bytes, `byte ${at}`).toEqual(good.subarray(0, bytes.length));
@@ -238,9 +238,9 @@ describe('a damaged object', () => {
   test('is downloaded again, so that a good copy helps at once', async () => {
     const { add, readAll } = setUp();
     const { log } = add(0, 5, batches(0, 6));
-    log[100] ^= 1;
+    log[100]! ^= 1;
     expect((await readAll()).error).toBeDefined();
-    log[100] ^= 1;
+    log[100]! ^= 1;
     expect(await readAll()).toEqual({ bytes: log, error: undefined });
   });
 
@@ -250,9 +250,9 @@ describe('a damaged object', () => {
     store.before = () => reader.forget({ id: '' });
     for (let at = 0; at < offsets.length; at++) {
       for (const bit of [1, 2, 0x40]) {
-        offsets[at] ^= bit;
+        offsets[at]! ^= bit;
         for (const from of [4, 9]) expect((await read(from)).bases[0]).toBe(from - (from % 2));
-        offsets[at] ^= bit;
+        offsets[at]! ^= bit;
       }
     }
   });
