@@ -1,6 +1,12 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { readInt16BE, readInt32BE, readUInt32BE, writeInt16BE, writeInt32BE } from '../../../src/base/big-endian.ts';
+import {
+  readInt16BE,
+  readInt32BE,
+  readUInt32BE,
+  writeInt16BE,
+  writeInt32BE,
+} from '../../../src/base/big-endian.ts';
 
 const bigEndian = { readInt16BE, readInt32BE, readUInt32BE, writeInt16BE, writeInt32BE };
 const bytes = fc.uint8Array({ maxLength: 8 });
