@@ -64,7 +64,10 @@ export class PartitionCopier {
     const isTransactional = hasTransactions(log);
     const lineage = log.isTiered ? (round.lineageOf(log) ?? ('not-loaded' as const)) : undefined;
     if (lineage === 'not-loaded' && previous === undefined && log.segments.size > 1)
-      throw new KafkaError(Errors.REPLICA_NOT_AVAILABLE, 'it is not known yet which segments are in the tier');
+      throw new KafkaError(
+        Errors.REPLICA_NOT_AVAILABLE,
+        'it is not known yet which segments are in the tier',
+      );
     const request = { log, lineage, highWatermark, isTransactional, previous, missing: round.missing };
     const planAt = (level: number): CopyPlan => planCopy({ ...request, level, nowMs: round.capturedMs });
     let plan = planAt(round.level);

@@ -1,5 +1,13 @@
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect } from 'vitest';
@@ -109,7 +117,9 @@ export class RestoreSite {
 export function filesIn(directory: string): string[] {
   if (!existsSync(directory)) return [];
   return readdirSync(directory, { withFileTypes: true })
-    .flatMap(entry => (entry.isDirectory() ? filesIn(join(directory, entry.name)) : [join(directory, entry.name)]))
+    .flatMap(entry =>
+      entry.isDirectory() ? filesIn(join(directory, entry.name)) : [join(directory, entry.name)],
+    )
     .sort();
 }
 
@@ -123,7 +133,9 @@ export function contentOf(directory: string): string[] {
 export function manifestsIn(store: string): { path: string; brokerId: number; capturedMs: number }[] {
   return filesIn(join(store, 'odradek/backup')).flatMap(path => {
     const [, brokerId, capturedMs] = /\/manifests\/(\d+)-\d+-(\d+)$/.exec(path) ?? [];
-    return brokerId === undefined ? [] : [{ path, brokerId: Number(brokerId), capturedMs: Number(capturedMs) }];
+    return brokerId === undefined
+      ? []
+      : [{ path, brokerId: Number(brokerId), capturedMs: Number(capturedMs) }];
   });
 }
 
@@ -145,7 +157,8 @@ export async function readCommitted(client: ClusterClient, topic: string): Promi
   const records: ReadRecord[] = [];
   const deadlineMs = Date.now() + 60_000;
   while (reader.next.some(({ partition, offset }) => offset < ends[partition]!.offset)) {
-    if (Date.now() > deadlineMs) throw new Error(`${topic} cannot be read to its end: a transaction may be open`);
+    if (Date.now() > deadlineMs)
+      throw new Error(`${topic} cannot be read to its end: a transaction may be open`);
     for (const record of await reader.poll(50)) records.push(record);
   }
   return records;

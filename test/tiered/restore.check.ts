@@ -5,7 +5,11 @@ import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, expect, test } from 'vitest';
 import { createTopics, listPartitions } from '../../src/client/admin/topics.ts';
 import { type ClusterClient, topLevel } from '../../src/client/cluster/cluster-client.ts';
-import { askCoordinator, CoordinatorKind, takeTransactionalId } from '../../src/client/cluster/coordinator.ts';
+import {
+  askCoordinator,
+  CoordinatorKind,
+  takeTransactionalId,
+} from '../../src/client/cluster/coordinator.ts';
 import { committedOffsets } from '../../src/client/cluster/group-offsets.ts';
 import { LATEST, positionsAt } from '../../src/client/cluster/list-offsets.ts';
 import { TopicLeaders } from '../../src/client/cluster/topic-leaders.ts';
@@ -55,12 +59,16 @@ const outputsOf = (worker: number, number: number, isCommit: boolean) =>
   }));
 
 async function kafkajsWorker(kafka: Kafka, worker: number): Promise<Worker> {
-  const producer = kafka.producer({ transactionalId: `worker-${worker}`, createPartitioner: Partitioners.DefaultPartitioner });
+  const producer = kafka.producer({
+    transactionalId: `worker-${worker}`,
+    createPartitioner: Partitioners.DefaultPartitioner,
+  });
   await producer.connect();
   return async (number, isCommit) => {
     const open = await producer.transaction();
     // One at a time: if one broker of a batch asks for a retry, kafkajs writes to the others a second time.
-    for (const { topic, ...message } of outputsOf(worker, number, isCommit)) await open.send({ topic, messages: [message] });
+    for (const { topic, ...message } of outputsOf(worker, number, isCommit))
+      await open.send({ topic, messages: [message] });
     const partitions = [{ partition: worker, offset: String(number + 1) }];
     await open.sendOffsets({ consumerGroupId: 'workers', topics: [{ topic: 'input', partitions }] });
     await (isCommit ? open.commit() : open.abort());
@@ -74,14 +82,24 @@ async function versionTwoWorker(client: ClusterClient, worker: number): Promise<
   let { producerId, producerEpoch } = await takeTransactionalId(client, transactionalId, 'begin', 60_000);
   return async (number, committed) => {
     for (const { topic, partition, key, value } of outputsOf(worker, number, committed)) {
-      const builder = new RecordBatchBuilder({ producerId, producerEpoch, baseSequence: 0, isTransactional: true });
+      const builder = new RecordBatchBuilder({
+        producerId,
+        producerEpoch,
+        baseSequence: 0,
+        isTransactional: true,
+      });
       const records = builder.append({ key, value, timestamp: Date.now() }).build();
       const write = async (): Promise<number> => {
         const { responses } = await client.send(
           'write',
           leaders.leaderOf({ topic, partition })!,
           { request: ProduceRequest, response: ProduceResponse },
-          { transactionalId, acks: -1, timeoutMs: 30_000, topicData: [{ name: topic, partitionData: [{ index: partition, records }] }] },
+          {
+            transactionalId,
+            acks: -1,
+            timeoutMs: 30_000,
+            topicData: [{ name: topic, partitionData: [{ index: partition, records }] }],
+          },
           { minVersion: 12, maxVersion: 12 },
         );
         return responses[0]!.partitionResponses[0]!.errorCode;
@@ -121,15 +139,25 @@ test('after the loss of all disks, 1,000 partitions serve again, with whole tran
   });
   await cluster.start();
   const client = site.connect(cluster.bootstrap);
-  const tiered = { 'remote.storage.enable': 'true', 'segment.bytes': '1048576', 'local.retention.bytes': '1' };
+  const tiered = {
+    'remote.storage.enable': 'true',
+    'segment.bytes': '1048576',
+    'local.retention.bytes': '1',
+  };
   await createTopics(client, [
     { name: 'input', partitions: WORKERS },
     { name: 'tiered', partitions: OUTPUTS['tiered'], configs: new Map(Object.entries(tiered)) },
-    { name: 'compacted', partitions: OUTPUTS['compacted'], configs: new Map([['cleanup.policy', 'compact']]) },
+    {
+      name: 'compacted',
+      partitions: OUTPUTS['compacted'],
+      configs: new Map([['cleanup.policy', 'compact']]),
+    },
     { name: 'wide', partitions: OUTPUTS['wide'] },
   ]);
   const inputs = Array.from({ length: WORKERS * INPUT_RECORDS }, (_, index) => index % WORKERS);
-  await new RecordProducer(client, 'input').send(inputs.map(partition => ({ partition, key: null, value: null, timestamp: Date.now() })));
+  await new RecordProducer(client, 'input').send(
+    inputs.map(partition => ({ partition, key: null, value: null, timestamp: Date.now() })),
+  );
   await readCommitted(client, 'wide');
 
   const kafka = new Kafka({
@@ -172,7 +200,8 @@ test('after the loss of all disks, 1,000 partitions serve again, with whole tran
 
   const startedMs = performance.now();
   const files = cluster.nodes.map(({ process }) => process.configFile);
-  const command = (...words: string[]) => runCommand(process.execPath, [join(projectRoot, 'bin/odradek.mjs'), 'cluster', ...words]);
+  const command = (...words: string[]) =>
+    runCommand(process.execPath, [join(projectRoot, 'bin/odradek.mjs'), 'cluster', ...words]);
   const report = JSON.parse((await command('restore', ...files, '--json')).stdout);
   const restoredMs = performance.now() - startedMs;
   await cluster.start();
@@ -181,22 +210,37 @@ test('after the loss of all disks, 1,000 partitions serve again, with whole tran
   expect(partitions).toHaveLength(1_000);
   await positionsAt(restored, partitions, LATEST);
   const servingMs = performance.now() - startedMs;
-  expect(report).toMatchObject({ undoesCommits: true, notCovered: [], stale: [], gaps: [], doubtfulTransactions: [], damaged: [] });
+  expect(report).toMatchObject({
+    undoesCommits: true,
+    notCovered: [],
+    stale: [],
+    gaps: [],
+    doubtfulTransactions: [],
+    damaged: [],
+  });
 
   const counts: number[] = [];
   for (const topic of Object.keys(OUTPUTS)) {
     const keys = (await readCommitted(restored, topic)).map(({ key }) => String(key).split(' ').map(Number));
     workers.forEach((_, worker) => {
-      const numbers = keys.flatMap(([owner, number]) => (owner === worker ? [number!] : [])).sort((a, b) => a - b);
+      const numbers = keys
+        .flatMap(([owner, number]) => (owner === worker ? [number!] : []))
+        .sort((a, b) => a - b);
       counts[worker] ??= numbers.length;
-      expect(numbers, `worker ${worker} in ${topic}`).toEqual(Array.from({ length: counts[worker] }, (_, index) => index));
+      expect(numbers, `worker ${worker} in ${topic}`).toEqual(
+        Array.from({ length: counts[worker] }, (_, index) => index),
+      );
     });
   }
   expect(Math.min(...counts)).toBeGreaterThan(20);
-  const lostMs = Math.max(...counts.map((count, worker) => lostAtMs - (committedAt[worker]![count] ?? lostAtMs)));
+  const lostMs = Math.max(
+    ...counts.map((count, worker) => lostAtMs - (committedAt[worker]![count] ?? lostAtMs)),
+  );
   expect(lostMs).toBeLessThan(120_000);
   const offsets = await committedOffsets(restored, 'workers');
-  expect(counts.slice(0, WORKERS).map((_, worker) => offsets.get(`input-${worker}`)!.offset)).toEqual(counts.slice(0, WORKERS));
+  expect(counts.slice(0, WORKERS).map((_, worker) => offsets.get(`input-${worker}`)!.offset)).toEqual(
+    counts.slice(0, WORKERS),
+  );
 
   const consumer = kafka.consumer({ groupId: 'workers' });
   const firstOffsets: number[] = [];
@@ -210,7 +254,9 @@ test('after the loss of all disks, 1,000 partitions serve again, with whole tran
   await expect.poll(() => firstOffsets).toEqual(counts.slice(0, WORKERS));
   await consumer.disconnect();
   await (await kafkajsWorker(kafka, 0))(counts[0]!, true);
-  await expect.poll(async () => (await committedOffsets(restored, 'workers')).get('input-0')!.offset).toBe(counts[0]! + 1);
+  await expect
+    .poll(async () => (await committedOffsets(restored, 'workers')).get('input-0')!.offset)
+    .toBe(counts[0]! + 1);
 
   expect(contentOf(store)).toEqual(storeBefore);
   await command('take-over', files[0]!, '-b', cluster.bootstrap);
@@ -232,13 +278,26 @@ test('a node comes back from a bucket', async () => {
     bucket.format('server.properties');
     await bucket.start('server.properties');
     const client = bucket.connect(address);
-    const tiered = new Map([['remote.storage.enable', 'true'], ['segment.bytes', '1048576']]);
+    const tiered = new Map([
+      ['remote.storage.enable', 'true'],
+      ['segment.bytes', '1048576'],
+    ]);
     await createTopics(client, [{ name: 'tiered', configs: tiered }, { name: 'plain' }]);
-    const records = Array.from({ length: 1_500 }, (_, index) => ({ key: Buffer.from(`${index}`), value: PAYLOAD, timestamp: Date.now() }));
+    const records = Array.from({ length: 1_500 }, (_, index) => ({
+      key: Buffer.from(`${index}`),
+      value: PAYLOAD,
+      timestamp: Date.now(),
+    }));
     for (const topic of ['tiered', 'plain']) await new RecordProducer(client, topic).send(records);
-    const rehearse = async () => JSON.parse((await bucket.run(`odradek cluster restore server.properties --rehearse --json -b ${address}`)).stdout || '{}');
+    const rehearse = async () =>
+      JSON.parse(
+        (await bucket.run(`odradek cluster restore server.properties --rehearse --json -b ${address}`))
+          .stdout || '{}',
+      );
     const isTiered = expect.toSatisfy((count: number) => count > 5);
-    await expect.poll(rehearse, { interval: 500 }).toMatchObject({ isGood: true, remoteSegments: isTiered, live: { offsetsBehind: 0 } });
+    await expect
+      .poll(rehearse, { interval: 500 })
+      .toMatchObject({ isGood: true, remoteSegments: isTiered, live: { offsetsBehind: 0 } });
     await bucket.stop();
     rmSync(join(bucket.root, 'disk'), { recursive: true });
 

@@ -164,14 +164,18 @@ function seriesOf({ producers, partitions, coordinatorsMs }: TransactionHistory)
 }
 
 /** As a rule, consecutive decisions have one marker each. Takes the start that needs the least difference of clocks. */
-function pair(series: Series): { readonly pairing: readonly Match[]; readonly disputed: readonly Decision[] } {
+function pair(series: Series): {
+  readonly pairing: readonly Match[];
+  readonly disputed: readonly Decision[];
+} {
   const { markers, decisions } = series;
   let best = { start: 0, skewMs: Infinity };
   for (let start = 0; start <= decisions.length; start++) {
     const skewMs = skewFor(series, start);
     if (skewMs < best.skewMs) best = { start, skewMs };
   }
-  if (best.skewMs === Infinity) return { pairing: Array.from(byTime(series), ({ match }) => match), disputed: [] };
+  if (best.skewMs === Infinity)
+    return { pairing: Array.from(byTime(series), ({ match }) => match), disputed: [] };
   const pairing = markers.map((_, index): Match => decisions[best.start + index] ?? 'later');
   return { pairing, disputed: best.skewMs === 0 ? [] : disputedIn(series, pairing) };
 }
@@ -199,7 +203,8 @@ function skewFor({ markers, decisions, partition, knownUntilMs }: Series, start:
   let high = Math.min(CLOCK_SKEW_MS, (after?.completedMs ?? Infinity) - partition.capturedMs);
   for (const [index, marker] of markers.entries()) {
     const decision = decisions[start + index];
-    if (decision === undefined ? isRepeated(marker, decisions.at(-1)) : !agree(marker, decision)) return Infinity;
+    if (decision === undefined ? isRepeated(marker, decisions.at(-1)) : !agree(marker, decision))
+      return Infinity;
     low = Math.max(low, (decision?.decidedMs ?? knownUntilMs) - marker.timeMs);
     high = Math.min(high, (decision?.completedMs ?? Infinity) - marker.timeMs);
     if (low > high) return Infinity;

@@ -44,7 +44,8 @@ export async function readTransactionHistory(
   onRead: () => void,
 ): Promise<TransactionHistory> {
   const startMs = oldestMs - HISTORY_MS;
-  const isOfCoordinator = ({ partition }: PartitionPlan) => partition.topic === InternalTopic.TRANSACTION_STATE;
+  const isOfCoordinator = ({ partition }: PartitionPlan) =>
+    partition.topic === InternalTopic.TRANSACTION_STATE;
   const producers = new Map<ProducerId, ProducerHistory>();
   await mapLimited(plans.filter(isOfCoordinator), READS_AT_ONCE, async plan => {
     for (const [id, history] of await readDecisions(plan, reader, startMs)) producers.set(id, history);
@@ -53,7 +54,9 @@ export async function readTransactionHistory(
   // A decision can wait long for a partition without a leader. Its other partitions have had their markers since.
   const waitingSince = new Map<string, Map<ProducerId, number>>();
   for (const [producerId, { decisions }] of producers) {
-    const waiting = decisions.find(({ decidedMs, completedMs }) => decidedMs < startMs && completedMs >= startMs);
+    const waiting = decisions.find(
+      ({ decidedMs, completedMs }) => decidedMs < startMs && completedMs >= startMs,
+    );
     for (const name of waiting?.partitions ?? [])
       waitingSince.set(name, (waitingSince.get(name) ?? new Map()).set(producerId, waiting!.decidedMs));
   }
@@ -62,10 +65,14 @@ export async function readTransactionHistory(
   await mapLimited(others, READS_AT_ONCE, async plan => {
     const { name, capturedMs, segments } = plan;
     const markers = await readMarkers(plan, reader, startMs, waitingSince.get(name));
-    if (plan.coverage !== 'left-out') partitions.set(name, { capturedMs, hasRemotePart: segments.length > 0, ...markers });
+    if (plan.coverage !== 'left-out')
+      partitions.set(name, { capturedMs, hasRemotePart: segments.length > 0, ...markers });
     onRead();
   });
-  const coordinatorsMs = Math.min(oldestMs, ...plans.filter(isOfCoordinator).map(({ capturedMs }) => capturedMs));
+  const coordinatorsMs = Math.min(
+    oldestMs,
+    ...plans.filter(isOfCoordinator).map(({ capturedMs }) => capturedMs),
+  );
   return { oldestMs, coordinatorsMs, producers, partitions };
 }
 
@@ -79,7 +86,9 @@ async function readMarkers(
   const earliestMs = Math.min(startMs, ...waitingSince.values()) - CLOCK_SKEW_MS;
   // Newer markers than those that are wanted may lie below the base offset, deleted or in the tier.
   let hasAll = plan.baseOffset === 0 || plan.pieces.some(({ capturedMs }) => capturedMs < earliestMs);
-  for (const piece of plan.pieces.filter(({ capturedMs }) => plan.isTransactional && capturedMs >= earliestMs)) {
+  for (const piece of plan.pieces.filter(
+    ({ capturedMs }) => plan.isTransactional && capturedMs >= earliestMs,
+  )) {
     for (const batch of storedBatchesOf(await reader.read(plan.name, piece))) {
       if (!batch.isControlBatch || batch.baseOffset < plan.baseOffset) continue;
       const { producerId, producerEpoch, baseOffset: offset } = batch;
@@ -114,10 +123,14 @@ async function readDecisions(
         if (before?.decisions.at(-1)?.completedMs === Infinity) {
           before.decisions.push({ ...before.decisions.pop()!, completedMs: timeMs });
         }
-        const producer = producers.get(metadata.producerId) ?? { decisions: [], knownUntilMs: plan.capturedMs };
+        const producer = producers.get(metadata.producerId) ?? {
+          decisions: [],
+          knownUntilMs: plan.capturedMs,
+        };
         if (isPrepared(metadata.state)) {
           const { decisions } = producer;
-          while (timeMs < startMs && (decisions[0]?.completedMs ?? timeMs) < timeMs - 2 * CLOCK_SKEW_MS) decisions.shift();
+          while (timeMs < startMs && (decisions[0]?.completedMs ?? timeMs) < timeMs - 2 * CLOCK_SKEW_MS)
+            decisions.shift();
           decisions.push(decisionOf(metadata));
         }
         producers.set(metadata.producerId, producer);

@@ -43,9 +43,14 @@ describe('a manifest', async () => {
   test('with a right checksum over wrong bytes is refused, or names only objects of its folder', async () => {
     await fc.assert(
       fc.asyncProperty(...change, async (position, mask) => {
-        const result = await decodeManifest(framed([changed(unframed(bytes), position, mask)]), noPause).catch(error => error);
+        const result = await decodeManifest(
+          framed([changed(unframed(bytes), position, mask)]),
+          noPause,
+        ).catch(error => error);
         if (result instanceof Error) expect(result).toBeInstanceOf(MalformedError);
-        else for (const { pieces } of result.entries) for (const { object } of pieces) expect(object).toMatch(/^[\d-]+$/);
+        else
+          for (const { pieces } of result.entries)
+            for (const { object } of pieces) expect(object).toMatch(/^[\d-]+$/);
       }),
       { numRuns: 500 },
     );
@@ -62,7 +67,9 @@ describe('a manifest', async () => {
     ['pieces that overlap', entry([piece(0, 5), piece(4, 9)])],
     ['a piece beyond its end', entry([piece(0, 5)], { endOffset: 4 })],
   ])('with %s is refused', async (_, wrong) => {
-    await expect(decodeManifest(await encodeManifest(manifest([wrong]), noPause), noPause)).rejects.toThrow('is invalid');
+    await expect(decodeManifest(await encodeManifest(manifest([wrong]), noPause), noPause)).rejects.toThrow(
+      'is invalid',
+    );
   });
 });
 
@@ -78,7 +85,12 @@ describe('the metadata', async () => {
 
   test('tells a wrong key from damage', () => {
     expect(() => new BackupKey(`${SECRET}y`).decrypt(object)).toThrow(WrongKeyError);
-    fc.assert(fc.property(...change, (at, mask) => void expect(() => key.decrypt(changed(object, at, mask))).toThrow(MalformedError)));
+    fc.assert(
+      fc.property(
+        ...change,
+        (at, mask) => void expect(() => key.decrypt(changed(object, at, mask))).toThrow(MalformedError),
+      ),
+    );
   });
 
   test('is refused after a change that keeps the checksum right, and when it is cut', () => {
@@ -93,7 +105,10 @@ describe('the metadata', async () => {
 describe('the key', () => {
   const { disk, random } = new ManualRuntime();
   const keyOf = (values: Record<string, string>) => {
-    const given = { optionalString: (name: string) => values[name] ?? null, absolutePath: (path: string) => path };
+    const given = {
+      optionalString: (name: string) => values[name] ?? null,
+      absolutePath: (path: string) => path,
+    };
     return backupKeyOf(disk, given as KafkaConfig);
   };
 
@@ -102,7 +117,11 @@ describe('the key', () => {
     ['UTF-16', Buffer.from(`\ufeff${SECRET}\r\n`, 'utf16le')],
   ])('in a file with %s is the same as in the configuration', async (_, content) => {
     disk.replaceFileSync('/key', content);
-    const object = await keyOf({ 'backup.key.file': '/key' })!.encrypt(imageOf([TOPIC_RECORD]), random, noPause);
+    const object = await keyOf({ 'backup.key.file': '/key' })!.encrypt(
+      imageOf([TOPIC_RECORD]),
+      random,
+      noPause,
+    );
     expect(keyOf({ 'backup.key': SECRET })!.decrypt(object).topics.size).toBe(1);
   });
 

@@ -31,7 +31,14 @@ export function entry(pieces: Piece[], more: Partial<PartitionEntry> = {}): Part
 }
 
 export function manifest(entries: PartitionEntry[], more: Partial<Manifest> = {}): Manifest {
-  return { capturedMs: NOW_MS, intervalMs: 30_000, metadataOffset: 10, metadataObject: '1-1-9', entries, ...more };
+  return {
+    capturedMs: NOW_MS,
+    intervalMs: 30_000,
+    metadataOffset: 10,
+    metadataObject: '1-1-9',
+    entries,
+    ...more,
+  };
 }
 
 export const TOPIC_RECORD = metadataRecord('TopicRecord', { name: 'orders', topicId: TOPIC_ID });
@@ -44,8 +51,20 @@ export function imageOf(records: readonly MetadataRecord[], offset = 10): Metada
 
 /** Partition 0 of the topic, with one replica. */
 export function ledBy(leader: number): MetadataRecord {
-  const replicas = { replicas: [leader], isr: [leader], removingReplicas: [], addingReplicas: [], directories: [] };
+  const replicas = {
+    replicas: [leader],
+    isr: [leader],
+    removingReplicas: [],
+    addingReplicas: [],
+    directories: [],
+  };
   const state = { leader, leaderRecoveryState: 0, leaderEpoch: 3, partitionEpoch: 0 };
   const elr = { eligibleLeaderReplicas: null, lastKnownElr: null };
-  return metadataRecord('PartitionRecord', { topicId: TOPIC_ID, partitionId: 0, ...replicas, ...state, ...elr });
+  return metadataRecord('PartitionRecord', {
+    topicId: TOPIC_ID,
+    partitionId: 0,
+    ...replicas,
+    ...state,
+    ...elr,
+  });
 }

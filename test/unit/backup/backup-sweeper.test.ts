@@ -18,7 +18,12 @@ beforeEach(() => {
 });
 
 /** Writes a manifest, whose time is its round, with the objects that it names. */
-async function publish(brokerId: number, round: number, objects: string[], more: Partial<PartitionEntry> = {}) {
+async function publish(
+  brokerId: number,
+  round: number,
+  objects: string[],
+  more: Partial<PartitionEntry> = {},
+) {
   const pieces = objects.map((object, index) => piece(index, index + 1, { object }));
   const metadataObject = `${brokerId}-1-9`;
   for (const name of [...objects, metadataObject]) await store.put(folder.objectKey(name), Buffer.alloc(1));

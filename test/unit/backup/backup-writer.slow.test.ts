@@ -44,12 +44,21 @@ function send(topic: string, key: string, size = 0): Promise<unknown> {
 }
 
 beforeAll(async () => {
-  const properties = { ...QUICK_PROPERTIES, 'backup.key': BACKUP_KEY, 'backup.history.ms': 1000, 'backup.interval.ms': 200 };
+  const properties = {
+    ...QUICK_PROPERTIES,
+    'backup.key': BACKUP_KEY,
+    'backup.history.ms': 1000,
+    'backup.interval.ms': 200,
+  };
   cluster = await createCluster({ tiered: true, properties });
   store = cluster.tierDirectory!;
   client = site.connect(cluster.bootstrapServers);
   await createTopics(client, [
-    { name: 'large', assignment: [[3, 1, 2]], configs: new Map([['max.message.bytes', String(6 * MEBIBYTE)]]) },
+    {
+      name: 'large',
+      assignment: [[3, 1, 2]],
+      configs: new Map([['max.message.bytes', String(6 * MEBIBYTE)]]),
+    },
     { name: 'pair', assignment: [[1], [2]] },
     { name: 'doomed', assignment: [[1]] },
   ]);
@@ -61,13 +70,26 @@ afterAll(async () => {
 });
 
 test('a transaction that one broker has not backed up is aborted everywhere, with its offsets, on every machine', async () => {
-  const kafka = new Kafka({ ...cluster.clientSettings().kafkajs, logLevel: logLevel.NOTHING, retry: { initialRetryTime: 50, retries: 20 } });
-  const producer = kafka.producer({ transactionalId: 'writer', createPartitioner: Partitioners.DefaultPartitioner });
+  const kafka = new Kafka({
+    ...cluster.clientSettings().kafkajs,
+    logLevel: logLevel.NOTHING,
+    retry: { initialRetryTime: 50, retries: 20 },
+  });
+  const producer = kafka.producer({
+    transactionalId: 'writer',
+    createPartitioner: Partitioners.DefaultPartitioner,
+  });
   await producer.connect();
   const commit = async (offset: string): Promise<void> => {
     const open = await producer.transaction();
-    await open.send({ topic: 'pair', messages: [0, 1].map(partition => ({ partition, key: offset, value: '' })) });
-    await open.sendOffsets({ consumerGroupId: 'readers', topics: [{ topic: 'pair', partitions: [{ partition: 0, offset }] }] });
+    await open.send({
+      topic: 'pair',
+      messages: [0, 1].map(partition => ({ partition, key: offset, value: '' })),
+    });
+    await open.sendOffsets({
+      consumerGroupId: 'readers',
+      topics: [{ topic: 'pair', partitions: [{ partition: 0, offset }] }],
+    });
     await open.commit();
     await readCommitted(client, 'pair');
   };
@@ -75,7 +97,8 @@ test('a transaction that one broker has not backed up is aborted everywhere, wit
   const copy = join(site.root, 'store');
   const saveManifests = async (brokerIds: number[]): Promise<void> => {
     await awaitBackup(store, [1, 2, 3]);
-    const wanted = (path: string) => brokerIds.some(id => path.includes(`/manifests/${id}-`)) || path.includes('/objects/');
+    const wanted = (path: string) =>
+      brokerIds.some(id => path.includes(`/manifests/${id}-`)) || path.includes('/objects/');
     for (const path of filesIn(join(store, 'odradek/backup')).filter(wanted).reverse()) {
       try {
         cpSync(path, path.replace(store, copy));
@@ -93,12 +116,26 @@ test('a transaction that one broker has not backed up is aborted everywhere, wit
   await saveManifests([1, 3]);
   expect(new Set(manifestsIn(copy).map(({ brokerId }) => brokerId)).size).toBe(3);
 
-  const settings = ['remote.log.storage.system.enable=true', `remote.log.storage.url=${copy}`, `backup.key=${BACKUP_KEY}`];
+  const settings = [
+    'remote.log.storage.system.enable=true',
+    `remote.log.storage.url=${copy}`,
+    `backup.key=${BACKUP_KEY}`,
+  ];
   const addresses = await site.configure(['nodes/a.properties', 'nodes/b.properties'], 'data', settings);
-  expect((await site.run('odradek cluster restore nodes/a.properties')).stderr).toContain('Give the files of all nodes');
+  expect((await site.run('odradek cluster restore nodes/a.properties')).stderr).toContain(
+    'Give the files of all nodes',
+  );
   const first = JSON.parse((await site.run('odradek cluster restore nodes/ --node 1 --json')).stdout);
-  expect(first).toMatchObject({ undoesCommits: true, nodes: [1], doubtfulTransactions: [], notCovered: [], damaged: [] });
-  expect((await site.run(snippetWith('--node 2'))).stdout).toContain(`The new cluster id is ${first.clusterId}.`);
+  expect(first).toMatchObject({
+    undoesCommits: true,
+    nodes: [1],
+    doubtfulTransactions: [],
+    notCovered: [],
+    damaged: [],
+  });
+  expect((await site.run(snippetWith('--node 2'))).stdout).toContain(
+    `The new cluster id is ${first.clusterId}.`,
+  );
   for (const name of ['__consumer_offsets-0', '__consumer_offsets-1', '__cluster_metadata-0'])
     expect(contentOf(join(site.root, 'data/2', name))).toEqual(contentOf(join(site.root, 'data/1', name)));
 
@@ -117,7 +154,9 @@ test('the records of a deleted topic leave the store, and a new topic with its n
   await deleteTopics(client, ['doomed']);
   await createTopics(client, [{ name: 'doomed', assignment: [[1]] }]);
   await send('doomed', 'second life');
-  await expect.poll(() => [objectsWith('first life').length, objectsWith('second life').length > 0], { interval: 200 }).toEqual([0, true]);
+  await expect
+    .poll(() => [objectsWith('first life').length, objectsWith('second life').length > 0], { interval: 200 })
+    .toEqual([0, true]);
 });
 
 test('a new leader goes on with the objects of a broker that is gone, and replaces one that the store has lost', async () => {
@@ -131,9 +170,13 @@ test('a new leader goes on with the objects of a broker that is gone, and replac
   await awaitBackup(store, [1]);
   // The object has survived the history once the manifests of that time are removed.
   const nowMs = Date.now();
-  await expect.poll(() => manifestsIn(store).some(each => each.brokerId === 1 && each.capturedMs < nowMs)).toBe(false);
+  await expect
+    .poll(() => manifestsIn(store).some(each => each.brokerId === 1 && each.capturedMs < nowMs))
+    .toBe(false);
   expect(objectsWith('bulk')).toEqual(sealed);
 
   rmSync(sealed[0]!);
-  await expect.poll(() => objectsWith('bulk'), { interval: 200 }).toEqual([expect.stringContaining('/objects/1-')]);
+  await expect
+    .poll(() => objectsWith('bulk'), { interval: 200 })
+    .toEqual([expect.stringContaining('/objects/1-')]);
 });

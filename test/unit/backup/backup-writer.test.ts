@@ -9,7 +9,10 @@ import { ManualRuntime } from '../../support/manual-runtime.ts';
 import { MemoryStore } from '../../support/memory-store.ts';
 import { imageOf, ledBy, TOPIC_RECORD } from './backup-samples.ts';
 
-const CATALOG = metadataRecord('TopicRecord', { name: '__remote_log_metadata', topicId: 'Y2F0YWxvZy1jYXRhbG9nLQ' });
+const CATALOG = metadataRecord('TopicRecord', {
+  name: '__remote_log_metadata',
+  topicId: 'Y2F0YWxvZy1jYXRhbG9nLQ',
+});
 const config = brokerConfig();
 let runtime: ManualRuntime;
 let store: MemoryStore;
@@ -23,7 +26,11 @@ function start(brokerId: number, ...records: MetadataRecord[]): BackupWriter {
   const image = imageOf(records);
   const key = new BackupKey('k'.repeat(32));
   const options = { brokerId, clusterId: 'c', config, key, store, root: '', metadata: () => image };
-  const writer = new BackupWriter(runtime, silentLogger, { ...options, partitions: () => [], lineageOf: () => undefined });
+  const writer = new BackupWriter(runtime, silentLogger, {
+    ...options,
+    partitions: () => [],
+    lineageOf: () => undefined,
+  });
   writer.start();
   return writer;
 }
@@ -48,7 +55,10 @@ test('a store that is away makes the backup old and is named, until it is back',
   await pass(10);
   store.fault = () => ({ fail: 'unavailable' });
   await pass(150);
-  expect(writer.status).toMatchObject({ state: 'on', problem: expect.stringMatching(/has failed: Cannot put/) });
+  expect(writer.status).toMatchObject({
+    state: 'on',
+    problem: expect.stringMatching(/has failed: Cannot put/),
+  });
   expect(writer.status.ageMs).toBeGreaterThan(150_000);
   store.fault = () => undefined;
   await pass(35);
@@ -79,7 +89,12 @@ test('the partitions of a leader that makes no backup are reported, until it mak
 });
 
 test('a restored cluster does not touch the store', async () => {
-  const restored = metadataRecord('ConfigRecord', { resourceType: 4, resourceName: '', name: RESTORED_FROM_KEY, value: 'a.b' });
+  const restored = metadataRecord('ConfigRecord', {
+    resourceType: 4,
+    resourceName: '',
+    name: RESTORED_FROM_KEY,
+    value: 'a.b',
+  });
   const writer = start(1, CATALOG, restored);
   await pass(65);
   expect([writer.status.state, store.count()]).toEqual(['read-only', 0]);

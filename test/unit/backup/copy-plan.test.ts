@@ -47,41 +47,72 @@ function tier(...bounds: number[]): Lineage {
   const segments = bounds.slice(1).map((next, slot) => {
     const startOffset = bounds[slot]!;
     const state = SegmentState.COPY_FINISHED;
-    return { startOffset, endOffset: next - 1, epochs: [{ epoch: 0, startOffset }], state } as unknown as RemoteSegment;
+    return {
+      startOffset,
+      endOffset: next - 1,
+      epochs: [{ epoch: 0, startOffset }],
+      state,
+    } as unknown as RemoteSegment;
   });
   return new Lineage(segments, { epochs: EPOCHS, logEndOffset: 40 });
 }
 
 test('a round copies only the new committed records', () => {
-  expect(plan({}, { highWatermark: 35 })).toEqual({ baseOffset: 0, kept: [10, 20, 30], from: 30, endOffset: 35, hasDiverged: false });
+  expect(plan({}, { highWatermark: 35 })).toEqual({
+    baseOffset: 0,
+    kept: [10, 20, 30],
+    from: 30,
+    endOffset: 35,
+    hasDiverged: false,
+  });
   expect(plan({}, { previous: undefined })).toMatchObject({ kept: [], from: 0, endOffset: 40 });
 });
 
 test('expired pieces go, and one that is partly expired stays', () => {
   expect(plan({ logStartOffset: 15 })).toMatchObject({ baseOffset: 15, kept: [20, 30], from: 30 });
-  expect(plan({ logStartOffset: 35 })).toMatchObject({ baseOffset: 35, kept: [], from: 35, hasDiverged: false });
+  expect(plan({ logStartOffset: 35 })).toMatchObject({
+    baseOffset: 35,
+    kept: [],
+    from: 35,
+    hasDiverged: false,
+  });
 });
 
 test('the records of a lost object are copied again', () => {
-  expect(plan({}, { missing: new Set([PIECES[1]!.object]) })).toMatchObject({ kept: [10], from: 10, hasDiverged: false });
+  expect(plan({}, { missing: new Set([PIECES[1]!.object]) })).toMatchObject({
+    kept: [10],
+    from: 10,
+    hasDiverged: false,
+  });
 });
 
 describe('a new leader', () => {
   test('keeps pieces above its high watermark that its log has', () => {
-    expect(plan({}, { highWatermark: 12 })).toMatchObject({ kept: [10, 20, 30], endOffset: 30, hasDiverged: false });
+    expect(plan({}, { highWatermark: 12 })).toMatchObject({
+      kept: [10, 20, 30],
+      endOffset: 30,
+      hasDiverged: false,
+    });
   });
 
   test('drops the pieces that an unclean election has truncated', () => {
     const epochEntries = [...EPOCHS, { epoch: 1, startOffset: 15 }];
     expect(plan({ epochEntries })).toMatchObject({ kept: [10], from: 10, hasDiverged: true });
-    expect(plan({ logEndOffset: 25 }, { highWatermark: 25 })).toMatchObject({ kept: [10, 20], endOffset: 25 });
+    expect(plan({ logEndOffset: 25 }, { highWatermark: 25 })).toMatchObject({
+      kept: [10, 20],
+      endOffset: 25,
+    });
   });
 });
 
 describe('a tiered partition', () => {
   test('needs only the records after its last remote segment', () => {
     expect(plan({}, { lineage: tier(0, 8, 25) })).toMatchObject({ baseOffset: 25, kept: [30], from: 30 });
-    expect(plan({ localLogStartOffset: 8 }, { lineage: tier(0, 8, 35) })).toMatchObject({ baseOffset: 35, kept: [], from: 35 });
+    expect(plan({ localLogStartOffset: 8 }, { lineage: tier(0, 8, 35) })).toMatchObject({
+      baseOffset: 35,
+      kept: [],
+      from: 35,
+    });
   });
 
   test('does not trust segments after a hole in the tier', () => {
@@ -104,7 +135,11 @@ describe('a tiered partition', () => {
   test('with transactions keeps its recent records, even if they have left the disk', () => {
     const pieces = [piece(0, 10, { capturedMs: NOW_MS - RECENT_MS }), piece(10, 20)];
     const request = { lineage: tier(0, 8, 25, 35), isTransactional: true, previous: entry(pieces) };
-    expect(plan({ localLogStartOffset: 25 }, request)).toMatchObject({ baseOffset: 8, kept: [10, 20], from: 20 });
+    expect(plan({ localLogStartOffset: 25 }, request)).toMatchObject({
+      baseOffset: 8,
+      kept: [10, 20],
+      from: 20,
+    });
     const late = { ...request, nowMs: NOW_MS + RECENT_MS };
     expect(plan({ localLogStartOffset: 25 }, late)).toMatchObject({ baseOffset: 35, kept: [] });
   });
@@ -122,7 +157,10 @@ describe('merging', () => {
     const rounds = 4_200;
     for (let round = 1; round <= rounds; round++) {
       const level = levelOfRound(round);
-      const { kept, from } = plan({ logEndOffset: round }, { previous: entry(pieces), highWatermark: round, level });
+      const { kept, from } = plan(
+        { logEndOffset: round },
+        { previous: entry(pieces), highWatermark: round, level },
+      );
       pieces = [...pieces.slice(0, kept.length), piece(Number(from), round, { level })];
       copied += round - Number(from);
       most = Math.max(most, pieces.length);

@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
 import { ZERO_UUID } from '../../../../src/base/uuid.ts';
-import { groupRecordSerde, type OffsetCommitRecord } from '../../../../src/coordinator/group/records/group-records.ts';
+import {
+  groupRecordSerde,
+  type OffsetCommitRecord,
+} from '../../../../src/coordinator/group/records/group-records.ts';
 import { correctionsOf } from '../../../../src/nodes/restore/offset-corrections.ts';
 import { RecordBatchBuilder } from '../../../../src/record/record-batch-builder.ts';
 import { RecordBatch } from '../../../../src/record/record-batch.ts';
@@ -13,10 +16,22 @@ const PRODUCER = { producerId: 5, producerEpoch: 0 };
 const END = 100;
 
 function commit(offset: number | null, { timestamp = NOW_MS, isTransactional = false } = {}): Buffer {
-  const rest = { leaderEpoch: 4, metadata: '', commitTimestamp: timestamp, expireTimestamp: -1, topicId: ZERO_UUID };
+  const rest = {
+    leaderEpoch: 4,
+    metadata: '',
+    commitTimestamp: timestamp,
+    expireTimestamp: -1,
+    topicId: ZERO_UUID,
+  };
   const key = { group: 'g', topic: 'orders', partition: 0 };
-  const record = serde.serialize({ type: 'offset-commit', key, value: offset === null ? null : { offset, ...rest } });
-  return new RecordBatchBuilder(isTransactional ? { ...PRODUCER, isTransactional } : {}).append({ timestamp, ...record }).build();
+  const record = serde.serialize({
+    type: 'offset-commit',
+    key,
+    value: offset === null ? null : { offset, ...rest },
+  });
+  return new RecordBatchBuilder(isTransactional ? { ...PRODUCER, isTransactional } : {})
+    .append({ timestamp, ...record })
+    .build();
 }
 
 const end = (isCommit: boolean): Buffer =>
@@ -28,7 +43,11 @@ test.each<[string, Buffer[], [number, number][]]>([
   ['an offset up to the log end stays', [commit(500), commit(END)], []],
   ['an offset beyond the log end is lowered, and loses its epoch', [commit(101)], [[END, -1]]],
   ['a deleted offset does not come back', [commit(500), commit(null)], []],
-  ['plain commits after the oldest backup are taken back', [commit(10), commit(20, late), commit(30, late)], [[10, 4]]],
+  [
+    'plain commits after the oldest backup are taken back',
+    [commit(10), commit(20, late), commit(30, late)],
+    [[10, 4]],
+  ],
   ['a first commit stays even if it is late', [commit(20, late)], []],
   ['a committed transaction is not taken back', [commit(10), commit(20, inTransaction), end(true)], []],
   ['a committed transaction is lowered', [commit(500, inTransaction), end(true)], [[END, -1]]],
@@ -41,6 +60,8 @@ test.each<[string, Buffer[], [number, number][]]>([
     batch.setBaseOffset(offset);
     corrections.take(batch);
   });
-  const records = corrections.records().map(({ key, value }) => serde.deserialize(key, value) as OffsetCommitRecord);
+  const records = corrections
+    .records()
+    .map(({ key, value }) => serde.deserialize(key, value) as OffsetCommitRecord);
   expect(records.map(({ value }) => [value!.offset, value!.leaderEpoch])).toEqual(expected);
 });

@@ -26,7 +26,12 @@ beforeEach(() => {
   layout = new AivenLayout(store, '', 1024);
 });
 
-async function tier(startOffset: number, nextOffset: number, epochs: EpochEntry[] = FIRST_EPOCH, producers: ProducerStateEntry[] = []) {
+async function tier(
+  startOffset: number,
+  nextOffset: number,
+  epochs: EpochEntry[] = FIRST_EPOCH,
+  producers: ProducerStateEntry[] = [],
+) {
   const segment: RemoteSegment = {
     partition: PARTITION,
     id: randomUuid(size => random.bytes(size)),
@@ -43,7 +48,13 @@ async function tier(startOffset: number, nextOffset: number, epochs: EpochEntry[
   };
   const producerSnapshot = ProducerSnapshotFile.format(producers, producers.length);
   const none = Buffer.alloc(0);
-  const indexes = { offsets: none, times: none, producerSnapshot, leaderEpochs: formatEpochs(epochs), transactions: undefined };
+  const indexes = {
+    offsets: none,
+    times: none,
+    producerSnapshot,
+    leaderEpochs: formatEpochs(epochs),
+    transactions: undefined,
+  };
   await layout.write(segment, { sizeInBytes: 10, read: async () => {} }, indexes);
 }
 
@@ -60,7 +71,9 @@ async function plan(backedUp: PartitionEntry | undefined, isEarlier = false) {
     damaged: new Set<string>(),
   };
   const result = await planPartition(source, PARTITION, image.topics.partition('orders', 0)!);
-  expect(store.requests.filter(({ operation, key }) => operation !== 'put' && key.endsWith('.log'))).toEqual([]);
+  expect(store.requests.filter(({ operation, key }) => operation !== 'put' && key.endsWith('.log'))).toEqual(
+    [],
+  );
   const startsOf = (segments: readonly RemoteSegment[]) => segments.map(({ startOffset }) => startOffset);
   const range = [result.logStartOffset, result.baseOffset, result.endOffset];
   return { ...result, range, segments: startsOf(result.segments), obsolete: startsOf(result.obsolete) };
@@ -70,7 +83,13 @@ const TAIL = entry([piece(20, 35)]);
 
 test('segments below the pieces stay remote, and one that the pieces repeat is obsolete', async () => {
   for (const start of [0, 10, 20]) await tier(start, start + 10);
-  expect(await plan(TAIL)).toMatchObject({ range: [0, 20, 35], segments: [0, 10], obsolete: [20], gaps: [], leaderEpoch: 1_003 });
+  expect(await plan(TAIL)).toMatchObject({
+    range: [0, 20, 35],
+    segments: [0, 10],
+    obsolete: [20],
+    gaps: [],
+    leaderEpoch: 1_003,
+  });
 });
 
 test('the log starts after segments that have expired, and a hole in the middle is a gap', async () => {
@@ -101,5 +120,10 @@ test('segments from after the backup extend the log, but not with transactions o
 test('a partition that no broker has backed up is not covered, and has its remote segments', async () => {
   await tier(0, 20);
   await tier(20, 40, [...FIRST_EPOCH, { epoch: 9, startOffset: 20 }]);
-  expect(await plan(undefined)).toMatchObject({ coverage: 'not-covered', range: [0, 40, 40], segments: [0, 20], leaderEpoch: 1_009 });
+  expect(await plan(undefined)).toMatchObject({
+    coverage: 'not-covered',
+    range: [0, 40, 40],
+    segments: [0, 20],
+    leaderEpoch: 1_009,
+  });
 });

@@ -12,7 +12,14 @@ import { ShareConsumer } from '../../../../src/client/consumer/share-consumer.ts
 import { RecordProducer } from '../../../../src/client/producer/record-producer.ts';
 import type { MetadataImage } from '../../../../src/metadata/metadata-image.ts';
 import { atBroker, snippetWith } from '../../../support/document-snippets.ts';
-import { awaitBackup, contentOf, filesIn, manifestsIn, RestoreSite, readCommitted } from '../../../support/restore-site.ts';
+import {
+  awaitBackup,
+  contentOf,
+  filesIn,
+  manifestsIn,
+  RestoreSite,
+  readCommitted,
+} from '../../../support/restore-site.ts';
 import { runCommand } from '../../../support/run-command.ts';
 
 /* One node is backed up, lost and restored with the commands of docs/BACKUP.md. Each test builds on the ones before. */
@@ -31,13 +38,20 @@ let address: string;
 let original: MetadataImage;
 let client: ClusterClient;
 
-const keysIn = async (topic: string): Promise<string[]> => (await readCommitted(client, topic)).map(({ key }) => String(key));
+const keysIn = async (topic: string): Promise<string[]> =>
+  (await readCommitted(client, topic)).map(({ key }) => String(key));
 const send = (topic: string, ...keys: string[]) =>
-  new RecordProducer(client, topic).send(keys.map(key => ({ key: Buffer.from(key), value: Buffer.from(key), timestamp: Date.now() })));
+  new RecordProducer(client, topic).send(
+    keys.map(key => ({ key: Buffer.from(key), value: Buffer.from(key), timestamp: Date.now() })),
+  );
 const remoteSegments = (): string[] => filesIn(store).filter(path => path.endsWith('.rsm-manifest'));
 
 async function transaction(transactionalId: string, keys: string[], value = '') {
-  const kafka = new Kafka({ brokers: [address], logLevel: logLevel.NOTHING, retry: { initialRetryTime: 50, retries: 20 } });
+  const kafka = new Kafka({
+    brokers: [address],
+    logLevel: logLevel.NOTHING,
+    retry: { initialRetryTime: 50, retries: 20 },
+  });
   const producer = kafka.producer({ transactionalId, createPartitioner: Partitioners.DefaultPartitioner });
   await producer.connect();
   const open = await producer.transaction();
@@ -69,9 +83,17 @@ beforeAll(async () => {
   const [server] = await site.start('server.properties');
   expect(server!.services!.tier!.backup.state).toBe('no-key');
   client = site.connect(address);
-  const tiered = new Map([['remote.storage.enable', 'true'], ['segment.bytes', '1048576']]);
+  const tiered = new Map([
+    ['remote.storage.enable', 'true'],
+    ['segment.bytes', '1048576'],
+  ]);
   const compacted = new Map([['cleanup.policy', 'compact']]);
-  await createTopics(client, [{ name: 'events', configs: tiered }, { name: 'state', configs: compacted }, { name: 'jobs' }, { name: 'cache-1' }]);
+  await createTopics(client, [
+    { name: 'events', configs: tiered },
+    { name: 'state', configs: compacted },
+    { name: 'jobs' },
+    { name: 'cache-1' },
+  ]);
   await (await transaction('writer', ['committed remote'], LARGE))('commit');
   await (await transaction('writer', ['aborted remote', 'aborted local'], LARGE))('abort');
   await vi.waitUntil(() => remoteSegments().length === 2, 60_000);
@@ -83,7 +105,9 @@ afterAll(() => site.close());
 test('a store without a backup, and a configuration without a key, are named', async () => {
   const elsewhere = `${RESTORE} --override log.dirs=empty`;
   expect(await fail(elsewhere)).toContain('has no backup.key.file');
-  expect(await fail(`${elsewhere} --override ${SETTINGS[2]}`)).toContain('has no backup. The configuration must name');
+  expect(await fail(`${elsewhere} --override ${SETTINGS[2]}`)).toContain(
+    'has no backup. The configuration must name',
+  );
 });
 
 test('a rehearsal passes, and leaves nothing behind', async () => {
@@ -120,7 +144,9 @@ test('a rehearsal passes, and leaves nothing behind', async () => {
 
 test('the directory of a running node is refused, and so is a take-over beside it', async () => {
   expect(await fail(RESTORE)).toMatch(/in use|locked/);
-  expect(await fail(`${RESTORE} --override log.dirs=empty --take-over`)).toContain('the original cluster still writes');
+  expect(await fail(`${RESTORE} --override log.dirs=empty --take-over`)).toContain(
+    'the original cluster still writes',
+  );
 });
 
 test('a directory with data is refused and not changed', async () => {
@@ -156,11 +182,15 @@ test('a damaged object stops the restore; the node does not start until a second
     const at = content.indexOf(record);
     if (at >= 0) writeFileSync(objects[index]!, Buffer.from(content).fill(0, at, at + 2));
   }
-  expect(await fail(RESTORE)).toMatch(/objects\/1-\d+-\d+ cannot be read: a checksum is wrong.*0 to 1 of state-0/);
+  expect(await fail(RESTORE)).toMatch(
+    /objects\/1-\d+-\d+ cannot be read: a checksum is wrong.*0 to 1 of state-0/,
+  );
   await expect(site.start('server.properties')).rejects.toThrow("'odradek cluster restore' has not finished");
   await site.stop();
 
-  expect(await succeed(`${RESTORE} --override log.dirs=holes --skip-damaged`)).toContain('Damaged, and not used');
+  expect(await succeed(`${RESTORE} --override log.dirs=holes --skip-damaged`)).toContain(
+    'Damaged, and not used',
+  );
   for (const [index, content] of contents.entries()) writeFileSync(objects[index]!, content);
   expect(await succeed(RESTORE)).toContain('Restored node 1.');
 });
@@ -187,7 +217,11 @@ test('topics, users, ACLs and records are back, and offsets are lowered to the l
   expect(events!.id).toBe(original.topics.topic('events')!.id);
   expect(await describeScramUsers(client)).toHaveLength(1);
   expect(await listAcls(client)).toMatchObject([{ principal: 'User:ann' }]);
-  expect([await keysIn('state'), await keysIn('jobs'), await keysIn('cache-1')]).toEqual([['a', 'b'], ['1', '2', '3'], []]);
+  expect([await keysIn('state'), await keysIn('jobs'), await keysIn('cache-1')]).toEqual([
+    ['a', 'b'],
+    ['1', '2', '3'],
+    [],
+  ]);
   const offsets = await committedOffsets(client, 'readers');
   expect([offsets.get('jobs-0')!.offset, offsets.get('state-0')!.offset]).toEqual([2, 2]);
   expect(await shareOffsets(client, 'workers')).toMatchObject([{ topic: 'jobs', offset: 3 }]);

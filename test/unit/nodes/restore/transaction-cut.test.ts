@@ -15,7 +15,10 @@ describe('no transaction is half there, none outlives an earlier one of its prod
     ['both versions, with repeated markers', { versionTwo: 0.3, skewMs: 1, repeatsMarkers: true }],
     ['both versions, with clocks that differ', { versionTwo: 0.3, skewMs: 900, repeatsMarkers: false }],
   ])('%s', (_, options) => {
-    fc.assert(fc.property(fc.noBias(fc.nat()), seed => checkCut(worldOf(seed, options))), { numRuns: 150, endOnFailure: true });
+    fc.assert(
+      fc.property(fc.noBias(fc.nat()), seed => checkCut(worldOf(seed, options))),
+      { numRuns: 150, endOnFailure: true },
+    );
   });
 });
 
@@ -32,20 +35,31 @@ describe('the cut', () => {
     completedMs,
     partitions,
   });
-  const marker = (producerId: number, timeMs: number): Marker => ({ producerId, producerEpoch: 0, isCommit: true, timeMs, offset: timeMs });
+  const marker = (producerId: number, timeMs: number): Marker => ({
+    producerId,
+    producerEpoch: 0,
+    isCommit: true,
+    timeMs,
+    offset: timeMs,
+  });
   const cutOf = (decisions: Decision[][], partitions: Record<string, [number, Marker[], boolean?]>) =>
     cutTransactions({
       oldestMs: START_MS,
       coordinatorsMs: START_MS,
       producers: new Map(decisions.map((own, id) => [id, { decisions: own, knownUntilMs: START_MS + 99 }])),
       partitions: new Map(
-        Object.entries(partitions).map(([name, [capturedMs, markers, hasRemotePart = false]]) => [name, { capturedMs, markers, markersSinceMs: Infinity, hasRemotePart }]),
+        Object.entries(partitions).map(([name, [capturedMs, markers, hasRemotePart = false]]) => [
+          name,
+          { capturedMs, markers, markersSinceMs: Infinity, hasRemotePart },
+        ]),
       ),
     });
 
   test('undoes nothing if every transaction has all its markers', () => {
     const markers = [marker(0, START_MS - 4)];
-    expect(cutOf([[decision(START_MS - 5, ['a', 'b'])]], { a: [START_MS, markers], b: [START_MS, markers] }).cutMs).toBe(Infinity);
+    expect(
+      cutOf([[decision(START_MS - 5, ['a', 'b'])]], { a: [START_MS, markers], b: [START_MS, markers] }).cutMs,
+    ).toBe(Infinity);
   });
 
   test('also undoes the complete transaction of another producer, which may have read the incomplete one', () => {
@@ -58,17 +72,26 @@ describe('the cut', () => {
   });
 
   test('commits a transaction that has waited long for a marker', () => {
-    const { partitions } = cutOf([[decision(5_000, ['a', 'b'], Infinity)]], { a: [START_MS, [marker(0, 5_001)]], b: [START_MS, []] });
+    const { partitions } = cutOf([[decision(5_000, ['a', 'b'], Infinity)]], {
+      a: [START_MS, [marker(0, 5_001)]],
+      b: [START_MS, []],
+    });
     expect(['a', 'b'].map(name => [...partitions.get(name)!.commits])).toEqual([[], [[0, 0]]]);
   });
 
   test('does not go back for a stale partition, and names it', () => {
-    const { cutMs, doubtful } = cutOf([[decision(5_000, ['a', 'b'])]], { a: [START_MS, [marker(0, 5_001)]], b: [4_000, []] });
+    const { cutMs, doubtful } = cutOf([[decision(5_000, ['a', 'b'])]], {
+      a: [START_MS, [marker(0, 5_001)]],
+      b: [4_000, []],
+    });
     expect([cutMs, [...doubtful]]).toEqual([Infinity, ['b']]);
   });
 
   test('names a partition whose marker is in a remote segment', () => {
-    const { doubtful } = cutOf([[decision(START_MS + 10, ['a', 'b'])]], { a: [START_MS, []], b: [START_MS + 9_000, [], true] });
+    const { doubtful } = cutOf([[decision(START_MS + 10, ['a', 'b'])]], {
+      a: [START_MS, []],
+      b: [START_MS + 9_000, [], true],
+    });
     expect([...doubtful]).toEqual(['b']);
   });
 });

@@ -1,4 +1,8 @@
-import { CLOCK_SKEW_MS, cutTransactions, type TransactionHistory } from '../../../../src/nodes/restore/transaction-cut.ts';
+import {
+  CLOCK_SKEW_MS,
+  cutTransactions,
+  type TransactionHistory,
+} from '../../../../src/nodes/restore/transaction-cut.ts';
 
 /* A model of producers, coordinators and leaders on one true clock. Each broker's own clock is off by its `skewMs`. */
 
@@ -56,7 +60,14 @@ export function worldOf(seed: number, { versionTwo, skewMs, repeatsMarkers }: Wo
       nowMs = Math.max(...[...markers.values()].flat()) + 1;
       const [recordEpoch, producerEpoch] = bumpsEpoch ? [index, index + 1] : [0, 0];
       const times = { writtenMs, decidedMs, completedMs: nowMs };
-      transactions.push({ producerId, recordEpoch, producerEpoch, isCommit: below(6) > 0, ...times, markers });
+      transactions.push({
+        producerId,
+        recordEpoch,
+        producerEpoch,
+        isCommit: below(6) > 0,
+        ...times,
+        markers,
+      });
     }
   }
   return { brokers, transactions };
@@ -89,12 +100,26 @@ function historyOf(world: World): TransactionHistory {
     const markers = transactions.flatMap(({ producerId, producerEpoch, isCommit, markers: all }) =>
       (all.get(id) ?? [])
         .filter(ms => ms <= capturedMs && ms + skewMs >= markersSinceMs)
-        .map(ms => ({ producerId, producerEpoch, isCommit, timeMs: ms + skewMs, offset: offsetOf(ms, producerId) })),
+        .map(ms => ({
+          producerId,
+          producerEpoch,
+          isCommit,
+          timeMs: ms + skewMs,
+          offset: offsetOf(ms, producerId),
+        })),
     );
     markers.sort((a, b) => a.offset - b.offset);
-    return [String(id), { capturedMs: capturedMs + skewMs, hasRemotePart: false, markersSinceMs, markers }] as const;
+    return [
+      String(id),
+      { capturedMs: capturedMs + skewMs, hasRemotePart: false, markersSinceMs, markers },
+    ] as const;
   });
-  return { oldestMs, coordinatorsMs: oldestMs, producers: new Map(producers), partitions: new Map(partitions) };
+  return {
+    oldestMs,
+    coordinatorsMs: oldestMs,
+    producers: new Map(producers),
+    partitions: new Map(partitions),
+  };
 }
 
 /** Throws if the cut of a world breaks a promise. */
@@ -111,11 +136,13 @@ export function checkCut(world: World): void {
       return writtenMs <= capturedMs && changes?.commits.get(producerId) === recordEpoch;
     });
     const isKept = visible[0]!;
-    if (visible.some(each => each !== isKept)) throw new Error(`the transaction decided at ${decidedMs} is half there`);
+    if (visible.some(each => each !== isKept))
+      throw new Error(`the transaction decided at ${decidedMs} is half there`);
     if (isKept && !isCommit) throw new Error(`the abort at ${decidedMs} is committed`);
-    if (isKept && undone.has(producerId)) throw new Error(`the commit at ${decidedMs} follows one that is undone`);
+    if (isKept && undone.has(producerId))
+      throw new Error(`the commit at ${decidedMs} follows one that is undone`);
     if (!isKept && isCommit) undone.add(producerId);
-    if (!isKept && isCommit && decidedMs < oldestMs - 3 * CLOCK_SKEW_MS) throw new Error(`the commit at ${decidedMs} is lost`);
+    if (!isKept && isCommit && decidedMs < oldestMs - 3 * CLOCK_SKEW_MS)
+      throw new Error(`the commit at ${decidedMs} is lost`);
   }
 }
-
