@@ -11,7 +11,7 @@ import { array, f, type Infer, message, struct } from '../protocol/schema.ts';
  *
  *     0 magic "ODBK" | 4 version int16 = 0 | 6 body | CRC-32C of all bytes before it, uint32
  *
- * The body of a manifest is a ManifestHead, followed by one PartitionEntry after the other. For the body of the metadata
+ * The body of a manifest is a ManifestHead, and then one PartitionEntry after the other. For the body of the metadata
  * see backup-key.ts. An object of records has only record batches: the manifest has their places and checksums.
  */
 
@@ -49,7 +49,7 @@ const PartitionEntry = message('PartitionEntry', FORM, {
   /** The log has recent transactional producers. */
   isTransactional: f('bool', '0+'),
   logStartOffset: f('int64', '0+'),
-  /** The records below this offset are in remote segments. The pieces have those from here on, and maybe earlier ones. */
+  /** The records below this offset are in remote segments. The pieces have all later ones, and may begin earlier. */
   baseOffset: f('int64', '0+'),
   /** Exclusive. */
   endOffset: f('int64', '0+'),

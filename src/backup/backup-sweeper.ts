@@ -3,8 +3,8 @@ import type { BackupSurvey } from './backup-folder.ts';
 import { entryKey } from './backup-format.ts';
 
 /**
- * Finds the objects that may be removed. Every broker does this for the whole folder, so the objects of a broker that is
- * gone are removed too. An object goes when all surveys during `historyMs` have shown it to be unused. That period also
+ * Finds the objects that may be removed. Every broker does this for the whole folder, so the objects of a dead broker
+ * are removed too. An object goes when all surveys during `historyMs` have shown it to be unused. That period also
  * covers a new leader that has read an entry and has not published its own yet, and a restore that is running.
  */
 export class BackupSweeper {

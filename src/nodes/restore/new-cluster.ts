@@ -20,8 +20,8 @@ import type { PartitionPlan } from './partition-plan.ts';
 import type { RestoreSource } from './restore-source.ts';
 
 /*
- * Each machine works out the new cluster by itself, so nothing here may depend on its clock or on chance. The new ids are
- * hashes of the plan: machines that have read different states of the backup cannot form one cluster.
+ * Each machine works out the new cluster by itself, so nothing here may depend on its clock or on chance. The new ids
+ * are hashes of the plan: machines that have read different states of the backup cannot form one cluster.
  */
 
 const RECORDS_PER_BATCH = 1_000;

@@ -29,8 +29,8 @@ export interface BatchSample {
 }
 
 /**
- * Writes the records of a partition with the changes of the cut, ends all open transactions, and adds the corrections of
- * offsets. Resolves with the last batch of the original's records.
+ * Writes the records of a partition with the changes of the cut, ends all open transactions, and adds the corrections
+ * of offsets. Resolves with the last batch of the original's records.
  */
 export async function writeRestoredLog(
   plan: PartitionPlan,

@@ -5,8 +5,8 @@ import type { Runtime } from '../../runtime/runtime.ts';
 const LOOK_MS = 1_000;
 
 /**
- * Whether a broker of the original cluster still writes to its backup. If the newest manifest is recent, this waits until
- * two more should have come. `onWait` is told the longest time that this can take.
+ * Whether a broker of the original cluster still writes to its backup. If the newest manifest is recent, this waits
+ * until two more should have come. `onWait` is told the longest time that this can take.
  */
 export async function isStillWritten(
   runtime: Runtime,

@@ -8,7 +8,8 @@ import type { Offset, ProducerId } from '../../base/int64.ts';
  *
  * The decisions come from `__transaction_state`, and have to be paired with the markers in the partitions. With
  * transaction version 2 the producer epoch identifies the transaction. Older producers keep their epoch. Their markers
- * are paired by order and time: each marker was written between its decision and the completion.
+ * are paired by order and time: each marker was written between its decision and the completion. Where that leaves
+ * room for a mistake, the cut goes back to a pause of the producer.
  */
 
 /** The clocks of the brokers must differ by less than this. */
@@ -95,31 +96,30 @@ interface Series {
 /** The decision of a marker; `later` if it was decided after the end of the coordinator's log; else `unknown`. */
 type Match = Decision | 'later' | 'unknown';
 
+interface Pairing {
+  /** For each marker. */
+  readonly pairing: readonly Match[];
+  /**
+   * Set if markers may have been repeated, so that neighbouring transactions can be mistaken for each other. The time
+   * of the first decision for which another pairing fits too, or `Infinity`.
+   */
+  readonly unsureFromMs: number | undefined;
+}
+
+interface PairedSeries extends Series, Pairing {
+  /** The commits without a marker in the backup. */
+  readonly unmarked: readonly Decision[];
+}
+
 export function cutTransactions(history: TransactionHistory): TransactionCut {
-  const { oldestMs } = history;
-  const paired = seriesOf(history).map(series => {
-    const { pairing, disputed } = pair(series);
-    const marked = new Set(pairing);
+  const paired = seriesOf(history).map((series): PairedSeries => {
+    const pairing = pair(series);
+    const marked = new Set(pairing.pairing);
     const unmarked = series.decisions.filter(decision => decision.isCommit && !marked.has(decision));
-    return { ...series, pairing, disputed, unmarked };
+    return { ...series, ...pairing, unmarked };
   });
-  // A producer commits only after its records are committed in their partitions.
-  const hasRecords = ({ capturedMs }: PartitionHistory, { decidedMs }: Decision): boolean =>
-    decidedMs + CLOCK_SKEW_MS <= capturedMs;
-
-  const earliestMs = oldestMs - 2 * CLOCK_SKEW_MS;
   const doubtful = new Set<string>();
-  let cutMs = Infinity;
-  for (const { name, partition, markers, pairing, disputed, unmarked } of paired) {
-    for (const { decidedMs } of disputed) if (decidedMs >= earliestMs) cutMs = Math.min(cutMs, decidedMs);
-    const lacking = unmarked.find(decision => !hasRecords(partition, decision));
-    if (lacking !== undefined && partition.capturedMs >= oldestMs) cutMs = Math.min(cutMs, lacking.decidedMs);
-    const later = markers.find(({ isCommit }, index) => isCommit && pairing[index] === 'later');
-    if (later === undefined) continue;
-    if (later.timeMs - CLOCK_SKEW_MS < earliestMs) doubtful.add(name);
-    cutMs = Math.min(cutMs, Math.max(earliestMs, later.timeMs - CLOCK_SKEW_MS));
-  }
-
+  const cutMs = chooseCut(paired, history.oldestMs, doubtful);
   const cuts = new Map<string, PartitionCut>();
   for (const { name, producerId, partition, markers, pairing, unmarked } of paired) {
     const cut = cuts.get(name) ?? { aborts: new Set(), commits: new Map() };
@@ -139,6 +139,41 @@ export function cutTransactions(history: TransactionHistory): TransactionCut {
     }
   }
   return { cutMs, partitions: cuts, doubtful };
+}
+
+/** A producer commits only after its records are committed in their partitions. */
+function hasRecords({ capturedMs }: PartitionHistory, { decidedMs }: Decision): boolean {
+  return decidedMs + CLOCK_SKEW_MS <= capturedMs;
+}
+
+/** The latest time before which all commits are whole. Adds the partitions for which it cannot go back far enough. */
+function chooseCut(paired: readonly PairedSeries[], oldestMs: number, doubtful: Set<string>): number {
+  const earliestMs = oldestMs - 3 * CLOCK_SKEW_MS;
+  let cutMs = Infinity;
+  const goBack = (name: string, toMs: number): void => {
+    if (toMs < earliestMs) doubtful.add(name);
+    cutMs = Math.min(cutMs, Math.max(toMs, earliestMs));
+  };
+  for (const { name, partition, markers, pairing, unmarked, unsureFromMs } of paired) {
+    const later = markers.find(({ isCommit }, index) => isCommit && pairing[index] === 'later');
+    if (later !== undefined) goBack(name, later.timeMs - CLOCK_SKEW_MS);
+    if (partition.capturedMs < oldestMs) continue;
+    const lacking = unmarked.find(decision => !hasRecords(partition, decision));
+    if (lacking !== undefined) goBack(name, lacking.decidedMs);
+    if (unsureFromMs !== undefined) goBack(name, Math.max(earliestMs, Math.min(unsureFromMs, oldestMs - CLOCK_SKEW_MS)));
+  }
+  // A mistake between two neighbours does no harm if both are on the same side of the cut.
+  const unsure = paired.filter(({ unsureFromMs }) => unsureFromMs !== undefined);
+  for (let lastMs = Infinity; cutMs < lastMs; ) {
+    lastMs = cutMs;
+    for (const { name, decisions } of unsure) {
+      const next = decisions.findIndex(({ decidedMs }) => decidedMs >= cutMs);
+      const kept = decisions[next - 1];
+      if (kept !== undefined && decisions[next]!.decidedMs - kept.completedMs <= 2 * USUAL_SKEW_MS)
+        goBack(name, kept.decidedMs);
+    }
+  }
+  return cutMs;
 }
 
 function seriesOf({ producers, partitions, coordinatorsMs }: TransactionHistory): Series[] {
@@ -164,20 +199,21 @@ function seriesOf({ producers, partitions, coordinatorsMs }: TransactionHistory)
 }
 
 /** As a rule, consecutive decisions have one marker each. Takes the start that needs the least difference of clocks. */
-function pair(series: Series): {
-  readonly pairing: readonly Match[];
-  readonly disputed: readonly Decision[];
-} {
+function pair(series: Series): Pairing {
   const { markers, decisions } = series;
   let best = { start: 0, skewMs: Infinity };
   for (let start = 0; start <= decisions.length; start++) {
     const skewMs = skewFor(series, start);
     if (skewMs < best.skewMs) best = { start, skewMs };
   }
-  if (best.skewMs === Infinity)
-    return { pairing: Array.from(byTime(series), ({ match }) => match), disputed: [] };
+  if (best.skewMs === Infinity) {
+    const unsureFromMs = decisions.every(hasOwnEpoch) ? undefined : Infinity;
+    return { pairing: Array.from(byTime(series), ({ match }) => match), unsureFromMs };
+  }
   const pairing = markers.map((_, index): Match => decisions[best.start + index] ?? 'later');
-  return { pairing, disputed: best.skewMs === 0 ? [] : disputedIn(series, pairing) };
+  const disputed = best.skewMs === 0 ? [] : disputedIn(series, pairing);
+  const firstMs = disputed.reduce((first, { decidedMs }) => Math.min(first, decidedMs), Infinity);
+  return { pairing, unsureFromMs: disputed.length === 0 ? undefined : firstMs };
 }
 
 /** The decisions that would get other markers if the clocks agreed and a marker was repeated, if that fits too. */
@@ -212,7 +248,7 @@ function skewFor({ markers, decisions, partition, knownUntilMs }: Series, start:
   return Math.max(0, low, -high);
 }
 
-/** Gives each marker the nearest decision. The coordinator may have repeated markers, and compaction removed records. */
+/** Gives each marker the nearest decision. Markers may be repeated, and compaction may have removed decisions. */
 function* byTime({ markers, decisions, knownUntilMs }: Series): Iterable<{ match: Match; isExact: boolean }> {
   const byEpoch = new Map(decisions.filter(hasOwnEpoch).map(decision => [decision.producerEpoch, decision]));
   const taken = new Set<Decision>();

@@ -24,8 +24,8 @@ import {
 } from './transaction-cut.ts';
 
 const READS_AT_ONCE = 8;
-/** The cut needs the markers of two clock skews before the oldest backup. A longer series is easier to pair. */
-const HISTORY_MS = 4 * CLOCK_SKEW_MS;
+/** The cut goes back up to three clock skews before the oldest backup. A longer series is easier to pair. */
+const HISTORY_MS = 5 * CLOCK_SKEW_MS;
 
 /** Whether a batch commits or aborts a transaction; `undefined` for other batches, and for a marker without its record. */
 export function outcomeOf(batch: RecordBatch): 'commit' | 'abort' | undefined {

@@ -81,7 +81,7 @@ const offsetOf = (timeMs: number, producerId: number): number => timeMs * 10 + p
 function historyOf(world: World): TransactionHistory {
   const { transactions, brokers } = world;
   const oldestMs = Math.min(...brokers.map(({ capturedMs, skewMs }) => capturedMs + skewMs));
-  const markersSinceMs = oldestMs - 5 * CLOCK_SKEW_MS;
+  const markersSinceMs = oldestMs - 6 * CLOCK_SKEW_MS;
   const producers = [...new Set(transactions.map(({ producerId }) => producerId))].map(id => {
     const { skewMs, capturedMs } = brokerOf(world, id);
     const own = transactions.filter(({ producerId }) => producerId === id);
@@ -142,7 +142,7 @@ export function checkCut(world: World): void {
     if (isKept && undone.has(producerId))
       throw new Error(`the commit at ${decidedMs} follows one that is undone`);
     if (!isKept && isCommit) undone.add(producerId);
-    if (!isKept && isCommit && decidedMs < oldestMs - 3 * CLOCK_SKEW_MS)
+    if (!isKept && isCommit && decidedMs < oldestMs - 4 * CLOCK_SKEW_MS)
       throw new Error(`the commit at ${decidedMs} is lost`);
   }
 }
