@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { listAcls } from '../../../../src/client/admin/acls.ts';
+import { deleteRecords } from '../../../../src/client/admin/delete-records.ts';
 import { describeScramUsers } from '../../../../src/client/admin/scram-users.ts';
 import { setShareOffsets, shareOffsets } from '../../../../src/client/admin/share-groups.ts';
 import { createTopics, listTopics } from '../../../../src/client/admin/topics.ts';
@@ -31,6 +32,7 @@ const RESTORE = snippetWith('restore server.properties\n');
 const SETTINGS = snippetWith('backup.key.file=backup.key').replace('/mnt/backup', store).trim().split('\n');
 const OTHER_SETTINGS = [
   'backup.exclude.topics=cache-*',
+  'log.cleaner.backoff.ms=50',
   'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users=User:ANONYMOUS',
 ];
@@ -91,11 +93,20 @@ beforeAll(async () => {
   await createTopics(client, [
     { name: 'events', configs: tiered },
     { name: 'state', configs: compacted },
+    { name: 'cleaned', configs: new Map([...compacted, ['segment.ms', '1'], ['min.cleanable.dirty.ratio', '0']]) },
+    { name: 'purged' },
     { name: 'jobs' },
     { name: 'cache-1' },
   ]);
   await (await transaction('writer', ['committed remote'], LARGE))('commit');
   await (await transaction('writer', ['aborted remote', 'aborted local'], LARGE))('abort');
+  await send('purged', 'deleted', 'kept');
+  await deleteRecords(client, [{ topic: 'purged', partition: 0, offset: 1 }]);
+  for (const key of ['k', 'x', 'k', 'k', 'y']) {
+    await send('cleaned', key);
+    await client.pause(5);
+  }
+  await vi.waitUntil(async () => (await keysIn('cleaned')).length === 3, 60_000);
   await vi.waitUntil(() => remoteSegments().length === 2, 60_000);
   await site.stop();
 });
@@ -188,9 +199,14 @@ test('a damaged object stops the restore; the node does not start until a second
   await expect(site.start('server.properties')).rejects.toThrow("'odradek cluster restore' has not finished");
   await site.stop();
 
-  expect(await succeed(`${RESTORE} --override log.dirs=holes --skip-damaged`)).toContain(
-    'Damaged, and not used',
-  );
+  const holes = await site.configure(['holes.properties'], 'holes', [...SETTINGS, ...OTHER_SETTINGS]);
+  expect(await succeed('odradek cluster restore holes.properties --skip-damaged')).toContain('Damaged, and not used');
+  await site.start('holes.properties');
+  client = site.connect(holes);
+  expect(await send('state', 'c')).toMatchObject([{ firstOffset: 2 }]);
+  expect(await keysIn('state')).toEqual(['c']);
+  await site.stop();
+
   for (const [index, content] of contents.entries()) writeFileSync(objects[index]!, content);
   expect(await succeed(RESTORE)).toContain('Restored node 1.');
 });
@@ -222,6 +238,8 @@ test('topics, users, ACLs and records are back, and offsets are lowered to the l
     ['1', '2', '3'],
     [],
   ]);
+  const offsetsIn = async (topic: string) => (await readCommitted(client, topic)).map(({ offset }) => offset);
+  expect([await offsetsIn('cleaned'), await offsetsIn('purged')]).toEqual([[1, 3, 4], [1]]);
   const offsets = await committedOffsets(client, 'readers');
   expect([offsets.get('jobs-0')!.offset, offsets.get('state-0')!.offset]).toEqual([2, 2]);
   expect(await shareOffsets(client, 'workers')).toMatchObject([{ topic: 'jobs', offset: 3 }]);

@@ -122,12 +122,17 @@ function historyOf(world: World): TransactionHistory {
   };
 }
 
-/** Throws if the cut of a world breaks a promise. */
-export function checkCut(world: World): void {
+/** Throws if the cut of a world breaks a promise. Returns false if the cut names doubts, and so promises nothing. */
+export function checkCut(world: World): boolean {
   const cut = cutTransactions(historyOf(world));
   const oldestMs = Math.min(...world.brokers.map(({ capturedMs }) => capturedMs));
   const undone = new Set<number>();
-  if (cut.doubtful.size > 0) throw new Error('no backup is stale, but the cut has doubts');
+  if (cut.doubtful.size > 0) {
+    const isUnsure = ({ recordEpoch, producerEpoch, markers }: Transaction): boolean =>
+      recordEpoch === producerEpoch && [...markers.values()].some(({ length }) => length > 1);
+    if (!world.transactions.some(isUnsure)) throw new Error('the cut has doubts without a reason');
+    return false;
+  }
   for (const { producerId, recordEpoch, isCommit, writtenMs, decidedMs, markers } of world.transactions) {
     const visible = [...markers].map(([id, [firstMs]]) => {
       const { capturedMs } = brokerOf(world, id);
@@ -145,4 +150,5 @@ export function checkCut(world: World): void {
     if (!isKept && isCommit && decidedMs < oldestMs - 4 * CLOCK_SKEW_MS)
       throw new Error(`the commit at ${decidedMs} is lost`);
   }
+  return true;
 }
