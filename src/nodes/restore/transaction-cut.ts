@@ -160,7 +160,8 @@ function chooseCut(paired: readonly PairedSeries[], oldestMs: number, doubtful: 
     if (partition.capturedMs < oldestMs) continue;
     const lacking = unmarked.find(decision => !hasRecords(partition, decision));
     if (lacking !== undefined) goBack(name, lacking.decidedMs);
-    if (unsureFromMs !== undefined) goBack(name, Math.max(earliestMs, Math.min(unsureFromMs, oldestMs - CLOCK_SKEW_MS)));
+    if (unsureFromMs !== undefined)
+      goBack(name, Math.max(earliestMs, Math.min(unsureFromMs, oldestMs - CLOCK_SKEW_MS)));
   }
   // A mistake between two neighbours does no harm if both are on the same side of the cut.
   const unsure = paired.filter(({ unsureFromMs }) => unsureFromMs !== undefined);

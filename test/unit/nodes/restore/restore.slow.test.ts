@@ -93,7 +93,10 @@ beforeAll(async () => {
   await createTopics(client, [
     { name: 'events', configs: tiered },
     { name: 'state', configs: compacted },
-    { name: 'cleaned', configs: new Map([...compacted, ['segment.ms', '1'], ['min.cleanable.dirty.ratio', '0']]) },
+    {
+      name: 'cleaned',
+      configs: new Map([...compacted, ['segment.ms', '1'], ['min.cleanable.dirty.ratio', '0']]),
+    },
     { name: 'purged' },
     { name: 'jobs' },
     { name: 'cache-1' },
@@ -200,7 +203,9 @@ test('a damaged object stops the restore; the node does not start until a second
   await site.stop();
 
   const holes = await site.configure(['holes.properties'], 'holes', [...SETTINGS, ...OTHER_SETTINGS]);
-  expect(await succeed('odradek cluster restore holes.properties --skip-damaged')).toContain('Damaged, and not used');
+  expect(await succeed('odradek cluster restore holes.properties --skip-damaged')).toContain(
+    'Damaged, and not used',
+  );
   await site.start('holes.properties');
   client = site.connect(holes);
   expect(await send('state', 'c')).toMatchObject([{ firstOffset: 2 }]);

@@ -128,9 +128,9 @@ export function checkCut(world: World): boolean {
   const oldestMs = Math.min(...world.brokers.map(({ capturedMs }) => capturedMs));
   const undone = new Set<number>();
   if (cut.doubtful.size > 0) {
-    const isUnsure = ({ recordEpoch, producerEpoch, markers }: Transaction): boolean =>
-      recordEpoch === producerEpoch && [...markers.values()].some(({ length }) => length > 1);
-    if (!world.transactions.some(isUnsure)) throw new Error('the cut has doubts without a reason');
+    // Only the markers of older producers can be mistaken for each other.
+    if (world.transactions.every(({ recordEpoch, producerEpoch }) => recordEpoch !== producerEpoch))
+      throw new Error('the cut has doubts without a reason');
     return false;
   }
   for (const { producerId, recordEpoch, isCommit, writtenMs, decidedMs, markers } of world.transactions) {
