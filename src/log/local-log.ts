@@ -9,7 +9,7 @@ import { isNoRoom } from './disk/log-dir-space.ts';
 import type { LogDirectoryState, LogEnvironment } from './log-environment.ts';
 import type { LoadedLog } from './log-loader.ts';
 import { LogReader } from './read/log-reader.ts';
-import { CLEANED_SUFFIX, SWAP_SUFFIX } from './log-file-names.ts';
+import { CLEANED_SUFFIX, PARTITION_METADATA, SWAP_SUFFIX } from './log-file-names.ts';
 import type { LogSegment, SegmentFiles } from './segment/log-segment.ts';
 import { type LogSegments, openSegment } from './segment/log-segments.ts';
 import type { PendingAppend } from './append/pending-append.ts';
@@ -56,6 +56,8 @@ export class LocalLog implements AppendQueueOwner {
   /** The segments whose `.deleted` files wait for `file.delete.delay.ms`. */
   private readonly deletedSegments = new Set<LogSegment>();
   private flushing: Promise<void> | undefined;
+  /** `partition.metadata` may not be on disk yet. */
+  owesTopicIdSync: boolean;
   private rewindCount = 0;
   private closed = false;
 
@@ -70,6 +72,7 @@ export class LocalLog implements AppendQueueOwner {
     this.endOffset = loaded.nextOffset;
     this.stagedEnd = loaded.nextOffset;
     this.recoveryPointOffset = loaded.recoveryPoint;
+    this.owesTopicIdSync = loaded.topicId !== undefined && loaded.recoveryPoint === 0;
     this.lastFlushMs = environment.runtime.clock.monotonicMs();
     this.tail = environment.tailCache.forLog();
     this.queue = new AppendQueue(this, environment.writer);
@@ -193,8 +196,9 @@ export class LocalLog implements AppendQueueOwner {
     const { disk } = this.environment;
     const own = this.names.sync(disk);
     const ofDirectories = this.dir.names.sync(disk);
-    if (own === undefined && ofDirectories === undefined) return undefined;
-    return Promise.all([own, ofDirectories]).then(
+    const topicId = this.owesTopicIdSync && !this.closed ? this.syncTopicId() : undefined;
+    if (own === undefined && ofDirectories === undefined && topicId === undefined) return undefined;
+    return Promise.all([own, ofDirectories, topicId]).then(
       () => {},
       error => {
         // Ignore errors of a closed log: its directory may have been renamed or removed.
@@ -203,8 +207,28 @@ export class LocalLog implements AppendQueueOwner {
     );
   }
 
+  /** Records that outlive their topic id could be taken for those of a later topic with the same name. */
+  private async syncTopicId(): Promise<void> {
+    const file = this.environment.disk.openSync(`${this.currentDirectory}/${PARTITION_METADATA}`, 'write');
+    try {
+      await file.sync();
+    } finally {
+      file.closeSync();
+    }
+    this.owesTopicIdSync = false;
+  }
+
   syncNamesNow(): void {
     const { disk } = this.environment;
+    if (this.owesTopicIdSync) {
+      const file = disk.openSync(`${this.currentDirectory}/${PARTITION_METADATA}`, 'write');
+      try {
+        file.syncSync();
+      } finally {
+        file.closeSync();
+      }
+      this.owesTopicIdSync = false;
+    }
     this.names.syncNow(disk);
     this.dir.names.syncNow(disk);
   }

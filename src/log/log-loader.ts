@@ -54,6 +54,8 @@ export interface LoadOptions {
 export interface LoadedLog {
   readonly topicPartition: TopicPartition;
   readonly topicId: Uuid | undefined;
+  /** A power failure has destroyed `partition.metadata` before any record was fsynced, and some records are left. */
+  readonly hasLostTopicId: boolean;
   readonly directory: string;
   readonly isFuture: boolean;
   readonly config: LogConfig;
@@ -148,9 +150,12 @@ class LogLoader {
     yield* this.fitEpochs(logStartOffset, nextOffset, end.lastEpoch);
     producers.truncateAndReload(logStartOffset, nextOffset, this.nowMs());
     yield* replaySteps(producers, this.segments, nextOffset);
+    const topicId = options.topicId ?? this.readTopicId();
+    const isUnsynced = !options.hadCleanShutdown && options.recoveryPoint === 0 && nextOffset > 0;
     return {
       topicPartition: options.topicPartition,
-      topicId: options.topicId ?? this.readTopicId(),
+      topicId,
+      hasLostTopicId: topicId === undefined && isUnsynced && this.names.has(PARTITION_METADATA),
       directory: options.directory,
       isFuture: options.isFuture,
       config: options.config,

@@ -62,6 +62,8 @@ export interface LogOffsetsListener {
 export class UnifiedLog implements LocalLogOwner {
   readonly topicPartition: TopicPartition;
   readonly isFuture: boolean;
+  /** See {@link LoadedLog.hasLostTopicId}. The records may be those of an earlier topic with the same name. */
+  readonly hasLostTopicId: boolean;
   readonly segments: LogSegments;
   readonly leaderEpochCache: LeaderEpochFileCache;
   readonly producerState: ProducerStateManager;
@@ -90,6 +92,7 @@ export class UnifiedLog implements LocalLogOwner {
     this.topicPartition = loaded.topicPartition;
     this.currentTopicId = loaded.topicId;
     this.isFuture = loaded.isFuture;
+    this.hasLostTopicId = loaded.hasLostTopicId;
     this.segments = loaded.segments;
     this.leaderEpochCache = loaded.leaderEpochCache;
     this.producerState = loaded.producerState;
@@ -654,6 +657,7 @@ export class UnifiedLog implements LocalLogOwner {
     this.local.checkOnline();
     this.dir.onDisk(() => writeTopicId(this.environment.disk, this.directory, topicId));
     this.currentTopicId = topicId;
+    this.local.owesTopicIdSync = true;
   }
 
   /** Renames the directory of a deleted or stray partition to `directory`, and closes the log. */

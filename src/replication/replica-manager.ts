@@ -89,6 +89,10 @@ export class ReplicaManager {
   private isrRetryTimer: Timer | undefined;
   /** Partitions with an ISR proposal that was refused or could not be sent yet. */
   private readonly isrRetries = new Set<IsrOwner>();
+  /** Replicas whose log could not be created on a full disk. */
+  private readonly withoutRoom = new Set<Partition>();
+  /** Called when such a replica has got its log. */
+  onOpenedLate: (partition: Partition) => void = () => {};
   readonly fetchSessions: FetchSessions;
   /** The fetchers of this broker's follower replicas. */
   readonly fetchers: ReplicaFetcherManager;
@@ -197,8 +201,21 @@ export class ReplicaManager {
         partition.maybeShrinkIsr();
         partition.maybeExpandIsrs();
       }
+      this.openIfThereIsRoom();
       this.checkIsrsLater();
     });
+  }
+
+  private openIfThereIsRoom(): void {
+    if (this.withoutRoom.size === 0 || this.logManager.hasFullLogDirs) return;
+    const waiting = [...this.withoutRoom];
+    this.withoutRoom.clear();
+    const { topics } = this.options.metadata();
+    for (const topicId of new Set(waiting.map(each => each.topicId))) {
+      const topic = topics.topicById(topicId);
+      if (topic !== undefined) this.applyTopic(topic);
+    }
+    for (const partition of waiting) if (partition.log !== undefined) this.onOpenedLate(partition);
   }
 
   private checkIsrLater(partition: IsrOwner): void {
@@ -515,6 +532,7 @@ export class ReplicaManager {
       const fields = { partition: partition.name, error: String(error) };
       this.logger.error('a partition could not be opened and is offline on this broker', fields);
       this.takeOffline(partition, 'the log of the partition could not be opened');
+      if (!isOpen && this.logManager.hasFullLogDirs) this.withoutRoom.add(partition);
     }
   }
 

@@ -462,6 +462,10 @@ export class LogManager {
     return this.directories.hasOffline;
   }
 
+  get hasFullLogDirs(): boolean {
+    return this.directories.online.some(directory => directory.space.state === 'full');
+  }
+
   get offlineLogDirCount(): number {
     return this.directories.all.length - this.directories.online.length;
   }

@@ -22,8 +22,7 @@ export const PartitionMetadataFile = {
 };
 
 /**
- * Writes `partition.metadata` without an fsync. If a power failure destroys it, the topic id is restored from the
- * cluster metadata.
+ * Writes `partition.metadata` without an fsync. It is synced before the first records of the log are.
  */
 export function writeTopicId(disk: Disk, directory: string, topicId: Uuid): void {
   const file = disk.openSync(`${directory}/${PARTITION_METADATA}`, 'write');

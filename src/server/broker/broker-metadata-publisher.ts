@@ -13,6 +13,7 @@ import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { InternalTopic, isInternalTopic } from '../../metadata/topic-name.ts';
 import type { TopicImage } from '../../metadata/topics-image.ts';
 import type { TopicsDelta } from '../../metadata/topics-delta.ts';
+import type { Partition } from '../../replication/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import { applyDynamicConfig } from '../apply-dynamic-config.ts';
 
@@ -40,6 +41,7 @@ export class BrokerMetadataPublisher implements MetadataPublisher {
     this.logger = logger;
     this.dynamicConfig = dynamicConfig;
     this.targets = targets;
+    targets.replicaManager.onOpenedLate = partition => this.onOpenedLate(partition);
   }
 
   onMetadataUpdate(delta: MetadataDelta, image: MetadataImage): void {
@@ -60,15 +62,16 @@ export class BrokerMetadataPublisher implements MetadataPublisher {
   }
 
   /**
-   * Renames the logs of topics that were deleted or moved to other brokers while this broker was down. They are kept
-   * for inspection.
+   * Renames the logs of topics that were deleted or moved to other brokers while this broker was down, and the logs
+   * whose topic is unknown after a power failure. They are kept for inspection.
    */
   private setStrayLogsAside({ topics }: MetadataImage): void {
     const { logManager, nodeId } = this.targets;
     logManager.setDuplicatesAside(name => topics.topic(name)?.id);
-    for (const { topicPartition, topicId, isFuture } of [...logManager.allLogs, ...logManager.futures.all]) {
+    for (const log of [...logManager.allLogs, ...logManager.futures.all]) {
+      const { topicPartition, topicId, isFuture, hasLostTopicId } = log;
       const topic = topics.topic(topicPartition.topic);
-      const isSame = topic !== undefined && (topicId === undefined || topicId === topic.id);
+      const isSame = topic !== undefined && (topicId === undefined ? !hasLostTopicId : topicId === topic.id);
       const isHere = isSame && topic.partitions[topicPartition.partition]?.replicas.includes(nodeId) === true;
       if (!isHere) logManager.asyncDelete(topicPartition, { stray: true, isFuture });
     }
@@ -153,13 +156,26 @@ export class BrokerMetadataPublisher implements MetadataPublisher {
     if (grown.length > 0) this.targets.groupCoordinator.onTopicsGrown(grown, image.highestOffset);
   }
 
-  private updateCoordinators(delta: TopicsDelta, image: MetadataImage): void {
-    const { groupCoordinator, transactionCoordinator, shareCoordinator, nodeId } = this.targets;
-    const coordinators = new Map<string, GroupCoordinator | TransactionCoordinator | ShareCoordinator>([
+  /** A coordinator could not load a partition that had no log at its election. */
+  private onOpenedLate({ topicPartition: { topic, partition }, isLeader, leaderEpoch }: Partition): void {
+    const coordinator = isLeader ? this.coordinators.get(topic) : undefined;
+    coordinator?.onResignation(partition, leaderEpoch);
+    void coordinator?.onElection(partition, leaderEpoch);
+  }
+
+  /** The coordinators by the name of their topic. */
+  private get coordinators() {
+    const { groupCoordinator, transactionCoordinator, shareCoordinator } = this.targets;
+    return new Map<string, GroupCoordinator | TransactionCoordinator | ShareCoordinator>([
       [InternalTopic.CONSUMER_OFFSETS, groupCoordinator],
       [InternalTopic.TRANSACTION_STATE, transactionCoordinator],
       [InternalTopic.SHARE_GROUP_STATE, shareCoordinator],
     ]);
+  }
+
+  private updateCoordinators(delta: TopicsDelta, image: MetadataImage): void {
+    const { groupCoordinator, shareCoordinator, nodeId } = this.targets;
+    const { coordinators } = this;
     const { electedLeaders, followers, deletes } = delta.localChanges(nodeId);
     for (const { topic, topicId, partitionId, partition } of electedLeaders) {
       const coordinator = coordinators.get(topic);

@@ -20,6 +20,24 @@ function leave({ disk }: TestBroker, bytes: number): void {
 }
 
 describe('a leader that is short of space', () => {
+  it('opens a new replica that found the disk full when there is room again', async () => {
+    const cluster = new TestCluster([1], { lines: 'replica.lag.time.max.ms=1000' });
+    await cluster.start({ replicas: [1] });
+    const leader = cluster.broker(1);
+    const opened: string[] = [];
+    leader.replicaManager.onOpenedLate = ({ name }) => opened.push(name);
+    leave(leader, 0);
+    cluster.partitions = [cluster.partitions[0]!, cluster.partitions[0]!];
+    await cluster.publish();
+    await cluster.clock.pass(2_000);
+    expect(leader.append(batch(1), 1, 1).result).toMatchObject({ errorCode: Errors.KAFKA_STORAGE_ERROR });
+    leave(leader, 10 * MIB);
+    await cluster.clock.pass(2_000);
+    const appended = leader.append(batch(1), 1, 1);
+    await cluster.clock.settle();
+    expect([appended.result?.errorCode, opened]).toEqual([Errors.NONE, [`${TOPIC}-1`]]);
+  });
+
   it('refuses producers with a code that they retry, and goes on with all else', async () => {
     const cluster = await clusterOf([1, 2]);
     const leader = cluster.broker(1);

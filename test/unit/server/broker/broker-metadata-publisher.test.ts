@@ -31,7 +31,7 @@ let calls: string[];
 let config: DynamicBrokerConfig;
 let publisher: BrokerMetadataPublisher;
 let image: MetadataImage;
-let logs: { topicPartition: { topic: string; partition: number }; topicId: string; isFuture: boolean }[];
+let logs: { topicPartition: { topic: string; partition: number }; topicId: string | undefined; isFuture: boolean; hasLostTopicId?: boolean }[];
 
 function configRecord(type: number, resourceName: string, name: string, value: string): MetadataRecord {
   return metadataRecord('ConfigRecord', { resourceType: type, resourceName, name, value });
@@ -120,6 +120,17 @@ describe('BrokerMetadataPublisher', () => {
       'resigned 1 5',
       'brokers',
     ]);
+  });
+
+  test('sets a log aside that has lost its topic id, and keeps one that never had one', () => {
+    logs = [true, false].map((hasLostTopicId, index) => ({
+      topicPartition: { topic: 'orders', partition: index },
+      topicId: undefined,
+      isFuture: false,
+      hasLostTopicId,
+    }));
+    publish(topic('orders', ORDERS_ID), partition(ORDERS_ID, 0), partition(ORDERS_ID, 1));
+    expect(calls.filter(call => call.startsWith('stray'))).toEqual(['stray orders-0 true']);
   });
 
   test('has each coordinator lead the partitions of its own topic', () => {
