@@ -31,7 +31,12 @@ let calls: string[];
 let config: DynamicBrokerConfig;
 let publisher: BrokerMetadataPublisher;
 let image: MetadataImage;
-let logs: { topicPartition: { topic: string; partition: number }; topicId: string | undefined; isFuture: boolean; hasLostTopicId?: boolean }[];
+let logs: {
+  topicPartition: { topic: string; partition: number };
+  topicId: string | undefined;
+  isFuture: boolean;
+  hasLostTopicId?: boolean;
+}[];
 
 function configRecord(type: number, resourceName: string, name: string, value: string): MetadataRecord {
   return metadataRecord('ConfigRecord', { resourceType: type, resourceName, name, value });
