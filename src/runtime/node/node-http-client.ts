@@ -4,9 +4,8 @@ import { checkServerIdentity } from 'node:tls';
 import type { HttpAnswer, HttpClient, HttpRequest, TlsSettings } from '../runtime.ts';
 import { freeBuffer } from './free-buffer.ts';
 import { contextOptions } from './node-tls.ts';
+import { TransferTurns, TURN_BYTES } from './transfer-turns.ts';
 
-/** A body is written in slices, one in a turn of the event loop: TLS encrypts all bytes of a write at once. */
-const SLICE_BYTES = 256 * 1024;
 /** Servers close idle connections after 5 s or more. */
 const IDLE_MS = 4000;
 const TIMEOUT_MAX_MS = 0x7fff_ffff;
@@ -15,6 +14,7 @@ const TIMEOUT_MAX_MS = 0x7fff_ffff;
 export class NodeHttpClient implements HttpClient {
   private readonly plain = new http.Agent({ keepAlive: true, timeout: IDLE_MS });
   private readonly secure = new https.Agent({ keepAlive: true, timeout: IDLE_MS });
+  private readonly turns = new TransferTurns();
 
   async ask(question: HttpRequest): Promise<HttpAnswer> {
     const { timeoutMs, signal } = question;
@@ -28,13 +28,13 @@ export class NodeHttpClient implements HttpClient {
       Math.min(timeoutMs, TIMEOUT_MAX_MS),
     );
     signal?.addEventListener('abort', onAbort);
-    const receiver = new BodyReceiver(question);
+    const receiver = new BodyReceiver(question, this.turns);
     try {
       const answer = await new Promise<HttpAnswer>((resolve, reject) => {
         giveUp = reject;
         request.on('error', reject);
         request.on('response', response => receiver.receive(response).then(resolve, reject));
-        send(request, body);
+        send(request, body, this.turns);
       });
       // A server may answer before it has the whole body. The socket must not read the caller's memory any longer.
       if (body !== undefined && !request.writableFinished) request.destroy();
@@ -61,25 +61,35 @@ export class NodeHttpClient implements HttpClient {
   }
 }
 
-function send(request: http.ClientRequest, body: Uint8Array | undefined): void {
-  if (request.destroyed) return;
-  if (body === undefined || body.length <= SLICE_BYTES) {
+/** Writes a large body in slices: TLS encrypts all bytes of a write at once. */
+function send(request: http.ClientRequest, body: Uint8Array | undefined, turns: TransferTurns): void {
+  if (body === undefined || body.length <= TURN_BYTES) {
     request.end(body);
     return;
   }
-  request.write(body.subarray(0, SLICE_BYTES), error => {
-    if (!error) setImmediate(send, request, body.subarray(SLICE_BYTES));
+  turns.wait(bytes => {
+    if (request.destroyed) return;
+    const size = Math.min(bytes, body.length - 1);
+    request.write(body.subarray(0, size), error => {
+      if (!error && !request.destroyed) send(request, body.subarray(size), turns);
+    });
   });
 }
 
 /** Collects the body of one answer. After {@link stop} it no longer writes to the request's target. */
 class BodyReceiver {
   private readonly question: HttpRequest;
+  private readonly turns: TransferTurns;
+  /** The bytes that may still arrive before the download waits for its next turn. */
+  private allowedBytes = TURN_BYTES / 2;
+  /** The reads of the socket that the parser has seen. Chunks that wait in the response may be views of them. */
+  private readonly reads: Buffer[] = [];
   private isStopped = false;
   private onStop = (): void => {};
 
-  constructor(question: HttpRequest) {
+  constructor(question: HttpRequest, turns: TransferTurns) {
     this.question = question;
+    this.turns = turns;
   }
 
   receive(response: http.IncomingMessage): Promise<HttpAnswer> {
@@ -88,25 +98,28 @@ class BodyReceiver {
     const maxBytes = target?.length ?? this.question.maxBytes;
     const chunks: Buffer[] = [];
     let size = 0;
-    if (target !== undefined) this.freeReadsOf(response);
+    if (target !== undefined) this.collectReads(response);
     return new Promise((resolve, reject) => {
       response.on('error', reject);
       response.on('data', (chunk: Buffer) => {
         if (this.isStopped) return;
-        if (size + chunk.length > maxBytes) {
-          this.stop();
-          reject(
-            Object.assign(new Error(`the answer has more than ${maxBytes} bytes`), { code: 'EMSGSIZE' }),
-          );
-        } else if (target === undefined) chunks.push(chunk);
-        else target.set(chunk, size);
+        const position = size;
         size += chunk.length;
-        if (target !== undefined) freeBuffer(chunk);
+        if (size > maxBytes) {
+          this.stop();
+          reject(Object.assign(new Error(`the answer has more than ${maxBytes} bytes`), { code: 'EMSGSIZE' }));
+          return;
+        }
+        this.pace(response, chunk.length);
+        if (target === undefined) chunks.push(chunk);
+        else {
+          target.set(chunk, position);
+          freeBuffer(chunk);
+          if (response.readableLength === 0) for (const read of this.reads.splice(0)) freeBuffer(read);
+        }
       });
       response.on('end', () => {
-        const headers = new Map(
-          Object.entries(response.headers).map(([name, value]) => [name, String(value)]),
-        );
+        const headers = new Map(Object.entries(response.headers).map(([name, value]) => [name, String(value)]));
         const body = target?.subarray(0, size) ?? Buffer.concat(chunks);
         resolve({ status, location: response.headers.location, headers, body });
       });
@@ -118,11 +131,20 @@ class BodyReceiver {
     this.onStop();
   }
 
-  /** The parser sees each read before this listener does. Only chunks that wait in `response` could need it. */
-  private freeReadsOf(response: http.IncomingMessage): void {
+  private pace(response: http.IncomingMessage, bytes: number): void {
+    this.allowedBytes -= bytes;
+    if (this.allowedBytes > 0 || response.complete) return;
+    response.pause();
+    this.turns.wait(allowed => {
+      this.allowedBytes = allowed;
+      response.resume();
+    });
+  }
+
+  private collectReads(response: http.IncomingMessage): void {
     const { socket } = response;
     const onData = (read: Buffer): void => {
-      if (!response.complete && response.readableLength === 0) freeBuffer(read);
+      if (!response.complete) this.reads.push(read);
     };
     socket.on('data', onData);
     this.onStop = () => socket.off('data', onData);
