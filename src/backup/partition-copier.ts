@@ -54,8 +54,8 @@ export class PartitionCopier {
   }
 
   /**
-   * Returns the next entry of a partition, which is valid after {@link flush}. Rejects with `KafkaError` if the log cannot
-   * be read, and with `StoreError`.
+   * Returns the next entry of a partition, which is valid after {@link flush}. Rejects with `KafkaError` if the log
+   * cannot be read, and with `StoreError`.
    */
   async copy(led: LedPartition, previous: PartitionEntry | undefined): Promise<PartitionEntry> {
     const { round } = this;

@@ -1,4 +1,6 @@
-/** A binary search: the number of leading slots of `length` for which `holds` is true. It must be false for the rest. */
+/**
+ * A binary search: the number of leading slots of `length` for which `holds` is true. It must be false for the rest.
+ */
 export function countWhile(length: number, holds: (slot: number) => boolean): number {
   let low = 0;
   let high = length;

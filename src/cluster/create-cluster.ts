@@ -75,9 +75,9 @@ const APPEARANCE_MS = 1_000;
  * await cluster.close();
  * ```
  *
- * The nodes are real servers, with real files and sockets. Some defaults differ from Kafka's: timeouts are shorter, topics
- * have three replicas (or one for each broker, if there are fewer) of which two must be in sync, and internal topics
- * have few partitions. `properties` overrides these defaults.
+ * The nodes are real servers, with real files and sockets. Some defaults differ from Kafka's: timeouts are shorter,
+ * topics have three replicas (or one for each broker, if there are fewer) of which two must be in sync, and internal
+ * topics have few partitions. `properties` overrides these defaults.
  *
  * Resolves when all brokers serve. Rejects with `RangeError` for invalid options, with `ConfigError` for invalid
  * properties, and with the error of a node that fails to start.

@@ -133,7 +133,9 @@ export interface Page<Row> {
 }
 
 export interface Session {
-  /** `token`: the printed link ends in `#token=...`, and the page sends that to `/api/login`. `password`: a Kafka login. */
+  /**
+   * `token`: the printed link ends in `#token=...`, and the page sends that to `/api/login`. `password`: a Kafka login.
+   */
   login: 'token' | 'password';
   /** The mechanisms that the user may choose; empty for `token`. */
   mechanisms: string[];

@@ -119,7 +119,8 @@ export class Expression {
 
   /**
    * Checks the calls below `node`, notes its variables, and makes it count its steps. `picked` has the names of the
-   * fields that are picked from the node's result; it is `undefined` if nothing is picked, and the result is an operand.
+   * fields that are picked from the node's result; it is `undefined` if nothing is picked, and the result is an
+   * operand.
    */
   private prepare(
     node: ASTNode,

@@ -23,7 +23,9 @@ export interface SearchQuery extends FormatChoice {
   readonly fromTimeMs?: number | undefined;
   /** Exclusive, ms since the epoch. */
   readonly toTimeMs?: number | undefined;
-  /** Ends each partition at its first record at or after `toTimeMs`. It is faster, and misses records that came late. */
+  /**
+   * Ends each partition at its first record at or after `toTimeMs`. It is faster, and misses records that came late.
+   */
   readonly assumesTimeOrder?: boolean | undefined;
   /** Text that occurs in the decoded key, the decoded value or a header. */
   readonly text?: string | undefined;

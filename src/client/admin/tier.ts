@@ -17,8 +17,8 @@ export type BrokerTierReport =
   | { readonly broker: number; readonly state?: undefined; readonly error: KafkaError };
 
 /**
- * The tier of one partition, as its leader sees it. A value is `null` if the leader does not tell it. Apache Kafka tells
- * only the offsets.
+ * The tier of one partition, as its leader sees it. A value is `null` if the leader does not tell it. Apache Kafka
+ * tells only the offsets.
  */
 export interface PartitionTier {
   readonly partition: number;

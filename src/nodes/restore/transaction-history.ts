@@ -27,7 +27,9 @@ const READS_AT_ONCE = 8;
 /** The cut goes back up to three clock skews before the oldest backup. A longer series is easier to pair. */
 const HISTORY_MS = 5 * CLOCK_SKEW_MS;
 
-/** Whether a batch commits or aborts a transaction; `undefined` for other batches, and for a marker without its record. */
+/**
+ * Whether a batch commits or aborts a transaction; `undefined` for other batches, and for a marker without its record.
+ */
 export function outcomeOf(batch: RecordBatch): 'commit' | 'abort' | undefined {
   if (!batch.isControlBatch) return undefined;
   const [record] = batch.records();

@@ -9,7 +9,9 @@ const HIDDEN = 'to see the reason, you need Describe on the cluster';
 
 type TierPartition = NonNullable<Input<typeof DescribeTierResponse>['partitions']>[number];
 
-/** DescribeTier, 0: the state of this broker's tiered storage and backup, and of the tiered partitions that it leads. */
+/**
+ * DescribeTier, 0: the state of this broker's tiered storage and backup, and of the tiered partitions that it leads.
+ */
 export const describeTier = defineHandler({
   request: DescribeTierRequest,
   response: DescribeTierResponse,

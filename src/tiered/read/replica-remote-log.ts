@@ -212,7 +212,9 @@ export class ReplicaRemoteLog implements RemoteLog {
     });
   }
 
-  /** The leader epochs that were stored with `segment`, from the log start of that time on. Rejects with `StoreError`. */
+  /**
+   * The leader epochs that were stored with `segment`, from the log start of that time on. Rejects with `StoreError`.
+   */
   async epochsOf(segment: RemoteSegment): Promise<EpochEntry[]> {
     const content = await this.reader.index(segment, 'leaderEpochs');
     try {

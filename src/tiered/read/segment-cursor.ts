@@ -47,13 +47,16 @@ export class SegmentCursor {
     this.place = place ?? { position: 0, offset: segment.startOffset };
   }
 
-  /** Returns a cursor a little before `offset`. If the index is of no use, the cursor is at the start of the segment. */
+  /**
+   * Returns a cursor a little before `offset`. If the index is of no use, the cursor is at the start of the segment.
+   */
   static async before(reader: RemoteReader, segment: RemoteSegment, offset: Offset): Promise<SegmentCursor> {
     try {
       const index = offset > segment.startOffset ? await reader.index(segment, 'offsets') : undefined;
       const position = index === undefined ? 0 : positionBelow(index, segment, offset);
       if (position === 0) return new SegmentCursor(reader, segment);
-      // No checksum covers the base offset of the batch at `position`. It is not served, and it vouches for the next one.
+      // No checksum covers the base offset of the batch at `position`. It is not served, and it vouches for the next
+      // one.
       const cursor = new SegmentCursor(reader, segment, { position, offset: segment.startOffset });
       (await cursor.next(0))?.memory.release();
       if (cursor.place.offset <= offset) return cursor;
@@ -130,7 +133,9 @@ export class SegmentCursor {
   }
 }
 
-/** The size of the batch at the start of `bytes`, which did not fit into `tried` bytes. The segment has `left` bytes. */
+/**
+ * The size of the batch at the start of `bytes`, which did not fit into `tried` bytes. The segment has `left` bytes.
+ */
 function sizeOfFirst(bytes: Buffer, tried: number, left: number): number {
   const size = left < HEADER_SIZE_UP_TO_MAGIC ? 0 : bytes.readInt32BE(BATCH_LENGTH_POSITION) + LOG_OVERHEAD;
   if (size > tried && size <= Math.min(left, BATCH_BYTES_MAX) && bytes.length < left) return size;

@@ -185,7 +185,9 @@ export const VERBS: ReadonlyMap<string, Verb> = new Map([
   ],
 ]);
 
-/** Runs a command without loading yargs. Resolves to `undefined` if the command is unknown or yargs must parse `args`. */
+/**
+ * Runs a command without loading yargs. Resolves to `undefined` if the command is unknown or yargs must parse `args`.
+ */
 export async function runQuickly(
   context: ToolContext,
   [first = '', ...rest]: readonly string[],

@@ -59,8 +59,8 @@ const startHere = command({
 });
 
 /**
- * `odradek` without a command: a broker for a first try, with its data in `./data`. Without any option it starts only in
- * an empty directory, because the user may have forgotten the command.
+ * `odradek` without a command: a broker for a first try, with its data in `./data`. Without any option it starts only
+ * in an empty directory, because the user may have forgotten the command.
  */
 export async function runHere(context: ToolContext, args: readonly string[], exit: Exit): Promise<void> {
   const given = quickArguments(startHere, args);
