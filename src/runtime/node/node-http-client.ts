@@ -107,7 +107,9 @@ class BodyReceiver {
         size += chunk.length;
         if (size > maxBytes) {
           this.stop();
-          reject(Object.assign(new Error(`the answer has more than ${maxBytes} bytes`), { code: 'EMSGSIZE' }));
+          reject(
+            Object.assign(new Error(`the answer has more than ${maxBytes} bytes`), { code: 'EMSGSIZE' }),
+          );
           return;
         }
         this.pace(response, chunk.length);
@@ -119,7 +121,9 @@ class BodyReceiver {
         }
       });
       response.on('end', () => {
-        const headers = new Map(Object.entries(response.headers).map(([name, value]) => [name, String(value)]));
+        const headers = new Map(
+          Object.entries(response.headers).map(([name, value]) => [name, String(value)]),
+        );
         const body = target?.subarray(0, size) ?? Buffer.concat(chunks);
         resolve({ status, location: response.headers.location, headers, body });
       });

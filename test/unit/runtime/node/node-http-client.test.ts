@@ -131,8 +131,16 @@ test('many large downloads at once arrive whole, also from a server that closes 
   const content = randomBytes(1_500_000);
   const port = await listen(createServer((_request, response) => response.end(content)));
   const download = async (keepsAlive: boolean): Promise<boolean> => {
-    const request = { url: `http://127.0.0.1:${port}/`, method: 'GET', headers: {}, timeoutMs: 10_000, maxBytes: 0 } as const;
-    return (await client.ask({ ...request, keepsAlive, target: Buffer.alloc(content.length) })).body.equals(content);
+    const request = {
+      url: `http://127.0.0.1:${port}/`,
+      method: 'GET',
+      headers: {},
+      timeoutMs: 10_000,
+      maxBytes: 0,
+    } as const;
+    return (await client.ask({ ...request, keepsAlive, target: Buffer.alloc(content.length) })).body.equals(
+      content,
+    );
   };
   for (const keepsAlive of [true, true, false]) {
     expect(await Promise.all([1, 2, 3, 4].map(() => download(keepsAlive)))).toEqual([true, true, true, true]);
