@@ -130,8 +130,13 @@ export class TierProbe {
         return `the object ${key} is an orphan: state ${segment?.state}, log start ${log?.logStartOffset}`;
     }
     for (const { server } of world.nodes) {
-      for (const { log, isLeader, name } of server?.services?.replicaManager.partitions() ?? []) {
-        if (!isLeader || log?.isTiered !== true) continue;
+      for (const { log, isLeader, name, remoteReplicas } of server?.services?.replicaManager.partitions() ??
+        []) {
+        if (!isLeader || log === undefined) continue;
+        // A follower that has waited for room on its disk may be behind and still in the ISR.
+        for (const { brokerId, logEndOffset } of remoteReplicas)
+          if (logEndOffset < log.logEndOffset) return `${name} ends at ${logEndOffset} on node ${brokerId}`;
+        if (!log.isTiered) continue;
         const { baseOffset } = log.segments.active;
         const isDue = log.logStartOffset < baseOffset && baseOffset <= log.lastStableOffset;
         if (isDue && log.remote?.isCopied(log.logStartOffset, baseOffset) !== true)
