@@ -500,11 +500,15 @@ export class UnifiedLog implements LocalLogOwner {
     return this.tier.startAfter(state, logStartOffset, isWanted);
   }
 
-  /** Lets a log start at its first segment if its topic is not tiered, or not any more (KIP-950). */
+  /**
+   * Lets a log start at its first segment if its topic has given up the tier (KIP-950), or never had one. If only the
+   * checkpoint says that it had one, the metadata may be from before that time, and the start stays.
+   */
   private dropRemotePartIfUntiered(): void {
     const { config, localLogStartOffset } = this;
     if (localLogStartOffset === this.logStartOffset || this.life < 0 || this.isOffline) return;
     if (config.remoteStorageEnable || config.unreadableKeys.includes('remote.storage.enable')) return;
+    if (!config.remoteDeleteOnDisable && this.checkpointedStartOffset !== undefined) return;
     this.cutter.maybeIncrementLogStartOffset(localLogStartOffset, 'remote.storage.enable=false');
   }
 

@@ -4,6 +4,7 @@ import type { UnifiedLog } from '../../log/unified-log.ts';
 import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import { MetadataImage } from '../../metadata/metadata-image.ts';
+import { InternalTopic } from '../../metadata/topic-name.ts';
 import type { TopicImage } from '../../metadata/topics-image.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import type { Timer } from '../../runtime/runtime.ts';
@@ -224,6 +225,7 @@ export class RemoteLogManager {
     const expired = term && expirer.expiredUpTo(term);
     if (expired !== undefined && term?.isCaughtUp) expirer.moveLogStart(term, expired);
     this.cleanUp(replica);
+    if (replica.log !== undefined) this.dropEmptyRemotePart(replica.log);
     if (term === undefined) return;
     const hasWork = {
       history: repair.hasWork(term),
@@ -251,6 +253,20 @@ export class RemoteLogManager {
       // The local retention has rolled the log, without an append that would report it.
       if (log.segments.active !== active) this.lookSoon(replica);
     });
+  }
+
+  /** An old checkpoint can let a log that is not tiered start below its first segment, where the tier has nothing. */
+  private dropEmptyRemotePart(log: UnifiedLog): void {
+    const { config, logStartOffset, localLogStartOffset } = log;
+    if (logStartOffset === localLogStartOffset || config.remoteStorageEnable || log.isOffline) return;
+    if (config.unreadableKeys.length > 0) return;
+    const remote = this.remoteOf(log);
+    const stored = remote && this.options.catalog.of(remote.partition);
+    const isEmpty =
+      stored === undefined
+        ? this.image.topics.topic(InternalTopic.REMOTE_LOG_METADATA) === undefined
+        : stored.segments.every(({ startOffset }) => startOffset >= localLogStartOffset);
+    if (isEmpty) log.maybeIncrementLogStartOffset(localLogStartOffset, 'the tier has no older segment');
   }
 
   private concerns({ config, topicId }: UnifiedLog): boolean {

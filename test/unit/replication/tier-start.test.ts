@@ -168,7 +168,9 @@ describe('a follower whose tier is switched off', () => {
     await cluster.offload();
     await link(cluster);
     for (const id of [2, 1]) {
-      cluster.broker(id).log.updateConfig({ ...cluster.logConfig, remoteStorageEnable: false });
+      cluster
+        .broker(id)
+        .log.updateConfig({ ...cluster.logConfig, remoteStorageEnable: false, remoteDeleteOnDisable: true });
       await cluster.run(600);
     }
     expect(cluster.broker(1).partition().replica(2)!.logStartOffset).toBe(4);

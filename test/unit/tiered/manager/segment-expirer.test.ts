@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { Errors } from '../../../../src/protocol/errors.ts';
 import { SegmentState } from '../../../../src/tiered/remote-segment.ts';
-import { BATCH_BYTES, TieredCluster, texts } from './manager-fixture.ts';
+import { BATCH_BYTES, PARTITION, TieredCluster, texts } from './manager-fixture.ts';
 
 const OFF = { remoteStorageEnable: false, remoteDeleteOnDisable: true };
 
@@ -200,14 +200,21 @@ describe('switching the tier off', () => {
     expect(await cluster.consume(1)).toEqual(texts(30, 40));
   });
 
-  test('without remote.log.delete.on.disable keeps the segments that reach into the log', async () => {
+  test('without remote.log.delete.on.disable, as in old metadata, keeps all segments and serves them', async () => {
     const cluster = await allRemote();
-    cluster.configure({ localRetentionMs: -1 });
-    await cluster.writeSegments(1, [1, 2]);
-    await cluster.rounds(1);
     cluster.configure({ remoteStorageEnable: false });
     await cluster.rounds(3);
-    expect(cluster.finished).toEqual(['30-39']);
+    expect(cluster.finished).toEqual(['0-9', '10-19', '20-29']);
+    expect(await cluster.consume(1)).toEqual(texts(0, 30));
+  });
+
+  test('without that key lets the log start at its first segment once the tier has nothing below it', async () => {
+    const cluster = await allRemote();
+    cluster.configure({ remoteStorageEnable: false });
+    const ids = cluster.segments.map(({ id }) => id);
+    await cluster.catalog.update(PARTITION, ids, SegmentState.DELETE_STARTED);
+    await cluster.rounds(5);
+    expect([1, 2].map(id => cluster.broker(id).log.logStartOffset)).toEqual([30, 30]);
   });
 
   test('and on before anything is deleted keeps the finished segments above the start', async () => {
