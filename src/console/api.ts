@@ -101,9 +101,9 @@ export interface Problem {
     | 'unsupported'
     | 'unreachable'
     | 'internal';
-  /** What has happened. */
+  /** A sentence that says what has happened. */
   message: string;
-  /** What to do. */
+  /** A sentence that says what to do. */
   advice: string | null;
   /** The name of Kafka's error code, if a broker has answered with one. */
   kafkaError: string | null;
@@ -216,7 +216,7 @@ export interface History {
     recordsPerSecond: number | null;
     /** The size of all replicas; `null` for a group. */
     bytes: number | null;
-    /** Of the group, or of all sampled groups. */
+    /** The lag of the group, or of all sampled groups. */
     lag: number | null;
   }[];
   /** Says what the samples leave out, such as the groups beyond a limit. */

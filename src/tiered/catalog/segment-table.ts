@@ -29,7 +29,7 @@ export class PartitionEntry {
     this.partition = partition;
   }
 
-  /** The same object until the next change. */
+  /** Returns the same object until the next change. */
   get view(): PartitionSegments {
     if (this.shown === undefined && this.finishedDeletions > 0) this.compact();
     this.shown ??= { partition: this.partition, segments: this.segments, deletion: this.deletion };
