@@ -133,7 +133,7 @@ export function cutTransactions(history: TransactionHistory): TransactionCut {
       const wasMarked = decision.completedMs + CLOCK_SKEW_MS <= partition.capturedMs;
       if (decision.decidedMs >= cutMs) {
         if (wasMarked && partition.hasRemotePart) doubtful.add(name);
-      } else if (!hasRecords(partition, decision)) doubtful.add(name);
+      } else if (!hasRecords(partition, markers, decision)) doubtful.add(name);
       else if (!wasMarked && markers.every(({ timeMs }) => timeMs < decision.decidedMs + CLOCK_SKEW_MS))
         cut.commits.set(producerId, decision.recordEpoch);
     }
@@ -141,9 +141,17 @@ export function cutTransactions(history: TransactionHistory): TransactionCut {
   return { cutMs, partitions: cuts, doubtful };
 }
 
-/** A producer commits only after its records are committed in their partitions. */
-function hasRecords({ capturedMs }: PartitionHistory, { decidedMs }: Decision): boolean {
-  return decidedMs + CLOCK_SKEW_MS <= capturedMs;
+/**
+ * A producer commits only after its records are committed in their partitions. They also precede every marker of a
+ * later epoch, whatever the clocks say.
+ */
+function hasRecords(
+  { capturedMs }: PartitionHistory,
+  markers: readonly Marker[],
+  decision: Decision,
+): boolean {
+  const isOvertaken = (markers.at(-1)?.producerEpoch ?? -1) > decision.producerEpoch;
+  return isOvertaken || decision.decidedMs + CLOCK_SKEW_MS <= capturedMs;
 }
 
 /** The latest time before which all commits are whole. Adds the partitions for which it cannot go back far enough. */
@@ -158,7 +166,7 @@ function chooseCut(paired: readonly PairedSeries[], oldestMs: number, doubtful: 
     const later = markers.find(({ isCommit }, index) => isCommit && pairing[index] === 'later');
     if (later !== undefined) goBack(name, later.timeMs - CLOCK_SKEW_MS);
     if (partition.capturedMs < oldestMs) continue;
-    const lacking = unmarked.find(decision => !hasRecords(partition, decision));
+    const lacking = unmarked.find(decision => !hasRecords(partition, markers, decision));
     if (lacking !== undefined) goBack(name, lacking.decidedMs);
     if (unsureFromMs !== undefined)
       goBack(name, Math.max(earliestMs, Math.min(unsureFromMs, oldestMs - CLOCK_SKEW_MS)));

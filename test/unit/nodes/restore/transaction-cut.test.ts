@@ -100,3 +100,27 @@ describe('the cut', () => {
     expect([...doubtful]).toEqual(['b']);
   });
 });
+
+test('a recent commit whose marker is in the tier undoes nothing if a marker of a later epoch follows it', () => {
+  const decisions = [0, 1].map(epoch => ({
+    producerEpoch: epoch,
+    recordEpoch: epoch,
+    isCommit: true,
+    decidedMs: 10_000 + 500 * epoch,
+    completedMs: 10_010 + 500 * epoch,
+    partitions: ['events-0'],
+  }));
+  const markers = [{ producerId: 7, producerEpoch: 1, isCommit: true, timeMs: 10_505, offset: 6 }];
+  const partition = { capturedMs: 11_000, hasRemotePart: true, markersSinceMs: Infinity, markers };
+  const cut = cutTransactions({
+    oldestMs: 11_000,
+    coordinatorsMs: 11_000,
+    producers: new Map([[7, { decisions, knownUntilMs: 11_000 }]]),
+    partitions: new Map([['events-0', partition]]),
+  });
+  expect([cut.cutMs, cut.doubtful.size, cut.partitions.get('events-0')!.aborts.size]).toEqual([
+    Infinity,
+    0,
+    0,
+  ]);
+});
