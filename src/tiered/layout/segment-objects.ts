@@ -1,9 +1,9 @@
 import { MalformedError } from '../../base/byte-reader.ts';
 import { compare64, type Offset, parseInt64 } from '../../base/int64.ts';
+import { mapLimited } from '../../base/slots.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { RemoteSegment } from '../remote-segment.ts';
 import { type ObjectStore, StoreError } from '../store/object-store.ts';
-import { mapLimited } from '../store/slots.ts';
 
 /* Both layouts name the objects of a segment `<start offset, 20 digits>-<segment id>.<ending>`. */
 

@@ -1,5 +1,5 @@
+import { Slots } from '../../base/slots.ts';
 import type { Timers } from '../../runtime/runtime.ts';
-import { Slots } from './slots.ts';
 
 /** The time limit of one call, with its wait for a turn. */
 const TIMEOUT_MS = 60_000;

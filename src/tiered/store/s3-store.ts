@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
+import { mapLimited } from '../../base/slots.ts';
 import type { S3Config } from '../../config/s3-config.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { md5Of } from './md5-task.ts';
 import { byKey, type ObjectSource, type ObjectStore, type StoredObject, StoreError } from './object-store.ts';
 import { S3Client, S3Error, type S3Request } from './s3-client.ts';
-import { mapLimited } from './slots.ts';
 import { PARTS_IN_FLIGHT, type Part, UploadParts } from './upload-parts.ts';
 import { elementsOf, escapeXml, textOf } from './xml-text.ts';
 

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
+import { Slots } from '../../base/slots.ts';
 import type { Runtime, Timer } from '../../runtime/runtime.ts';
 import { MD5_TASK } from './md5-task.ts';
 import type { ObjectSource } from './object-store.ts';
-import { Slots } from './slots.ts';
 
 /** The parts of segments in memory, for all uploads of a store together. */
 export const PARTS_IN_FLIGHT = 4;
