@@ -96,8 +96,8 @@ export class BackupFolder {
     return (await this.list(MANIFESTS)).sort((a, b) => b.round - a.round || a.brokerId - b.brokerId);
   }
 
-  /** Reads the backup as it was at `untilMs`. Rejects with `StoreError`. */
-  async survey(pause: () => Promise<void>, untilMs = Infinity): Promise<BackupSurvey> {
+  /** Reads the backup as it was at `untilMs`. A broker gives a `pause` for its event loop. Rejects with `StoreError`. */
+  async survey(pause = async (): Promise<void> => {}, untilMs = Infinity): Promise<BackupSurvey> {
     // In this order, the list of objects has all that the listed manifests need.
     const listed = await this.listManifests();
     const objects = [...listed, ...(await this.list(OBJECTS))];

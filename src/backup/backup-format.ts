@@ -40,7 +40,7 @@ const ManifestHead = message('ManifestHead', FORM, {
 const PartitionEntry = message('PartitionEntry', FORM, {
   topicId: f('uuid', '0+'),
   partition: f('int32', '0+'),
-  /** Of all entries for a partition, the one with the highest leader epoch counts. */
+  /** The epoch of the leader that wrote this entry. A restore takes each partition's entry with the highest epoch. */
   leaderEpoch: f('int32', '0+'),
   /** The leader's wall clock when `endOffset` was the high watermark. */
   capturedMs: f('float64', '0+'),

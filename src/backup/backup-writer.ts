@@ -1,5 +1,6 @@
 import type { Logger } from '../base/logger.ts';
 import { durationText } from '../base/time-text.ts';
+import { Turns } from '../base/turns.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import { logDirectoryName } from '../log/log-file-names.ts';
 import type { UnifiedLog } from '../log/unified-log.ts';
@@ -17,11 +18,11 @@ import type { BackupKey } from './backup-key.ts';
 import type { BackupStatus } from './backup-status.ts';
 import { BackupSweeper } from './backup-sweeper.ts';
 import { levelOfRound, RECENT_MS } from './copy-plan.ts';
-import { pacer } from './pacer.ts';
 import { type LedPartition, PartitionCopier } from './partition-copier.ts';
 import { isStoreReadOnly } from './store-read-only.ts';
 
 const COPIES_AT_ONCE = 4;
+const TURN_MS = 2;
 const SWEEPS_PER_HISTORY = 12;
 /** The pause while the broker waits for `__remote_log_metadata`, or for the take-over. */
 const WAIT_MS = 1_000;
@@ -79,7 +80,7 @@ export class BackupWriter {
     this.options = options;
     this.intervalMs = options.config.int('backup.interval.ms');
     this.historyMs = options.config.long('backup.history.ms');
-    this.pause = pacer(runtime);
+    this.pause = new Turns(runtime, TURN_MS).pause;
     this.writableSinceMs = runtime.clock.monotonicMs();
     this.completeAtMs = this.writableSinceMs;
   }

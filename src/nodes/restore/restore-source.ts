@@ -7,7 +7,6 @@ import {
 } from '../../backup/backup-folder.ts';
 import { OBJECT_MAX_BYTES } from '../../backup/backup-format.ts';
 import { type BackupKey, backupKeyOf, WrongKeyError } from '../../backup/backup-key.ts';
-import { pacer } from '../../backup/pacer.ts';
 import { compare64 } from '../../base/int64.ts';
 import { formatTime } from '../../base/time-text.ts';
 import { ToolError } from '../../base/tool-error.ts';
@@ -84,7 +83,7 @@ export async function readSource(
   const backups = await listBackups(segments.objects, root);
   const name = chooseBackup(backups, from, `${segments.objects.name}/${root}`);
   const folder = new BackupFolder(segments.objects, root, name);
-  const survey = await folder.survey(pacer(runtime), untilMs);
+  const survey = await folder.survey(undefined, untilMs);
   if (survey.manifests.length === 0) {
     const first = Math.min(...(await folder.listManifests()).map(({ capturedMs }) => capturedMs!));
     throw new ToolError(

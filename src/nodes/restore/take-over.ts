@@ -1,5 +1,4 @@
 import type { BackupFolder } from '../../backup/backup-folder.ts';
-import { pacer } from '../../backup/pacer.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 
 const LOOK_MS = 1_000;
@@ -14,7 +13,7 @@ export async function isStillWritten(
   onWait: (waitMs: number) => void,
 ): Promise<boolean> {
   const { clock, timers } = runtime;
-  const { manifests, objects } = await folder.survey(pacer(runtime));
+  const { manifests, objects } = await folder.survey();
   const known = new Set(objects.map(({ key }) => key));
   const waitMs = Math.max(
     0,
