@@ -11,7 +11,7 @@ import type { Partition } from '../replication/partition.ts';
 import type { Runtime, Timer } from '../runtime/runtime.ts';
 import type { Lineage } from '../tiered/lineage.ts';
 import type { ObjectStore } from '../tiered/store/object-store.ts';
-import { mapLimited } from '../tiered/store/slots.ts';
+import { mapLimited } from '../base/slots.ts';
 import { BackupFolder, backupName, type BackupSurvey, isNewer } from './backup-folder.ts';
 import { encodeManifest, entryKey, type PartitionEntry, sizeOfPieces } from './backup-format.ts';
 import type { BackupKey } from './backup-key.ts';

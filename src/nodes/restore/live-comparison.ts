@@ -8,7 +8,7 @@ import { InternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { FetchRequest, FetchResponse } from '../../protocol/messages/01-fetch.ts';
 import { storedBatchesOf } from '../../record/stored-batch.ts';
-import { mapLimited } from '../../tiered/store/slots.ts';
+import { mapLimited } from '../../base/slots.ts';
 import type { PartitionPlan } from './partition-plan.ts';
 import type { Restored } from './restore-cluster.ts';
 import type { BatchSample } from './restored-log.ts';

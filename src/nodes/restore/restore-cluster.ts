@@ -15,7 +15,7 @@ import {
   finishedSegmentRecords,
 } from '../../tiered/catalog/catalog-records.ts';
 import { type RemoteSegment, SegmentState } from '../../tiered/remote-segment.ts';
-import { mapLimited } from '../../tiered/store/slots.ts';
+import { mapLimited } from '../../base/slots.ts';
 import { writeMetadataCopy } from '../recovery/metadata-copy.ts';
 import { type NewCluster, planCluster } from './new-cluster.ts';
 import type { NewNode, NodeDirectories } from './new-nodes.ts';

@@ -11,7 +11,7 @@ import { InternalTopic } from '../../metadata/topic-name.ts';
 import { ControlRecordType, controlRecordTypeId } from '../../record/control-records.ts';
 import type { RecordBatch } from '../../record/record-batch.ts';
 import { storedBatchesOf } from '../../record/stored-batch.ts';
-import { mapLimited } from '../../tiered/store/slots.ts';
+import { mapLimited } from '../../base/slots.ts';
 import type { PartitionPlan } from './partition-plan.ts';
 import type { PieceReader } from './piece-reader.ts';
 import {
