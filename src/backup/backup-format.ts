@@ -94,6 +94,31 @@ export function entryKey({
   return `${topicId}:${partition}`;
 }
 
+/**
+ * The entry of a partition whose first copy has failed. A restore would take a partition without any entry for a new
+ * and empty one. Every real entry has a higher leader epoch, and replaces this one.
+ */
+export function failedEntry({
+  topicId,
+  partition,
+}: Pick<PartitionEntry, 'topicId' | 'partition'>): PartitionEntry {
+  const empty = { logStartOffset: 0, baseOffset: 0, endOffset: 0, epochs: [], pieces: [] };
+  return {
+    topicId,
+    partition,
+    leaderEpoch: -1,
+    capturedMs: 0,
+    isLeftOut: false,
+    isTransactional: false,
+    ...empty,
+  };
+}
+
+/** Returns `undefined` for a {@link failedEntry}. */
+export function realEntry(entry: PartitionEntry | undefined): PartitionEntry | undefined {
+  return entry?.leaderEpoch === -1 ? undefined : entry;
+}
+
 export function sizeOfPieces(pieces: readonly Piece[]): number {
   return pieces.reduce((sum, { sizeInBytes }) => sum + sizeInBytes, 0);
 }

@@ -13,7 +13,14 @@ import type { Lineage } from '../tiered/lineage.ts';
 import type { ObjectStore } from '../tiered/store/object-store.ts';
 import { mapLimited } from '../base/slots.ts';
 import { BackupFolder, backupName, type BackupSurvey, isNewer } from './backup-folder.ts';
-import { encodeManifest, entryKey, type PartitionEntry, sizeOfPieces } from './backup-format.ts';
+import {
+  encodeManifest,
+  entryKey,
+  failedEntry,
+  type PartitionEntry,
+  realEntry,
+  sizeOfPieces,
+} from './backup-format.ts';
 import type { BackupKey } from './backup-key.ts';
 import type { BackupStatus } from './backup-status.ts';
 import { BackupSweeper } from './backup-sweeper.ts';
@@ -197,7 +204,7 @@ export class BackupWriter {
     let isComplete = true;
     await mapLimited(led, COPIES_AT_ONCE, async each => {
       const key = entryKey(each);
-      const previous = entries.get(key) ?? others?.entries.get(key);
+      const previous = realEntry(entries.get(key)) ?? realEntry(others?.entries.get(key));
       const { topicPartition } = each.log;
       try {
         entries.set(
@@ -206,6 +213,7 @@ export class BackupWriter {
         );
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error;
+        if (previous === undefined) entries.set(key, failedEntry(each));
         if (!each.isStillLed()) return;
         isComplete = false;
         // Retention has deleted records during the copy, or the catalog is being read. The next round can go on.

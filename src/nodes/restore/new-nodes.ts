@@ -88,6 +88,9 @@ export function newNodesOf(nodes: readonly SupervisedNode[]): NewNode[] {
  *     3. write the marker with the new cluster id, then meta.properties     from here on, the node refuses to start
  *     4. the caller writes the data
  *     5. flush the file systems, and remove the marker
+ *
+ * Steps 2 and 3 run twice. The first run uses random ids, because the real ids are known only after the store is read.
+ * Without it a start after an early failure would format the empty directories, and serve an empty cluster.
  */
 export class NodeDirectories {
   readonly node: NewNode;

@@ -1,5 +1,5 @@
 import { isDamage } from '../../backup/backup-folder.ts';
-import { entryKey, type PartitionEntry, type Piece } from '../../backup/backup-format.ts';
+import { entryKey, type PartitionEntry, type Piece, realEntry } from '../../backup/backup-format.ts';
 import { RECENT_MS } from '../../backup/copy-plan.ts';
 import { add64, compare64, type LeaderEpoch, max64, min64, type Offset } from '../../base/int64.ts';
 import { isTieredTopic } from '../../config/topic-config.ts';
@@ -38,6 +38,8 @@ export interface PartitionPlan extends RestoredRange {
   readonly unusedSegments: number;
   /** The offsets that neither a remote segment nor a piece has. `to` is exclusive. */
   readonly gaps: readonly { readonly from: Offset; readonly to: Offset }[];
+  /** The log start in the backup, if the store lacks the segments from there up to `logStartOffset`. */
+  readonly missingFrom: Offset | undefined;
   /** The producers at `baseOffset`. */
   readonly producers: readonly ProducerStateEntry[];
 }
@@ -59,7 +61,8 @@ export async function planPartition(
   partition: TopicIdPartition,
   registration: PartitionRegistration,
 ): Promise<PartitionPlan> {
-  const entry = source.survey.entries.get(entryKey(partition));
+  const stored = source.survey.entries.get(entryKey(partition));
+  const entry = realEntry(stored);
   const hasRemotePart = entry !== undefined && !entry.isLeftOut && entry.baseOffset > entry.logStartOffset;
   const isTiered = hasRemotePart || isTieredTopic(source.image.configs.topic(partition.topic));
   const listed = isTiered
@@ -89,13 +92,13 @@ export async function planPartition(
     ...all.filter(({ endOffset }) => endOffset < range.logStartOffset),
     ...lineage.segments.filter(({ endOffset }) => endOffset >= baseOffset),
   ];
-  // Segments at the start have expired after the backup was written.
+  // Segments at the start may have expired after the backup was written. The store cannot tell that from a loss.
   const logStartOffset = max64(
     range.logStartOffset,
     min64(segments[0]?.startOffset ?? baseOffset, baseOffset),
   );
   const epochs = [registration.leaderEpoch, entry?.leaderEpoch ?? 0, ...all.map(lastEpochOf)];
-  const capturedMs = entry?.capturedMs ?? emptyUntilMs(source, registration);
+  const capturedMs = stored?.capturedMs ?? emptyUntilMs(source, registration);
   return {
     partition,
     name: topicPartitionKey(partition),
@@ -113,6 +116,8 @@ export async function planPartition(
     obsolete,
     unusedSegments: all.length - segments.length - obsolete.length,
     gaps: gapsOf(segments, logStartOffset, baseOffset),
+    missingFrom:
+      entry !== undefined && range.logStartOffset < logStartOffset ? range.logStartOffset : undefined,
     producers: last === undefined ? [] : await producersAfter(source, last),
   };
 }
@@ -188,8 +193,10 @@ async function readIndex<Content>(
     )
       throw error;
     const name = topicPartitionKey(segment.partition);
+    const effect =
+      kind === 'producerSnapshot' ? '. Transactions that were open at its end may be half there' : '';
     damaged.add(
-      `an index of the remote segment of ${name} at offset ${segment.startOffset} cannot be read: ${error.message}`,
+      `an index of the remote segment of ${name} at offset ${segment.startOffset} cannot be read: ${error.message}${effect}`,
     );
     return undefined;
   }

@@ -33,6 +33,12 @@ export function reportOf({ source, clusterId, plans, oldestMs, cut, sizeInBytes 
     gaps: plans.flatMap(({ name, gaps }) =>
       gaps.map(({ from, to }) => ({ partition: name, firstOffset: from, lastOffset: add64(to, -1) })),
     ),
+    /** The oldest offsets that the store lacks. Retention may have deleted them, so they do not count as a loss. */
+    missingStarts: plans.flatMap(({ name, missingFrom, logStartOffset }) =>
+      missingFrom === undefined
+        ? []
+        : [{ partition: name, firstOffset: missingFrom, lastOffset: add64(logStartOffset, -1) }],
+    ),
     doubtfulTransactions: [...cut.doubtful].sort(),
     damaged: [...source.damaged].sort(),
   };

@@ -5,7 +5,7 @@ import {
   isDamage,
   listBackups,
 } from '../../backup/backup-folder.ts';
-import { OBJECT_MAX_BYTES } from '../../backup/backup-format.ts';
+import { entryKey, OBJECT_MAX_BYTES } from '../../backup/backup-format.ts';
 import { type BackupKey, backupKeyOf, WrongKeyError } from '../../backup/backup-key.ts';
 import { compare64 } from '../../base/int64.ts';
 import { formatTime } from '../../base/time-text.ts';
@@ -46,6 +46,8 @@ export interface SourceChoice {
   /** The start of the backup's name. It is needed if the store has several. */
   readonly from?: string | undefined;
   readonly untilMs?: number | undefined;
+  /** Whether older metadata may replace a damaged copy even if it lacks partitions of the backup. */
+  readonly skipsDamaged: boolean;
 }
 
 /** Runs `use` with the store of the first broker among `nodes`. Turns a `StoreError` into a {@link ToolError}. */
@@ -71,7 +73,7 @@ export async function withBackupStore<Result>(
 /** Reads the manifests and the metadata of a backup. Throws {@link ToolError}. */
 export async function readSource(
   store: BackupStore,
-  { from, untilMs }: SourceChoice,
+  { from, untilMs, skipsDamaged }: SourceChoice,
 ): Promise<RestoreSource> {
   const { runtime, segments, root, node } = store;
   const key = backupKeyOf(runtime.disk, node.config);
@@ -96,7 +98,7 @@ export async function readSource(
     folder,
     backups: [...backups.keys()].sort(),
     survey,
-    image: await readImage(folder, survey, key, damaged),
+    image: await readImage(folder, survey, key, damaged, skipsDamaged),
     newestMs: Math.max(...survey.manifests.map(({ capturedMs }) => capturedMs)),
     isEarlier: untilMs !== undefined,
     damaged,
@@ -128,14 +130,16 @@ async function readImage(
   { manifests }: BackupSurvey,
   key: BackupKey,
   damaged: Set<string>,
+  skipsDamaged: boolean,
 ): Promise<MetadataImage> {
   const newestFirst = manifests.toSorted(
     (a, b) => compare64(b.metadataOffset, a.metadataOffset) || a.object.brokerId - b.object.brokerId,
   );
-  for (const { metadataObject } of newestFirst) {
+  for (const [index, { metadataObject, capturedMs }] of newestFirst.entries()) {
     const objectKey = folder.objectKey(metadataObject);
+    let image: MetadataImage;
     try {
-      return key.decrypt(await folder.store.get(objectKey, OBJECT_MAX_BYTES));
+      image = key.decrypt(await folder.store.get(objectKey, OBJECT_MAX_BYTES));
     } catch (error) {
       if (error instanceof WrongKeyError) {
         throw new ToolError(
@@ -145,7 +149,23 @@ async function readImage(
       }
       if (!isDamage(error)) throw error;
       damaged.add(`${folder.placeOf(objectKey)} cannot be read: ${error.message}`);
+      continue;
     }
+    if (index === 0) return image;
+    const unknown = newestFirst
+      .slice(0, index)
+      .flatMap(({ entries }) => entries)
+      .filter(
+        ({ topicId, partition }) => image.topics.topicById(topicId)?.partitions[partition] === undefined,
+      );
+    const count = new Set(unknown.map(entryKey)).size;
+    const lacks = count > 0 ? `, and lacks ${count} newer partitions` : '';
+    damaged.add(`the newest metadata that can be read is from ${formatTime(capturedMs)}${lacks}`);
+    if (count === 0 || skipsDamaged) return image;
+    throw new ToolError(
+      `${[...damaged].join('\n')}.\nPut a good copy of the object there and run this again, or restore without ` +
+        'these partitions: --skip-damaged',
+    );
   }
   throw new ToolError(
     `${[...damaged].join('\n')}\nThe backup has no other copy of this metadata. With --until an earlier one may be found`,

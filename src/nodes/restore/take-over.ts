@@ -1,10 +1,32 @@
-import type { BackupFolder } from '../../backup/backup-folder.ts';
+import { BackupFolder, listBackups } from '../../backup/backup-folder.ts';
+import { RECENT_MS } from '../../backup/copy-plan.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 
 const LOOK_MS = 1_000;
 
 /**
- * Whether a broker of the original cluster still writes to its backup. If the newest manifest is recent, this waits
+ * The other backups under `root` that were written recently and share a topic id with `folder`. The clusters of such
+ * backups descend from one original, and use the same remote segments.
+ */
+export async function recentRelativesOf(
+  { clock }: Runtime,
+  folder: BackupFolder,
+  root: string,
+): Promise<BackupFolder[]> {
+  const topicIdsOf = async (backup: BackupFolder) =>
+    [...(await backup.survey()).entries.values()].map(({ topicId }) => topicId);
+  const own = new Set(await topicIdsOf(folder));
+  const relatives: BackupFolder[] = [];
+  for (const [name, newestMs] of await listBackups(folder.store, root)) {
+    if (name === folder.name || clock.wallMs() - newestMs > RECENT_MS) continue;
+    const other = new BackupFolder(folder.store, root, name);
+    if ((await topicIdsOf(other)).some(id => own.has(id))) relatives.push(other);
+  }
+  return relatives;
+}
+
+/**
+ * Whether a broker still writes to a backup. If the newest manifest is recent, this waits
  * until two more should have come. `onWait` is told the longest time that this can take.
  */
 export async function isStillWritten(

@@ -44,9 +44,12 @@ export function printReport(context: ToolContext, report: RestoreReport): void {
   printList(
     context,
     'The store lacks these offsets; consumers have to be moved past them',
-    report.gaps.map(
-      ({ partition, firstOffset, lastOffset }) => `${partition}: ${firstOffset} to ${lastOffset}`,
-    ),
+    report.gaps.map(rangeText),
+  );
+  printList(
+    context,
+    'The store lacks these oldest offsets; they have expired since the backup, or their remote segments are lost',
+    report.missingStarts.map(rangeText),
   );
   printList(context, 'Transactions may be half there in these partitions', report.doubtfulTransactions);
   printList(context, 'Damaged, and not used', report.damaged);
@@ -64,6 +67,10 @@ export function printComparison(context: ToolContext, live: LiveComparison): voi
   printList(context, 'Only in the cluster', live.onlyLive);
   printList(context, 'Only in the backup', live.onlyRestored);
   printList(context, 'Differences', live.differences);
+}
+
+function rangeText({ partition, firstOffset, lastOffset }: RestoreReport['gaps'][number]): string {
+  return `${partition}: ${firstOffset} to ${lastOffset}`;
 }
 
 function printList(context: ToolContext, title: string, items: readonly string[]): void {

@@ -2,6 +2,7 @@ import { join, resolve } from 'node:path';
 import { BackupFolder, backupName } from '../../../backup/backup-folder.ts';
 import { RESTORED_FROM_KEY } from '../../../backup/store-read-only.ts';
 import { durationText, parseTime } from '../../../base/time-text.ts';
+import { randomUuid } from '../../../base/uuid.ts';
 import { alterConfigs, ConfigType, ownSettings } from '../../../client/admin/configs.ts';
 import { listTopics } from '../../../client/admin/topics.ts';
 import { describeCluster } from '../../../client/cluster/cluster-nodes.ts';
@@ -12,7 +13,7 @@ import { type NewNode, NodeDirectories, newNodesOf } from '../../../nodes/restor
 import { restoreCluster, STALE_MS } from '../../../nodes/restore/restore-cluster.ts';
 import { hasLosses, reportOf } from '../../../nodes/restore/restore-report.ts';
 import { type BackupStore, readSource, withBackupStore } from '../../../nodes/restore/restore-source.ts';
-import { isStillWritten } from '../../../nodes/restore/take-over.ts';
+import { isStillWritten, recentRelativesOf } from '../../../nodes/restore/take-over.ts';
 import { makeTemporaryDirectory } from '../../../runtime/node/temporary-directory.ts';
 import { isSystemError } from '../../../runtime/system-error.ts';
 import { printJson } from '../../frame/output.ts';
@@ -47,7 +48,9 @@ export async function restore(context: ToolContext, args: RestoreArguments): Pro
   if (args.until !== undefined && untilMs === undefined)
     throw new ToolError(`--until ${args.until}: it must be a time such as 2026-01-31T08:00:30Z`);
   const configured = readNodes(context, args.configs, args.override);
-  return await withBackupStore(context.runtime, configured, store =>
+  // The paths of the store and the key may differ between machines, so the file of a local broker is preferred.
+  const local = configured.filter(({ config }) => args.node.includes(String(config.nodeId)));
+  return await withBackupStore(context.runtime, [...local, ...configured], store =>
     args.rehearse
       ? rehearse(context, store, args, untilMs)
       : restoreNodes(context, store, newNodesOf(configured), args, untilMs),
@@ -61,7 +64,7 @@ async function restoreNodes(
   args: RestoreArguments,
   untilMs: number | undefined,
 ): Promise<number> {
-  const { disk } = context.runtime;
+  const { disk, random } = context.runtime;
   const unknown = args.node.find(id => !nodes.some(({ nodeId }) => String(nodeId) === id));
   if (unknown !== undefined) throw new ToolError(`--node ${unknown}: none of the files has this node.id`);
   const local = nodes
@@ -69,8 +72,11 @@ async function restoreNodes(
     .map(node => new NodeDirectories(disk, node));
   try {
     for (const directories of local) directories.lock();
-    const source = await readSource(store, { from: args.from, untilMs });
-    if (args.takeOver && !args.force) await refuseLiveOriginal(context, source.folder);
+    const randomId = () => randomUuid(size => random.bytes(size));
+    const provisionalId = randomId();
+    for (const directories of local) await directories.begin(provisionalId, randomId);
+    const source = await readSource(store, { from: args.from, untilMs, skipsDamaged: args.skipDamaged });
+    if (args.takeOver && !args.force) await refuseOtherWriters(context, source.folder, store.root);
     const options = { nodes, local, takesOver: args.takeOver, skipsDamaged: args.skipDamaged };
     const report = reportOf(
       await restoreCluster(disk, source, { ...options, onProgress: restoreProgress(context) }),
@@ -116,7 +122,7 @@ async function rehearse(
     const catalog = (await listTopics(client)).find(({ name }) => name === InternalTopic.REMOTE_LOG_METADATA);
     const from = args.from ?? backupName((await describeCluster(client)).clusterId, catalog?.id ?? '');
     const startedMs = clock.wallMs();
-    const source = await readSource(store, { from, untilMs });
+    const source = await readSource(store, { from, untilMs, skipsDamaged: true });
     const place = makeTemporaryDirectory(join(temporary, 'odradek-rehearsal-'));
     const node = {
       nodeId: 0,
@@ -184,7 +190,7 @@ export async function takeOver(context: ToolContext, args: StoreArguments): Prom
             "Give the configuration of one of this cluster's brokers, or go on with --force",
         );
       }
-      await refuseLiveOriginal(context, folder);
+      await refuseOtherWriters(context, folder, root);
     });
     await alterConfigs(client, ConfigType.broker, '', new Map([[RESTORED_FROM_KEY, null]]));
     context.print('The cluster now copies to the store, deletes there, and makes a backup of its own.');
@@ -192,14 +198,22 @@ export async function takeOver(context: ToolContext, args: StoreArguments): Prom
   return 0;
 }
 
-async function refuseLiveOriginal(context: ToolContext, folder: BackupFolder): Promise<void> {
-  const onWait = (ms: number): void =>
-    context.complain(
-      `Watching for up to ${durationText(ms)} whether the original cluster still writes; --force skips this`,
+/** Throws {@link ToolError} if the cluster of `original`, or another cluster with its topics, writes to the store. */
+async function refuseOtherWriters(context: ToolContext, original: BackupFolder, root: string): Promise<void> {
+  const { runtime } = context;
+  for (const folder of [original, ...(await recentRelativesOf(runtime, original, root))]) {
+    const cluster =
+      folder === original
+        ? 'the original cluster'
+        : `another cluster with these topics (backup ${folder.name})`;
+    const onWait = (ms: number): void =>
+      context.complain(
+        `Watching for up to ${durationText(ms)} whether ${cluster} still writes; --force skips this`,
+      );
+    if (!(await isStillWritten(runtime, folder, onWait))) continue;
+    throw new ToolError(
+      `${cluster} still writes to ${folder.store.name}. Both clusters would delete segments that the other one ` +
+        'needs, so the store is not taken over. Stop that cluster, then run this again',
     );
-  if (!(await isStillWritten(context.runtime, folder, onWait))) return;
-  throw new ToolError(
-    `the original cluster still writes to ${folder.store.name}. Both clusters would delete segments that the other ` +
-      'one needs, so nothing was changed. Stop the original, then run this again',
-  );
+  }
 }

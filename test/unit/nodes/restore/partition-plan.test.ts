@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from 'vitest';
 import { BackupFolder } from '../../../../src/backup/backup-folder.ts';
-import { entryKey, type PartitionEntry } from '../../../../src/backup/backup-format.ts';
+import { entryKey, failedEntry, type PartitionEntry } from '../../../../src/backup/backup-format.ts';
 import { randomUuid } from '../../../../src/base/uuid.ts';
 import { type EpochEntry, formatEpochs } from '../../../../src/log/leader-epoch-file-cache.ts';
 import { ProducerSnapshotFile } from '../../../../src/log/producers/producer-snapshot-file.ts';
@@ -88,6 +88,7 @@ test('segments below the pieces stay remote, and one that the pieces repeat is o
     segments: [0, 10],
     obsolete: [20],
     gaps: [],
+    missingFrom: undefined,
     leaderEpoch: 1_003,
   });
 });
@@ -95,7 +96,11 @@ test('segments below the pieces stay remote, and one that the pieces repeat is o
 test('the log starts after segments that have expired, and a hole in the middle is a gap', async () => {
   await tier(5, 10);
   await tier(15, 20);
-  expect(await plan(TAIL)).toMatchObject({ range: [5, 20, 35], gaps: [{ from: 10, to: 15 }] });
+  expect(await plan(TAIL)).toMatchObject({
+    range: [5, 20, 35],
+    gaps: [{ from: 10, to: 15 }],
+    missingFrom: 0,
+  });
 });
 
 test('a segment of a leader whose records were truncated is neither used nor deleted', async () => {
@@ -125,5 +130,9 @@ test('a partition that no broker has backed up is not covered, and has its remot
     range: [0, 40, 40],
     segments: [0, 20],
     leaderEpoch: 1_009,
+  });
+  expect(await plan(failedEntry(PARTITION), true)).toMatchObject({
+    coverage: 'not-covered',
+    range: [0, 40, 40],
   });
 });

@@ -176,6 +176,10 @@ test('a wrong key, a time before the backup and an unknown node are named', asyn
   expect(await fail(`${RESTORE} --override backup.key.file=other.key`)).toContain('the key is wrong');
   expect(await fail(`${RESTORE} --until 2020-01-01`)).toContain('goes back only to');
   expect(await fail(`${RESTORE} --node 7`)).toContain('none of the files has this node.id');
+  // The commands that format new directories must not begin an empty cluster in place of the restored one.
+  site.format('server.properties');
+  await expect(site.start('server.properties')).rejects.toThrow("'odradek cluster restore' has not finished");
+  await site.stop();
 });
 
 test('a missing remote segment is named as a gap', async () => {
@@ -185,6 +189,15 @@ test('a missing remote segment is named as a gap', async () => {
   const { gaps } = JSON.parse(await succeed(`${RESTORE} --override log.dirs=gap --json`));
   writeFileSync(path, content);
   expect(gaps).toEqual([{ partition: 'events-0', firstOffset: 2, lastOffset: 2 }]);
+});
+
+test('a missing first remote segment is named', async () => {
+  const path = remoteSegments()[0]!;
+  const content = readFileSync(path);
+  rmSync(path);
+  const output = await succeed(`${RESTORE} --override log.dirs=start`);
+  writeFileSync(path, content);
+  expect(output).toMatch(/lacks these oldest offsets.*\n {2}events-0: 0 to 1\n/);
 });
 
 test('a damaged object stops the restore; the node does not start until a second run has finished', async () => {
@@ -267,11 +280,14 @@ test('the restored cluster writes to the store only after the take-over', async 
   expect(await succeed(snippetWith('--rehearse'))).toContain('The rehearsal has passed.');
 });
 
-test('of two backups in a store the operator chooses one', async () => {
-  await site.stop();
+test('of two backups in a store the operator chooses one, and a second take-over is refused', async () => {
   const elsewhere = `${RESTORE} --override log.dirs=second`;
   const choices = (await fail(elsewhere)).match(/--from=\S+/g)!;
   expect(choices).toHaveLength(2);
+  expect(await fail(`${elsewhere} ${choices[1]} --take-over`)).toMatch(
+    /another cluster with these topics \(backup \S+\) still writes to/,
+  );
+  await site.stop();
   await succeed(`${elsewhere} ${choices[0]}`);
   appendFileSync(join(site.root, 'server.properties'), 'log.dirs=second\n');
   await site.start('server.properties');
