@@ -3,7 +3,7 @@ import { Arena } from '../failover/arena.ts';
 import type { BrokerLaunch } from '../support/broker-process.ts';
 import { combinedNodes } from '../support/cluster-process.ts';
 import { odradek } from '../support/odradek-process.ts';
-import { RELEASES, releasedOdradek } from '../support/released-odradek.ts';
+import { GATE_RELEASES, releasedOdradek } from '../support/released-odradek.ts';
 
 const TEST_MS = 420_000;
 
@@ -23,7 +23,7 @@ function replaceable(first: BrokerLaunch, second: BrokerLaunch): { launch: Broke
   };
 }
 
-test.each(RELEASES)(
+test.each(GATE_RELEASES)(
   'three nodes of release $commit are replaced by this version, one after another, under load',
   async ({ commit }) => {
     const program = replaceable(await releasedOdradek(commit), odradek());

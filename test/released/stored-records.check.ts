@@ -13,7 +13,7 @@ import type { BrokerProcess } from '../support/broker-process.ts';
 import { deleteRecords } from '../support/delete-records.ts';
 import { writeTopic } from '../support/kcat-records.ts';
 import { activeSegmentStart, cleanedUpTo } from '../support/log-directory-files.ts';
-import { RELEASES } from '../support/released-odradek.ts';
+import { GATE_RELEASES } from '../support/released-odradek.ts';
 import { type BrokerView, viewOf } from '../oracle/broker-view.ts';
 import { fillBroker } from '../oracle/fill-broker.ts';
 import { WireClient } from '../oracle/wire-client.ts';
@@ -136,7 +136,7 @@ function expectFilled(view: BrokerView): void {
   expect(view.producers.length).toBeGreaterThan(10);
 }
 
-describe.each(RELEASES)('a directory that release $commit has written', ({ commit }) => {
+describe.each(GATE_RELEASES)('a directory that release $commit has written', ({ commit }) => {
   test.each(['stop', 'kill'] as const)(
     'is the same for this version after %s, which goes on with it',
     async end => {

@@ -19,7 +19,7 @@ import { createTopic } from '../clients/records.ts';
 import { WireClient } from '../oracle/wire-client.ts';
 import type { BrokerOptions, BrokerProcess } from '../support/broker-process.ts';
 import { freePort } from '../support/free-ports.ts';
-import { builtRelease, RELEASES } from '../support/released-odradek.ts';
+import { builtRelease, GATE_RELEASES } from '../support/released-odradek.ts';
 import { runCommand } from '../support/run-command.ts';
 import type { RawClient } from '../unit/server/raw-client.ts';
 import { logInByScram } from '../unit/server/sasl-login.ts';
@@ -155,7 +155,7 @@ const DECISIONS = {
   deletedUser: 'refused',
 };
 
-describe.each(RELEASES.filter(({ format }) => format >= 2))(
+describe.each(GATE_RELEASES.filter(({ format }) => format >= 2))(
   'the users, ACLs and tokens of release $commit',
   ({ commit }) => {
     test.each([

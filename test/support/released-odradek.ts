@@ -8,12 +8,17 @@ import { runCommand } from './run-command.ts';
 
 /**
  * The commits of the releases that introduced a data format, oldest first. Their data and their programs must work with
- * every later version. Format 2 adds users, ACLs, delegation tokens, and consumer, share and streams groups.
+ * every later version. Format 2 adds users, ACLs, delegation tokens, and consumer, share and streams groups. Format 3
+ * adds remote segments, the tier's checkpoint files and the backup.
  */
 export const RELEASES = [
   { commit: 'e4659a3', format: 1 },
   { commit: '25694bf', format: 2 },
+  { commit: '58d5279', format: 3 },
 ] as const;
+
+/** The releases that test/released/ checks. The gate has no time to build more: test/tiered/ checks the later ones. */
+export const GATE_RELEASES = RELEASES.filter(({ format }) => format <= 2);
 
 /** Checks a release out into a folder of `.tools/` and builds it there, once. Returns the folder. */
 export async function builtRelease(commit: string): Promise<string> {
