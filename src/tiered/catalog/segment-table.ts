@@ -1,3 +1,4 @@
+import { countWhile } from '../../base/count-while.ts';
 import type { Timestamp } from '../../base/int64.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { type RemoteSegment, SegmentState, type TopicIdPartition } from '../remote-segment.ts';
@@ -118,14 +119,8 @@ export class PartitionEntry {
 
   /** The slot of the first segment that starts above `segment`. */
   private slotAfter({ startOffset }: RemoteSegment): number {
-    let low = 0;
-    let high = this.segments.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.segments[middle]!.startOffset <= startOffset) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    const { segments } = this;
+    return countWhile(segments.length, slot => segments[slot]!.startOffset <= startOffset);
   }
 
   /**
