@@ -1,1 +1,0 @@
-export { mapLimited } from '../../base/slots.ts';
