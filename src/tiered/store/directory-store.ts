@@ -74,7 +74,7 @@ export class DirectoryStore implements ObjectStore {
       await step(async () => {
         await close();
         await disk.rename(temporary, path);
-        await this.syncFolders(dirname(path));
+        await disk.syncDirectory(dirname(path));
       });
     } catch (error) {
       const removed = close()
@@ -202,21 +202,23 @@ export class DirectoryStore implements ObjectStore {
     });
   }
 
+  /**
+   * Creates the file of an upload. A folder gets its {@link UPLOADS} only when all names from the root to the folder
+   * are durable. So a process that finds it need not sync them, even if another process has made the folders anew.
+   */
   private async create(path: string): Promise<DiskFile> {
-    const file = await this.disk.open(path, 'create').catch(ignoreMissing);
+    const { disk } = this;
+    const file = await disk.open(path, 'create').catch(ignoreMissing);
     if (file !== undefined) return file;
     await this.requireRoot();
-    for (const folder of this.foldersDownTo(dirname(path))) {
-      await this.disk.makeDirectory(folder).catch((error: DiskError) => {
+    const uploads = dirname(path);
+    for (const folder of this.foldersDownTo(uploads)) {
+      await disk.makeDirectory(folder).catch((error: DiskError) => {
         if (error.code !== 'EEXIST') throw error;
       });
+      if (folder !== uploads) await disk.syncDirectory(dirname(folder));
     }
-    return this.disk.open(path, 'create');
-  }
-
-  /** Makes the names from the root to `folder` durable. Another process may have created them, and not synced them. */
-  private async syncFolders(folder: string): Promise<void> {
-    for (const each of [this.name, ...this.foldersDownTo(folder)]) await this.disk.syncDirectory(each);
+    return disk.open(path, 'create');
   }
 
   private foldersDownTo(folder: string): string[] {

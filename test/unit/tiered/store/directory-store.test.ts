@@ -54,6 +54,25 @@ test('an object survives a loss of power once it is put, and its removal too', a
   expect(await store.list('')).toEqual([]);
 });
 
+test('a put syncs only its own folder, and the folders above it when they are new', async () => {
+  const { runtime, disk, store } = inMemory();
+  await store.put('a/b/x', CONTENT);
+  const synced: string[] = [];
+  disk.fault = (operation, path) => void (operation === 'syncDirectory' && synced.push(path));
+  await store.put('a/b/y', CONTENT);
+  expect(synced).toEqual(['/tier/a/b']);
+
+  // Another broker removes the folders, makes them again, and fails before it has synced them.
+  const other = new DirectoryStore(runtime, '/tier');
+  await other.removeAll('a/');
+  disk.fault = operation => (operation === 'syncDirectory' ? { code: 'EIO' } : undefined);
+  await failureOf(other.put('a/b/x', CONTENT));
+  disk.fault = undefined;
+  await store.put('a/b/z', CONTENT);
+  disk.crash('lose');
+  expect(await store.get('a/b/z', 7)).toEqual(CONTENT);
+});
+
 test.each(['write', 'sync', 'rename'])(
   'a failed %s keeps the older object, and leaves no file open or behind',
   async failing => {
