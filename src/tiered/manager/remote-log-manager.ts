@@ -19,6 +19,7 @@ import { ReplicaTerm, Superseded, type TierReplica, WORK_KINDS, type WorkKind } 
 import { SeenTopics } from './seen-topics.ts';
 import { SegmentCopier } from './segment-copier.ts';
 import { SegmentExpirer } from './segment-expirer.ts';
+import { SwitchFence } from './switch-fence.ts';
 import { roundMs, type TierContext } from './tier-context.ts';
 import type { PartitionTierStatus, TierTotals, UnknownTopic } from './tier-status.ts';
 import { WorkQueue } from './work-queue.ts';
@@ -55,6 +56,7 @@ export class RemoteLogManager {
   private readonly copier: SegmentCopier;
   private readonly expirer: SegmentExpirer;
   private readonly repair: HistoryRepair;
+  private readonly fence: SwitchFence;
   private readonly failures: FailureReporter;
   private readonly queues: Readonly<Record<WorkKind, WorkQueue<TierReplica>>>;
   private readonly removals: WorkQueue<PartitionRemoval>;
@@ -85,6 +87,7 @@ export class RemoteLogManager {
     this.copier = new SegmentCopier(context, this.quota);
     this.expirer = new SegmentExpirer(context, this.copier);
     this.repair = new HistoryRepair(context);
+    this.fence = new SwitchFence(context);
     this.failures = new FailureReporter(context);
     const copiers = () => config().int('remote.log.manager.copier.thread.pool.size');
     const expirers = () => config().int('remote.log.manager.expiration.thread.pool.size');
@@ -124,7 +127,8 @@ export class RemoteLogManager {
   remoteOf(log: UnifiedLog): ReplicaRemoteLog | undefined {
     let remote = this.remotes.get(log);
     if (remote === undefined && log.topicId !== undefined) {
-      remote = new ReplicaRemoteLog(log, this.options.catalog, this.options.reader);
+      const { catalog, reader } = this.options;
+      remote = new ReplicaRemoteLog(log, catalog, reader, segment => this.fence.isInDoubt(segment));
       this.remotes.set(log, remote);
     }
     return remote;
@@ -156,10 +160,17 @@ export class RemoteLogManager {
     if (delta.topics === undefined && delta.configs === undefined) return;
     const tiered: Uuid[] = [];
     for (const [{ id, name }, partitions] of changedPartitions(delta, image)) {
-      if (isTieredTopic(image.configs.topic(name))) tiered.push(id);
+      const isTiered = isTieredTopic(image.configs.topic(name));
+      if (isTiered) tiered.push(id);
+      // One delta can switch the tier off and on, so the previous image does not tell.
+      const changes = delta.configs?.changed(ConfigResourceType.TOPIC, name)?.changes;
+      const isSwitchedOn = isTiered && changes?.has('remote.storage.enable') === true;
       for (const partition of partitions) {
         const replica = this.options.replicas.partition(name, partition);
-        if (replica !== undefined) this.lookSoon(replica);
+        if (replica === undefined) continue;
+        if (isSwitchedOn && replica.log !== undefined)
+          this.fence.onSwitchedOn({ topicId: id, topic: name, partition }, replica.log.localLogStartOffset);
+        this.lookSoon(replica);
       }
     }
     this.topics.seen.note(tiered, image);
@@ -179,6 +190,7 @@ export class RemoteLogManager {
     for (const queue of [...Object.values(this.queues), this.removals]) queue.close();
     for (const term of this.terms.values()) term.end();
     this.terms.clear();
+    this.fence.close();
     this.quota.interrupt();
   }
 

@@ -36,17 +36,24 @@ export class ReplicaRemoteLog implements RemoteLog {
   private readonly log: UnifiedLog;
   private readonly catalog: SegmentCatalog;
   private readonly reader: RemoteReader;
+  private readonly isInDoubt: (segment: RemoteSegment) => boolean;
   private known:
     | (ReplicaHistory & { readonly all: PartitionSegments; readonly lineage: Lineage })
     | undefined;
   private hints: Map<Offset, ReadHint> | undefined;
 
-  /** `log` must have a topic id. */
-  constructor(log: UnifiedLog, catalog: SegmentCatalog, reader: RemoteReader) {
+  /** `log` must have a topic id. `isInDoubt` tells whether a deletion of a segment may be on its way to the catalog. */
+  constructor(
+    log: UnifiedLog,
+    catalog: SegmentCatalog,
+    reader: RemoteReader,
+    isInDoubt: (segment: RemoteSegment) => boolean,
+  ) {
     this.partition = { topicId: log.topicId!, ...log.topicPartition };
     this.log = log;
     this.catalog = catalog;
     this.reader = reader;
+    this.isInDoubt = isInDoubt;
   }
 
   /** `undefined` until the catalog has loaded the partition. */
@@ -76,7 +83,9 @@ export class ReplicaRemoteLog implements RemoteLog {
 
   isCopied(from: Offset, to: Offset): boolean {
     const { lineage } = this;
-    return lineage !== undefined && lineage.firstMissingFrom(from) >= to;
+    if (lineage === undefined || lineage.firstMissingFrom(from) < to) return false;
+    const holders = lineage.chain.slice(lineage.slotFrom(from), lineage.slotFrom(add64(to, -1)) + 1);
+    return !holders.some(this.isInDoubt);
   }
 
   get mayRead(): boolean {

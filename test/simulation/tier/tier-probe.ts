@@ -139,7 +139,8 @@ export class TierProbe {
         if (!log.isTiered) continue;
         const { baseOffset } = log.segments.active;
         const isDue = log.logStartOffset < baseOffset && baseOffset <= log.lastStableOffset;
-        if (isDue && log.remote?.isCopied(log.logStartOffset, baseOffset) !== true)
+        const uncopied = server?.services?.tier?.lineageOf(log)?.firstMissingFrom(log.logStartOffset) ?? -1;
+        if (isDue && uncopied < baseOffset)
           return `${name} is not copied from ${log.logStartOffset} up to ${baseOffset}`;
       }
     }

@@ -1,5 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { Errors } from '../../../../src/protocol/errors.ts';
+import { ConfigResourceType } from '../../../../src/metadata/config-resource.ts';
+import { MetadataDelta } from '../../../../src/metadata/metadata-delta.ts';
+import { MetadataImage } from '../../../../src/metadata/metadata-image.ts';
+import { metadataRecord } from '../../../../src/metadata/metadata-record.ts';
+import { Errors, KafkaError } from '../../../../src/protocol/errors.ts';
 import { SegmentState } from '../../../../src/tiered/remote-segment.ts';
 import { BATCH_BYTES, PARTITION, TieredCluster, texts } from './manager-fixture.ts';
 
@@ -228,5 +232,65 @@ describe('switching the tier off', () => {
     expect(cluster.finished).toEqual(['30-39']);
     expect(cluster.managers.get(1)!.totals.copiedSegments).toBe(4);
     expect(await cluster.consume(1)).toEqual(texts(30, 40));
+  });
+});
+
+describe('switching the tier off and on again', () => {
+  /** A write can take effect for 700 ms. */
+  const lines = 'request.timeout.ms=200\nbroker.session.timeout.ms=300\nbroker.heartbeat.interval.ms=100';
+  const localStarts = (cluster: TieredCluster) =>
+    [1, 2].map(id => cluster.broker(id).log.localLogStartOffset);
+
+  /** Two replicas with one segment, which is on their disks and in the tier. */
+  async function copied(): Promise<TieredCluster> {
+    const cluster = await TieredCluster.open([1, 2], {}, { lines });
+    await cluster.writeSegments(1, [1, 2]);
+    await cluster.rounds(1);
+    return cluster;
+  }
+
+  function switchOn(cluster: TieredCluster): void {
+    cluster.configure({ remoteStorageEnable: true, localRetentionMs: 0 });
+    const provenance = { lastContainedOffset: 100, lastContainedEpoch: 1, lastContainedLogTimeMs: 0 };
+    const before = new MetadataImage(provenance, { ...MetadataImage.EMPTY, topics: cluster.image.topics });
+    const delta = new MetadataDelta(before);
+    const resource = { resourceType: ConfigResourceType.TOPIC, resourceName: PARTITION.topic };
+    delta.replay(
+      metadataRecord('ConfigRecord', { ...resource, name: 'remote.storage.enable', value: 'true' }),
+    );
+    const image = delta.apply(provenance);
+    for (const manager of cluster.managers.values()) manager.onMetadataUpdate(delta, image);
+  }
+
+  test.each([
+    ['on its way to the catalog', 2],
+    ['uncommitted for longer than its timeout', 6],
+  ])('loses no record to a deletion that is %s', async (_, rounds) => {
+    const cluster = await copied();
+    let commit = (): void => {};
+    const committed = new Promise<void>(resolve => (commit = resolve));
+    cluster.catalog.beforeWrite = () => committed;
+    cluster.configure(OFF);
+    await cluster.rounds(2);
+    switchOn(cluster);
+    await cluster.rounds(rounds);
+    commit();
+    await cluster.rounds(3);
+    expect(await cluster.consume(1)).toEqual(texts(0, 10));
+    expect(cluster.managers.get(1)!.totals).toMatchObject({ deletedSegments: 1, copiedSegments: 2 });
+    expect([localStarts(cluster), cluster.orphans]).toEqual([[10, 10], []]);
+  });
+
+  test('lets the local segments go when no deletion can come any more, also after a failure of the catalog', async () => {
+    const cluster = await copied();
+    cluster.catalog.beforeWrite = () => Promise.reject(new KafkaError(Errors.REQUEST_TIMED_OUT));
+    cluster.configure(OFF);
+    switchOn(cluster);
+    await cluster.rounds(5);
+    expect(localStarts(cluster)).toEqual([0, 0]);
+    cluster.catalog.beforeWrite = undefined;
+    await cluster.rounds(3);
+    expect(localStarts(cluster)).toEqual([10, 10]);
+    expect(cluster.managers.get(1)!.totals).toMatchObject({ deletedSegments: 0, copiedSegments: 1 });
   });
 });

@@ -70,7 +70,7 @@ function setUp(configLines = '') {
     readTransactionIndexes: () => undefined,
     collectAbortedTxns: () => log.localAborted,
   };
-  const remote = new ReplicaRemoteLog(log as never, catalog, reader);
+  const remote = new ReplicaRemoteLog(log as never, catalog, reader, () => false);
 
   /** Stores a segment with an index entry for each batch but the first. */
   function add(startOffset: number, endOffset: number, parts: Buffer[], transactions?: Buffer) {
