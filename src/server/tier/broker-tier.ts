@@ -53,18 +53,20 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
     const logger = services.logger.child('tier');
     const config = () => services.config;
     const isReadOnly = () => this.isReadOnly;
-    const store = openSegmentStore(runtime, tierConfig, { isReadOnly });
+    const directory = services.config.metadataLogDir;
+    const catalog = createSegmentCatalog(services, { newClient, hasBackup: hasBackupKey(services.config) });
+    const store = openSegmentStore(runtime, tierConfig, { isReadOnly, broker: { catalog, directory } });
     this.services = services;
     this.store = store;
-    this.catalog = createSegmentCatalog(services, { newClient, hasBackup: hasBackupKey(services.config) });
+    this.catalog = catalog;
     this.reader = new RemoteReader(runtime, logger, { store, config });
     const shared = { runtime, logger, config, store, isReadOnly, brokerId: services.nodeId };
     this.storeWatch = new StoreWatch({ ...shared, keyPrefix: tierConfig.keyPrefix });
     this.manager = new RemoteLogManager({
       ...shared,
       clusterId: services.clusterId,
-      directory: services.config.metadataLogDir,
-      catalog: this.catalog,
+      directory,
+      catalog,
       reader: this.reader,
       replicas: services.replicaManager,
       hasSession,

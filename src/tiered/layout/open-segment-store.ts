@@ -1,12 +1,15 @@
 import type { TierConfig } from '../../config/tier-config.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
+import type { SegmentCatalog } from '../catalog/segment-catalog.ts';
 import { DirectoryStore } from '../store/directory-store.ts';
+import { MountGuard } from '../store/mount-guard.ts';
 import type { ObjectStore } from '../store/object-store.ts';
 import { guardedStore } from '../store/read-only-guard.ts';
 import { S3Store } from '../store/s3-store.ts';
 import { AivenLayout } from './aiven-layout.ts';
 import { LocalTieredLayout } from './local-tiered-layout.ts';
 import type { SegmentStore } from './segment-store.ts';
+import { isStoreOf } from './store-evidence.ts';
 
 /** A runtime that may bring its own object store, as the simulator's does. */
 export interface StoreRuntime extends Runtime {
@@ -14,18 +17,33 @@ export interface StoreRuntime extends Runtime {
   readonly objectStore?: (() => ObjectStore) | undefined;
 }
 
-/** Opens the configured store, without any I/O. While `isReadOnly` returns true, it refuses writes and deletions. */
+export interface SegmentStoreOptions {
+  /** While it returns true, the store refuses writes and deletions. */
+  readonly isReadOnly: () => boolean;
+  /** A broker's catalog and its own directory, with which a directory store is told from an empty mount point. */
+  readonly broker?: { readonly catalog: SegmentCatalog; readonly directory: string };
+}
+
+/** Opens the configured store, without any request to it. */
 export function openSegmentStore(
   runtime: StoreRuntime,
   { store, keyPrefix, layout }: TierConfig,
-  { isReadOnly }: { readonly isReadOnly: () => boolean },
+  { isReadOnly, broker }: SegmentStoreOptions,
 ): SegmentStore {
+  const inLayout = (objects: ObjectStore): SegmentStore =>
+    layout.kind === 'aiven'
+      ? new AivenLayout(objects, keyPrefix, layout.chunkBytes)
+      : new LocalTieredLayout(objects, keyPrefix);
+  const openDirectory = (root: string): ObjectStore => {
+    const files = new DirectoryStore(runtime, root);
+    if (broker === undefined) return files;
+    const isOwnStore = () => isStoreOf(broker.catalog, inLayout(files));
+    return new MountGuard(files, { disk: runtime.disk, directory: broker.directory, keyPrefix, isOwnStore });
+  };
   const opened =
     runtime.objectStore?.() ??
-    (store.kind === 's3' ? new S3Store(runtime, store) : new DirectoryStore(runtime, store.root));
-  const objects = guardedStore(opened, isReadOnly);
-  if (layout.kind === 'aiven') return new AivenLayout(objects, keyPrefix, layout.chunkBytes);
-  return new LocalTieredLayout(objects, keyPrefix);
+    (store.kind === 's3' ? new S3Store(runtime, store) : openDirectory(store.root));
+  return inLayout(guardedStore(opened, isReadOnly));
 }
 
 /** The start of the keys of the backup. No partition has a key that starts so. */

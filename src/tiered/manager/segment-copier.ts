@@ -1,9 +1,10 @@
 import { add64 } from '../../base/int64.ts';
 import { randomUuid, type Uuid } from '../../base/uuid.ts';
 import type { ClosedSegment, SegmentCopy } from '../../log/segment-copy.ts';
+import { hasAnySegment } from '../layout/store-evidence.ts';
 import { isInLineage } from '../lineage.ts';
 import { type RemoteSegment, SegmentState } from '../remote-segment.ts';
-import { type ObjectSource, StoreError } from '../store/object-store.ts';
+import type { ObjectSource } from '../store/object-store.ts';
 import type { CopyQuota } from './copy-quota.ts';
 import { isCopying, nextToCopy } from './copy-rules.ts';
 import { type ReplicaTerm, Superseded } from './replica-term.ts';
@@ -55,24 +56,15 @@ export class SegmentCopier {
   }
 
   /**
-   * Rejects if the store has neither the newest nor the oldest remote segment of the partition. An empty mount point,
-   * or a directory that the brokers do not share, would take the copy, and the replicas would then delete theirs.
+   * Rejects if the store has neither the newest nor the oldest remote segment of the partition. A directory or a bucket
+   * that the brokers do not share would take the copy, and the replicas would then delete theirs.
    */
   private async checkSameStore({ log, remote: { lineage } }: ReplicaTerm): Promise<void> {
     const { store } = this.context;
     const oldest = lineage?.chain[lineage.slotFrom(log.logStartOffset)];
     if (lineage === undefined || oldest === undefined) return;
     const newest = lineage.chain.at(-1)!;
-    for (const segment of new Set([newest, oldest])) {
-      try {
-        await (await store.open(segment)).index('leaderEpochs');
-        return;
-      } catch (error) {
-        if (!(error instanceof StoreError)) throw error;
-        if (error.failure === 'damaged') return;
-        if (error.failure !== 'not-found') throw error;
-      }
-    }
+    if (await hasAnySegment(store, [newest, oldest])) return;
     throw new Error(
       `${store.objects.name} lacks the earlier segments of the partition. Check that it is mounted, and the same for all ` +
         `brokers. If they are lost, delete the records below offset ${add64(newest.endOffset, 1)}`,

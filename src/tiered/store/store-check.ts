@@ -11,12 +11,17 @@ export interface StoreCheckOptions {
 
 const CONTENT = Buffer.from('A broker writes, reads and deletes this object when it starts.\n');
 
+/** The start of the keys of the test objects. */
+export function checkFolderOf(keyPrefix: string): string {
+  return `${keyPrefix}odradek-check/`;
+}
+
 /**
  * Tries all that the tier will do with a store, and returns the failures; none if the store works. Each missing right
  * is one failure, with the kind `denied`. Any other failure ends the check.
  */
 export async function checkStore(objects: ObjectStore, options: StoreCheckOptions): Promise<StoreError[]> {
-  const folder = `${options.keyPrefix}odradek-check/`;
+  const folder = checkFolderOf(options.keyPrefix);
   const key = folder + options.nodeId;
   const failures: StoreError[] = [];
   const attempt = async (work: () => Promise<unknown> | undefined): Promise<boolean> => {

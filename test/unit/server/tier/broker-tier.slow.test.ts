@@ -1,6 +1,9 @@
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ConfigType } from '../../../../src/client/admin/configs.ts';
+import { deleteRecords } from '../../../../src/client/admin/delete-records.ts';
 import { listReassignments, reassign } from '../../../../src/client/admin/reassignments.ts';
 import { describeTier } from '../../../../src/client/admin/tier.ts';
 import { deleteTopics } from '../../../../src/client/admin/topics.ts';
@@ -178,6 +181,30 @@ describe('a cluster with a tier', () => {
     expect(errors()).toMatchObject([{ level: 'error', fields: { node: 2 } }]);
     bringBack();
     await expect.poll(problem).toBeNull();
+  });
+
+  test('copies nothing into an empty mount point, and goes on in a new store when its advice is followed', async () => {
+    const directory = cluster.nodes.tierDirectory!;
+    await cluster.create('lost', [1]);
+    await cluster.write('lost', numbers(0, 5));
+    await cluster.untilRemote('lost');
+    await cluster.create('fresh', [1]);
+    cluster.takeStoreAway();
+    mkdirSync(directory);
+    for (const topic of ['fresh', 'lost']) await cluster.write(topic, ['new']);
+    const problemOf = (topic: string) => async () => (await cluster.tierOf(topic)).problem ?? '';
+    await expect.poll(problemOf('fresh')).toContain('Mount its disk. If the store is lost');
+    expect([readdirSync(directory), await cluster.offsetAt('fresh', -4)]).toEqual([[], 0]);
+
+    rmSync(`${directory}.away`, { recursive: true });
+    const marker = /create the empty file (.*)\.$/.exec(await problemOf('fresh')())![1]!;
+    mkdirSync(dirname(marker));
+    writeFileSync(marker, '');
+    await cluster.untilRemote('fresh');
+    await expect.poll(problemOf('lost')).toContain('delete the records below offset 5');
+    await deleteRecords(cluster.client, [{ topic: 'lost', partition: 0, offset: 5 }]);
+    await cluster.untilRemote('lost');
+    for (const topic of ['fresh', 'lost']) expect(await cluster.read(topic)).toEqual(['new']);
   });
 });
 
