@@ -1,3 +1,4 @@
+import { invariant } from './assert.ts';
 import { writeInt16BE, writeInt32BE } from './big-endian.ts';
 import { type Int64, writeInt64 } from './int64.ts';
 import { type Uuid, uuidToBytes, ZERO_UUID } from './uuid.ts';
@@ -9,12 +10,19 @@ const REFERENCE_MIN_BYTES = 4096;
 const SHORT_STRING_LENGTH = 48;
 const ZERO_UUID_BYTES = uuidToBytes(ZERO_UUID);
 
+/** Stands in the output for bytes that are not in memory. The reader of the output knows where they are. */
+export interface Gap {
+  readonly length: number;
+}
+
 /**
  * Writes big-endian values into a list of chunks. Small values go into a growing buffer; large byte strings (record
  * data) are kept by reference, so that a response leaves as one gathered write without a copy of its records.
  */
 export class ByteWriter {
   private done: Buffer[] = [];
+  /** The chunks and gaps before `done`; `undefined` if there is no gap. */
+  private withGaps: (Buffer | Gap)[] | undefined;
   private doneBytes = 0;
   private readonly sizeHint: number;
   private buffer: Buffer;
@@ -165,9 +173,18 @@ export class ByteWriter {
     this.doneBytes += bytes.length;
   }
 
+  /** Appends a gap behind at least one byte. The output can then only be taken with {@link takeWithGaps}. */
+  gap(gap: Gap): void {
+    this.seal();
+    this.withGaps ??= [];
+    for (const chunk of this.done.splice(0)) this.withGaps.push(chunk);
+    this.withGaps.push(gap);
+    this.doneBytes += gap.length;
+  }
+
   /** Overwrites the 4 bytes at `position` of the output, which must still be in its first chunk. */
   patchInt32(position: number, value: number): void {
-    const first = this.done[0];
+    const first = (this.withGaps ?? this.done)[0] as Buffer | undefined;
     if (first !== undefined) first.writeInt32BE(value, position);
     else writeInt32BE(this.buffer, value, this.start + position);
   }
@@ -182,13 +199,14 @@ export class ByteWriter {
 
   /** All bytes written, in order, as few chunks. The writer may not be used afterwards. */
   chunks(): Buffer[] {
+    invariant(this.withGaps === undefined, 'gaps', 'bytes that are not in memory cannot be taken');
     this.seal();
     return this.done;
   }
 
   /** Returns all bytes written as one buffer, and empties the writer. Later writes continue in the same memory. */
   take(): Buffer {
-    const taken = this.done.length === 0 ? this.buffer.subarray(this.start, this.next) : this.concat();
+    const taken = this.doneBytes === 0 ? this.buffer.subarray(this.start, this.next) : this.concat();
     this.clear();
     return taken;
   }
@@ -201,9 +219,17 @@ export class ByteWriter {
     return taken;
   }
 
+  /** As {@link takeChunks}, with the arguments of {@link gap} in their places. */
+  takeWithGaps<Known extends Gap>(): (Buffer | Known)[] {
+    const before = this.withGaps as (Buffer | Known)[] | undefined;
+    this.withGaps = undefined;
+    return before === undefined ? this.takeChunks() : before.concat(this.takeChunks());
+  }
+
   /** Forgets what was written since the last {@link take}. */
   clear(): void {
     if (this.done.length > 0) this.done = [];
+    this.withGaps = undefined;
     this.doneBytes = 0;
     this.start = this.next;
     // Do not hold on to memory that one large value has needed.

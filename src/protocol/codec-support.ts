@@ -1,5 +1,6 @@
 import { type ByteReader, MalformedError } from '../base/byte-reader.ts';
 import { ByteWriter, utf8Size } from '../base/byte-writer.ts';
+import type { RecordsInput } from './schema.ts';
 
 /** A value that the chosen version of a message has no field for. */
 export class UnsupportedFieldError extends Error {
@@ -112,16 +113,22 @@ function noNullValue(path: string): never {
   throw new TypeError(`${path} may not be null in this version`);
 }
 
-function recordsSize(records: Buffer | readonly Buffer[]): number {
+function recordsSize(records: RecordsInput): number {
   if (Buffer.isBuffer(records)) return records.length;
   let size = 0;
   for (const part of records) size += part.length;
   return size;
 }
 
-function putRecords(writer: ByteWriter, records: Buffer | readonly Buffer[]): void {
-  if (Buffer.isBuffer(records)) writer.chunk(records);
-  else for (const part of records) writer.chunk(part);
+function putRecords(writer: ByteWriter, records: RecordsInput): void {
+  if (Buffer.isBuffer(records)) {
+    writer.chunk(records);
+    return;
+  }
+  for (const part of records) {
+    if (Buffer.isBuffer(part)) writer.chunk(part);
+    else writer.gap(part);
+  }
 }
 
 /** Helpers that compiled encoders call. */
@@ -151,12 +158,12 @@ export const encodeSupport = {
     writer.chunk(bytes);
   },
 
-  records(writer: ByteWriter, records: Buffer | readonly Buffer[]): void {
+  records(writer: ByteWriter, records: RecordsInput): void {
     writer.int32(recordsSize(records));
     putRecords(writer, records);
   },
 
-  compactRecords(writer: ByteWriter, records: Buffer | readonly Buffer[]): void {
+  compactRecords(writer: ByteWriter, records: RecordsInput): void {
     writer.uvarint(recordsSize(records) + 1);
     putRecords(writer, records);
   },

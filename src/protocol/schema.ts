@@ -1,3 +1,4 @@
+import type { Gap } from '../base/byte-writer.ts';
 import type { Int64 } from '../base/int64.ts';
 import type { Uuid } from '../base/uuid.ts';
 
@@ -181,8 +182,11 @@ type DecodedFields<F> = {
     : never;
 };
 
+/** Record batches to encode: in one buffer, or in parts, some of which may not be in memory. */
+export type RecordsInput = Buffer | readonly (Buffer | Gap)[];
+
 type InputType<T> = T extends 'records'
-  ? Buffer | readonly Buffer[]
+  ? RecordsInput
   : T extends keyof PrimitiveValues
     ? PrimitiveValues[T]
     : T extends { readonly element: infer E }

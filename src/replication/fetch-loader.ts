@@ -15,6 +15,8 @@ export interface FetchLoaderOptions {
   /** Partitions may be left out of the answer, and their targets are those of the next fetch. */
   readonly isSession: boolean;
   readonly isolation: FetchIsolation;
+  /** See `FetchParams.sendsFiles`. */
+  readonly sendsFiles: boolean;
   /** The size limit of the whole response. */
   readonly maxBytes: number;
   /** Returns the requested targets that may have records. */
@@ -120,15 +122,22 @@ function keepLate(target: FetchTarget, timers: Timers): void {
   });
 }
 
-/** Returns `read` with its records in memory, in slices that belong to the caller alone. */
+/** Returns `read` with its records as a range of a file, or in memory, in slices that belong to the caller alone. */
 function loadTarget(
   read: TargetRead,
-  { isSession, isolation }: FetchLoaderOptions,
+  { isSession, isolation, sendsFiles }: FetchLoaderOptions,
 ): TargetRead | Promise<TargetRead> {
   const { target, result } = read;
   const { data } = result;
   const { partition } = target;
   if (data === undefined || isInMemory(data)) return read;
+  const inFile = sendsFiles && isolation !== 'logEnd' ? data.slices[0]!.leaveInFile?.() : undefined;
+  if (inFile !== undefined) {
+    return {
+      target,
+      result: { ...result, data: { inFile, ...data, slices: [], sizeInBytes: inFile.length } },
+    };
+  }
   if (!isSession || partition === undefined) return loadFrom(read, data);
   const fetchOffset = data.fetchOffset.offset;
   const { leaderEpoch } = partition;

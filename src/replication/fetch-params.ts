@@ -25,6 +25,8 @@ export interface FetchParams {
    * unless consumers read from them: a response per advance would double the replication requests.
    */
   readonly ignoresHighWatermark: boolean;
+  /** The connection can send records from their files: see `FetchDataInfo.inFile`. Only consumers make use of it. */
+  readonly sendsFiles?: boolean;
   /** Whether the consumer may read a topic; left out where everybody may read everything. */
   readonly mayRead?: ((topic: string) => boolean) | undefined;
 }

@@ -61,6 +61,13 @@ export interface DiskFile {
   /** Reads up to `length` bytes at `position` into `target` at `offset`; returns the count, 0 at the end. */
   readSync(target: Buffer, offset: number, length: number, position: number): number;
   read(target: Buffer, offset: number, length: number, position: number): Promise<number>;
+  /** Whether these bytes can be read without waiting for the disk. False or left out if the system cannot tell. */
+  isCached?(position: number, length: number): boolean;
+  /**
+   * Gives the first of these bytes to the socket with the descriptor `socket`, without a copy, and returns their count.
+   * Returns 0 if they are not cached, if the socket is full, and for any error.
+   */
+  sendCached?(socket: number, position: number, length: number): number;
   /** One gathered write of `chunks` at `position`. */
   writeSync(chunks: readonly Uint8Array[], position: number): void;
   write(chunks: readonly Uint8Array[], position: number): Promise<void>;
@@ -72,6 +79,16 @@ export interface DiskFile {
   sync(): Promise<void>;
   closeSync(): void;
   close(): Promise<void>;
+}
+
+/** Bytes of a file that are still to be sent. An offset counts from the start of the range. */
+export interface FileRange {
+  /** Above 0. */
+  readonly length: number;
+  /** As {@link DiskFile.sendCached}, for the bytes from `offset` on. */
+  send(socket: number, offset: number): number;
+  /** Fills `target` with the bytes at `offset`. Rejects if the file no longer has them. */
+  read(target: Buffer, offset: number): Promise<void>;
 }
 
 export interface DiskEntry {
@@ -199,6 +216,11 @@ export interface Socket {
    * closes before.
    */
   write(chunks: readonly Uint8Array[], onWritten?: () => void): void;
+  /**
+   * As {@link write}, with ranges of files among the chunks. The connection closes if a range cannot be read. Left out
+   * if the socket cannot send files, as with TLS.
+   */
+  writeWithFiles?(chunks: readonly (Uint8Array | FileRange)[], onWritten?: () => void): void;
   /** Bytes handed to {@link write} that the peer's side has not taken yet. */
   readonly bufferedBytes: number;
   pause(): void;

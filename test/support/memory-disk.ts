@@ -251,6 +251,8 @@ function nameOf(path: string): string {
  * after a sync of their directory. {@link crash} and {@link fault} make it fail.
  */
 export class MemoryDisk implements Disk {
+  /** The answer of every file to `isCached`. */
+  isCached = true;
   readonly parallelOperations = 4;
   /** Asked before each operation; a fault makes it throw. */
   fault: ((operation: DiskOperation, path: string, bytes: number) => Fault | undefined) | undefined;
@@ -598,6 +600,10 @@ export class MemoryFile implements DiskFile {
   async read(target: Buffer, offset: number, length: number, position: number): Promise<number> {
     await this.disk.nextStep(this.path);
     return this.readSync(target, offset, length, position);
+  }
+
+  isCached(): boolean {
+    return this.disk.isCached;
   }
 
   writeSync(chunks: readonly Uint8Array[], position: number): void {

@@ -74,6 +74,15 @@ export class FileInLane implements DiskFile {
     return this.inOrder(() => this.opened.read(target, offset, length, position));
   }
 
+  isCached(position: number, length: number): boolean {
+    return !this.isDeferring && this.file?.isCached?.(position, length) === true;
+  }
+
+  sendCached(socket: number, position: number, length: number): number {
+    if (this.isDeferring) return 0;
+    return this.lane.timed(() => this.file?.sendCached?.(socket, position, length) ?? 0);
+  }
+
   writeSync(chunks: readonly Uint8Array[], position: number): void {
     const { lane, path } = this;
     if (!this.isDeferring) {

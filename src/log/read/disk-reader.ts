@@ -10,10 +10,12 @@ import {
   type RecordBatch,
 } from '../../record/record-batch.ts';
 import { storedBatchesOf } from '../../record/stored-batch.ts';
-import type { LogDirectoryState, LogEnvironment } from '../log-environment.ts';
-import { DiskBytes } from '../segment/disk-bytes.ts';
+import type { FileRange } from '../../runtime/runtime.ts';
+import { isDiskError, type LogDirectoryState, type LogEnvironment } from '../log-environment.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
+import { findCachedRun, RUN_BYTES_MIN, type Run } from './cached-run.ts';
+import { readSegment, SegmentRange } from './segment-range.ts';
 
 const EMPTY = Buffer.alloc(0);
 /** The number of positions that are remembered for readers that continue where a read ended. */
@@ -87,6 +89,41 @@ export class DiskReader {
     }
   }
 
+  /**
+   * Returns the batches of {@link load} as a range of the file, if they are in the page cache and worth it: see
+   * {@link findCachedRun}. To be called in the turn in which the read was planned.
+   */
+  leaveInFile(
+    segment: LogSegment,
+    position: number,
+    startOffset: Offset,
+    maxBytes: number,
+    maxOffset: Offset,
+  ): FileRange | undefined {
+    const { environment, directory } = this;
+    const isHinted = this.isHinted(segment, position, startOffset);
+    const end = Math.min(segment.writtenBytes, position + maxBytes + (isHinted ? 0 : INDEX_SLACK_BYTES));
+    if (end - position < RUN_BYTES_MIN || environment.verifyChecksumsOnRead) return undefined;
+    if (segment.deleted || directory.isOffline) return undefined;
+    const expected = isHinted ? startOffset : segment.baseOffset;
+    let run: Run | undefined;
+    try {
+      run = findCachedRun(segment.log.open(), { position, end, expected, startOffset, maxBytes, maxOffset });
+    } catch (error) {
+      // The read into memory reports why the file cannot be read.
+      if (!isDiskError(error) && !(error instanceof KafkaError)) throw error;
+    }
+    if (run === undefined) return undefined;
+    this.setHint(segment, run.position + run.length, run.nextOffset);
+    return new SegmentRange(environment.logger, directory, segment, run.position, run.length);
+  }
+
+  /** Whether `position` is known to be exact for `offset`. */
+  private isHinted(segment: LogSegment, position: number, offset: Offset): boolean {
+    const hint = this.hints.get(offset);
+    return hint?.segment === segment && hint.position === position;
+  }
+
   private async loadAcross(
     firstSegment: LogSegment,
     firstPosition: number,
@@ -123,8 +160,7 @@ export class DiskReader {
   ): Promise<Buffer | undefined> {
     const { startOffset, maxBytes, maxOffset, minOneMessage } = read;
     let position = firstPosition;
-    const hint = this.hints.get(startOffset);
-    const isHinted = hint?.segment === segment && hint.position === firstPosition;
+    const isHinted = this.isHinted(segment, firstPosition, startOffset);
     // Without a hint the position comes from an index entry, and the batch starts up to one index interval later.
     let wanted = Math.max(maxBytes, minOneMessage ? 1 : 0) + (isHinted ? 0 : INDEX_SLACK_BYTES);
     // The lowest base offset that the next batch may have.
@@ -138,7 +174,7 @@ export class DiskReader {
       const { truncations } = segment;
       const memory = memoryPool.take(size);
       read.buffers.push(memory);
-      const bytes = await this.readBytes(segment, position, memory.bytes);
+      const bytes = await readSegment(this.directory, segment, position, memory.bytes);
       if (segment.truncations !== truncations) return EMPTY;
       let from: number | undefined;
       let to = 0;
@@ -253,17 +289,16 @@ export class DiskReader {
     nextOffset: Offset,
   ): Buffer {
     if (to <= from) return EMPTY;
-    if (!segment.deleted && position + to < segment.writtenBytes) {
-      this.hints.delete(nextOffset);
-      this.hints.set(nextOffset, { segment, position: position + to });
-      if (this.hints.size > HINTS_MAX) {
-        for (const oldest of this.hints.keys()) {
-          this.hints.delete(oldest);
-          break;
-        }
-      }
-    }
+    this.setHint(segment, position + to, nextOffset);
     return bytes.subarray(from, to);
+  }
+
+  private setHint(segment: LogSegment, position: number, offset: Offset): void {
+    if (segment.deleted || position >= segment.writtenBytes) return;
+    const { hints } = this;
+    hints.delete(offset);
+    hints.set(offset, { segment, position });
+    if (hints.size > HINTS_MAX) hints.delete(hints.keys().next().value!);
   }
 
   private check(batch: RecordBatch, segment: LogSegment, expected: Offset): void {
@@ -291,25 +326,6 @@ export class DiskReader {
       batch.position,
       `the batch at offset ${batch.baseOffset} has a wrong checksum`,
     );
-  }
-
-  private async readBytes(segment: LogSegment, position: number, target: Buffer): Promise<Buffer> {
-    if (this.directory.isOffline)
-      throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `${this.directory.path} is offline`);
-    const size = target.length;
-    try {
-      const handle = segment.log.pin();
-      try {
-        const count = await DiskBytes.readUpToAsync(handle, target, size, position);
-        return count === size ? target : target.subarray(0, count);
-      } finally {
-        segment.log.unpin();
-      }
-    } catch (error) {
-      if (segment.deleted)
-        throw new KafkaError(Errors.OFFSET_OUT_OF_RANGE, 'the segment was deleted while it was read');
-      throw this.directory.storageError(error);
-    }
   }
 
   /** Logs the damage and returns the error for the reader. */

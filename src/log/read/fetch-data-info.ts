@@ -1,5 +1,6 @@
 import { MemoryReference } from '../../base/counted-memory.ts';
 import type { Offset, ProducerId } from '../../base/int64.ts';
+import type { FileRange } from '../../runtime/runtime.ts';
 
 /**
  * Limits how far a read may go. `logEnd`: to the log end offset, for replicas; `highWatermark`: for consumers;
@@ -21,6 +22,11 @@ export interface FetchSlice {
    * of one read. It rejects with a `KafkaError` (CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR).
    */
   load(): Buffer | Promise<Buffer>;
+  /**
+   * In place of {@link load}: returns the batches as a range of their file, or `undefined` if they have to be loaded.
+   * Only for records below the high watermark, because a truncation changes bytes that a socket has already taken.
+   */
+  readonly leaveInFile?: (() => FileRange | undefined) | undefined;
   /**
    * Lets the pool reuse the memory of the batches. The owner of the slice calls it at most once, after its last read of
    * what {@link load} returned. A second reader makes a {@link LoadedSlice} of its own. Without the call the garbage
@@ -70,7 +76,9 @@ export interface LogOffsetMetadata {
 export interface FetchDataInfo {
   readonly fetchOffset: LogOffsetMetadata;
   readonly slices: readonly FetchSlice[];
-  /** The sum of the sizes of all slices. */
+  /** Set if the records were left in their file. There are no slices then. */
+  readonly inFile?: FileRange;
+  /** The size of all slices together, or of `inFile`. */
   readonly sizeInBytes: number;
   /** Only with `txnCommitted`. May include transactions without any of the returned records. */
   readonly abortedTransactions: readonly AbortedTransaction[] | undefined;

@@ -164,8 +164,11 @@ export class LogReader {
           : this.upperBoundFrom(segment, startOffset, maxBytes, maxOffset);
     }
     const staysInSegment = isBounded && hinted !== undefined;
-    const slice = new ColdSlice(sizeInBytes, () =>
-      this.disk.load(segment, position, startOffset, maxBytes, maxOffset, minOneMessage, staysInSegment),
+    const slice = new ColdSlice(
+      sizeInBytes,
+      () =>
+        this.disk.load(segment, position, startOffset, maxBytes, maxOffset, minOneMessage, staysInSegment),
+      () => this.disk.leaveInFile(segment, position, startOffset, maxBytes, maxOffset),
     );
     return { fetchOffset, slices: [slice], sizeInBytes, upperBound };
   }
@@ -267,11 +270,17 @@ export class LogReader {
 /** Batches that are still on disk. */
 class ColdSlice implements FetchSlice {
   readonly sizeInBytes: number;
+  readonly leaveInFile: FetchSlice['leaveInFile'];
   private readonly read: () => Promise<MemoryReference>;
   private loaded: MemoryReference | undefined;
 
-  constructor(sizeInBytes: number, read: () => Promise<MemoryReference>) {
+  constructor(
+    sizeInBytes: number,
+    read: () => Promise<MemoryReference>,
+    leaveInFile?: FetchSlice['leaveInFile'],
+  ) {
     this.sizeInBytes = sizeInBytes;
+    this.leaveInFile = leaveInFile;
     this.read = read;
   }
 

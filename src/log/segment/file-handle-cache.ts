@@ -87,6 +87,10 @@ export class LogFile {
     return hasDeferredChanges(this.handles.disk, this.pathNow);
   }
 
+  get isOpen(): boolean {
+    return this.handle !== undefined;
+  }
+
   get pinned(): boolean {
     return this.pins > 0;
   }

@@ -1,5 +1,6 @@
 import * as fs from 'node:fs';
 import type { DiskError, DiskFile } from '../runtime.ts';
+import { pageCache } from './page-cache.ts';
 
 /** Chunks in one system call; Linux takes 1024 at most. */
 const GATHER_MAX = 1024;
@@ -44,6 +45,14 @@ export class NodeDiskFile implements DiskFile {
         else reject(error);
       });
     });
+  }
+
+  isCached(position: number, length: number): boolean {
+    return pageCache.has(this.fd, position, length);
+  }
+
+  sendCached(socket: number, position: number, length: number): number {
+    return pageCache.send(socket, this.fd, position, length);
   }
 
   writeSync(chunks: readonly Uint8Array[], position: number): void {

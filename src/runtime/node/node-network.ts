@@ -9,6 +9,7 @@ import type {
   Socket,
   TlsSettings,
 } from '../runtime.ts';
+import { FileSendingSocket } from './file-sending-socket.ts';
 import { NodeSocket } from './node-socket.ts';
 import type { NodeTls } from './node-tls.ts';
 import { receiveDecrypted } from './receive-decrypted.ts';
@@ -157,7 +158,7 @@ function takeOver(accepted: net.Socket, buffer: Buffer): NodeSocket {
       },
     },
   };
-  taken = new NodeSocket(new net.Socket(options as unknown as net.SocketConstructorOpts));
+  taken = new FileSendingSocket(new net.Socket(options as unknown as net.SocketConstructorOpts));
   return taken;
 }
 

@@ -67,15 +67,22 @@ export class NodeSocket implements Socket {
       socket.write(chunks[last]!, written);
       socket.uncork();
     }
-    // `writableLength` excludes the bytes that the system accepted at once.
-    if (socket.writableLength > 0) this.draining = true;
+    this.expectDrain();
   }
 
-  private readonly written = (): void => {
-    if (!this.draining || this.socket.writableLength > 0) return;
+  /** Arranges for `onDrain`, unless the system has accepted all bytes at once. */
+  protected expectDrain(): void {
+    if (this.bufferedBytes > 0) this.draining = true;
+  }
+
+  private readonly written = (): void => this.afterWrite();
+
+  /** Called when a write to the stream has ended or failed. */
+  protected afterWrite(): void {
+    if (!this.draining || this.bufferedBytes > 0) return;
     this.draining = false;
     if (!this.socket.destroyed) this.handlers?.onDrain();
-  };
+  }
 
   pause(): void {
     this.socket.pause();

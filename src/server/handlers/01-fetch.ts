@@ -18,6 +18,7 @@ import {
   type RequestedPartition,
 } from '../../replication/fetch-session.ts';
 import { releaseRead, type TargetRead } from '../../replication/fetch-target.ts';
+import type { FileRange } from '../../runtime/runtime.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import { type Answer, defineHandler } from './handler.ts';
 import type { RequestContext } from '../network/request-context.ts';
@@ -46,7 +47,7 @@ interface PartitionAnswer {
   readonly wanted: FetchPartition;
   readonly result: FetchPartitionResult;
   readonly errorCode: number;
-  readonly records: Buffer[];
+  readonly records: readonly (Buffer | FileRange)[];
 }
 
 /**
@@ -213,6 +214,7 @@ function paramsOf(
   return {
     mayRead,
     replicaId,
+    sendsFiles: context.sendsFiles === true && !hasOldFormat(context.apiVersion),
     ignoresHighWatermark: replicaId !== CONSUMER && !broker.replicaManager.selectsByRack,
     replicaEpoch:
       context.apiVersion >= FIRST_VERSION_OF_REPLICA_STATE ? request.replicaState.replicaEpoch : -1,
@@ -279,9 +281,11 @@ function uvarintBytes(value: number): number {
   return bytes;
 }
 
-/** The records of one partition, in the format of the request's version. All of them are in memory. */
+/** The records of one partition, in the format of the request's version. None has to be loaded any more. */
 function answerOf(context: RequestContext, { target, result }: TargetRead): PartitionAnswer {
   const { wanted } = target;
+  const inFile = result.data?.inFile;
+  if (inFile !== undefined) return { wanted, result, errorCode: result.errorCode, records: [inFile] };
   try {
     const records = (result.data?.slices ?? []).map(slice => slice.load() as Buffer);
     const inFormat = inVersion(context.apiVersion, records, wanted);

@@ -1,7 +1,7 @@
 import type { LimitedLogger } from '../../base/logger.ts';
 import { ApiKeys } from '../../protocol/api-keys.ts';
 import { FrameDecoder, FrameError } from '../../protocol/frame-decoder.ts';
-import type { Runtime, Socket, Timer } from '../../runtime/runtime.ts';
+import type { FileRange, Runtime, Socket, Timer } from '../../runtime/runtime.ts';
 import type { ConnectionTurns } from './connection-turns.ts';
 import type { Outcome, Peer, RequestRouter, RoutedContext, RoutedRequest } from './request-router.ts';
 import { UnanswerableRequestError, withOwnMemory } from './request-codec.ts';
@@ -175,6 +175,10 @@ export class Connection implements Peer {
 
   get peerRole(): PeerRole {
     return this.role;
+  }
+
+  get sendsFiles(): boolean {
+    return this.socket.writeWithFiles !== undefined;
   }
 
   /** The last time at which the peer sent or read something, monotonic, ms. */
@@ -486,7 +490,7 @@ export class Connection implements Peer {
   private flush(): number {
     if (this.state === 'closed') return 0;
     const { exchanges } = this;
-    let chunks: Buffer[] | undefined;
+    let chunks: (Buffer | FileRange)[] | undefined;
     let sent: (() => void)[] | undefined;
     let ended = false;
     let count = 0;
@@ -512,25 +516,27 @@ export class Connection implements Peer {
       for (const { outcome, context } of exchanges.splice(0)) if (outcome === undefined) context.closed();
       this.refuse();
     }
-    if (chunks !== undefined) {
-      this.lastActiveMs = this.runtime.clock.monotonicMs();
-      // A peer that does not read must not keep the memory alive that its answers share with those of others.
-      if (this.socket.bufferedBytes > 0) chunks = chunks.map(withOwnMemory);
-      if (sent === undefined) {
-        this.socket.write(chunks);
-      } else {
-        const callbacks = sent;
-        this.socket.write(chunks, () => {
-          for (const callback of callbacks) callback();
-        });
-      }
-    }
+    if (chunks !== undefined) this.write(chunks, sent);
     if (done !== undefined) this.measure(done, chunks !== undefined);
     if (this.state === 'closing' && exchanges.length === 0 && !this.endSent) {
       this.endSent = true;
       this.socket.end();
     }
     return count;
+  }
+
+  private write(answers: (Buffer | FileRange)[], callbacks: readonly (() => void)[] | undefined): void {
+    const { socket } = this;
+    this.lastActiveMs = this.runtime.clock.monotonicMs();
+    // A peer that does not read must not keep the memory alive that its answers share with those of others.
+    const chunks = socket.bufferedBytes > 0 ? answers.map(withOwnMemory) : answers;
+    const onWritten =
+      callbacks &&
+      ((): void => {
+        for (const callback of callbacks) callback();
+      });
+    if (chunks.every(Buffer.isBuffer)) socket.write(chunks, onWritten);
+    else socket.writeWithFiles!(chunks, onWritten);
   }
 
   private measure(done: readonly Exchange[], isWritten: boolean): void {

@@ -6,6 +6,7 @@ import { codecOf } from '../../protocol/codec.ts';
 import { ENTRY_WEIGHT, TooManyEntriesError } from '../../protocol/codec-support.ts';
 import { RequestHeader } from '../../protocol/records/data.ts';
 import { inVersions } from '../../protocol/schema.ts';
+import type { FileRange } from '../../runtime/runtime.ts';
 import type { Handler } from './served-api.ts';
 
 /** A request that cannot be answered. Its connection must be closed. */
@@ -116,6 +117,25 @@ export function encodeResponse(
   correlationId: number,
   answer: unknown,
 ): Buffer[] {
+  return writeResponse(handler, apiVersion, correlationId, answer).takeChunks();
+}
+
+/** As {@link encodeResponse}, for an answer whose records may be ranges of files. */
+export function encodeResponseWithFiles(
+  handler: Handler<never>,
+  apiVersion: number,
+  correlationId: number,
+  answer: unknown,
+): (Buffer | FileRange)[] {
+  return writeResponse(handler, apiVersion, correlationId, answer).takeWithGaps<FileRange>();
+}
+
+function writeResponse(
+  handler: Handler<never>,
+  apiVersion: number,
+  correlationId: number,
+  answer: unknown,
+): ByteWriter {
   const writer = responseWriter;
   try {
     writer.int32(0);
@@ -127,12 +147,12 @@ export function encodeResponse(
     throw error;
   }
   writer.patchInt32(0, writer.size - 4);
-  return writer.takeChunks();
+  return writer;
 }
 
 /** Returns a chunk of {@link encodeResponse}, or a copy of it if it is small, so that it keeps little memory alive. */
-export function withOwnMemory(chunk: Buffer): Buffer {
-  if (chunk.length >= SMALL_CHUNK_BYTES) return chunk;
+export function withOwnMemory(chunk: Buffer | FileRange): Buffer | FileRange {
+  if (chunk.length >= SMALL_CHUNK_BYTES || !Buffer.isBuffer(chunk)) return chunk;
   const copy = Buffer.allocUnsafeSlow(chunk.length);
   chunk.copy(copy);
   return copy;

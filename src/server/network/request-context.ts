@@ -31,6 +31,8 @@ export interface RequestContext {
   readonly localAddress: HostAndPort;
   /** A name of the connection that is unique in this process. */
   readonly connectionId: string;
+  /** Whether the records of the answer may be ranges of files. */
+  readonly sendsFiles?: boolean | undefined;
   /** The time at which the frame was complete, monotonic, ms. */
   readonly receivedMs: number;
   /** Header and body as they were received. The memory is the request's: it lives until the request is answered. */

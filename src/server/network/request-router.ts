@@ -3,7 +3,7 @@ import type { LimitedLogger } from '../../base/logger.ts';
 import type { HostAndPort } from '../../config/listeners.ts';
 import { ApiKeys } from '../../protocol/api-keys.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
-import type { Timers } from '../../runtime/runtime.ts';
+import type { FileRange, Timers } from '../../runtime/runtime.ts';
 import type { AuthorizingNode, Handler } from './served-api.ts';
 import type { ClientSoftware, ListenerKind, RequestContext } from './request-context.ts';
 import type { HandlerTable } from './handler-table.ts';
@@ -16,6 +16,7 @@ import {
   decodeRequest,
   encodeRequest,
   encodeResponse,
+  encodeResponseWithFiles,
   isServedVersion,
   UnanswerableRequestError,
 } from './request-codec.ts';
@@ -33,6 +34,8 @@ export interface Peer {
   /** See `RequestContext.onDisconnect`. Left out if the peer has no connection of its own. */
   onDisconnect?(callback: () => void): () => void;
   readonly clientPort?: number | undefined;
+  /** See `RequestContext.sendsFiles`. */
+  readonly sendsFiles?: boolean | undefined;
   software?: ClientSoftware | undefined;
 }
 
@@ -48,7 +51,7 @@ export interface RoutedRequest {
 }
 
 /** The result of a request: the chunks of a framed response, no response, or the end of the connection. */
-export type Outcome = readonly Buffer[] | 'none' | 'close';
+export type Outcome = readonly (Buffer | FileRange)[] | 'none' | 'close';
 
 /**
  * Called before each request is handled. If it returns an error code, the request fails with it and has no effect.
@@ -271,7 +274,7 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
 
   private encode({ handler, context }: RoutedRequest, answer: unknown): Outcome {
     try {
-      return encodeResponse(handler, context.apiVersion, context.correlationId, answer);
+      return encodeResponseWithFiles(handler, context.apiVersion, context.correlationId, answer);
     } catch (error) {
       this.logUnexpected('a response could not be encoded', handler, context, error);
       return 'close';
@@ -424,6 +427,10 @@ export class RoutedContext implements RequestContext, RequestTimes {
 
   get clientPort(): number | undefined {
     return this.peer.clientPort;
+  }
+
+  get sendsFiles(): boolean | undefined {
+    return this.peer.sendsFiles;
   }
 
   get software(): ClientSoftware | undefined {

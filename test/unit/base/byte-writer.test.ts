@@ -53,3 +53,17 @@ test('bytes that were taken stay as they are while the writer goes on', () => {
     }),
   );
 });
+
+test('a gap counts in the size, keeps its place, and is never taken as bytes', () => {
+  const writer = new ByteWriter();
+  const [first, second] = [{ length: 70_000 }, { length: 5 }];
+  writer.int32(0);
+  writer.gap(first);
+  writer.gap(second);
+  writer.int8(9);
+  writer.patchInt32(0, writer.size);
+  expect(() => writer.take()).toThrow(/not in memory/);
+  expect(writer.takeWithGaps()).toEqual([Buffer.from('0001117a', 'hex'), first, second, Buffer.of(9)]);
+  writer.int8(1);
+  expect(writer.take()).toEqual(Buffer.of(1));
+});

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { MemoryLogger } from '../../../src/base/logger.ts';
 import { Errors } from '../../../src/protocol/errors.ts';
 import { ProduceRequest, ProduceResponse } from '../../../src/protocol/messages/00-produce.ts';
@@ -9,24 +9,33 @@ import {
   CreateTopicsRequest,
   CreateTopicsResponse,
 } from '../../../src/protocol/messages/19-create-topics.ts';
+import {
+  DeleteTopicsRequest,
+  DeleteTopicsResponse,
+} from '../../../src/protocol/messages/20-delete-topics.ts';
 import { batchesOf } from '../../../src/record/record-batch.ts';
 import { RecordBatchBuilder } from '../../../src/record/record-batch-builder.ts';
+import { NodeDiskFile } from '../../../src/runtime/node/node-disk-file.ts';
 import { SimRandom } from '../../simulation/sim-random.ts';
 import { TestBroker } from '../../support/test-broker.ts';
 import { askOnce, RawClient } from './raw-client.ts';
 
 /*
- * Fetch answers are views of pooled memory, which Produce frames and reads from disk use again. Each round draws readers
- * that share a session, read late or leave, while records are produced, and compares every answer with the log's files.
+ * Fetch answers are ranges of files, or views of pooled memory, which Produce frames and reads from disk use again. Each
+ * round draws readers that share a session, read late or leave, while records are produced, and compares every answer
+ * with the log's files.
  */
 
 const SEED = Number(process.env['SEED'] ?? 7);
-const ROUNDS = 16;
+const ROUNDS = 24;
 const KIB = 1024;
 /** Together their answers are larger than the buffers of a socket, so that a slow reader keeps memory in use. */
 const PARTITIONS = Array.from({ length: 8 }, (_, partition) => partition);
 const PARTITION_MAX_BYTES = 1024 * KIB;
 const FIRST_BATCHES = 16;
+const CONSUMER = -1;
+/** Reads up to the end of the log, so its records always pass through memory. */
+const DEBUGGING_CONSUMER = -2;
 const FETCH = [FetchRequest, FetchResponse] as const;
 
 const random = new SimRandom(SEED);
@@ -88,7 +97,7 @@ function expectBytesOfLog(answer: FetchResponse, offsets: readonly number[], lab
   }
 }
 
-async function playRound(label: string): Promise<void> {
+async function playRound(label: string, replicaId: number): Promise<void> {
   const { sessionId } = await askOnce(broker.port, FETCH, 12, fetchBody(0, 0, endOffsets));
   // The first batches are on disk only. The last ones are in the tail cache, and leave it while they are sent.
   const offsets = endOffsets.map(end =>
@@ -106,7 +115,7 @@ async function playRound(label: string): Promise<void> {
     return {
       client,
       habit: habits[index],
-      answer: client.ask(FETCH, 12, fetchBody(sessionId, index + 1, offsets)),
+      answer: client.ask(FETCH, 12, { ...fetchBody(sessionId, index + 1, offsets), replicaId }),
     };
   });
   for (const { client, habit } of readers) if (habit === 'leaves' && random.below(2) === 0) client.close();
@@ -123,7 +132,41 @@ async function playRound(label: string): Promise<void> {
 }
 
 test('every byte of an answer is that of the log, with slow readers, shared sessions and closed connections', async () => {
-  for (let round = 0; round < ROUNDS; round++) await playRound(`seed ${SEED}, round ${round}`);
+  for (let round = 0; round < ROUNDS; round++) {
+    await playRound(`seed ${SEED}, round ${round}`, round % 3 === 0 ? CONSUMER : DEBUGGING_CONSUMER);
+  }
   expect(checkedBytes).toBeGreaterThan(ROUNDS * PARTITION_MAX_BYTES);
+  expect(logger.messages('error')).toEqual([]);
+});
+
+test.each([
+  { name: 'a consumer', version: 12, replicaId: CONSUMER, isFromFiles: process.platform === 'linux' },
+  { name: 'a consumer of an old format', version: 3, replicaId: CONSUMER, isFromFiles: false },
+  { name: 'a reader up to the log end', version: 12, replicaId: DEBUGGING_CONSUMER, isFromFiles: false },
+])('$name gets records without a copy: $isFromFiles', async ({ version, replicaId, isFromFiles }) => {
+  const send = vi.spyOn(NodeDiskFile.prototype, 'sendCached');
+  const answer = await askOnce(broker.port, FETCH, version, { ...fetchBody(0, -1, [0]), replicaId });
+  expect(answer.responses[0]!.partitions[0]!.records!.length).toBeGreaterThan(PARTITION_MAX_BYTES / 2);
+  expect(send.mock.results.some(({ value }) => value > 0)).toBe(isFromFiles);
+  send.mockRestore();
+});
+
+test('a consumer that reads late gets its answer or a closed connection if its topic is deleted', async () => {
+  const offsets = PARTITIONS.map(() => 0);
+  const expected = await askOnce(broker.port, FETCH, 12, fetchBody(0, -1, offsets));
+  const client = await RawClient.connect(broker.port);
+  client.socket.pause();
+  const answer = client.ask(FETCH, 12, fetchBody(0, -1, offsets));
+  await expect.poll(() => client.socket.readableLength).toBeGreaterThan(0);
+  const deletion = { topicNames: ['read'], timeoutMs: 30_000 };
+  await askOnce(broker.port, [DeleteTopicsRequest, DeleteTopicsResponse], 5, deletion);
+  await expect.poll(() => broker.services.replicaManager.partition('read', 0)).toBeUndefined();
+  client.socket.resume();
+  const recordsOf = (each: FetchResponse) =>
+    Buffer.concat(each.responses[0]!.partitions.map(({ records }) => records!));
+  const received = await answer;
+  expect(received === undefined ? client.closed : recordsOf(received).equals(recordsOf(expected))).toBe(true);
+  client.close();
+  await produce('other', KIB);
   expect(logger.messages('error')).toEqual([]);
 });

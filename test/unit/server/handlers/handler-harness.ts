@@ -55,7 +55,7 @@ export async function ask<Services extends AuthorizingNode, Q extends Message, A
   if (logger.entries.length > 0) throw new Error(JSON.stringify(logger.entries));
   if (typeof outcome === 'string') return undefined;
   const headerBytes = handler.apiKey !== 18 && inVersions(response.flexible, version) ? 9 : 8;
-  const reader = new ByteReader(Buffer.concat(outcome), headerBytes);
+  const reader = new ByteReader(Buffer.concat(outcome as Buffer[]), headerBytes);
   const answer = codecOf(response, version).decode(reader);
   if (reader.remaining > 0) throw new Error('bytes follow the response');
   return answer;

@@ -81,7 +81,7 @@ describe('the quota of request time', () => {
     const routed = router.decode(requestFrame(request, version, body).subarray(4), peer, runtime.nowMs);
     const outcome = await router.dispatch(routed);
     if (typeof outcome === 'string') throw new Error(outcome);
-    const answer = responseBody(response, version, Buffer.concat(outcome)) as unknown as {
+    const answer = responseBody(response, version, Buffer.concat(outcome as Buffer[])) as unknown as {
       throttleTimeMs: number;
     };
     return [answer.throttleTimeMs, routed.context.throttleMs];

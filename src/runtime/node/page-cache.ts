@@ -1,0 +1,88 @@
+import { createRequire } from 'node:module';
+
+/*
+ * Two calls of Linux that Node lacks: `mincore` says which pages of a file are in memory, and `sendfile` gives those
+ * pages to a socket without a copy. They are reached through the optional package `koffi`, which is loaded at the first
+ * use. Without it no bytes count as cached, so that callers read and write them.
+ */
+
+const PROT_READ = 1;
+const MAP_SHARED = 1;
+const MAP_FAILED = -1;
+/** The most bytes of one call. Linux lets the send buffer of a socket grow to this size. */
+const STEP_BYTES = 4 * 1024 * 1024;
+
+/** An address, as `koffi` returns an integer of 64 bits. */
+type Address = number | bigint;
+
+interface SystemCalls {
+  readonly pageBytes: number;
+  mmap(hint: 0, length: number, protection: number, flags: number, file: number, position: number): Address;
+  mincore(address: Address, length: number, pages: Uint8Array): number;
+  munmap(address: Address, length: number): number;
+  sendfile(socket: number, file: number, position: BigInt64Array, length: number): number;
+}
+
+interface Koffi {
+  load(library: null): { func<Call>(declaration: string): Call };
+}
+
+function loadSystemCalls(): SystemCalls | null {
+  // The declarations below assume positions of 64 bits.
+  if (process.platform !== 'linux' || !['x64', 'arm64'].includes(process.arch)) return null;
+  try {
+    const library = (createRequire(import.meta.url)('koffi') as Koffi).load(null);
+    return {
+      pageBytes: library.func<() => number>('int getpagesize()')(),
+      mmap: library.func('intptr_t mmap(intptr_t, size_t, int, int, int, int64_t)'),
+      mincore: library.func('int mincore(intptr_t, size_t, void *)'),
+      munmap: library.func('int munmap(intptr_t, size_t)'),
+      sendfile: library.func('intptr_t sendfile(int, int, void *, size_t)'),
+    };
+  } catch {
+    return null;
+  }
+}
+
+/** Files and sockets are named by their descriptors. */
+class PageCache {
+  /** `undefined` before the first use; `null` if the calls are not available. */
+  private calls: SystemCalls | null | undefined;
+  /** The result of `mincore`: one byte for each page of a step. A page has at least 4 KiB. */
+  private readonly pages = new Uint8Array(STEP_BYTES / 4096 + 1);
+  private readonly sendPosition = new BigInt64Array(1);
+
+  /** See `DiskFile.isCached`. */
+  has(file: number, position: number, length: number): boolean {
+    for (let done = 0; done < length; done += STEP_BYTES) {
+      if (!this.hasStep(file, position + done, Math.min(STEP_BYTES, length - done))) return false;
+    }
+    return true;
+  }
+
+  /** See `DiskFile.sendCached`. */
+  send(socket: number, file: number, position: number, length: number): number {
+    const step = Math.min(STEP_BYTES, length);
+    if (!this.hasStep(file, position, step)) return 0;
+    this.sendPosition[0] = BigInt(position);
+    return Math.max(0, this.calls!.sendfile(socket, file, this.sendPosition, step));
+  }
+
+  private hasStep(file: number, position: number, length: number): boolean {
+    if (this.calls === undefined) this.calls = loadSystemCalls();
+    const { calls, pages } = this;
+    if (calls === null) return false;
+    const before = position % calls.pageBytes;
+    const mapped = before + length;
+    // The mapping is never read: a disk error or a truncation would end the process with SIGBUS.
+    const address = calls.mmap(0, mapped, PROT_READ, MAP_SHARED, file, position - before);
+    if (address === MAP_FAILED) return false;
+    const isKnown = calls.mincore(address, mapped, pages) === 0;
+    calls.munmap(address, mapped);
+    if (!isKnown) return false;
+    for (let page = 0; page * calls.pageBytes < mapped; page++) if ((pages[page]! & 1) === 0) return false;
+    return true;
+  }
+}
+
+export const pageCache = new PageCache();
