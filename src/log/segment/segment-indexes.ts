@@ -40,6 +40,7 @@ export interface IndexedSegment {
   readonly log: LogFile;
   readonly stagedBytes: number;
   readonly writtenBytes: number;
+  canHold(offset: Offset): boolean;
   scanSteps(
     from: number,
     to: number,
@@ -214,8 +215,16 @@ export class SegmentIndexes {
     const { segment } = this;
     const rebuilt = new SegmentIndexes(this.environment, '', NO_INDEX_FILES, segment);
     rebuilt.reset();
+    let highest: Offset | undefined;
     yield* segment.scanSteps(0, segment.writtenBytes, (batch, position) => {
-      rebuilt.add(batch, position, batch.sizeInBytes, DEFAULT_INDEX_INTERVAL_BYTES);
+      const { lastOffset } = batch;
+      // No checksum covers the base offset. An entry with a damaged one would lead look-ups past their records.
+      if (segment.canHold(lastOffset) && (highest === undefined || lastOffset > highest)) {
+        highest = lastOffset;
+        rebuilt.add(batch, position, batch.sizeInBytes, DEFAULT_INDEX_INTERVAL_BYTES);
+      } else if (batch.maxTimestamp > rebuilt.maxTimestamp!.timestamp) {
+        rebuilt.maxTimestamp = { timestamp: batch.maxTimestamp, offset: highest ?? segment.baseOffset };
+      }
       return true;
     });
     if (this.isVerified) return;

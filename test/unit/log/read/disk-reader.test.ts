@@ -102,3 +102,30 @@ describe('reading on behind damage', () => {
     expect((await readAll(log, 3)).map(({ offset }) => offset)).toEqual([3, 4, 5, 6, 7]);
   });
 });
+
+describe('a damaged base offset in a segment whose index is rebuilt', () => {
+  it.each([
+    ['too low', 1n],
+    ['beyond the segment', 1n << 56n],
+  ])('%s: the other batches are found', async (_, baseOffset) => {
+    const opened = await openLog({}, new ManualRuntime(), NO_CACHE);
+    const batchBytes = batchOf({ valueBytes: 5000 }).length;
+    for (let offset = 0; offset < 9; offset++) {
+      if (offset === 8) opened.log.roll();
+      opened.log.appendAsLeader(batchOf({ valueBytes: 5000, timestamp: 1000 + offset }), 0);
+      opened.runtime.turn();
+    }
+    await closeManager(opened);
+    const { disk } = opened.runtime;
+    const content = Buffer.from(disk.contentOf(FIRST_SEGMENT));
+    content.writeBigInt64BE(baseOffset, 4 * batchBytes);
+    disk.setContent(FIRST_SEGMENT, content);
+    disk.removeFileSync(FIRST_SEGMENT.replace('.log', '.index'));
+    const { log } = await openLog({}, opened.runtime, NO_CACHE);
+    for (const offset of [2, 3, 6, 7]) {
+      const bytes = await bytesOf(log.read(offset, 1, 'logEnd', true));
+      expect(bytes.readBigInt64BE(0)).toBe(BigInt(offset));
+    }
+    expect(log.segments.first!.indexes.maxTimestampSoFar().timestamp).toBe(1007);
+  });
+});
