@@ -86,29 +86,40 @@ export class ClusterClient {
   /** True from the response to a metadata change until `awaitPropagation` is called. */
   hasChangedMetadata = false;
   private readonly client: NetworkClient;
+  /** The connections of the APIs that share none with other APIs, by API key. */
+  private readonly separateClients: ReadonlyMap<number | undefined, NetworkClient>;
   /** The known addresses. The address that answered last comes first. */
   private addresses: HostAndPort[];
   private hasAnswered = false;
   private closed = false;
 
+  /** Each of `separateApis` gets connections of its own, so that its slow answers delay no other API. */
   constructor(
     runtime: Runtime,
     logger: Logger,
     bootstrap: readonly HostAndPort[],
     { tls, sasl }: ConnectionSecurity = {},
-    { asksControllers = false, retryTimeoutMs = RETRY_TIMEOUT_MS } = {},
+    {
+      asksControllers = false,
+      retryTimeoutMs = RETRY_TIMEOUT_MS,
+      separateApis = [] as readonly number[],
+    } = {},
   ) {
     this.runtime = runtime;
     this.asksControllers = asksControllers;
     this.retryTimeoutMs = retryTimeoutMs;
     this.addresses = [...bootstrap];
-    this.client = new NetworkClient(runtime, logger, {
+    const options = {
       clientId: CLIENT_ID,
       connectTimeoutMs: CONNECT_TIMEOUT_MS,
       maxFrameBytes: MAX_FRAME_BYTES,
       tls: tls && (() => tls),
       sasl,
-    });
+    };
+    this.client = new NetworkClient(runtime, logger, options);
+    this.separateClients = new Map(
+      separateApis.map(key => [key, new NetworkClient(runtime, logger, options)]),
+    );
   }
 
   /** The addresses that {@link ask} uses, for a further client of the same cluster. */
@@ -122,7 +133,7 @@ export class ClusterClient {
 
   close(): void {
     this.closed = true;
-    this.client.close();
+    for (const client of [this.client, ...this.separateClients.values()]) client.close();
   }
 
   /**
@@ -145,7 +156,9 @@ export class ClusterClient {
         if (attempt > 0) this.prefer(address);
         return answer;
       } catch (error) {
-        const isLast = this.closed || (this.hasAnswered ? retry : untilFirstAnswer).isExpired;
+        // One frozen broker uses up the time for the first answer, and the other addresses must still be tried.
+        const isWrongAddress = untilFirstAnswer.isExpired && attempt + 1 >= this.addresses.length;
+        const isLast = this.closed || (this.hasAnswered ? retry.isExpired : isWrongAddress);
         if (!hasCode(error, RETRIABLE) || isLast) throw error;
       }
       if ((attempt + 1) % this.addresses.length === 0) await retry.pause();
@@ -175,7 +188,8 @@ export class ClusterClient {
     options: Partial<SendOptions> = {},
   ): Promise<Infer<Res>> {
     try {
-      const answer = await this.client.send(address, api, body, {
+      const client = this.separateClients.get(api.request.apiKey) ?? this.client;
+      const answer = await client.send(address, api, body, {
         timeoutMs: REQUEST_TIMEOUT_MS,
         ...options,
       });
