@@ -355,7 +355,7 @@ export type SearchLine =
       outcome: 'complete' | 'stopped' | 'incomplete';
       /** Ranges that could not be read; `to` is exclusive. Both are 0 if the partition's offsets are unknown. */
       unread: { partition: number; from: Long; to: Long; reason: string }[];
-      /** Sentences on the records that could not be decoded, and on those to which `where` does not apply. */
+      /** Sentences on undecodable records, records that do not fit `where`, earlier gaps and open transactions. */
       notes: string[];
     } & SearchProgress)
   | { type: 'error'; error: Problem };

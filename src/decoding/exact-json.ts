@@ -19,8 +19,10 @@ export function parseExactJson(text: string): unknown {
 
 /** Returns valid JSON on one line, with its numbers as they are written. Throws `MalformedError`. */
 export function checkedJson(text: string): string {
-  checkNesting(parse(text), 0);
-  return text.replace(/[\r\n]\s*/g, '').trim();
+  // Some writers, such as those of .NET, put a byte order mark first.
+  const json = text.startsWith('\ufeff') ? text.slice(1) : text;
+  checkNesting(parse(json), 0);
+  return json.replace(/[\r\n]\s*/g, '').trim();
 }
 
 /** Replaces the escapes in JSON text by the characters that they stand for. */

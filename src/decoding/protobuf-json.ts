@@ -62,6 +62,7 @@ const SCALARS = new Map<string, Scalar>([
   ['bytes', ofBytes(WireType.BYTES, base64Json, '""')],
 ]);
 
+const LINE_FEED = 0x0a;
 const WRAPPER = /^google\.protobuf\.(Double|Float|U?Int(32|64)|Bool|String|Bytes)Value$/;
 const NO_SCHEMA: ProtobufMessage = { name: '', fields: new Map(), isMapEntry: false };
 
@@ -107,9 +108,13 @@ class ProtobufPrinter {
       return this.limit.counted(found.length === 0 ? scalar.zero : scalar.json(found.at(-1)!.value));
     }
     const parts = found.map(({ value }) => value as Buffer);
-    // The parts of a message that comes more than once are merged.
+    // The parts of a message that comes more than once are merged. Joining their bytes would copy them at each level.
     if (!isRepeated)
-      return this.message(type, parts.length === 1 ? parts[0]! : Buffer.concat(parts), depth + 1);
+      return this.object(
+        type,
+        parts.flatMap(part => new WireReader(part).fields(this.limit)),
+        depth + 1,
+      );
     if (!type.isMapEntry) return `[${parts.map(part => this.message(type, part, depth + 1)).join(',')}]`;
     const entries = new Map(parts.map(part => this.entry(type, part, depth)));
     return `{${Array.from(entries, ([key, value]) => `${key}:${value}`).join(',')}}`;
@@ -156,11 +161,11 @@ class ProtobufPrinter {
     if (wireType === WireType.FIXED64) return SCALARS.get('fixed64')!.json(value);
     const bytes = value as Buffer;
     // A message that starts with a string in field 1 starts with a line feed, and may look like text.
-    const text = wireType === WireType.BYTES ? plainTextOf(bytes) : undefined;
-    if (text !== undefined && !text.startsWith('\n')) return JSON.stringify(text);
+    const isText = wireType === WireType.BYTES && plainTextOf(bytes) !== undefined;
+    if (isText && bytes[0] !== LINE_FEED) return JSON.stringify(bytes.toString());
     const wire = depth < DEPTH_MAX ? this.fieldsIfAny(bytes) : undefined;
     if (wire !== undefined) return this.object(NO_SCHEMA, wire, depth + 1);
-    return text === undefined ? base64Json(bytes) : JSON.stringify(text);
+    return isText ? JSON.stringify(bytes.toString()) : base64Json(bytes);
   }
 
   private fieldsIfAny(bytes: Buffer): WireField[] | undefined {

@@ -44,6 +44,8 @@ const NOT_BOOLEAN = { reason: 'the expression gives neither true nor false', isT
 
 /** A condition in the Common Expression Language. It is interpreted, and its work for one record is limited. */
 export class Expression {
+  /** The expression calls `has()`, which gives false, and no error, for a value that could not be parsed. */
+  callsHas = false;
   /** For each variable, the fields that are read of it. An empty path stands for all of it. */
   private readonly paths = new Map<string, (readonly string[])[]>();
   private readonly patterns = new Map<string, RE2JS>();
@@ -141,6 +143,7 @@ export class Expression {
           throw new Error(`${name}() needs text in quotes.`);
         if (name === 'regex') this.patterns.set(first.args, compiledPattern(regexes!, first.args));
       }
+      this.callsHas ||= name === 'has';
       if (name.startsWith('get') && first !== undefined) steps = TIME_ZONE_STEPS;
     }
     const children = node.op === 'value' ? [] : [node.args].flat(3).filter(each => typeof each === 'object');

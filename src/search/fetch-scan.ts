@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { MalformedError } from '../base/byte-reader.ts';
 import { add64, diff64, max64, min64, type Offset, sub64, type Timestamp } from '../base/int64.ts';
+import type { Turns } from '../base/turns.ts';
 import { BatchFilter, type FetchedPartition, type ReadRecord } from '../client/consumer/fetched-records.ts';
 import { SchemaPending } from '../decoding/schema-lookup.ts';
 import { RegistryAway } from '../decoding/schema-registry.ts';
@@ -13,10 +14,11 @@ import type { RecordMatcher, Verdict } from './record-matcher.ts';
 import type { SearchQuery } from './search-query.ts';
 import { memoryOf, type Tally } from './tally.ts';
 import type { CandidateFinder } from './text-finder.ts';
-import type { Turns } from './turns.ts';
 
 /** A batch that holds more is reported as not read. */
 const DECOMPRESSED_BYTES_MAX = 64 * 1024 * 1024;
+/** A record with more headers is reported as not read: a header of two bytes becomes an object of over a hundred. */
+const HEADERS_MAX = 100_000;
 const KEY_ID_BYTES_MAX = 32;
 const KEY_MEMORY_BYTES = 100;
 
@@ -168,7 +170,12 @@ export class FetchScan {
       const timestamp = appendTime ?? recordTimestamp(baseTimestamp, cursor.timestampDelta);
       tally.lastMs = Number(timestamp);
       tally.firstMs ??= tally.lastMs;
-      if (timestamp < fromTimeMs || timestamp >= toTimeMs || !matcher.mayHaveKey(cursor)) continue;
+      if (timestamp < fromTimeMs || timestamp >= toTimeMs) continue;
+      if (cursor.headerCount > HEADERS_MAX) {
+        this.skipTo(add64(offset, 1), `the record has more than ${HEADERS_MAX} headers`);
+        continue;
+      }
+      if (!matcher.mayHaveKey(cursor)) continue;
       if (newerKeys !== undefined && !this.isLiveKey(cursor, offset, newerKeys)) {
         if (this.isFull) return undefined;
         continue;

@@ -1,3 +1,4 @@
+import { countWhile } from '../base/count-while.ts';
 import type { ReadRecord } from '../client/consumer/fetched-records.ts';
 import type { PartitionSearch } from './partition-search.ts';
 
@@ -26,13 +27,8 @@ export function* mergeHits(
       return;
     }
     const rank = rankOf(Number(nextHit.timestamp), isNewestFirst);
-    let [low, high] = [0, queue.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (queue[middle]!.rank >= rank) low = middle + 1;
-      else high = middle;
-    }
-    queue.splice(low, 0, { partition, rank });
+    const place = countWhile(queue.length, at => queue[at]!.rank >= rank);
+    queue.splice(place, 0, { partition, rank });
   };
   for (const partition of partitions) add(partition);
   for (let next = queue.pop(); next !== undefined && next.rank <= bound; next = queue.pop()) {

@@ -16,6 +16,8 @@ export type Verdict = boolean | { readonly kind: 'undecodable' | 'inapplicable';
 
 const OPEN_BRACE = 0x7b;
 const OPEN_BRACKET = 0x5b;
+/** Matches quoted text that begins as an object or an array does. A log line such as `[INFO] ...` does not. */
+const STARTS_AS_JSON = /^"(?:\s|\\[nrt]){0,100}(?:\{|\[(?:\s|\\[nrt]){0,100}(?:[[{]|\\"|-?[\d.]{1,30},))/;
 
 /**
  * Decides whether the record under a cursor meets the conditions on key, headers, text and fields. The two methods
@@ -188,8 +190,9 @@ export class RecordMatcher {
     if (this.uses.offset) variables.offset = BigInt(offset);
     if (this.uses.timestamp) variables.timestamp = BigInt(timestamp);
     const result = expression.test(variables);
+    const isDecided = result === true || (result === false && !expression.callsHas);
+    if (unparsed !== undefined && !isDecided) return { kind: 'undecodable', reason: unparsed };
     if (typeof result === 'boolean') return result;
-    if (unparsed !== undefined) return { kind: 'undecodable', reason: unparsed };
     return { kind: result.isTooCostly ? 'undecodable' : 'inapplicable', reason: result.reason };
   }
 
@@ -227,7 +230,7 @@ function undecodable({ problem }: Decoded): Verdict {
 /** Why bytes that `auto` could show only as hex or text may still have fields; `undefined` for ordinary text. */
 function whyUnparsed(part: string, { format, json }: Decoded): string | undefined {
   if (format === 'hex') return `the ${part} is binary: name its format, or the schema registry`;
-  const startsAsJson = format === 'text' && json.startsWith('"{');
+  const startsAsJson = format === 'text' && STARTS_AS_JSON.test(json);
   return startsAsJson
     ? `the ${part} starts as JSON, but is broken, too large or nested too deeply`
     : undefined;

@@ -29,12 +29,14 @@ export interface CursorState {
   /** The times of the first search. A bound such as "two hours ago" must not move when the search goes on. */
   readonly fromTimeMs?: number | undefined;
   readonly toTimeMs?: number | undefined;
+  /** The search has passed records that it could not read or check, so it can never end as complete. */
+  readonly hasGaps?: boolean | undefined;
 }
 
 /** A cursor is JSON in base64url. It has no secret and gives no right: it only names offsets and times. */
 export function cursorText(
   { topic, topicId, mode }: CursorOwner,
-  { ranges, unplanned, fromTimeMs, toTimeMs }: CursorState,
+  { ranges, unplanned, fromTimeMs, toTimeMs, hasGaps }: CursorState,
 ): string {
   const entries = ranges.map(({ partition, from, to, top }) =>
     [partition, from, to, top ?? []].flat().join(':'),
@@ -47,6 +49,7 @@ export function cursorText(
     [...entries, ...unplanned].join(','),
     fromTimeMs,
     toTimeMs,
+    ...(hasGaps === true ? [1] : []),
   ]);
   return Buffer.from(json).toString('base64url');
 }
@@ -56,10 +59,10 @@ export function parseCursor(text: string, owner: CursorOwner): CursorState {
   const broken = new ToolError(
     'The cursor is broken or cut off. Copy all of it, or search again without it.',
   );
-  const [version, topic, topicId, mode, entries, ...times] = fieldsOf(text);
-  const [fromTimeMs, toTimeMs] = times.map(time => {
-    if (time !== null && !(Number.isSafeInteger(time) && (time as number) >= 0)) throw broken;
-    return (time as number | null) ?? undefined;
+  const [version, topic, topicId, mode, entries, ...rest] = fieldsOf(text);
+  const [fromTimeMs, toTimeMs, gaps] = rest.map(field => {
+    if (field !== null && !(Number.isSafeInteger(field) && (field as number) >= 0)) throw broken;
+    return (field as number | null) ?? undefined;
   });
   if (version !== VERSION || typeof entries !== 'string') throw broken;
   if (topic !== owner.topic || mode !== owner.mode) {
@@ -85,7 +88,7 @@ export function parseCursor(text: string, owner: CursorOwner): CursorState {
     if (from === undefined) unplanned.push(partition);
     else ranges.push({ partition, from, to: to!, top });
   }
-  return { ranges, unplanned, fromTimeMs, toTimeMs };
+  return { ranges, unplanned, fromTimeMs, toTimeMs, hasGaps: gaps === undefined ? undefined : true };
 }
 
 function fieldsOf(text: string): readonly unknown[] {

@@ -63,11 +63,16 @@ export interface SearchEnd extends SearchCounts {
   /**
    * - `complete`: every record was checked.
    * - `stopped`: the limit was reached or the search was cancelled, and records are left.
-   * - `incomplete`: the search went as far as it could, but `unread` has ranges or `undecodable` is above 0.
+   * - `incomplete`: the search went as far as it could, but has `unread` ranges, `undecodable` records or
+   *   earlier gaps.
    */
   readonly outcome: 'complete' | 'stopped' | 'incomplete';
   /** The ranges that could not be read. A stopped search may have some too. */
   readonly unread: readonly UnreadRange[];
+  /** The search was resumed, and an earlier part has passed records that it could not read or check. */
+  readonly hasEarlierGaps: boolean;
+  /** With `onlyCommitted`: the offsets from the first open transaction of each partition on, which are not searched. */
+  readonly unstableOffsets: number;
   readonly firstUndecodable: RecordProblem | undefined;
   readonly firstInapplicable: RecordProblem | undefined;
   /** Continues with the records that are left; `undefined` if another attempt would find nothing more. */

@@ -29,6 +29,9 @@ export interface SearchPlan {
   /** The partitions whose offsets could not be looked up, with the reason. */
   readonly unplanned: ReadonlyMap<number, string>;
   readonly start: SearchStart;
+  /** `SearchEnd` explains these two. */
+  readonly hasEarlierGaps: boolean;
+  readonly unstableOffsets: number;
 }
 
 /** Rejects with `ToolError` for a wrong partition or cursor, and with `KafkaError` if the topic cannot be read. */
@@ -55,7 +58,13 @@ export async function planSearch(
   const retried = new Set(cursor?.unplanned);
   const partitions = partitionsOf(query, count, decoder);
 
-  // The ends come first: a record that arrives between two look-ups must lie behind the end.
+  // The high watermarks come before the stable ends, so that a new record does not look like an open transaction.
+  const watermarks = await new OffsetLookup(client, { topic }).at(
+    query.onlyCommitted === true && !follows ? partitions : [],
+    LATEST,
+    0,
+  );
+  // The ends come before the starts: a record that arrives between two look-ups must lie behind the end.
   const offsets = new OffsetLookup(client, query);
   const ends = await offsets.at(partitions, LATEST);
   const reached = [...ends.keys()];
@@ -106,7 +115,31 @@ export async function planSearch(
       },
     ),
   };
-  return { query, owner, ranges, ends, unplanned, start };
+  const unstableOffsets = offsetsBetween(ends, watermarks, query);
+  return {
+    query,
+    owner,
+    ranges,
+    ends,
+    unplanned,
+    start,
+    hasEarlierGaps: cursor?.hasGaps === true,
+    unstableOffsets,
+  };
+}
+
+/** Counts the offsets of the query from `starts` up to `ends`, in the partitions that have both. */
+function offsetsBetween(
+  starts: ReadonlyMap<number, Offset>,
+  ends: ReadonlyMap<number, Offset>,
+  { fromOffset = 0, toOffset }: SearchQuery,
+): number {
+  let count = 0;
+  for (const [partition, end] of ends) {
+    const to = toOffset === undefined ? end : min64(end, add64(toOffset, 1));
+    count += Math.max(0, diff64(to, max64(starts.get(partition) ?? end, fromOffset)));
+  }
+  return count;
 }
 
 /** Also tells the client of all brokers, because the broker that it was given may be the one that dies. */

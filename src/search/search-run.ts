@@ -65,6 +65,12 @@ export class SearchRun {
     return this.hitsWanted === 0 || this.context.signal?.aborted === true;
   }
 
+  /** Whether this part of the search, or an earlier one, has passed records that it could not read or check. */
+  private get hasGaps(): boolean {
+    const { unread, undecodable } = this.context.problems;
+    return this.plan.hasEarlierGaps || unread.length > 0 || undecodable.count > 0;
+  }
+
   private get isProgressDue(): boolean {
     return this.clock.monotonicMs() >= this.progressAtMs;
   }
@@ -151,7 +157,13 @@ export class SearchRun {
     const ranges = this.partitions.flatMap(each => each.remaining ?? []);
     const { owner, unplanned, query } = this.plan;
     const { fromTimeMs, toTimeMs } = query;
-    return cursorText(owner, { ranges, unplanned: [...unplanned.keys()], fromTimeMs, toTimeMs });
+    return cursorText(owner, {
+      ranges,
+      unplanned: [...unplanned.keys()],
+      fromTimeMs,
+      toTimeMs,
+      hasGaps: this.hasGaps,
+    });
   }
 
   private progress(): SearchProgress {
@@ -177,7 +189,7 @@ export class SearchRun {
     ].sort((a, b) => a.partition - b.partition || (a.fromOffset < b.fromOffset ? -1 : 1));
     const hasMore =
       query.follows === true || this.partitions.some(each => !each.isRead || each.heldCount > 0);
-    const isWhole = unread.length === 0 && problems.undecodable.count === 0;
+    const isWhole = unread.length === 0 && !this.hasGaps;
     const isResumable =
       this.plan.unplanned.size > 0 || this.partitions.some(each => each.remaining !== undefined);
     return {
@@ -185,6 +197,8 @@ export class SearchRun {
       outcome: this.isStopped && hasMore ? 'stopped' : isWhole ? 'complete' : 'incomplete',
       ...this.counts(),
       unread,
+      hasEarlierGaps: this.plan.hasEarlierGaps,
+      unstableOffsets: this.plan.unstableOffsets,
       firstUndecodable: problems.undecodable.first,
       firstInapplicable: problems.inapplicable.first,
       cursor: isResumable ? this.cursor() : undefined,

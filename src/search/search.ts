@@ -1,4 +1,5 @@
 import type { Offset } from '../base/int64.ts';
+import { Turns } from '../base/turns.ts';
 import type { ClusterClient } from '../client/cluster/cluster-client.ts';
 import type { TopicPartition } from '../client/cluster/topic-partition.ts';
 import { prepareCodecs } from '../compression/codecs.ts';
@@ -10,7 +11,8 @@ import type { SearchEvent, SearchHit } from './search-events.ts';
 import { planSearch } from './search-plan.ts';
 import { checkQuery, type SearchQuery } from './search-query.ts';
 import { SearchRun } from './search-run.ts';
-import { Turns } from './turns.ts';
+
+const TURN_MS = 8;
 
 /**
  * Searches a topic with plain Fetch requests, without a group. It gives one `start`, then hits and progress, then one
@@ -34,7 +36,7 @@ export async function* search(
   yield plan.start;
   yield* new SearchRun(
     client,
-    { query: plan.query, matcher, turns: new Turns(client.runtime), signal },
+    { query: plan.query, matcher, turns: new Turns(client.runtime, TURN_MS), signal },
     decoder,
     plan,
   ).events();

@@ -18,6 +18,7 @@ import type { UserSession } from '../user-session.ts';
 import { IN_LIST, shownRecord, WHOLE } from './shown-record.ts';
 
 const HITS = 100;
+const EARLIER_GAPS = 'Before the search was resumed, it passed records that it could not read or check.';
 /** A live view gets at most so many records in a period, and a line in each period. */
 const LIVE_RECORDS_MAX = 200;
 const LIVE_PERIOD_MS = 1_000;
@@ -89,6 +90,12 @@ export async function* searchLines(call: Call, request: SearchRequest): AsyncGen
         notes: [
           ...noteOn(event.undecodable, 'could not be decoded', event.firstUndecodable),
           ...noteOn(event.inapplicable, 'did not fit the expression', event.firstInapplicable),
+          ...(event.hasEarlierGaps ? [EARLIER_GAPS] : []),
+          ...(event.unstableOffsets > 0
+            ? [
+                `An open transaction holds back ${counted(event.unstableOffsets, 'offset')}. Only a search that includes open transactions reads that far.`,
+              ]
+            : []),
         ],
       };
     }

@@ -258,6 +258,17 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
         values: ['7'],
         end: { outcome: 'incomplete', undecodable: 1 },
       });
+      await filled('resumed', [
+        { value: { base64: 'AAAABw==' } },
+        { value: { base64: 'AAAABw==' } },
+        'no number',
+      ]);
+      const paged = { ...request, topic: 'resumed', limit: 1 };
+      const cursor = (await searched(api, paged)).end.cursor!;
+      expect((await searched(api, { ...paged, limit: 2, cursor })).end).toMatchObject({
+        outcome: 'incomplete',
+        notes: [expect.stringContaining('Before the search was resumed')],
+      });
       await expect(
         api.send('GET /api/export', { search: JSON.stringify(request), format: 'csv' }),
       ).rejects.toThrow();
@@ -460,7 +471,16 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
       expect((await api.call('GET /api/why', { question: 'lso', topic, partition: 0 })).answers[1]).toContain(
         'marker-writer',
       );
-      expect((await searched(api, { topic })).records).toHaveLength(4);
+      const committed = await searched(api, { topic });
+      expect(committed.records).toHaveLength(4);
+      expect(committed.end.notes).toEqual([
+        expect.stringContaining('An open transaction holds back 1 offset.'),
+      ]);
+      const states = await searched(api, { topic: '__transaction_state', text: '"marker-writer"' });
+      expect(states.records[0]?.value).toMatchObject({
+        format: 'kafka',
+        text: expect.stringContaining('"Ongoing"'),
+      });
       expect((await searched(api, { topic, uncommitted: true })).records).toHaveLength(5);
       await transaction.commit();
     });

@@ -187,3 +187,17 @@ test('damaged messages and schemas give JSON or a MalformedError', () => {
     { numRuns: 80 },
   );
 });
+
+test('a message that comes in two parts at each level is merged without copying its bytes', () => {
+  const message = messageOf(proto3('M inner = 1; string text = 2;'));
+  let bytes = protobuf.Writer.create().uint32(0x12).string('x'.repeat(1_000)).finish();
+  for (let level = 0; level < 50; level++) {
+    bytes = protobuf.Writer.create().uint32(0x0a).bytes(bytes).uint32(0x0a).uint32(0).finish();
+  }
+  const concat = vi.spyOn(Buffer, 'concat');
+  const json = protobufJson(message, Buffer.from(bytes));
+  const copies = concat.mock.calls.length;
+  concat.mockRestore();
+  expect(json).toBe(`${'{"inner":'.repeat(50)}{"text":"${'x'.repeat(1_000)}"}${',"text":""}'.repeat(50)}`);
+  expect(copies).toBe(0);
+});

@@ -1,6 +1,7 @@
 import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { Turns } from '../../../src/base/turns.ts';
 import { CompressionType } from '../../../src/compression/compression-type.ts';
 import { Decoders } from '../../../src/decoding/decoders.ts';
 import { downConvert } from '../../../src/record/down-convert.ts';
@@ -12,7 +13,6 @@ import { FetchScan } from '../../../src/search/fetch-scan.ts';
 import { RecordMatcher } from '../../../src/search/record-matcher.ts';
 import type { SearchQuery } from '../../../src/search/search-query.ts';
 import { Tally } from '../../../src/search/tally.ts';
-import { Turns } from '../../../src/search/turns.ts';
 
 const runtime = new NodeRuntime();
 const decoders = new Decoders();
@@ -35,7 +35,7 @@ function batch(
   return builder.build();
 }
 
-async function scan(bytes: Buffer, conditions: Partial<SearchQuery>, turns = new Turns(runtime)) {
+async function scan(bytes: Buffer, conditions: Partial<SearchQuery>, turns = new Turns(runtime, 8)) {
   const query = { topic: 't', ...conditions };
   const matcher = await RecordMatcher.of(query, decoders.forTopic('t', query));
   const tally = new Tally();
@@ -114,6 +114,27 @@ test.each([
   },
 );
 
+test('a value that may have the fields, but cannot be parsed, counts as not checked', async () => {
+  const deep = `${'['.repeat(101)}${']'.repeat(101)}`;
+  const unparsed = [`[{"n":1},${deep}]`, `[1,${deep}]`, `\n {"n":1,"deep":${deep}}`, Buffer.from([0, 1])];
+  const bytes = batch([...unparsed, '[INFO] text', '[2026-01-31] text'].map(each => record(each)));
+  for (const where of ['value.n == 1', 'value[0].n == 1', 'has(value.n)']) {
+    expect(await scan(bytes, { where }), where).toMatchObject({ offsets: [], undecodable: { count: 4 } });
+  }
+});
+
+test('JSON after a byte order mark has fields', async () => {
+  expect((await scan(batch([record('\ufeff{"n":1}')]), { where: 'value.n == 1' })).offsets).toEqual([0]);
+});
+
+test('a record with too many headers is reported, and its neighbours are read', async () => {
+  const crowded = { ...record('x'), headers: Array(100_001).fill({ key: '', value: null }) };
+  expect(await scan(batch([record('x'), crowded, record('x')]), { text: 'x' })).toMatchObject({
+    offsets: [0, 2],
+    unread: [{ fromOffset: 1, toOffset: 1, reason: 'the record has more than 100000 headers' }],
+  });
+});
+
 test('offsets beyond 2^53 stay exact', async () => {
   const bytes = batch([record('a'), record('b')], 2n ** 62n);
   expect((await scan(bytes, { where: 'offset == 4611686018427387905' })).offsets).toEqual([2n ** 62n + 1n]);
@@ -169,7 +190,7 @@ test('a scan that pauses after every record finds each hit once', async () => {
     pauses++;
     callback();
   };
-  const turns = new Turns({ ...runtime, clock, timers: { after: runtime.timers.after, soon } });
+  const turns = new Turns({ clock, timers: { soon } }, 8);
   const records = Array.from({ length: 5_000 }, (_, at) => record(`{"n":${at % 1_000}}`));
   expect((await scan(batch(records), { where: 'value.n == 904' }, turns)).offsets).toEqual([
     904, 1_904, 2_904, 3_904, 4_904,

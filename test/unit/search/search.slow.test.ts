@@ -131,6 +131,18 @@ describe.each(['oldest', 'newest'] as const)('a search with the %s first', direc
     });
   });
 
+  test('never ends as complete after an earlier part has passed a record that it could not check', async () => {
+    const topic = `gap-${direction}`;
+    const records = orders(600).with(direction === 'oldest' ? 0 : 599, order(0, { value: Buffer.from([0]) }));
+    await fill({ name: topic, partitions: 1, replicationFactor: 1 }, records);
+    const query = { topic, where: 'value.n >= 0', order: direction };
+    const first = await find({ ...query, limit: 1 });
+    expect(first.end).toMatchObject({ outcome: 'stopped', undecodable: 1, hasEarlierGaps: false });
+    const second = await find({ ...query, limit: 1, cursor: first.end.cursor });
+    const { end } = await find({ ...query, cursor: second.end.cursor });
+    expect(end).toMatchObject({ outcome: 'incomplete', hits: 597, undecodable: 0, hasEarlierGaps: true });
+  });
+
   test('holds only some of many large hits, and finds all', async () => {
     const topic = `large-${direction}`;
     const large = Array.from({ length: 60 }, (_, n) =>
@@ -200,6 +212,8 @@ test('committed records leave out aborted and open transactions, and a marker is
   for (const direction of ['oldest', 'newest'] as const) {
     expect((await find({ topic: 'bank', onlyCommitted: true, order: direction })).places).toEqual(['0:2']);
   }
+  expect((await find({ topic: 'bank', onlyCommitted: true })).end.unstableOffsets).toBe(1);
+  expect((await find({ topic: 'bank', onlyCommitted: true, toOffset: 3 })).end.unstableOffsets).toBe(0);
   expect((await find({ topic: 'bank' })).places).toEqual(['0:0', '0:2', '0:4']);
   const at = (offset: number) => readRecord(client, decoders, { topic: 'bank', partition: 0, offset });
   expect([await at(1), await at(99)]).toEqual([undefined, undefined]);

@@ -101,11 +101,14 @@ export const searchCommand = command({
 });
 
 function isAsWanted(
-  { outcome, unread, undecodable, hits }: SearchEnd,
+  { outcome, unread, undecodable, hasEarlierGaps, hits }: SearchEnd,
   { limit, follows }: SearchQuery,
 ): boolean {
   return (
-    unread.length === 0 && undecodable === 0 && (outcome === 'complete' || hits === limit || follows === true)
+    unread.length === 0 &&
+    undecodable === 0 &&
+    !hasEarlierGaps &&
+    (outcome === 'complete' || hits === limit || follows === true)
   );
 }
 

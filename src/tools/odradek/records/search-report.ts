@@ -46,6 +46,13 @@ export function endLines(end: SearchEnd): string[] {
       `--where does not apply to ${counted(end.inapplicable, 'record')}. ${example(end.firstInapplicable)}`,
     );
   }
+  if (end.hasEarlierGaps)
+    lines.push('An earlier run of this search has passed records that it could not read or check.');
+  if (end.unstableOffsets > 0) {
+    lines.push(
+      `An open transaction holds back ${counted(end.unstableOffsets, 'offset')}. Only a search without --committed reads that far.`,
+    );
+  }
   if (cursor !== undefined) lines.push(`To go on, repeat the command with --cursor ${cursor}`);
   return lines;
 }

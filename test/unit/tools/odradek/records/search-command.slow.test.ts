@@ -118,6 +118,16 @@ test('a misspelt field is shown', async () => {
   expect(stderr).toMatch(/does not apply to 3 records.*No such key: amout/);
 });
 
+test('a resumed search tells of the records that an earlier run could not check', async () => {
+  await odradek(['produce', 'gaps', '{"n":', '{"n":1}', '{"n":1}']);
+  const words = ['search', 'gaps', '--where', 'value.n == 1', '-n', '1'];
+  const [, cursor] = /--cursor (\S+)/.exec((await odradek(words)).stderr)!;
+  expect(await odradek([...words, '--cursor', cursor!])).toMatchObject({
+    exitCode: 2,
+    stderr: expect.stringMatching(/is incomplete: 1 hit.*\nAn earlier run/),
+  });
+});
+
 test('consume decodes only when it is asked to, and warns once of records that do not fit', async () => {
   expect((await odradek(['consume', 'payments', '-e', '--json'])).stdout).toContain(
     '"value":{"base64":"kAM="},"headers"',
