@@ -19,6 +19,8 @@ const PUBLIC_BODY_MAX_BYTES = 16 * 1024;
 /** The requests of one session that may run at a time, and the searches and downloads among them. */
 const REQUESTS_MAX = 64;
 const STREAMS_MAX = 8;
+/** A browser's tabs share six connections. Six streams would make all other requests wait, even a logout. */
+const BROWSER_STREAMS_MAX = 5;
 const ALL_STREAMS_MAX = 32;
 /** Anybody on the machine can ask for a link, and must not be able to flood the terminal. */
 const LINK_PAUSE_MS = 2_000;
@@ -146,7 +148,7 @@ export class ConsoleServer {
       }
     }
     const call = { session, signal: request.signal };
-    this.countStream(session, request.signal);
+    this.countStream(session, request);
     if ('lines' in route) {
       const body = this.jsonLines(await started(route.lines(call, input)), session);
       return { status: 200, headers: { 'content-type': 'application/x-ndjson' }, body };
@@ -159,8 +161,10 @@ export class ConsoleServer {
     return { status: 200, headers, body: Buffer.isBuffer(body) ? body : await started(body) };
   }
 
-  private countStream({ load }: UserSession, signal: AbortSignal): void {
-    if (load.streams >= STREAMS_MAX || this.streams >= ALL_STREAMS_MAX) throw tooMany('searches');
+  private countStream({ load }: UserSession, request: WebRequest): void {
+    const { signal } = request;
+    const streamsMax = request.header('sec-fetch-site') === undefined ? STREAMS_MAX : BROWSER_STREAMS_MAX;
+    if (load.streams >= streamsMax || this.streams >= ALL_STREAMS_MAX) throw tooMany('searches');
     const count = (change: number): void => {
       load.streams += change;
       this.streams += change;

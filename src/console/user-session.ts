@@ -1,14 +1,17 @@
 import { silentLogger } from '../base/logger.ts';
 import { awaitPropagation } from '../client/admin/metadata-propagation.ts';
 import { ClusterClient } from '../client/cluster/cluster-client.ts';
+import type { ConnectionSecurity } from '../client/connection/connection-security.ts';
 import type { HostAndPort } from '../client/connection/network-client.ts';
 import { type AskOnConnection, SaslLogin } from '../client/connection/sasl-login.ts';
 import type { SaslCredentials } from '../config/sasl-config.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { Done, History } from './api.ts';
+import { BrokerWatch } from './broker-watch.ts';
 import type { ConsoleSettings } from './console-settings.ts';
 import { ExpiringMap } from './expiring-map.ts';
+import { SessionClient } from './session-client.ts';
 
 /** A person waits for a page, so a cluster that does not answer is reported soon. */
 const RETRY_TIMEOUT_MS = 5_000;
@@ -34,8 +37,8 @@ export class UserSession {
   /** `null` for a session that a token has opened. */
   readonly user: string | null;
   readonly client: ClusterClient;
-  /** For questions to the active controller. Without one they wait, and would hold up the requests behind them. */
-  readonly quorumClient: ClusterClient;
+  /** The share groups for which a request for offsets is overdue, and still running. */
+  readonly lateGroups = new Set<string>();
   /** The changes that were previewed, by the id of their preview. */
   readonly previews: ExpiringMap<() => Promise<Done>>;
   readonly histories: ExpiringMap<Series>;
@@ -45,7 +48,9 @@ export class UserSession {
   readonly load = { requests: 0, streams: 0 };
   /** Set if a broker has refused the login, which ends the session. */
   refusal: KafkaError | undefined;
-  private readonly login: SaslLogin | undefined;
+  private readonly security: ConnectionSecurity;
+  private readonly probeClient: ClusterClient;
+  private readonly watch: BrokerWatch;
   private readonly cache: ExpiringMap<Promise<unknown>>;
   private readonly streamClients = new Set<ClusterClient>();
 
@@ -53,15 +58,19 @@ export class UserSession {
     const { runtime, bootstrap, security } = settings;
     this.settings = settings;
     this.user = credentials?.user ?? null;
-    this.login =
+    const sasl =
       credentials === undefined
         ? security.sasl
         : new WatchedLogin(runtime, credentials, refusal => {
             this.refusal = refusal;
             this.close();
           });
-    this.client = this.connect(bootstrap, { retryTimeoutMs: RETRY_TIMEOUT_MS });
-    this.quorumClient = this.connect(bootstrap, { retryTimeoutMs: RETRY_TIMEOUT_MS });
+    this.security = { ...security, sasl };
+    this.probeClient = new ClusterClient(runtime, silentLogger, bootstrap, this.security);
+    this.watch = new BrokerWatch(this.probeClient);
+    this.client = new SessionClient(runtime, bootstrap, this.security, this.watch, {
+      retryTimeoutMs: RETRY_TIMEOUT_MS,
+    });
     this.cache = new ExpiringMap(runtime.clock, CACHE_MAX);
     this.previews = new ExpiringMap(runtime.clock, PREVIEWS_MAX);
     this.histories = new ExpiringMap(runtime.clock, HISTORIES_MAX);
@@ -100,7 +109,12 @@ export class UserSession {
    * close when `signal` is aborted, or the session ends.
    */
   streamClient(signal: AbortSignal): ClusterClient {
-    const client = this.connect(this.client.knownAddresses);
+    const client = new SessionClient(
+      this.settings.runtime,
+      this.client.knownAddresses,
+      this.security,
+      this.watch,
+    );
     const close = (): void => {
       client.close();
       this.streamClients.delete(client);
@@ -116,15 +130,7 @@ export class UserSession {
   }
 
   close(): void {
-    for (const client of [this.client, this.quorumClient, ...this.streamClients]) client.close();
-  }
-
-  private connect(
-    addresses: readonly HostAndPort[],
-    options: { retryTimeoutMs?: number } = {},
-  ): ClusterClient {
-    const { runtime, security } = this.settings;
-    return new ClusterClient(runtime, silentLogger, addresses, { ...security, sasl: this.login }, options);
+    for (const client of [this.client, this.probeClient, ...this.streamClients]) client.close();
   }
 }
 

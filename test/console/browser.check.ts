@@ -145,6 +145,8 @@ describe('the pages', () => {
     await tab.button('Next').click();
     await tab.sees('51–60 of 60 partitions');
     await rowCount('partitions').toBe(10);
+    await tab.go('/topic', { name: 'payments' });
+    await tab.sees('An open transaction holds back');
     await tab.go('/topic', { name: 'payments', tab: 'partitions' });
     await tab.sees('Open transaction');
     await tab.inspect();
@@ -515,6 +517,23 @@ test('a read-only console offers no action, prints a new link after a logout, an
   await tab.sees('Nothing is wrong');
   process.child.kill();
   await tab.sees('These data are out of date. The console does not answer.', 'Nothing is wrong');
+});
+
+test('six live tabs do not take all connections of the browser, so that a logout is answered', async () => {
+  const { tab } = await openConsole('-b', target.broker.bootstrap);
+  await tab.sees('Brokers');
+  for (let count = 0; count < 6; count++) {
+    const page = await tab.page.context().newPage();
+    await page.goto(`${tab.origin}/topic?name=clicks&live=true`);
+    await page
+      .getByText(/New records appear at the top|Too many searches are running/)
+      .first()
+      .waitFor();
+  }
+  await tab.page.bringToFront();
+  await tab.button('Log out').click();
+  await tab.sees('Open the printed link');
+  await tab.page.context().close();
 });
 
 test('a Kafka login leads to the page that was asked for, and shows what the ACLs allow', async () => {

@@ -6,7 +6,7 @@ import { listReassignments, type Reassignment } from '../../client/admin/reassig
 import type { TopicState } from '../../client/admin/topics.ts';
 import { Errors, errorName, KafkaError } from '../../protocol/errors.ts';
 import type { BrokerRow, Cluster, Disk, Health, Quorum, Trouble } from '../api.ts';
-import { absentFor, counted, ifGiven, orRefusal, problemOf } from '../problem.ts';
+import { absentFor, counted, ifGiven, orRefusal, problemOf, within } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
 import { clusterOf, disksOf, healthOf, topicsOf } from './inventory.ts';
 
@@ -63,19 +63,15 @@ export async function clusterOverview(session: UserSession): Promise<Cluster> {
 }
 
 /** Resolves to the state of the quorum and the reassignments, or to an error in their place if they take too long. */
-function askController(
+async function askController(
   session: UserSession,
 ): Promise<[QuorumHealth | KafkaError, Reassignment[] | undefined]> {
-  const { client, quorumClient } = session;
-  for (const address of client.knownAddresses) quorumClient.remember(address);
+  const { client } = session;
   const answers = session.cached('controller', () =>
-    Promise.all([orRefusal(quorumHealth(quorumClient)), ifGiven(listReassignments(quorumClient))]),
+    Promise.all([orRefusal(quorumHealth(client)), ifGiven(listReassignments(client))]),
   );
   const late = new KafkaError(Errors.REQUEST_TIMED_OUT, 'No active controller has answered');
-  return new Promise((resolve, reject) => {
-    const timer = client.runtime.timers.after(CONTROLLER_PATIENCE_MS, () => resolve([late, undefined]));
-    answers.then(resolve, reject).finally(() => timer.cancel());
-  });
+  return (await within(client.runtime, CONTROLLER_PATIENCE_MS, answers)) ?? [late, undefined];
 }
 
 function diskOf({ path, errorCode, totalBytes, usableBytes, isCordoned, replicas }: LogDirDescription): Disk {

@@ -9,13 +9,15 @@ import type { HostAndPort } from '../../client/connection/network-client.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { OffsetFetchRequest, OffsetFetchResponse } from '../../protocol/messages/09-offset-fetch.ts';
 import type { GroupKind } from '../api.ts';
-import { orRefusal } from '../problem.ts';
+import { orRefusal, within } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
 import { offsetsOf, topicsOf } from './inventory.ts';
 import { findMarkers } from './markers.ts';
 
 /** The most groups in one OffsetFetch. */
 const GROUPS_AT_ONCE = 200;
+/** A broker holds a request for a share group's offsets much longer than this while their partition has no leader. */
+const SHARE_PATIENCE_MS = 3_000;
 const KINDS: readonly GroupKind[] = ['consumer', 'share', 'streams'];
 
 export interface KnownGroup {
@@ -52,7 +54,7 @@ export function groupsOf(session: UserSession): Promise<KnownGroup[]> {
 
 /** The offsets of each group, by its id. With `topic`, only the offsets in that topic are kept. */
 export async function progressOf(
-  client: ClusterClient,
+  session: UserSession,
   groups: readonly KnownGroup[],
   topic?: string,
 ): Promise<Map<string, Progress[] | KafkaError>> {
@@ -66,13 +68,13 @@ export async function progressOf(
     for (let first = 0; first < own.length; first += GROUPS_AT_ONCE) {
       const part = own.slice(first, first + GROUPS_AT_ONCE);
       const together = await fetchTogether(
-        client,
+        session.client,
         coordinator,
         part.filter(({ kind }) => kind !== 'share'),
       );
       await Promise.all(
         part.map(async group =>
-          keep(group.id, together.get(group.id) ?? (await orRefusal(fetchAlone(client, group)))),
+          keep(group.id, together.get(group.id) ?? (await orRefusal(fetchAlone(session, group)))),
         ),
       );
     }
@@ -81,10 +83,22 @@ export async function progressOf(
   return found;
 }
 
-async function fetchAlone(client: ClusterClient, { id, kind }: KnownGroup): Promise<Progress[]> {
-  return kind === 'share'
-    ? await shareOffsets(client, id)
-    : [...(await committedOffsets(client, id)).values()];
+async function fetchAlone(session: UserSession, { id, kind }: KnownGroup): Promise<Progress[]> {
+  const { client, lateGroups } = session;
+  if (kind !== 'share') return [...(await committedOffsets(client, id)).values()];
+  if (!lateGroups.has(id)) {
+    const reading = shareOffsets(client, id);
+    const offsets = await within(client.runtime, SHARE_PATIENCE_MS, reading);
+    if (offsets !== undefined) return offsets;
+    // Until this request has ended, the group's failure is reported at once, and no further requests pile up.
+    const forget = (): boolean => lateGroups.delete(id);
+    lateGroups.add(id);
+    reading.then(forget, forget);
+  }
+  throw new KafkaError(
+    Errors.REQUEST_TIMED_OUT,
+    `cannot read the offsets of group ${id} in time: a partition of __share_group_state may have no leader`,
+  );
 }
 
 /** A group whose coordinator has moved is left out, as are all if the broker is too old for such a request. */

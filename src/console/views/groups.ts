@@ -70,7 +70,7 @@ export async function topicGroupPage(
 export function readersOf(session: UserSession, topic: string): Promise<KnownGroup[]> {
   const find = async (): Promise<KnownGroup[]> => {
     const groups = await groupsOf(session);
-    const progress = await progressOf(session.client, groups, topic);
+    const progress = await progressOf(session, groups, topic);
     return groups.filter(({ id }) => known(progress.get(id)).length > 0);
   };
   return session.cached(`readers ${topic}`, find, READERS_CACHE_MS);
@@ -84,7 +84,7 @@ async function groupRows(
   const { client } = session;
   const [descriptions, progress] = await Promise.all([
     Promise.all(groups.map(({ id, kind }) => orRefusal(DESCRIBERS[kind](client, id)))),
-    progressOf(client, groups, topic),
+    progressOf(session, groups, topic),
   ]);
   const measure = await lagMeter(session, [...progress.values()].flatMap(known));
   return groups.map((group, index) => {
@@ -127,7 +127,7 @@ export function groupNamed(session: UserSession, id: string) {
   return session.cached(`group ${id}`, async () => {
     const { kind, described } = await describeAnyGroup(session.client, id);
     const group: KnownGroup = { id, kind, state: described.state };
-    const committed = (await progressOf(session.client, [group])).get(id)!;
+    const committed = (await progressOf(session, [group])).get(id)!;
     if (committed instanceof KafkaError) throw committed;
     const assigned = described.members.flatMap(({ partitions }) =>
       partitions.map(each => ({ ...each, offset: undefined })),

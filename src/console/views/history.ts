@@ -1,8 +1,9 @@
 import { compare64, type Int64 } from '../../base/int64.ts';
 import { LATEST } from '../../client/cluster/list-offsets.ts';
+import { KafkaError } from '../../protocol/errors.ts';
 import type { History } from '../api.ts';
 import { wrong } from '../input.ts';
-import { ifGiven } from '../problem.ts';
+import { counted, ifGiven } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
 import { groupsOf, keyOf, lagMeter, progressOf } from './group-lag.ts';
 import { groupNamed, known, readersOf } from './groups.ts';
@@ -105,7 +106,7 @@ async function readTopics(session: UserSession, topic: string | undefined): Prom
   const sampled = (groups ?? [])
     .toSorted((a, b) => Number(a.state === 'Empty') - Number(b.state === 'Empty') || (a.id < b.id ? -1 : 1))
     .slice(0, GROUPS_MAX);
-  const progress = await progressOf(session.client, sampled, topic);
+  const progress = await progressOf(session, sampled, topic);
   const measure = await lagMeter(session, [...progress.values()].flatMap(known));
   const lags = [...progress].flatMap(([group, own]) => {
     const lag = sumOfKnown(known(own).map(each => measure(each).lag));
@@ -116,7 +117,7 @@ async function readTopics(session: UserSession, topic: string | undefined): Prom
     bytes: sumOfKnown(partitions.map(each => sizes.get(keyOf(each))?.all)),
     lag: sumOfKnown(lags.map(({ lag }) => lag)),
     groups: sampled.length,
-    note: noteOn(groups?.length),
+    note: noteOn(groups?.length, [...progress.values()].filter(each => each instanceof KafkaError).length),
     laggards: lags
       .filter(({ lag }) => lag > 0)
       .sort((a, b) => compare64(b.lag, a.lag))
@@ -125,9 +126,11 @@ async function readTopics(session: UserSession, topic: string | undefined): Prom
   };
 }
 
-function noteOn(groups: number | undefined): string | null {
+function noteOn(groups: number | undefined, failed: number): string | null {
   if (groups === undefined) return 'The lag is unknown, because a broker has not listed its groups.';
-  return groups > GROUPS_MAX
-    ? `The lag covers ${GROUPS_MAX} of ${groups} groups, those with members first.`
-    : null;
+  const notes = [
+    groups > GROUPS_MAX && `The lag covers ${GROUPS_MAX} of ${groups} groups, those with members first.`,
+    failed > 0 && `The lag leaves out ${counted(failed, 'group')} whose offsets cannot be read.`,
+  ];
+  return notes.filter(Boolean).join(' ') || null;
 }

@@ -58,6 +58,8 @@ describe('with one broker', () => {
     const { records, end } = await searched(api, { topic, text: 'aaa' });
     expect(records).toMatchObject([{ offset: '0' }]);
     expect(end.remote).toBeGreaterThan(0);
+    const copies = await searched(api, { topic: '__remote_log_metadata', text: '"tiered"' });
+    expect(copies.records[0]?.value).toMatchObject({ format: 'kafka', problem: null });
     const catalog = { filter: '__remote_log_metadata' };
     expect((await api.call('GET /api/topics', catalog)).rows).toEqual([]);
     expect((await api.call('GET /api/topics', { ...catalog, internal: true })).rows).toHaveLength(1);
@@ -74,6 +76,13 @@ describe('with one broker', () => {
     expect(await api.problem('POST /api/search', { topic })).toMatchObject({ status: 429 });
     await streams.pop()!.return(undefined);
     await expect.poll(async () => (await api.send('POST /api/search', { topic })).status).toBe(200);
+    // A browser gets fewer streams, because its other requests need one of its six connections.
+    const fromBrowser = async () =>
+      (await api.send('POST /api/search', { topic }, { 'sec-fetch-site': 'same-origin' })).status;
+    for (const stream of streams.splice(5)) await stream.return(undefined);
+    expect(await fromBrowser()).toBe(429);
+    await streams.pop()!.return(undefined);
+    await expect.poll(fromBrowser).toBe(200);
     await api.call('POST /api/logout', {});
     for (const stream of streams) {
       let last: unknown;

@@ -46,6 +46,8 @@ export function RecordResults({ request, isSearch, tools, none }: RecordResultsP
   const scope = isSearch ? 'all hits of this search' : 'all records of the chosen partitions and range';
   const needle =
     request.text === undefined ? undefined : { text: request.text, ignoreCase: request.ignoreCase === true };
+  // A live view starts at the cursor of its search, so it cannot start if that search has failed at once.
+  const isLiveBlocked = search.problem !== undefined && search.liveCursor === undefined;
   const isOver = search.end?.outcome === 'complete';
 
   return html`<section class="card">
@@ -65,7 +67,7 @@ export function RecordResults({ request, isSearch, tools, none }: RecordResultsP
     </div>
     ${isSearch && searchStatus(search)}${gaps(search)}
     ${search.problem && failure(search.problem, search.resume)}
-    ${isLive && (live.problem ? failure(live.problem, reload) : liveStatus(live))}
+    ${isLive && !isLiveBlocked && (live.problem ? failure(live.problem, reload) : liveStatus(live))}
     ${
       records.length > 0 &&
       recordTable({ records, needle, selection: readOnly ? undefined : { records: ticked, change } })

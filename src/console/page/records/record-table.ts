@@ -61,7 +61,7 @@ function placeOf({ partition, offset }: ShownRecord): string {
 
 function RecordRow(props: { record: ShownRecord; needle: Needle; box: View; isOpen: boolean }): View {
   const { record, needle, box, isOpen } = props;
-  // The same elements are not compared again, which keeps long and live lists quick.
+  // Preact skips the cells of a row while they are the same objects, which keeps long and live lists quick.
   const cells = useMemo(() => {
     const { partition, offset, key, value } = record;
     const problem = value?.problem ?? key?.problem;

@@ -6,15 +6,10 @@ import type { Search } from './use-records.ts';
 
 const RANGES_SHOWN = 10;
 
-function verdictOf({
-  phase,
-  progress,
-  end,
-}: Search): [word: string, tone: Tone | undefined, meaning: string] {
+function verdictOf({ phase, end }: Search): [word: string, tone: Tone | undefined, meaning: string] {
   if (phase === 'running') return ['Searching', 'info', ''];
   if (phase === 'cancelled') return ['Stopped', undefined, 'You have cancelled the search.'];
-  if (end?.outcome === 'complete' && progress?.undecodable === 0)
-    return ['Complete', 'good', 'Every record was checked.'];
+  if (end?.outcome === 'complete') return ['Complete', 'good', 'Every record was checked.'];
   if (end?.outcome === 'stopped') return ['Stopped', undefined, 'The page is full, and there may be more.'];
   return ['Incomplete', 'warn', 'There may be more hits.'];
 }
@@ -43,10 +38,9 @@ export function searchStatus(search: Search): View {
 }
 
 /** Names the records that a search could not read or check. */
-export function gaps({ progress, end }: Search): View {
+export function gaps({ end }: Search): View {
   if (end === undefined) return undefined;
   const { unread, notes } = end;
-  const earlier = (progress?.undecodable ?? 0) - end.undecodable;
   const lines = [
     ...unread
       .slice(0, RANGES_SHOWN)
@@ -56,9 +50,6 @@ export function gaps({ progress, end }: Search): View {
       ),
     ...(unread.length > RANGES_SHOWN ? [`${unread.length - RANGES_SHOWN} more ranges were not read.`] : []),
     ...notes,
-    ...(earlier > 0
-      ? [`${counted(earlier, 'record')} could not be decoded before the search was resumed.`]
-      : []),
   ];
   return lines.length > 0 && notice('warn', lines.map(prose));
 }

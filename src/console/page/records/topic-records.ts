@@ -52,7 +52,7 @@ export function TopicRecords({ topic: { name: topic, partitions } }: { topic: To
     ? empty('No records here', 'Choose another partition, or begin at another offset.')
     : empty(
         'No records',
-        'Nothing was written to this topic, or all has expired. Turn on Live to see records as they arrive.',
+        'Nothing was committed to this topic, or all has expired. Turn on Live to see records as they arrive.',
       );
   return h(RecordResults, { request, isSearch: false, tools, none });
 }

@@ -101,7 +101,6 @@ function summed(earlier: SearchProgress | undefined, line: SearchProgress): Sear
     done: earlier.done + line.done,
     total: earlier.done + line.total,
     bytes: earlier.bytes + line.bytes,
-    undecodable: earlier.undecodable + line.undecodable,
   };
 }
 

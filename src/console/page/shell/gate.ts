@@ -38,12 +38,15 @@ export function Gate(): View {
       if (!isBusy)
         setSession(await ask('POST /api/login', { user, password, ...(mechanism && { mechanism }) }));
     });
-  const logOut = async (): Promise<void> => {
-    await ask('POST /api/logout', {});
-    setEnded(false);
-    setLinkPrinted(false);
-    await enter();
-  };
+  const logOut = (): Promise<void> =>
+    attempt(async () => {
+      // Closing the views cancels their requests, which may hold all the connections that the browser opens.
+      setSession(undefined);
+      await ask('POST /api/logout', {});
+      setEnded(false);
+      setLinkPrinted(false);
+      setSession(await ask('GET /api/session', {}));
+    });
   const printLink = (): Promise<void> =>
     attempt(async () => {
       await ask('POST /api/new-link', {});

@@ -3,7 +3,6 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Session } from '../../api.ts';
 import { type Frame, FrameContext } from '../state/frame.ts';
 import { parameter, useNavigation } from '../state/place.ts';
-import { problemOf } from '../state/requests.ts';
 import { html, type View } from '../ui/html.ts';
 import { icon } from '../ui/icon.ts';
 import { badge, iconButton } from '../ui/parts.ts';
@@ -81,7 +80,7 @@ export function Shell({ user, bootstrap, version, formats, readOnly, logOut }: S
         <div class="row">
           ${iconButton('theme', 'Switch between light and dark', switchTheme)}
           <span class="wide">${iconButton('keyboard', 'Keyboard shortcuts', () => setDialog(shortcutsDialog()))}</span>
-          ${iconButton('leave', 'Log out', () => logOut().catch(error => setMessage(problemOf(error).message)))}
+          ${iconButton('leave', 'Log out', logOut)}
         </div>
       </div>
     </header>
