@@ -68,7 +68,7 @@ const GATE = [
   },
   {
     name: 'released',
-    summary: 'the data and the surface of every release',
+    summary: 'the data and the surface of the first two releases',
     limitMinutes: 10,
     concerns: [...PRODUCT, ...tests('released', 'oracle', 'clients')],
     ...checks({ paths: ['test/released/stored-', 'test/released/surface.'] }),
@@ -141,7 +141,7 @@ const FULL = [
   },
   {
     name: 'upgrade',
-    summary: 'a cluster of each release, upgraded under traffic',
+    summary: 'a cluster of each of the first two releases, upgraded under traffic',
     limitMinutes: 10,
     concerns: [...CORE, ...DRIVERS, 'test/released/rolling-upgrade'],
     ...checks({ paths: ['test/released/rolling-upgrade'] }),
@@ -163,7 +163,7 @@ const FULL = [
     name: 'tiered',
     summary: `the tier with S3 servers and with Apache Kafka, the restore, and ${TIERED_SIMULATION_SEEDS} seeds of the simulator`,
     limitMinutes: 25,
-    concerns: [...BROKER, ...sources('nodes'), ...tests('tiered', 'simulation')],
+    concerns: [...BROKER, ...sources('nodes'), ...tests('tiered', 'simulation', 'released')],
     ...checks({ paths: ['test/tiered/'] }, (run, seed) =>
       simulate(run, seed, TIERED_SIMULATION_SEEDS, '--tiered'),
     ),
