@@ -183,6 +183,6 @@ export interface EndTransactionMarkerOptions extends ControlBatchOptions {
 /** The batch that ends a producer's transaction in one partition. */
 export function endTransactionMarkerBatch(options: EndTransactionMarkerOptions): Buffer {
   const { timestamp, type, coordinatorEpoch, ...rest } = options;
-  const builder = new RecordBatchBuilder({ ...rest, isControlBatch: true, isTransactional: true }, 128);
+  const builder = new RecordBatchBuilder({ isControlBatch: true, isTransactional: true, ...rest }, 128);
   return builder.append({ timestamp, ...encodeControlRecord({ type, coordinatorEpoch }) }).build();
 }

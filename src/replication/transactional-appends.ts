@@ -27,7 +27,7 @@ export interface TransactionalAppend {
   refuse(error: KafkaError): void;
 }
 
-/** `add.partitions.to.txn.retry.backoff.ms` and how long it is tried, ms. */
+/** The longest pause between two attempts to add a partition, and the time after which they end, ms. */
 export interface AddPartitionRetry {
   readonly backoffMs: number;
   readonly forMs: number;
@@ -87,11 +87,12 @@ export class TransactionalAppends {
 
   /** Submits one producer's appends from one request. Appends that need not wait are done when this returns. */
   submit(request: TransactionalRequest, appends: readonly TransactionalAppend[]): void {
+    const { transactionalId, operation } = request;
     const asked: Verification[] = [];
     for (const append of appends) {
       const { partition, batch } = append;
       try {
-        const guard = startVerification(request.operation, partition, batch);
+        const guard = startVerification(operation, partition, batch);
         const queue = this.queues.get(partition)?.get(batch.producerId);
         if (queue === undefined && (guard === undefined || this.verifier === undefined)) {
           append.append(guard);
@@ -100,7 +101,7 @@ export class TransactionalAppends {
         let verification = queue?.findLast(waiting => waiting.verification !== undefined)?.verification;
         if (guard === undefined) verification = undefined;
         else if (verification === undefined || !isSame(verification, request, batch, guard)) {
-          verification = { ...request, partition, batch, guard, answer: 'none' };
+          verification = { transactionalId, operation, partition, batch, guard, answer: 'none' };
           asked.push(verification);
         }
         this.enqueue({ append, verification });
@@ -137,7 +138,8 @@ export class TransactionalAppends {
     begunMs: number,
   ): void {
     const { backoffMs, forMs } = this.retry();
-    const isOver = this.runtime.clock.monotonicMs() - begunMs >= forMs;
+    const waitedMs = this.runtime.clock.monotonicMs() - begunMs;
+    const isOver = waitedMs >= forMs;
     const again: Verification[] = [];
     for (const [at, verification] of verifications.entries()) {
       const code = errorCodes[at]!;
@@ -147,8 +149,11 @@ export class TransactionalAppends {
         this.settle(verification, code === Errors.NONE ? 'verified' : refusal(code, verification.operation));
       }
     }
-    // Retry here: the client would back off longer and send its records again.
-    if (again.length > 0) this.runtime.timers.after(backoffMs, () => this.askAgain(again, begunMs));
+    if (again.length === 0) return;
+    // Retry here: the client would back off longer and send its records again. The markers of the previous transaction
+    // usually take a millisecond or two, so the pauses start short and double.
+    const pauseMs = Math.min(backoffMs, Math.max(1, waitedMs));
+    this.runtime.timers.after(pauseMs, () => this.askAgain(again, begunMs));
   }
 
   /** Retries with fresh verification guards, since the previous transaction's marker may have arrived meanwhile. */

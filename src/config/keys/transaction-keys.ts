@@ -80,7 +80,7 @@ export const TRANSACTION_KEYS: readonly KeyDefinition[] = [
     'add.partitions.to.txn.retry.backoff.ms',
     20,
     'HIGH',
-    'Time in ms before a partition is added to a transaction again.',
+    'The longest pause, in ms, before a partition is added to a transaction again. The first pauses are shorter.',
     POSITIVE,
   ),
   int(

@@ -158,10 +158,10 @@ export function prepared(
     ? { producerEpoch: Math.min(producerEpoch + 1, PRODUCER_EPOCH_MAX), lastProducerEpoch: producerEpoch }
     : {};
   return transition(metadata, state, nowMs, {
-    ...epochs,
     nextProducerId,
     startTimestamp: isIdle(metadata.state) ? nowMs : metadata.startTimestamp,
     clientTransactionVersion: transactionVersion,
+    ...epochs,
   });
 }
 
@@ -200,10 +200,10 @@ export function completed(metadata: TransactionMetadata, nowMs: Timestamp): Tran
   const { nextProducerId, clientTransactionVersion } = metadata;
   const isRotated = supportsEpochBump(clientTransactionVersion) && nextProducerId !== NO_PRODUCER_ID;
   return transition(metadata, state, nowMs, {
+    nextProducerId: NO_PRODUCER_ID,
     ...(isRotated
       ? { producerId: nextProducerId, previousProducerId: metadata.producerId, producerEpoch: 0 }
       : {}),
-    nextProducerId: NO_PRODUCER_ID,
   });
 }
 

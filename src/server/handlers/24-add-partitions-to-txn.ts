@@ -129,7 +129,7 @@ async function codesFor(
   const producer = { transactionalId, producerId, producerEpoch };
   const coordinator = broker.transactionCoordinator;
   if (verifyOnly) return coordinator.verifyPartitions(producer, partitions);
-  const code = await coordinator.addPartitions({ ...producer, partitions, transactionVersion });
+  const code = await coordinator.addPartitions({ partitions, transactionVersion, ...producer });
   return partitions.map(() => code);
 }
 

@@ -21,9 +21,9 @@ export const endTxn = defineHandler({
   async handle({ apiVersion }, { committed, ...producer }, broker, rights) {
     rights.require('Write TransactionalId', producer.transactionalId);
     const answer = await broker.transactionCoordinator.endTransaction({
-      ...producer,
       isCommit: committed,
       transactionVersion: apiVersion >= EPOCH_BUMP_MIN_VERSION ? 2 : 0,
+      ...producer,
     });
     return { ...answer, errorCode: producerErrorCode(answer.errorCode, apiVersion, FENCED_MIN_VERSION) };
   },

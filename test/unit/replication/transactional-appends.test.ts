@@ -172,6 +172,19 @@ describe('transactional appends', () => {
     expect(next.map(offsets)).toEqual([[2], [3]]);
   });
 
+  it('are tried again after pauses that double up to add.partitions.to.txn.retry.backoff.ms', async () => {
+    const request = send('addPartition', {});
+    const askedAtMs: number[] = [];
+    for (let ms = 0; codes(request) === undefined; ms++) {
+      if (asked.length > askedAtMs.length) {
+        askedAtMs.push(ms);
+        await asked.at(-1)!.answer(Errors.CONCURRENT_TRANSACTIONS);
+      }
+      await cluster.clock.pass(1);
+    }
+    expect(askedAtMs).toEqual([0, 1, 2, 4, 8, 16, 32, 52, 72, 92, 112]);
+  });
+
   it('are given back when that takes longer than add.partitions.to.txn.retry.backoff.max.ms', async () => {
     const request = send('addPartition', {});
     for (let at = 0; codes(request) === undefined; at++) {
