@@ -80,8 +80,15 @@ function csvLine({ record, key, value }: SearchHit): string {
   return `${cells.join(',')}\r\n`;
 }
 
-/** Quotes a cell. An apostrophe in front keeps a spreadsheet from running the cell as a formula. */
+/**
+ * Quotes a cell. An apostrophe keeps a spreadsheet from running text as a formula. A spreadsheet that splits at
+ * semicolons or tabs ignores the quotes, so a cell can also begin behind one of those, or behind a line end.
+ */
 export function csvCell(text: string): string {
   const isFormula = /^[\t\r\n]|^[\s\p{Cc}]*[=+\-@\uff1d\uff0b\uff0d\uff20]/u.test(text);
-  return `"${isFormula ? "'" : ''}${text.replaceAll('"', '""')}"`;
+  const guarded = text.replace(
+    /([;\t\r\n][\s\p{Cc}"]*)([=+\-@\uff1d\uff0b\uff0d\uff20]?)/gu,
+    (whole, separator: string, sign: string) => (sign === '' ? whole : `${separator}'${sign}`),
+  );
+  return `"${isFormula ? "'" : ''}${guarded.replaceAll('"', '""')}"`;
 }
