@@ -8,7 +8,9 @@ import {
 } from '../../protocol/messages/24-add-partitions-to-txn.ts';
 import type { TransactionOperation } from '../../protocol/transaction-operation.ts';
 import type { TransactionVerification, TransactionVerifier } from '../../replication/transaction-verifier.ts';
+import type { Timers } from '../../runtime/runtime.ts';
 import { partitionsByTopic } from '../broker/partitions-by-topic.ts';
+import { whileLeader } from './while-leader.ts';
 
 const ADD_PARTITIONS_TO_TXN = { request: AddPartitionsToTxnRequest, response: AddPartitionsToTxnResponse };
 /** The first version for requests of brokers. They can contain several transactions. */
@@ -19,6 +21,7 @@ type Answer = Pick<AddPartitionsToTxnResponse, 'errorCode' | 'resultsByTransacti
 
 export interface AddPartitionsToTxnManagerOptions {
   readonly nodeId: number;
+  readonly timers: Timers;
   /** Returns the leader of the transactional id's partition of `__transaction_state`; -1 if there is none. */
   readonly coordinatorOf: (transactionalId: string) => number;
   /** Returns the address of another broker's inter-broker listener; `undefined` if it is unknown. */
@@ -85,7 +88,7 @@ export class AddPartitionsToTxnManager implements TransactionVerifier {
 
   /** Sends the request. Returns `undefined` if the coordinator cannot be reached. */
   private async ask(verification: TransactionVerification): Promise<Answer | undefined> {
-    const { nodeId, coordinatorOf, addressOf, client, requestTimeoutMs, askHere } = this.options;
+    const { nodeId, timers, coordinatorOf, addressOf, client, requestTimeoutMs, askHere } = this.options;
     const { transactionalId, producerId, producerEpoch, operation, partitions } = verification;
     const transaction = {
       transactionalId,
@@ -99,7 +102,7 @@ export class AddPartitionsToTxnManager implements TransactionVerifier {
     if (coordinator === nodeId) return askHere(transactions);
     const address = addressOf(coordinator);
     if (address === undefined) return undefined;
-    return client.send(
+    const answer = client.send(
       address,
       ADD_PARTITIONS_TO_TXN,
       { transactions },
@@ -108,6 +111,8 @@ export class AddPartitionsToTxnManager implements TransactionVerifier {
         minVersion: BROKER_MIN_VERSION,
       },
     );
+    const isCoordinator = () => coordinatorOf(transactionalId) === coordinator;
+    return whileLeader(timers, answer, isCoordinator, Errors.NOT_COORDINATOR);
   }
 }
 

@@ -45,6 +45,7 @@ export class TransactionChannels {
       interBrokerClient(runtime, logger, config, { purpose, maxFrameBytes: FRAME_MAX_BYTES, tls });
     this.verifier = new AddPartitionsToTxnManager(logger, {
       nodeId,
+      timers: runtime.timers,
       coordinatorOf: transactionalId => {
         const partition = broker().transactionCoordinator.partitionFor(transactionalId);
         return metadata().topics.partition(InternalTopic.TRANSACTION_STATE, partition)?.leader ?? -1;

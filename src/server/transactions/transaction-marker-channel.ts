@@ -16,13 +16,12 @@ import {
 } from '../../protocol/messages/27-write-txn-markers.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { partitionsByTopic } from '../broker/partitions-by-topic.ts';
+import { whileLeader } from './while-leader.ts';
 
 const WRITE_TXN_MARKERS = { request: WriteTxnMarkersRequest, response: WriteTxnMarkersResponse };
 
 /** The pause before markers are sent again to a partition that could not write them, in ms. */
 const RETRY_MS = 100;
-/** How often an unanswered request is compared with the metadata, in ms. */
-const LEADER_CHECK_MS = 500;
 /** The most requests in progress to one broker. Later markers are collected for the next request. */
 const IN_FLIGHT_MAX = 5;
 /** The most partitions in one request. A newly elected coordinator can have thousands of transactions to complete. */
@@ -215,37 +214,16 @@ export class TransactionMarkerChannel implements TransactionMarkerWriter {
     brokerId: number,
     jobs: readonly (readonly [Job, readonly TopicPartition[]])[],
   ): Promise<AnsweredCodes> {
-    const { nodeId, addressOf, client, requestTimeoutMs, writeHere } = this.options;
+    const { nodeId, metadata, addressOf, client, requestTimeoutMs, writeHere } = this.options;
     const body = { markers: jobs.map(([{ markers }, partitions]) => markerOf(markers, partitions)) };
     if (brokerId === nodeId) return codesIn(await writeHere(body));
     const address = addressOf(brokerId);
     if (address === undefined) throw new KafkaError(Errors.BROKER_NOT_AVAILABLE);
     const answer = client.send(address, WRITE_TXN_MARKERS, body, { timeoutMs: requestTimeoutMs() });
-    return codesIn(await this.whileLeader(brokerId, jobs, answer));
-  }
-
-  /**
-   * Waits for `answer` as long as the broker leads a partition of the request. A broker that is frozen or cut off never
-   * answers, and its transactions would stay open for the whole request timeout although other brokers lead by then.
-   */
-  private whileLeader<T>(
-    brokerId: number,
-    jobs: readonly (readonly [Job, readonly TopicPartition[]])[],
-    answer: Promise<T>,
-  ): Promise<T> {
-    const { timers } = this.runtime;
-    return new Promise((resolve, reject) => {
-      const check = (): void => {
-        const { topics } = this.options.metadata();
-        const isLed = ({ topic, partition }: TopicPartition) =>
-          topics.partition(topic, partition)?.leader === brokerId;
-        if (jobs.some(([, partitions]) => partitions.some(isLed)))
-          timer = timers.after(LEADER_CHECK_MS, check);
-        else reject(new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER));
-      };
-      let timer = timers.after(LEADER_CHECK_MS, check);
-      answer.then(resolve, reject).finally(() => timer.cancel());
-    });
+    const isLed = ({ topic, partition }: TopicPartition) =>
+      metadata().topics.partition(topic, partition)?.leader === brokerId;
+    const leadsAny = () => jobs.some(([, partitions]) => partitions.some(isLed));
+    return codesIn(await whileLeader(this.runtime.timers, answer, leadsAny));
   }
 
   private take(

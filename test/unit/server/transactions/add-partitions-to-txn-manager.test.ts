@@ -4,6 +4,7 @@ import type { HostAndPort, NetworkClient } from '../../../../src/client/connecti
 import { Errors, KafkaError } from '../../../../src/protocol/errors.ts';
 import type { TransactionOperation } from '../../../../src/protocol/transaction-operation.ts';
 import { AddPartitionsToTxnManager } from '../../../../src/server/transactions/add-partitions-to-txn-manager.ts';
+import { ManualRuntime } from '../../../support/manual-runtime.ts';
 
 interface Asked {
   /** The broker; 1 is this one. */
@@ -26,6 +27,7 @@ const PARTITIONS = [
   { topic: 'a', partition: 1 },
 ];
 
+const runtime = new ManualRuntime();
 let asked: Asked[];
 let coordinator: number;
 let reply: () => unknown;
@@ -75,6 +77,7 @@ beforeEach(() => {
   } as unknown as NetworkClient;
   manager = new AddPartitionsToTxnManager(silentLogger, {
     nodeId: 1,
+    timers: runtime.timers,
     coordinatorOf: () => coordinator,
     addressOf: id => (id === 2 ? { host: 'b2', port: 2 } : undefined),
     client,
@@ -87,6 +90,18 @@ beforeEach(() => {
 });
 
 describe('AddPartitionsToTxnManager', () => {
+  test('does not wait for a silent broker after another one has become the coordinator', async () => {
+    reply = () => new Promise(() => {});
+    let codes: readonly number[] | undefined;
+    void verify().then(answered => (codes = answered));
+    await runtime.pass(5_000);
+    expect(codes).toBeUndefined();
+    coordinator = 3;
+    await runtime.pass(500);
+    expect(codes).toEqual(PARTITIONS.map(() => Errors.NOT_COORDINATOR));
+    expect(runtime.pendingTimers).toBe(0);
+  });
+
   test.each([
     ['defaultError', true],
     ['genericErrorSupported', true],
