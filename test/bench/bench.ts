@@ -76,6 +76,8 @@ async function runCases(cases: readonly AnyBenchCase[]): Promise<number> {
     values.quick ? QUICK : { ...FULL, share, roundSeconds },
     rounds,
   );
+  // Node 20 spends about 0.1 s of each start on these certificates. No process that is measured needs them.
+  delete process.env['NODE_EXTRA_CA_CERTS'];
   const machine = `${cpus().length} cores (${cpus()[0]?.model}), Node ${process.versions.node}`;
   const scale = values.quick ? 'quick' : share === 1 ? 'full' : `${share} of full`;
   const isStored = !values.quick && values.broker === undefined && values.against === 'apache-kafka';
