@@ -478,7 +478,7 @@ export class GroupCoordinator {
     }
     const partition = this.activePartition(request.groupId);
     if (this.shards.lacksReplicas(partition)) {
-      return this.shards.read(partition, (shard, committedOffset) =>
+      return this.shards.readAtHighWatermark(partition, (shard, committedOffset) =>
         shard.fetchSettledOffsets(request, committedOffset),
       );
     }

@@ -263,8 +263,17 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
     else this.log.append({ result, serialized, transaction, done });
   }
 
+  /** The state is committed up to this offset, as far as this broker knows. */
+  get committedOffset(): Offset {
+    return this.committed;
+  }
+
+  /**
+   * Reads the state that holds every acknowledged write (G4). A shard that is not active yet is read at its end: the
+   * former leader may have acknowledged any of the records behind the high watermark.
+   */
   read<T>(operation: (shard: S, committedOffset: Offset) => T): T {
-    return operation(this.shard, this.committed);
+    return operation(this.shard, this.state === 'LOADING' ? this.log.written : this.committed);
   }
 
   /** For an operation that wrote nothing: waits until the state that it may have read is committed. */

@@ -214,9 +214,13 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
    * although it is not active, because the replicas may be away for hours.
    */
   read<T>(partition: number, operation: (shard: S, committedOffset: Offset) => T): T {
-    const context = this.contexts.get(partition);
-    const isReadable = context?.state === 'LOADING' && this.lacksReplicas(partition);
-    return (isReadable ? context : this.active(partition)).read(operation);
+    return this.readable(partition).read(operation);
+  }
+
+  /** As {@link read}, but without the records of a former leader that are not known to be committed. */
+  readAtHighWatermark<T>(partition: number, operation: (shard: S, committedOffset: Offset) => T): T {
+    const { shard, committedOffset } = this.readable(partition);
+    return operation(shard, committedOffset);
   }
 
   /** Whether the shard has records that cannot be committed before more replicas of its partition are in sync. */
@@ -239,6 +243,11 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
   isLoading(): boolean {
     for (const context of this.contexts.values()) if (context.state === 'LOADING') return true;
     return false;
+  }
+
+  private readable(partition: number): CoordinatorContext<S, R> {
+    const context = this.contexts.get(partition);
+    return context?.state === 'LOADING' && this.lacksReplicas(partition) ? context : this.active(partition);
   }
 
   private active(partition: number): CoordinatorContext<S, R> {

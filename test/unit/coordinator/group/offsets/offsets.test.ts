@@ -306,7 +306,7 @@ describe('expiry of offsets', () => {
 });
 
 describe('a coordinator that lacks replicas', () => {
-  it('is read at the committed offset, and says which offsets are not settled', async () => {
+  it('gives every offset that the former leader may have acknowledged, and says which are not settled', async () => {
     const h = await GroupHarness.started();
     await h.commit(5);
     await h.commit(7, { partition: 1 });
@@ -317,7 +317,7 @@ describe('a coordinator that lacks replicas', () => {
     // Its followers are about to say how far the offsets are committed.
     await expect(h.fetchAll()).rejects.toThrow('COORDINATOR_LOAD_IN_PROGRESS');
     h.partitions.isUnderMinIsr = true;
-    expect(await h.fetchAll()).toEqual({ 't-0': 5, 't-1': 7 });
+    expect(await h.fetchAll()).toEqual({ 't-0': 6, 't-1': 7 });
     expect(await h.fetchAll('g', true)).toEqual({ 't-0': 'UNSTABLE_OFFSET_COMMIT', 't-1': 7 });
     expect(h.coordinator.listGroups([], []).groups).toHaveLength(1);
     expect(h.state()).toBe('Empty');
@@ -327,6 +327,17 @@ describe('a coordinator that lacks replicas', () => {
     h.partitions.commit();
     expect(await h.fetchAll('g', true)).toEqual({ 't-0': 6, 't-1': 7 });
     expect(await h.commit(8)).toBe('NONE');
+  });
+
+  it('does not show a commit of its own that waits for replicas', async () => {
+    const h = await GroupHarness.started();
+    await h.commit(5);
+    h.partitions.autoCommit = false;
+    h.coordinator.commitOffsets(h.commitRequest(6), 9).catch(() => {});
+    await h.clock.settle();
+    h.partitions.isUnderMinIsr = true;
+    expect(await h.fetchAll()).toEqual({ 't-0': 5 });
+    expect(await h.fetchAll('g', true)).toEqual({ 't-0': 'UNSTABLE_OFFSET_COMMIT' });
   });
 });
 
