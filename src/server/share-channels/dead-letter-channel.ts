@@ -6,8 +6,10 @@ import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { ProduceRequest, ProduceResponse } from '../../protocol/messages/00-produce.ts';
 import { CreateTopicsRequest, CreateTopicsResponse } from '../../protocol/messages/19-create-topics.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
+import type { Timers } from '../../runtime/runtime.ts';
 import type { DeadLetterTopic, DeadLetterTopics } from '../../share-delivery/dead-letter-queue.ts';
 import type { BrokerToControllerChannel } from '../broker/broker-to-controller-channel.ts';
+import { whileLeader } from '../broker/while-leader.ts';
 
 const PRODUCE = { request: ProduceRequest, response: ProduceResponse };
 const CREATE_TOPICS = { request: CreateTopicsRequest, response: CreateTopicsResponse };
@@ -16,6 +18,7 @@ const ENABLED = 'errors.deadletterqueue.group.enable';
 
 export interface DeadLetterChannelOptions {
   readonly nodeId: number;
+  readonly timers: Timers;
   readonly config: () => KafkaConfig;
   readonly metadata: () => MetadataImage;
   readonly topicConfig: (topic: string) => LogConfig;
@@ -80,7 +83,7 @@ export class DeadLetterChannel implements DeadLetterTopics {
   }
 
   async append(topic: string, partition: number, records: Buffer): Promise<void> {
-    const { nodeId, metadata, addressOf, client } = this.options;
+    const { nodeId, timers, metadata, addressOf, client } = this.options;
     const image = metadata().topics.topic(topic);
     const leader = image?.partitions[partition]?.leader ?? -1;
     if (image === undefined) throw new KafkaError(Errors.UNKNOWN_TOPIC_OR_PARTITION);
@@ -88,7 +91,7 @@ export class DeadLetterChannel implements DeadLetterTopics {
     const address = addressOf(leader);
     if (address === undefined) throw new KafkaError(Errors.LEADER_NOT_AVAILABLE);
     const timeoutMs = this.timeoutMs();
-    const answer = await client.send(
+    const answer = client.send(
       address,
       PRODUCE,
       {
@@ -100,7 +103,8 @@ export class DeadLetterChannel implements DeadLetterTopics {
       },
       { timeoutMs },
     );
-    const result = answer.responses[0]?.partitionResponses[0];
+    const isLeader = () => metadata().topics.partition(topic, partition)?.leader === leader;
+    const result = (await whileLeader(timers, answer, isLeader)).responses[0]?.partitionResponses[0];
     const errorCode = result?.errorCode ?? Errors.UNKNOWN_SERVER_ERROR;
     if (errorCode !== Errors.NONE) throw new KafkaError(errorCode, result?.errorMessage ?? undefined);
   }

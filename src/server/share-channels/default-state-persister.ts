@@ -21,6 +21,7 @@ import type { WriteShareGroupStateRequest } from '../../protocol/messages/85-wri
 import type { DeleteShareGroupStateRequest } from '../../protocol/messages/86-delete-share-group-state.ts';
 import type { ReadShareGroupStateSummaryRequest } from '../../protocol/messages/87-read-share-group-state-summary.ts';
 import type { Runtime, Timer } from '../../runtime/runtime.ts';
+import { whileLeader } from '../broker/while-leader.ts';
 
 /** The longest time from a call to its last attempt, ms. Clients that depend on the call wait 30 s. */
 const ATTEMPTS_MS = 15_000;
@@ -233,10 +234,9 @@ export class DefaultStatePersister implements ShareStatePersister {
 
   /** Sends calls of one API and one group, then completes or retries each. Never rejects. */
   private async request(brokerId: number, calls: readonly PartitionCall[]): Promise<void> {
-    const { api, groupId } = calls[0]!;
     let results: ReadonlyMap<string, SharePartitionResult>;
     try {
-      results = resultsOf(groupId, await this.exchange(brokerId, api, { groupId, topics: topicsOf(calls) }));
+      results = resultsOf(calls[0]!.groupId, await this.exchange(brokerId, calls));
     } catch (error) {
       const code = errorCodeOf(error);
       this.logger.debug('a share coordinator did not answer', { broker: brokerId, error: String(error) });
@@ -251,17 +251,17 @@ export class DefaultStatePersister implements ShareStatePersister {
     }
   }
 
-  private exchange(
-    brokerId: number,
-    api: ShareStateApi,
-    request: ShareStateRequest,
-  ): Promise<ShareStateResponse> {
-    const { nodeId, addressOf, client, coordinator } = this.options;
+  private exchange(brokerId: number, calls: readonly PartitionCall[]): Promise<ShareStateResponse> {
+    const { nodeId, addressOf, client, coordinator, coordinatorOf } = this.options;
+    const { api, groupId } = calls[0]!;
     // Each call's `data` has the type that its API expects.
-    if (brokerId === nodeId) return coordinator()[api](request as never);
+    const request = { groupId, topics: topicsOf(calls) } as never;
+    if (brokerId === nodeId) return coordinator()[api](request);
     const address = addressOf(brokerId);
     if (address === undefined) return Promise.reject(new KafkaError(Errors.BROKER_NOT_AVAILABLE));
-    return client.send(address, SHARE_STATE_APIS[api], request as never, { timeoutMs: REQUEST_TIMEOUT_MS });
+    const answer = client.send(address, SHARE_STATE_APIS[api], request, { timeoutMs: REQUEST_TIMEOUT_MS });
+    const coordinatesAny = () => calls.some(({ key }) => coordinatorOf(key) === brokerId);
+    return whileLeader(this.runtime.timers, answer, coordinatesAny, Errors.NOT_COORDINATOR);
   }
 
   private end(call: PartitionCall, result: SharePartitionResult): void {

@@ -50,6 +50,7 @@ export function createSharePartitions(
       logger,
       new DeadLetterChannel({
         nodeId,
+        timers: runtime.timers,
         config: () => dynamicConfig.current,
         metadata,
         topicConfig: topic => dynamicConfig.logConfig(metadata().configs.topic(topic)),

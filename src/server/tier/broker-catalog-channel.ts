@@ -17,6 +17,7 @@ import type {
   LedPartition,
   ListedOffset,
 } from '../../tiered/catalog/catalog-channel.ts';
+import { whileLeader } from '../broker/while-leader.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import { createTopicsOnDemand } from '../controller-requests.ts';
 
@@ -108,12 +109,13 @@ export class BrokerCatalogChannel implements CatalogChannel {
       currentLeaderEpoch: leaderEpoch,
       timestamp: TIMESTAMPS[end],
     }));
-    const { topics } = await this.requests.send(
+    const answer = this.requests.send(
       this.addressOf(leader),
       LIST_OFFSETS,
       { replicaId: CONSUMER, topics: [{ name: TOPIC, partitions }] },
       { timeoutMs: this.timeoutMs, minVersion: LIST_OFFSETS_MIN_VERSION },
     );
+    const { topics } = await this.whileLeader(leader, wanted, answer);
     const answers = topics.flatMap(topic => topic.partitions);
     return answers.map(({ partitionIndex, errorCode, offset }) => ({
       index: partitionIndex,
@@ -140,6 +142,17 @@ export class BrokerCatalogChannel implements CatalogChannel {
     const address = brokerEndPoint(metadata(), brokerId, config.interBrokerListenerName);
     if (address !== undefined) return address;
     throw new KafkaError(Errors.LEADER_NOT_AVAILABLE, `it has no listener ${config.interBrokerListenerName}`);
+  }
+
+  private whileLeader<T>(
+    leader: number,
+    asked: readonly { index: number }[],
+    answer: Promise<T>,
+  ): Promise<T> {
+    const { runtime, metadata } = this.broker;
+    const leadsAny = () =>
+      asked.some(({ index }) => metadata().topics.partition(TOPIC, index)?.leader === leader);
+    return whileLeader(runtime.timers, answer, leadsAny);
   }
 
   private fetchHere(request: CatalogFetch): Promise<FetchedRecords[]> {
@@ -224,7 +237,8 @@ export class BrokerCatalogChannel implements CatalogChannel {
     const { timeoutMs } = this;
     const topicData = [{ name: TOPIC, topicId, partitionData: [{ index, records: [batch] }] }];
     const request = { acks: ALL_REPLICAS, timeoutMs, topicData };
-    const { responses } = await this.requests.send(this.addressOf(leader), PRODUCE, request, { timeoutMs });
+    const answer = this.requests.send(this.addressOf(leader), PRODUCE, request, { timeoutMs });
+    const { responses } = await this.whileLeader(leader, [{ index }], answer);
     return responses[0]?.partitionResponses[0];
   }
 }

@@ -10,7 +10,7 @@ import type { TransactionOperation } from '../../protocol/transaction-operation.
 import type { TransactionVerification, TransactionVerifier } from '../../replication/transaction-verifier.ts';
 import type { Timers } from '../../runtime/runtime.ts';
 import { partitionsByTopic } from '../broker/partitions-by-topic.ts';
-import { whileLeader } from './while-leader.ts';
+import { whileLeader } from '../broker/while-leader.ts';
 
 const ADD_PARTITIONS_TO_TXN = { request: AddPartitionsToTxnRequest, response: AddPartitionsToTxnResponse };
 /** The first version for requests of brokers. They can contain several transactions. */

@@ -16,7 +16,7 @@ import {
 } from '../../protocol/messages/27-write-txn-markers.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { partitionsByTopic } from '../broker/partitions-by-topic.ts';
-import { whileLeader } from './while-leader.ts';
+import { whileLeader } from '../broker/while-leader.ts';
 
 const WRITE_TXN_MARKERS = { request: WriteTxnMarkersRequest, response: WriteTxnMarkersResponse };
 

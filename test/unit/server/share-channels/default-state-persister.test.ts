@@ -21,12 +21,20 @@ class Harness {
   readonly asked: string[] = [];
   readonly codes: number[] = [];
   coordinatorOf: (key: string) => number | undefined = () => 2;
+  /** The broker that never answers. */
+  silent: number | undefined;
   readonly persister: DefaultStatePersister;
 
   constructor() {
     const client = {
-      send: async ({ port }: { port: number }, api: { request: { name: string } }, body: ShareStateRequest) =>
-        this.answer(port, api.request.name.replace(/ShareGroupStateRequest$/, ''), body),
+      send: async (
+        { port }: { port: number },
+        api: { request: { name: string } },
+        body: ShareStateRequest,
+      ) =>
+        port === this.silent
+          ? new Promise(() => {})
+          : this.answer(port, api.request.name.replace(/ShareGroupStateRequest$/, ''), body),
       close: () => {},
     };
     const coordinator = { delete: async (body: ShareStateRequest) => this.answer(HERE, 'Delete', body) };
@@ -124,4 +132,16 @@ test('without a coordinator a call ends in time, and at once when the broker sto
   h.persister.close();
   expect(await last).toEqual(['0 COORDINATOR_NOT_AVAILABLE']);
   expect(h.clock.pendingTimers).toBe(0);
+});
+
+test('a call does not wait for a silent broker after another one has become the coordinator', async () => {
+  const h = new Harness();
+  h.silent = 2;
+  const results = h.delete([0]);
+  await h.clock.pass(3_000);
+  h.coordinatorOf = () => 4;
+  await h.clock.pass(500);
+  await h.clock.pass(100);
+  expect(h.asked).toEqual(['4 Delete g 0']);
+  expect(await results).toEqual(['0 NONE']);
 });

@@ -6,8 +6,8 @@ const LEADER_CHECK_MS = 500;
 
 /**
  * Waits for `answer` as long as its broker leads what it was asked about; then rejects with `errorCode`. A broker that
- * is frozen or cut off never answers, and a transaction would wait for the whole request timeout although another
- * broker leads by then.
+ * is frozen or cut off never answers, and the caller would wait for the whole request timeout although another
+ * broker leads by then. As after a timeout, the request may have taken effect.
  */
 export function whileLeader<T>(
   timers: Timers,
