@@ -1,13 +1,13 @@
 import { MalformedError } from '../../base/byte-reader.ts';
 import { MemoryReference, memoryPool } from '../../base/counted-memory.ts';
 import type { Offset } from '../../base/int64.ts';
-import { Errors, KafkaError } from '../../protocol/errors.ts';
+import { KafkaError } from '../../protocol/errors.ts';
 import {
   BATCH_LENGTH_POSITION,
   HEADER_SIZE_UP_TO_MAGIC,
   LOG_OVERHEAD,
   RECORD_BATCH_OVERHEAD,
-  type RecordBatch,
+  RecordBatch,
 } from '../../record/record-batch.ts';
 import { storedBatchesOf } from '../../record/stored-batch.ts';
 import type { FileRange } from '../../runtime/runtime.ts';
@@ -15,7 +15,7 @@ import { isDiskError, type LogDirectoryState, type LogEnvironment } from '../log
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
 import { findCachedRun, RUN_BYTES_MIN, type Run } from './cached-run.ts';
-import { readSegment, SegmentRange } from './segment-range.ts';
+import { damageIn, readSegment, SegmentRange, SHORTER_FILE } from './segment-range.ts';
 
 const EMPTY = Buffer.alloc(0);
 /** The number of positions that are remembered for readers that continue where a read ended. */
@@ -177,8 +177,10 @@ export class DiskReader {
       const bytes = await readSegment(this.directory, segment, position, memory.bytes);
       if (segment.truncations !== truncations) return EMPTY;
       let from: number | undefined;
-      let to = 0;
       let at = 0;
+      /** The last batch to return, and the lowest base offset that it may have. */
+      let last: RecordBatch | undefined;
+      let lowest = expected;
       try {
         for (const batch of storedBatchesOf(bytes)) {
           at = batch.end;
@@ -191,27 +193,27 @@ export class DiskReader {
           const isFirst = from === undefined;
           if (isFirst && batch.baseOffset > startOffset) this.checkSkipped(skipped, segment);
           from ??= batch.position;
-          if (batch.lastOffset >= maxOffset) return this.finish(segment, position, bytes, from, to, expected);
-          if (batch.end - from > maxBytes && !(isFirst && minOneMessage)) {
-            return this.finish(segment, position, bytes, from, to, expected);
-          }
+          if (batch.lastOffset >= maxOffset) break;
+          if (batch.end - from > maxBytes && !(isFirst && minOneMessage)) break;
           this.check(batch, segment, expected);
-          to = batch.end;
+          last = batch;
+          lowest = expected;
           expected = batch.nextOffset;
         }
       } catch (error) {
-        // Return the good batches before the damage. The next read starts at the damage and reports it.
-        if (from !== undefined && to > 0) return this.finish(segment, position, bytes, from, to, expected);
-        if (!(error instanceof MalformedError)) throw error;
-        if (!this.isAtNextSegment(segment, expected)) {
-          throw this.corrupt(segment, position + at, error.message);
-        }
-        this.logDamagedEnd(segment, position + at, expected);
-        this.checkSkipped(skipped, segment);
-        return undefined;
+        // Good batches before the damage are returned. The next read starts at the damage and reports it.
+        if (last === undefined) return this.passDamagedEnd(error, segment, position + at, expected, skipped);
       }
-      if (from !== undefined) return this.finish(segment, position, bytes, from, to, expected);
-      if (bytes.length < size) throw this.corrupt(segment, position, 'the file is shorter than it was');
+      if (from !== undefined) {
+        if (last === undefined) return EMPTY;
+        const followsGap = last.baseOffset > lowest && last.baseOffset > startOffset;
+        const isMoved = followsGap && (await this.isMovedUp(segment, position, last, lowest));
+        if (segment.truncations !== truncations) return EMPTY;
+        if (!isMoved) return this.finish(segment, position, bytes, from, last.end, expected);
+        if (last.position > from) return this.finish(segment, position, bytes, from, last.position, lowest);
+        throw this.corrupt(segment, position + from, `offset ${last.baseOffset} is out of order`);
+      }
+      if (bytes.length < size) throw this.corrupt(segment, position, SHORTER_FILE);
       const more = this.sizeOfBatchAt(segment, bytes, at, position, expected);
       if (more === undefined) {
         this.checkSkipped(skipped, segment);
@@ -221,6 +223,42 @@ export class DiskReader {
       position += at;
       wanted = Math.max(wanted, more);
     }
+  }
+
+  /** Throws `error` or CORRUPT_MESSAGE, unless the unreadable bytes lie behind the last record of a closed segment. */
+  private passDamagedEnd(
+    error: unknown,
+    segment: LogSegment,
+    position: number,
+    expected: Offset,
+    skipped: RecordBatch | undefined,
+  ): undefined {
+    if (!(error instanceof MalformedError)) throw error;
+    if (!this.isAtNextSegment(segment, expected)) throw this.corrupt(segment, position, error.message);
+    this.logDamagedEnd(segment, position, expected);
+    this.checkSkipped(skipped, segment);
+    return undefined;
+  }
+
+  /**
+   * Whether the gap before `batch` comes from a damaged base offset, which no checksum covers. A consumer would skip
+   * the records up to that offset. The sign is a successor that starts inside the gap or the batch. `position` is that
+   * of the batch's buffer in the segment.
+   */
+  private async isMovedUp(
+    segment: LogSegment,
+    position: number,
+    batch: RecordBatch,
+    lowest: Offset,
+  ): Promise<boolean> {
+    let header = batch.buffer.subarray(batch.end);
+    if (header.length < LOG_OVERHEAD && position + batch.end + LOG_OVERHEAD <= segment.writtenBytes)
+      header = await readSegment(this.directory, segment, position + batch.end, Buffer.alloc(LOG_OVERHEAD));
+    const successor =
+      header.length < LOG_OVERHEAD
+        ? this.segments.higher(segment.baseOffset)?.baseOffset
+        : new RecordBatch(header).baseOffset;
+    return successor !== undefined && successor > lowest && successor <= batch.lastOffset;
   }
 
   /**
@@ -288,7 +326,6 @@ export class DiskReader {
     to: number,
     nextOffset: Offset,
   ): Buffer {
-    if (to <= from) return EMPTY;
     this.setHint(segment, position + to, nextOffset);
     return bytes.subarray(from, to);
   }
@@ -328,14 +365,8 @@ export class DiskReader {
     );
   }
 
-  /** Logs the damage and returns the error for the reader. */
   private corrupt(segment: LogSegment, position: number, reason: string): KafkaError {
-    this.environment.logger.error('a segment contains damaged data', {
-      path: segment.log.path,
-      position,
-      reason,
-    });
-    return new KafkaError(Errors.CORRUPT_MESSAGE, `a batch on disk is damaged: ${reason}`);
+    return damageIn(this.environment.logger, segment, position, reason);
   }
 }
 

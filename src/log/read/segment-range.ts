@@ -5,6 +5,14 @@ import { isDiskError, type LogDirectoryState } from '../log-environment.ts';
 import { DiskBytes } from '../segment/disk-bytes.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 
+export const SHORTER_FILE = 'the file is shorter than it was';
+
+/** Logs the damage and returns the error for the reader. */
+export function damageIn(logger: Logger, segment: LogSegment, position: number, reason: string): KafkaError {
+  logger.error('a segment contains damaged data', { path: segment.log.path, position, reason });
+  return new KafkaError(Errors.CORRUPT_MESSAGE, `a batch on disk is damaged: ${reason}`);
+}
+
 /**
  * Fills `target` from the .log of a segment, off the event loop. Returns fewer bytes only at the end of the file.
  * Rejects with KAFKA_STORAGE_ERROR, or with OFFSET_OUT_OF_RANGE if the segment was deleted meanwhile.
@@ -74,7 +82,10 @@ export class SegmentRange implements FileRange {
     const { directory, segment } = this;
     if (this.isReadable) {
       const { length } = await readSegment(directory, segment, this.position + offset, target);
-      if (length === target.length && segment.truncations === this.truncations) return;
+      if (segment.truncations === this.truncations) {
+        if (length === target.length) return;
+        throw damageIn(this.logger, segment, this.position + offset, SHORTER_FILE);
+      }
     }
     const message =
       'a segment was cut or deleted while its records were sent: the consumer has to fetch again';

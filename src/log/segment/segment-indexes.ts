@@ -48,6 +48,16 @@ export interface IndexedSegment {
   ): ReadSteps<ScanResult>;
 }
 
+type IndexedBatch = Pick<RecordBatch, 'lastOffset' | 'maxTimestamp'>;
+
+/** A batch that a rebuild has read, until it has seen the next one. */
+interface HeldBatch extends IndexedBatch {
+  readonly position: number;
+  readonly size: number;
+  /** It ends behind the batch before it. */
+  readonly isInOrder: boolean;
+}
+
 /**
  * The offset, time and transaction index of one segment. They are read from disk when they are first needed, verified
  * against the .log, and rebuilt from it if they are missing or damaged. {@link IndexMemory} may unload them again.
@@ -216,17 +226,26 @@ export class SegmentIndexes {
     const rebuilt = new SegmentIndexes(this.environment, '', NO_INDEX_FILES, segment);
     rebuilt.reset();
     let highest: Offset | undefined;
-    yield* segment.scanSteps(0, segment.writtenBytes, (batch, position) => {
-      const { lastOffset } = batch;
-      // No checksum covers the base offset. An entry with a damaged one would lead look-ups past their records.
-      if (segment.canHold(lastOffset) && (highest === undefined || lastOffset > highest)) {
+    const take = (batch: HeldBatch, isSound: boolean): void => {
+      const { lastOffset, maxTimestamp } = batch;
+      if (isSound && segment.canHold(lastOffset) && (highest === undefined || lastOffset > highest)) {
         highest = lastOffset;
-        rebuilt.add(batch, position, batch.sizeInBytes, DEFAULT_INDEX_INTERVAL_BYTES);
-      } else if (batch.maxTimestamp > rebuilt.maxTimestamp!.timestamp) {
-        rebuilt.maxTimestamp = { timestamp: batch.maxTimestamp, offset: highest ?? segment.baseOffset };
+        rebuilt.add(batch, batch.position, batch.size, DEFAULT_INDEX_INTERVAL_BYTES);
+      } else if (maxTimestamp > rebuilt.maxTimestamp!.timestamp) {
+        rebuilt.maxTimestamp = { timestamp: maxTimestamp, offset: highest ?? segment.baseOffset };
       }
+    };
+    // No checksum covers the base offset, and an entry with a damaged one would lead look-ups past their records. So a
+    // batch is indexed only if it is in order with both of its neighbours.
+    let held: HeldBatch | undefined;
+    yield* segment.scanSteps(0, segment.writtenBytes, (batch, position) => {
+      const { lastOffset, maxTimestamp, sizeInBytes: size } = batch;
+      const isInOrder = held === undefined || lastOffset > held.lastOffset;
+      if (held !== undefined) take(held, held.isInOrder && isInOrder);
+      held = { lastOffset, maxTimestamp, position, size, isInOrder };
       return true;
     });
+    if (held !== undefined) take(held, held.isInOrder);
     if (this.isVerified) return;
     this.offsets.index.takeFrom(rebuilt.offsets.index);
     this.times.index.takeFrom(rebuilt.times.index);
@@ -262,7 +281,7 @@ export class SegmentIndexes {
   // Changing.
 
   /** Indexes the next batch: adds entries if `indexIntervalBytes` have passed since the last ones. */
-  add(batch: RecordBatch, position: number, size: number, indexIntervalBytes: number): void {
+  add(batch: IndexedBatch, position: number, size: number, indexIntervalBytes: number): void {
     const timestamp = batch.maxTimestamp;
     const { maxTimestamp } = this;
     if (maxTimestamp === undefined || timestamp > maxTimestamp.timestamp) {

@@ -88,6 +88,24 @@ describe('batches that are left in their file', () => {
     expect(rangeAt(damaged.log, 0)).toBeUndefined();
   });
 
+  test('do not end with a batch whose base offset is too high', async () => {
+    const damaged = await logOf(LARGE, (content, positions) => content.writeInt32BE(20, positions[4]! + 4));
+    const { log } = await logOf(LARGE);
+    const batchBytes = (await bytesOf(log.read(0, 1, 'logEnd', true))).length;
+    // With the hint of a previous read, the search ends exactly at the limit.
+    for (const each of [log, damaged.log]) await bytesOf(each.read(0, 1, 'logEnd', true));
+    expect(rangeAt(log, 2, 4 * batchBytes)).toBeDefined();
+    expect(rangeAt(damaged.log, 2, 4 * batchBytes)).toBeUndefined();
+  });
+
+  test('are reported as damaged if their file has become shorter', async () => {
+    const { log, runtime } = await logOf(LARGE);
+    const range = rangeAt(log, 0)!;
+    log.segments.first!.log.open().truncateSync(100 * KIB);
+    await runtime.settle();
+    await expect(bytesOfRange(range)).rejects.toThrow(/damaged: the file is shorter/);
+  });
+
   test('cannot be read after a truncation, even if the file has grown again', async () => {
     const { log, runtime } = await logOf(LARGE);
     const range = rangeAt(log, 0)!;

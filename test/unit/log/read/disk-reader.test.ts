@@ -106,6 +106,7 @@ describe('reading on behind damage', () => {
 describe('a damaged base offset in a segment whose index is rebuilt', () => {
   it.each([
     ['too low', 1n],
+    ['too high', 7n],
     ['beyond the segment', 1n << 56n],
   ])('%s: the other batches are found', async (_, baseOffset) => {
     const opened = await openLog({}, new ManualRuntime(), NO_CACHE);
@@ -127,5 +128,32 @@ describe('a damaged base offset in a segment whose index is rebuilt', () => {
       expect(bytes.readBigInt64BE(0)).toBe(BigInt(offset));
     }
     expect(log.segments.first!.indexes.maxTimestampSoFar().timestamp).toBe(1007);
+  });
+});
+
+describe('a base offset that is too high, and below the end of the log', () => {
+  const batchBytes = batchOf({ text: 'r0' }).length;
+
+  it.each([
+    ['first', 0],
+    ['second', 1],
+    ['last', 2],
+  ])('in the %s batch of a segment: no consumer skips records', async (_, damaged) => {
+    for (const maxBytes of [1, batchBytes, 2 * batchBytes, 2 * batchBytes + 20, 100_000]) {
+      const { log } = await damagedLog(content => {
+        content.writeBigInt64BE(6n, damaged * batchBytes);
+        return content;
+      });
+      const seen: number[] = [];
+      const consume = async () => {
+        for (let offset = 0; offset < 8; offset = seen.at(-1)! + 1) {
+          const bytes = await bytesOf(log.read(offset, maxBytes, 'logEnd', true));
+          for (let at = 0; at < bytes.length; at += batchBytes) seen.push(Number(bytes.readBigInt64BE(at)));
+        }
+      };
+      await expect(consume()).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
+      expect(seen).toEqual([0, 1].slice(0, damaged));
+      expect((await readAll(log, 3)).map(({ offset }) => offset)).toEqual([3, 4, 5, 6, 7]);
+    }
   });
 });
