@@ -131,7 +131,7 @@ function loadTarget(
   const { data } = result;
   const { partition } = target;
   if (data === undefined || isInMemory(data)) return read;
-  const inFile = sendsFiles && isolation !== 'logEnd' ? data.slices[0]!.leaveInFile?.() : undefined;
+  const inFile = sendsFiles ? data.slices[0]!.leaveInFile?.() : undefined;
   if (inFile !== undefined) {
     return {
       target,

@@ -25,7 +25,7 @@ export interface FetchParams {
    * unless consumers read from them: a response per advance would double the replication requests.
    */
   readonly ignoresHighWatermark: boolean;
-  /** The connection can send records from their files: see `FetchDataInfo.inFile`. Only consumers make use of it. */
+  /** The records may stay in their files until the socket takes them: see `FetchDataInfo.inFile`. */
   readonly sendsFiles?: boolean;
   /** Whether the consumer may read a topic; left out where everybody may read everything. */
   readonly mayRead?: ((topic: string) => boolean) | undefined;

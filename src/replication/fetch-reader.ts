@@ -117,7 +117,7 @@ export class FetchReader {
       timers: this.timers,
       isSession: !context.isFull,
       isolation: params.isolation,
-      sendsFiles: params.sendsFiles === true && params.replicaId === CONSUMER,
+      sendsFiles: params.sendsFiles === true,
       maxBytes: params.maxBytes,
       due: () => context.due(),
       readMore: (targets, sizeInBytes) => this.readAll(params, context, targets, sizeInBytes),
