@@ -161,11 +161,11 @@ class ProtobufPrinter {
     if (wireType === WireType.FIXED64) return SCALARS.get('fixed64')!.json(value);
     const bytes = value as Buffer;
     // A message that starts with a string in field 1 starts with a line feed, and may look like text.
-    const isText = wireType === WireType.BYTES && plainTextOf(bytes) !== undefined;
-    if (isText && bytes[0] !== LINE_FEED) return JSON.stringify(bytes.toString());
+    const text = wireType === WireType.BYTES ? plainTextOf(bytes) : undefined;
+    if (text !== undefined && bytes[0] !== LINE_FEED) return JSON.stringify(text);
     const wire = depth < DEPTH_MAX ? this.fieldsIfAny(bytes) : undefined;
     if (wire !== undefined) return this.object(NO_SCHEMA, wire, depth + 1);
-    return isText ? JSON.stringify(bytes.toString()) : base64Json(bytes);
+    return text === undefined ? base64Json(bytes) : JSON.stringify(text);
   }
 
   private fieldsIfAny(bytes: Buffer): WireField[] | undefined {
