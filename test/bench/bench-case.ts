@@ -28,7 +28,7 @@ export const FULL: Scale = {
   partitionsPerTopic: 1_000,
   idleConnections: 5_000,
   settleMs: 5_000,
-  failovers: 10,
+  failovers: 2,
 };
 
 export const QUICK: Scale = {

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterProcess } from '../support/cluster-process.ts';
 import { activeController, createTopic, electPreferredLeaders } from '../support/cluster-process-admin.ts';
-import { type ClusterBenchCase, type FigureInfo, type Figures, percentiles, timed } from './bench-case.ts';
+import { type ClusterBenchCase, type FigureInfo, type Figures, timed } from './bench-case.ts';
 import { FailoverProbe } from './failover-probe.ts';
 
 const MB = 1e6;
@@ -33,17 +33,15 @@ export const clusterStart: ClusterBenchCase = {
 
 export const failover: ClusterBenchCase = {
   name: 'cluster-failover',
-  about: 'time without acknowledged writes after kill -9 of a leader, sessions of 3 s on both',
+  about: 'longest time without acknowledged writes after kill -9 of a leader, sessions of 3 s on both',
   properties: {
     'broker.heartbeat.interval.ms': '500',
     'broker.session.timeout.ms': '3000',
     'auto.leader.rebalance.enable': 'false',
   },
   figures: {
-    'leader, p50': { unit: 'ms', better: 'less', barRatio: 1 },
-    'leader, p99': { unit: 'ms', better: 'less', barRatio: 1 },
-    'leader and active controller, p50': { unit: 'ms', better: 'less', barRatio: 1 },
-    'leader and active controller, p99': { unit: 'ms', better: 'less', barRatio: 1 },
+    leader: { unit: 'ms', better: 'less', barRatio: 1 },
+    'leader and active controller': { unit: 'ms', better: 'less', barRatio: 1 },
   },
   async runOnCluster({ cluster, scale }) {
     const ids = cluster.brokers.map(({ id }) => id);
@@ -58,13 +56,7 @@ export const failover: ClusterBenchCase = {
       leaders.push(await timeFailover(cluster, ids, 'leader'));
       controllers.push(await timeFailover(cluster, ids, 'controller'));
     }
-    const [leader, both] = [percentiles(leaders, [0.5, 0.99]), percentiles(controllers, [0.5, 0.99])];
-    return {
-      'leader, p50': leader[0],
-      'leader, p99': leader[1],
-      'leader and active controller, p50': both[0],
-      'leader and active controller, p99': both[1],
-    };
+    return { leader: Math.max(...leaders), 'leader and active controller': Math.max(...controllers) };
   },
 };
 

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { runCommand } from '../support/run-command.ts';
 import type { WarmCase } from './bench-case.ts';
 import { clientBatches } from './client-batches.ts';
+import { ConsumerThread } from './consumer-thread.ts';
 import { Load, type Reader } from './load.ts';
 import { produceFrame } from './prebuilt-requests.ts';
 import { cost, leadIn, measure, sendersTo, UNCOMPRESSED, WINDOW } from './produce-cases.ts';
@@ -99,17 +100,18 @@ export const oldData: WarmCase = {
     'produce p99': cost('ms', 1),
     'broker CPU': cost('s/GB of both', 1),
   },
-  async prepare(brokers, scale) {
+  async prepare(brokers, scale, onClose) {
     const { topic: old } = await filledTopic(brokers, PARTITIONS.length, GB * scale.share);
+    const reader = { port: brokers.port, topic: old, partitions: PARTITIONS };
+    const consumer = new ConsumerThread();
+    onClose(() => consumer.close());
     return () =>
       brokers.withTopic(UNCOMPRESSED, async topic => {
         await dropFromCache(brokers, old);
         const producers = Load.produce(await sendersTo(brokers, topic, UNCOMPRESSED), WINDOW);
         await leadIn(producers, scale);
-        const consumer = Load.fetch([{ port: brokers.port, topic: old, partitions: PARTITIONS }], 'end');
         // The round ends early if the consumer has read everything.
-        const reading = () =>
-          consumer.run(scale.roundSeconds).finally(() => Promise.all([producers.stop(), consumer.stop()]));
+        const reading = () => consumer.read(reader, scale.roundSeconds).finally(() => producers.stop());
         const [[produced, read], cpu] = await brokers.withCpu(() =>
           Promise.all([producers.run(scale.roundSeconds), reading()]),
         );
