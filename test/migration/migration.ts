@@ -35,6 +35,10 @@ export class Migration {
     await this.clients.tell('start');
     await this.awaitProgress();
     await this.changeState();
+    // Only Apache Kafka has answered so far. Kafka Streams, for example, may have asked twice for an internal topic.
+    const { errorAnswers } = this.clients.history;
+    console.info(`Errors before the move: ${[...errorAnswers].join(', ') || 'none'}`);
+    errorAnswers.clear();
   }
 
   /** Replaces every node, in the order that `migrate status` names. */
