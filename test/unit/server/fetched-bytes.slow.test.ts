@@ -139,16 +139,31 @@ test('every byte of an answer is that of the log, with slow readers, shared sess
   expect(logger.messages('error')).toEqual([]);
 });
 
-test.each([
-  { name: 'a consumer', version: 12, replicaId: CONSUMER, isFromFiles: process.platform === 'linux' },
-  { name: 'a consumer of an old format', version: 3, replicaId: CONSUMER, isFromFiles: false },
-  { name: 'a reader up to the log end', version: 12, replicaId: DEBUGGING_CONSUMER, isFromFiles: false },
-])('$name gets records without a copy: $isFromFiles', async ({ version, replicaId, isFromFiles }) => {
+/** Fetches the oldest records of a partition, and tells whether any of them went from the file to the socket. */
+async function isSentFromFiles(version: number, replicaId: number): Promise<boolean> {
   const send = vi.spyOn(NodeDiskFile.prototype, 'sendCached');
-  const answer = await askOnce(broker.port, FETCH, version, { ...fetchBody(0, -1, [0]), replicaId });
-  expect(answer.responses[0]!.partitions[0]!.records!.length).toBeGreaterThan(PARTITION_MAX_BYTES / 2);
-  expect(send.mock.results.some(({ value }) => value > 0)).toBe(isFromFiles);
-  send.mockRestore();
+  try {
+    const answer = await askOnce(broker.port, FETCH, version, { ...fetchBody(0, -1, [0]), replicaId });
+    expect(answer.responses[0]!.partitions[0]!.records!.length).toBeGreaterThan(PARTITION_MAX_BYTES / 2);
+    return send.mock.results.some(({ value }) => value > 0);
+  } finally {
+    send.mockRestore();
+  }
+}
+
+/** The broker copies for a while after a slow write, and once after the system has dropped the pages from its cache. */
+async function untilConsumersGetFiles(): Promise<void> {
+  await expect.poll(() => isSentFromFiles(12, CONSUMER)).toBe(process.platform === 'linux');
+}
+
+test('a consumer gets records without a copy on Linux', untilConsumersGetFiles);
+
+test.each([
+  { name: 'a consumer of an old format', version: 3, replicaId: CONSUMER },
+  { name: 'a reader up to the log end', version: 12, replicaId: DEBUGGING_CONSUMER },
+])('$name gets a copy of the records', async ({ version, replicaId }) => {
+  await untilConsumersGetFiles();
+  expect(await isSentFromFiles(version, replicaId)).toBe(false);
 });
 
 test('a consumer that reads late gets its answer or a closed connection if its topic is deleted', async () => {

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { NodeRuntime } from '../../../../src/runtime/node/node-runtime.ts';
 import type { FileRange, Socket } from '../../../../src/runtime/runtime.ts';
 
@@ -16,6 +16,9 @@ const folder = mkdtempSync(join(tmpdir(), 'odradek-send-'));
 const content = Buffer.alloc(16 * MIB, randomBytes(100_003));
 writeFileSync(join(folder, 'content'), content);
 const file = disk.openSync(join(folder, 'content'), 'existing');
+
+// The system may drop a file from its cache at any time. A read brings it back.
+beforeEach(() => void readFileSync(file.path));
 
 afterAll(() => {
   file.closeSync();
