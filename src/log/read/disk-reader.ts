@@ -181,6 +181,8 @@ export class DiskReader {
       /** The last batch to return, and the lowest base offset that it may have. */
       let last: RecordBatch | undefined;
       let lowest = expected;
+      /** The first batch that ends at `maxOffset` or above. */
+      let beyond: RecordBatch | undefined;
       try {
         for (const batch of storedBatchesOf(bytes)) {
           at = batch.end;
@@ -191,9 +193,12 @@ export class DiskReader {
             continue;
           }
           const isFirst = from === undefined;
-          if (isFirst && batch.baseOffset > startOffset) this.checkSkipped(skipped, segment);
+          if (isFirst && batch.baseOffset > startOffset) this.checkPassed(skipped, segment);
           from ??= batch.position;
-          if (batch.lastOffset >= maxOffset) break;
+          if (batch.lastOffset >= maxOffset) {
+            beyond = batch;
+            break;
+          }
           if (batch.end - from > maxBytes && !(isFirst && minOneMessage)) break;
           this.check(batch, segment, expected);
           last = batch;
@@ -205,18 +210,21 @@ export class DiskReader {
         if (last === undefined) return this.passDamagedEnd(error, segment, position + at, expected, skipped);
       }
       if (from !== undefined) {
-        if (last === undefined) return EMPTY;
-        const followsGap = last.baseOffset > lowest && last.baseOffset > startOffset;
-        const isMoved = followsGap && (await this.isMovedUp(segment, position, last, lowest));
+        // If damage has moved the first batch beyond `maxOffset`, the reader would wait for it without end.
+        if (last === undefined) this.checkPassed(beyond, segment);
+        const final = last ?? beyond;
+        if (final === undefined) return EMPTY;
+        const followsGap = final.baseOffset > lowest && final.baseOffset > startOffset;
+        const isMoved = followsGap && (await this.isMovedUp(segment, position, final, lowest));
         if (segment.truncations !== truncations) return EMPTY;
-        if (!isMoved) return this.finish(segment, position, bytes, from, last.end, expected);
-        if (last.position > from) return this.finish(segment, position, bytes, from, last.position, lowest);
-        throw this.corrupt(segment, position + from, `offset ${last.baseOffset} is out of order`);
+        if (!isMoved) return last ? this.finish(segment, position, bytes, from, last.end, expected) : EMPTY;
+        if (final.position > from) return this.finish(segment, position, bytes, from, final.position, lowest);
+        throw this.corrupt(segment, position + from, `offset ${final.baseOffset} is out of order`);
       }
       if (bytes.length < size) throw this.corrupt(segment, position, SHORTER_FILE);
       const more = this.sizeOfBatchAt(segment, bytes, at, position, expected);
       if (more === undefined) {
-        this.checkSkipped(skipped, segment);
+        this.checkPassed(skipped, segment);
         return undefined;
       }
       // The buffer ends inside a batch that the read needs: read again from the start of that batch.
@@ -236,7 +244,7 @@ export class DiskReader {
     if (!(error instanceof MalformedError)) throw error;
     if (!this.isAtNextSegment(segment, expected)) throw this.corrupt(segment, position, error.message);
     this.logDamagedEnd(segment, position, expected);
-    this.checkSkipped(skipped, segment);
+    this.checkPassed(skipped, segment);
     return undefined;
   }
 
@@ -352,11 +360,11 @@ export class DiskReader {
   }
 
   /**
-   * Throws CORRUPT_MESSAGE if `batch`, the last one below the start offset, has a wrong checksum. Called when no batch
-   * holds the start offset: either compaction removed it, or the header of `batch` is damaged and names too low a last
-   * offset. In the second case a consumer would skip records without noticing.
+   * Throws CORRUPT_MESSAGE if `batch` has a wrong checksum. Called for a batch that is left out because of its last
+   * offset, when no batch with the start offset is returned. If damage has lowered that offset, a consumer would skip
+   * records without noticing. If damage has raised it, the consumer would wait without end.
    */
-  private checkSkipped(batch: RecordBatch | undefined, segment: LogSegment): void {
+  private checkPassed(batch: RecordBatch | undefined, segment: LogSegment): void {
     if (batch === undefined || batch.isValid()) return;
     throw this.corrupt(
       segment,

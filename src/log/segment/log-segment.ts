@@ -234,10 +234,23 @@ export class LogSegment {
     return this.indexes.prepare() ? (this.indexes.offsets.lookup(offset)?.position ?? 0) : 0;
   }
 
-  /** The position of the first batch whose last offset is >= `offset`; the end of the .log if there is none. */
-  positionOf(offset: Offset): number {
-    return this.scan(this.floorPosition(offset), this.writtenBytes, batch => batch.lastOffset < offset)
-      .position;
+  /**
+   * The position of the first batch whose last offset is >= `offset`; the end of the .log if there is none. No checksum
+   * covers a base offset. So a batch behind a gap is passed over if the next batch starts in that gap, up to `offset`.
+   */
+  private positionOf(offset: Offset): number {
+    let expected = this.baseOffset;
+    let doubted: number | undefined;
+    const { position } = this.scan(this.floorPosition(offset), this.writtenBytes, (batch, at) => {
+      if (doubted !== undefined && (batch.baseOffset <= expected || batch.baseOffset > offset)) return false;
+      if (doubted !== undefined) expected = batch.baseOffset;
+      doubted = undefined;
+      if (batch.lastOffset < offset) expected = batch.nextOffset;
+      else if (batch.baseOffset > expected) doubted = at;
+      else return false;
+      return true;
+    });
+    return doubted ?? position;
   }
 
   /** Reads the end of the segment, up to the first batch that `isSound` rejects, with a pause at each read. */
@@ -337,7 +350,7 @@ export class LogSegment {
       file.syncSync();
     }
     this.syncedBytes = Math.min(this.syncedBytes, position);
-    this.endAt(position);
+    this.endAt(position, offset);
     return truncated;
   }
 
@@ -350,16 +363,16 @@ export class LogSegment {
     this.indexes.prepareNow();
     this.indexes.truncateTo(offset);
     if (this.log.exists) this.log.open().truncateSync(this.writtenBytes);
-    this.endAt(this.writtenBytes);
+    this.endAt(this.writtenBytes, offset);
   }
 
-  /** Sets the end of the .log to `position`, after the index entries behind it were removed. */
-  private endAt(position: number): void {
+  /** Sets the end of the .log to `position`, after the index entries from `offset` on were removed. */
+  private endAt(position: number, offset: Offset): void {
     this.knownEndOffset = undefined;
     this.stagedBytes = position;
     this.writtenBytes = position;
     if (position === 0) this.firstBatchTimestampMs = undefined;
-    this.indexes.endAt(position);
+    this.indexes.endAt(position, offset);
   }
 
   // Files.

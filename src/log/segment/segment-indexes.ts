@@ -1,4 +1,4 @@
-import type { Offset, Timestamp } from '../../base/int64.ts';
+import { add64, min64, type Offset, type Timestamp } from '../../base/int64.ts';
 import type { RecordBatch } from '../../record/record-batch.ts';
 import { isNoRoom } from '../disk/log-dir-space.ts';
 import { OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX, TRANSACTION_INDEX_SUFFIX } from '../log-file-names.ts';
@@ -324,15 +324,17 @@ export class SegmentIndexes {
     this.transactions.truncateTo(offset);
   }
 
-  /** Finds the highest timestamp again, after the .log was cut at `position` and {@link truncateTo} was called. */
-  endAt(position: number): void {
+  /** Finds the highest timestamp again, after the .log was cut at `position` and the indexes at `offset`. */
+  endAt(position: number, offset: Offset): void {
     this.bytesSinceLastEntry = 0;
     this.maxTimestamp = this.times.lastEntry();
     // The two indexes get entries at the same batches, so only batches behind the last entry can have a higher
     // timestamp.
     const scan = this.segment.scanSteps(this.offsets.lastEntry()?.position ?? 0, position, batch => {
       if (batch.maxTimestamp > this.maxTimestamp!.timestamp) {
-        this.maxTimestamp = { timestamp: batch.maxTimestamp, offset: batch.lastOffset };
+        // A damaged base offset may be too high for an index entry.
+        const lastOffset = min64(batch.lastOffset, add64(offset, -1));
+        this.maxTimestamp = { timestamp: batch.maxTimestamp, offset: lastOffset };
       }
       return true;
     });

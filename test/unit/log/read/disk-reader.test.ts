@@ -157,3 +157,52 @@ describe('a base offset that is too high, and below the end of the log', () => {
     }
   });
 });
+
+describe('a header whose offsets reach beyond the end of the log', () => {
+  const LAST_OFFSET_DELTA_POSITION = 23;
+
+  it.each([
+    { field: 'base offset', position: 0 },
+    { field: 'base offset', position: 6 },
+    { field: 'last offset', position: LAST_OFFSET_DELTA_POSITION + 2 },
+  ])('by a bit in the $field: the reader gets an error, and does not wait', async ({ position }) => {
+    for (const damaged of [0, 1, 2]) {
+      const { log } = await damagedLog((content, batchBytes) => {
+        content[damaged * batchBytes + position] = 1;
+        return content;
+      });
+      for (const maxBytes of [1, 100_000])
+        await expect(readAll(log, 0, maxBytes)).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
+      expect((await readAll(log, 3)).map(({ offset }) => offset)).toEqual([3, 4, 5, 6, 7]);
+    }
+  });
+});
+
+describe('a truncation behind a base offset that is too high', () => {
+  const batchBytes = batchOf({ text: 'r0' }).length;
+
+  it.each([
+    { damaged: 0, baseOffset: 6n, offset: 2 },
+    { damaged: 0, baseOffset: 6n, offset: 1 },
+    { damaged: 1, baseOffset: 6n, offset: 2 },
+    { damaged: 1, baseOffset: 1n << 56n, offset: 2 },
+    { damaged: 1, baseOffset: 6n, offset: 1 },
+    { damaged: 2, baseOffset: 6n, offset: 2 },
+  ])('to $offset, with $baseOffset in batch $damaged: no gap hides the damage', async each => {
+    const { log, runtime } = await damagedLog(content => {
+      content.writeBigInt64BE(each.baseOffset, each.damaged * batchBytes);
+      return content;
+    });
+    log.truncateTo(each.offset);
+    await runtime.settle();
+    expect(runtime.disk.contentOf(FIRST_SEGMENT).length).toBe(each.offset * batchBytes);
+    expect(log.segments.first!.indexes.maxTimestampSoFar().offset).toBeLessThan(each.offset);
+    log.appendAsLeader(batchOf({ text: 'r9' }), 1);
+    await runtime.settle();
+    log.roll();
+    const reading = readAll(log, 0).then(records => records.map(({ offset }) => offset));
+    if (each.damaged < each.offset)
+      await expect(reading).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
+    else expect(await reading).toEqual([0, 1, 2].slice(0, each.offset + 1));
+  });
+});
