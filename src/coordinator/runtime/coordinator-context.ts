@@ -272,7 +272,7 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
    * Reads the state that holds every acknowledged write (G4). A shard that is not active yet is read at its end: the
    * former leader may have acknowledged any of the records behind the high watermark.
    */
-  read<T>(operation: (shard: S, committedOffset: Offset) => T): T {
+  read<T>(operation: (shard: S, readOffset: Offset) => T): T {
     return operation(this.shard, this.state === 'LOADING' ? this.log.written : this.committed);
   }
 

@@ -209,11 +209,11 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
   }
 
   /**
-   * Runs a read operation on the state as of `committedOffset` (G4). Throws `KafkaError`: the operation's own, or
-   * `NOT_COORDINATOR`, `COORDINATOR_LOAD_IN_PROGRESS`. A loaded shard with too few replicas in sync can be read
-   * although it is not active, because the replicas may be away for hours.
+   * Runs a read operation on the state as of `readOffset` (G4). Throws `KafkaError`: the operation's own, or
+   * `NOT_COORDINATOR`, `COORDINATOR_LOAD_IN_PROGRESS`. A loaded shard with too few replicas in sync is read at its log
+   * end although it is not active, because the replicas may be away for hours.
    */
-  read<T>(partition: number, operation: (shard: S, committedOffset: Offset) => T): T {
+  read<T>(partition: number, operation: (shard: S, readOffset: Offset) => T): T {
     return this.readable(partition).read(operation);
   }
 
