@@ -42,7 +42,7 @@ import type { ControllerServer } from './controller-server.ts';
 import { BrokerMetrics } from './metrics/broker-metrics.ts';
 import type { NodeMetrics } from './metrics/node-metrics.ts';
 import type { RequestMetrics } from './metrics/request-metrics.ts';
-import { openLogFilesMax } from './network/descriptor-limit.ts';
+import { logDescriptorsMax, openLogFilesMax } from './network/descriptor-limit.ts';
 import { clientFields, noteChanges } from './broker/administrative-causes.ts';
 import { fixedPartitionCount } from './broker/fixed-partition-count.ts';
 import { EndOffsetReader } from './broker/end-offset-reader.ts';
@@ -313,6 +313,7 @@ export class BrokerServer {
       directoryIds: this.identity.directoryIds,
       unreadable: this.identity.unreadable,
       maxOpenFiles: openLogFilesMax(this.runtime.disk),
+      maxDescriptors: logDescriptorsMax(this.runtime.disk),
       flushSchedulerIntervalMs: config.long('log.flush.scheduler.interval.ms'),
       flushOffsetCheckpointMs: config.int('log.flush.offset.checkpoint.interval.ms'),
       flushStartOffsetCheckpointMs: config.int('log.flush.start.offset.checkpoint.interval.ms'),

@@ -46,6 +46,8 @@ export interface LogManagerOptions {
   readonly writeMode?: WriteMode;
   /** The number of log files that may be open at a time. Default 512. */
   readonly maxOpenFiles?: number;
+  /** The descriptors for those files and for the files of waiting operations together. Default: no limit. */
+  readonly maxDescriptors?: number | undefined;
   /**
    * Memory for the most recently appended records of all logs. The default of 2 MiB (1 MiB per log) is enough for
    * waiting consumers. A larger cache costs more than it saves, because buffers that live longer cause full garbage
@@ -128,7 +130,7 @@ export class LogManager {
     this.logger = logger;
     this.options = options;
     const tailCacheBytes = options.tailCacheBytes ?? 2 * MIB;
-    const disk = new DirectoryLanes(runtime, options.logDirs);
+    const disk = new DirectoryLanes(runtime, options.logDirs, options.maxDescriptors);
     this.disk = disk;
     this.environment = {
       runtime,

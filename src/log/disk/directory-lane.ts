@@ -29,6 +29,8 @@ const RECOVERY_MAX_MS = 10_000;
  */
 export class DirectoryLane {
   readonly changes: DeferredChanges;
+  /** The bytes of all writes that {@link writeNow} and {@link write} have finished. */
+  writtenBytes = 0;
   private readonly clock: Clock;
   private readonly timers: Timers;
   private readonly limit: number;
@@ -177,6 +179,7 @@ export class DirectoryLane {
   writeNow(file: DiskFile, chunks: readonly Uint8Array[], position: number): void {
     const startMs = this.clock.monotonicMs();
     file.writeSync(chunks, position);
+    for (const chunk of chunks) this.writtenBytes += chunk.length;
     if (this.clock.monotonicMs() - startMs >= SLOW_WRITE_MS) this.noteSlow();
   }
 
@@ -185,9 +188,10 @@ export class DirectoryLane {
     return this.run(async () => {
       const startMs = this.clock.monotonicMs();
       await file.write(chunks, position);
-      if (!this.isSlow) return;
       let bytes = 0;
       for (const chunk of chunks) bytes += chunk.length;
+      this.writtenBytes += bytes;
+      if (!this.isSlow) return;
       const tookMs = this.clock.monotonicMs() - startMs;
       if (tookMs >= SLOW_POOLED_WRITE_MS + bytes / FAST_BYTES_PER_MS) this.noteSlow();
     }, true);

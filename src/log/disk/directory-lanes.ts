@@ -8,12 +8,15 @@ import type {
   OpenMode,
   Runtime,
 } from '../../runtime/runtime.ts';
+import { DescriptorBudget, type NamedFiles } from './descriptor-budget.ts';
 import { DirectoryLane } from './directory-lane.ts';
 import { FileInLane } from './file-in-lane.ts';
 
 /** The last answer to a query of free space, or its error. */
 interface KnownSpace {
   answer: DiskSpace | Error;
+  /** `DirectoryLane.writtenBytes` at the time of the answer. */
+  writtenBytes: number;
   isQueried: boolean;
 }
 
@@ -33,16 +36,19 @@ interface KnownSpace {
 export class DirectoryLanes implements Disk {
   readonly parallelOperations: number;
   private readonly disk: Disk;
+  /** `disk`, within the budget of descriptors if there is one. */
+  private readonly files: NamedFiles;
   private readonly lanes: readonly { readonly prefix: string; readonly lane: DirectoryLane }[];
   private readonly otherLane: DirectoryLane;
   /** The paths of the directories in each log directory that was listed, with the deferred changes applied. */
   private readonly listings = new Map<string, Set<string>>();
   private readonly spaces = new Map<string, KnownSpace>();
 
-  constructor({ disk, clock, timers }: Runtime, logDirs: readonly string[]) {
+  constructor({ disk, clock, timers }: Runtime, logDirs: readonly string[], maxDescriptors?: number) {
     // Reserve one thread, if there are enough, for work that has nothing to do with log directories.
     const limit = Math.max(1, Math.floor((disk.parallelOperations - 1) / Math.max(1, logDirs.length)));
     this.disk = disk;
+    this.files = maxDescriptors === undefined ? disk : new DescriptorBudget(disk, maxDescriptors);
     this.parallelOperations = disk.parallelOperations;
     this.lanes = logDirs.map(path => ({
       prefix: `${path}/`,
@@ -68,7 +74,7 @@ export class DirectoryLanes implements Disk {
   }
 
   openSync(path: string, mode: OpenMode): DiskFile {
-    return new FileInLane(this.disk, this.laneOf(path), path, mode);
+    return new FileInLane(this.files, this.laneOf(path), path, mode);
   }
 
   async open(path: string, mode: OpenMode): Promise<DiskFile> {
@@ -85,7 +91,7 @@ export class DirectoryLanes implements Disk {
 
   replaceFileSync(path: string, content: Uint8Array): void {
     this.laneOf(path).checkNoChanges(path);
-    this.disk.replaceFileSync(path, content);
+    this.files.replaceFileSync(path, content);
   }
 
   /** Does not see deferred changes. */
@@ -127,9 +133,9 @@ export class DirectoryLanes implements Disk {
   }
 
   renameSync(from: string, to: string): void {
-    const { disk } = this;
-    const change = { kind: 'rename', path: from, to, run: () => disk.rename(from, to) } as const;
-    this.laneOf(from).change(change, () => disk.renameSync(from, to));
+    const { files } = this;
+    const change = { kind: 'rename', path: from, to, run: () => files.rename(from, to) } as const;
+    this.laneOf(from).change(change, () => files.renameSync(from, to));
     if (this.listingAround(from)?.delete(from) === true) this.listingAround(to)?.add(to);
   }
 
@@ -139,21 +145,21 @@ export class DirectoryLanes implements Disk {
   }
 
   removeFileSync(path: string): void {
-    const { disk } = this;
-    const change = { kind: 'remove', path, run: () => disk.removeTree(path) } as const;
-    this.laneOf(path).change(change, () => disk.removeFileSync(path));
+    const { files } = this;
+    const change = { kind: 'remove', path, run: () => files.removeTree(path) } as const;
+    this.laneOf(path).change(change, () => files.removeFileSync(path));
   }
 
   removeTreeSync(path: string): void {
-    const { disk } = this;
-    const change = { kind: 'remove', path, run: () => disk.removeTree(path) } as const;
-    this.laneOf(path).change(change, () => disk.removeTreeSync(path));
+    const { files } = this;
+    const change = { kind: 'remove', path, run: () => files.removeTree(path) } as const;
+    this.laneOf(path).change(change, () => files.removeTreeSync(path));
     this.listingAround(path)?.delete(path);
   }
 
   removeTree(path: string): Promise<void> {
     this.listingAround(path)?.delete(path);
-    return this.inOrder(path, () => this.disk.removeTree(path));
+    return this.inOrder(path, () => this.files.removeTree(path));
   }
 
   syncDirectorySync(path: string): void {
@@ -165,23 +171,29 @@ export class DirectoryLanes implements Disk {
     return this.inOrder(path, () => this.disk.syncDirectory(path));
   }
 
-  /** For a slow disk, returns the last answer and asks for the next one off the event loop. */
+  /** For a slow disk, returns the last answer less the bytes written since, and asks again off the event loop. */
   spaceSync(path: string): DiskSpace {
     const lane = this.laneOf(path);
     const known = this.spaces.get(path);
     if (known === undefined || !lane.defers(path)) {
       const answer = lane.timed(() => this.disk.spaceSync(path));
-      this.spaces.set(path, { answer, isQueried: false });
+      this.spaces.set(path, { answer, writtenBytes: lane.writtenBytes, isQueried: false });
       return answer;
     }
     if (!known.isQueried) void this.querySpace(path, known);
     if (known.answer instanceof Error) throw known.answer;
-    return known.answer;
+    const { totalBytes, usableBytes } = known.answer;
+    return { totalBytes, usableBytes: Math.max(0, usableBytes - (lane.writtenBytes - known.writtenBytes)) };
   }
 
   private async querySpace(path: string, known: KnownSpace): Promise<void> {
     known.isQueried = true;
-    known.answer = await this.space(path).catch((error: Error) => error);
+    const lane = this.laneOf(path);
+    await lane.run(async () => {
+      const { writtenBytes } = lane;
+      known.answer = await this.disk.space(path).catch((error: Error) => error);
+      known.writtenBytes = writtenBytes;
+    }, true);
     known.isQueried = false;
   }
 

@@ -1,21 +1,22 @@
 import { invariant } from '../../base/assert.ts';
-import type { Disk, DiskError, DiskFile, OpenMode } from '../../runtime/runtime.ts';
+import type { DiskError, DiskFile, OpenMode } from '../../runtime/runtime.ts';
 import { TRANSACTION_INDEX_SUFFIX } from '../log-file-names.ts';
 import type { DeferredChange } from './deferred-changes.ts';
+import type { NamedFiles } from './descriptor-budget.ts';
 import type { DirectoryLane } from './directory-lane.ts';
 import { isNoRoom } from './log-dir-space.ts';
 
 /** A file of `DirectoryLanes`. While its lane defers changes, opening, writing, truncating and closing are deferred. */
 export class FileInLane implements DiskFile {
   readonly path: string;
-  private readonly disk: Disk;
+  private readonly disk: NamedFiles;
   private readonly lane: DirectoryLane;
   /** `undefined` until a deferred open has succeeded. */
   private file: DiskFile | undefined;
   private opening: DeferredChange | undefined;
   private openError: unknown;
 
-  constructor(disk: Disk, lane: DirectoryLane, path: string, mode: OpenMode) {
+  constructor(disk: NamedFiles, lane: DirectoryLane, path: string, mode: OpenMode) {
     this.path = path;
     this.disk = disk;
     this.lane = lane;
@@ -144,7 +145,7 @@ export class FileInLane implements DiskFile {
 }
 
 /** Opens the first of `paths` that exists, for reading. */
-function openFirst(disk: Disk, [path, ...others]: readonly string[]): DiskFile {
+function openFirst(disk: NamedFiles, [path, ...others]: readonly string[]): DiskFile {
   try {
     return disk.openSync(path!, 'read');
   } catch (error) {

@@ -18,6 +18,18 @@ export function openLogFilesMax(disk: Disk): number {
   return Math.min(LOG_FILES_MAX, Math.floor((descriptorLimit(disk) ?? Number.POSITIVE_INFINITY) / 2));
 }
 
+/** With this many descriptors the logs need no budget: it would hold all files of 16,000 partitions. */
+const AMPLE_DESCRIPTORS = 131_072;
+/** Room for the running operations, so that they do not take descriptors from the files that are kept open. */
+const RUNNING_DESCRIPTORS = 16;
+
+/** The most descriptors of all logs, with those of waiting operations; `undefined` if the process has plenty. */
+export function logDescriptorsMax(disk: Disk): number | undefined {
+  const limit = descriptorLimit(disk);
+  if (limit === undefined || limit >= AMPLE_DESCRIPTORS) return undefined;
+  return Math.floor(limit / 2) + RUNNING_DESCRIPTORS;
+}
+
 /** The soft limit of open files in the text of `/proc/<pid>/limits`; `undefined` if there is none. */
 export function parseDescriptorLimit(text: string): number | undefined {
   const soft = /^Max open files\s+(\d+)\s/m.exec(text)?.[1];

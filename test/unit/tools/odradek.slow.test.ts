@@ -351,7 +351,7 @@ describe('the odradek command', () => {
   );
 
   test('serves more partitions than it may have files open', async () => {
-    const config = await writeConfig('num.partitions=300\n');
+    const config = await writeConfig('num.partitions=300\nlog.durability=fsync\n');
     const limited = 'ulimit -n 256; exec "$0" "$@"';
     const args = ['-c', limited, process.execPath, PROGRAM, 'server', 'start', config, '--format-if-new'];
     const child = spawn('sh', args, { cwd: root, stdio: ['ignore', 'pipe', 'inherit'] });

@@ -106,3 +106,27 @@ describe('the lane of a log directory', () => {
     }
   });
 });
+
+it('the free space of a slow disk falls with each write, also before the disk has answered', async () => {
+  const runtime = new ManualRuntime();
+  runtime.disk.makeDirectorySync('/logs');
+  runtime.disk.capacityBytes = 10_000;
+  const disk = new DirectoryLanes(runtime, ['/logs']);
+  const lane = disk.laneOf('/logs');
+  const file = disk.openSync('/logs/file', 'create');
+  expect(disk.spaceSync('/logs').usableBytes).toBe(10_000);
+  file.writeSync([Buffer.alloc(1000)], 0);
+  lane.mayDefer = () => true;
+  lane.timed(() => {
+    runtime.nowMs += 100;
+  });
+  expect(lane.defers('/logs')).toBe(true);
+  for (let written = 1000; written < 5000; written += 1000) {
+    expect(disk.spaceSync('/logs').usableBytes).toBe(10_000 - written);
+    await runtime.settle();
+    const write = file.write([Buffer.alloc(1000)], written);
+    await runtime.settle();
+    await write;
+  }
+  disk.close();
+});

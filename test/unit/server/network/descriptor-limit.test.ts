@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { NodeRuntime } from '../../../../src/runtime/node/node-runtime.ts';
 import {
   descriptorLimit,
+  logDescriptorsMax,
   openLogFilesMax,
   parseDescriptorLimit,
 } from '../../../../src/server/network/descriptor-limit.ts';
@@ -29,6 +30,17 @@ describe('the limit of open files', () => {
     disk.makeDirectorySync('/proc/self');
     disk.replaceFileSync('/proc/self/limits', Buffer.from(TEXT.replace('1024  ', '256   ')));
     expect(openLogFilesMax(disk)).toBe(128);
+  });
+
+  test.each([
+    [256, 144],
+    [1024, 528],
+    [524_288, undefined],
+  ])('of %i gives the logs a budget of %s', (limit, budget) => {
+    const disk = new MemoryDisk();
+    disk.makeDirectorySync('/proc/self');
+    disk.replaceFileSync('/proc/self/limits', Buffer.from(TEXT.replace('1024  ', `${limit}  `)));
+    expect(logDescriptorsMax(disk)).toBe(budget);
   });
 
   test.runIf(process.platform === 'linux')('is read from the system', () => {

@@ -153,6 +153,9 @@ describe('with one secured node', PATIENT, () => {
       .sort();
 
   test('check needs no right to change anything, and leaves all files as they are', async () => {
+    // After a slow write the broker creates these files a little later than the topics.
+    const topicIdFiles = () => files().filter(file => /partition\.metadata \w/.test(file));
+    await expect.poll(topicIdFiles).toHaveLength(2);
     const before = files();
     const { exitCode, stdout } = await migrate('reader', 'check', '-c', propertiesFile('node', node));
     expect(stdout).toMatch(/^warning +cluster +broker 1 has the only replica of orders-0, payroll-0$/m);
