@@ -9,13 +9,15 @@ import type {
   Socket,
   TlsSettings,
 } from '../runtime.ts';
-import { FileSendingSocket } from './file-sending-socket.ts';
+import { acceptHandles } from './accept-handles.ts';
 import { NodeSocket } from './node-socket.ts';
 import type { NodeTls } from './node-tls.ts';
 import { receiveDecrypted } from './receive-decrypted.ts';
 
 /** One read takes up to this much. */
 const RECEIVE_BUFFER_BYTES = 256 * 1024;
+/** A server's event for each connection, also for one that {@link acceptHandles} takes. */
+const ACCEPTED = 'accepted';
 
 /** TCP over `node:net`, and TLS over `node:tls`. */
 export class NodeNetwork implements Network {
@@ -42,17 +44,23 @@ export class NodeNetwork implements Network {
   }
 
   async listen(options: ListenOptions, onConnection: (socket: Socket) => void): Promise<ServerSocket> {
+    const { receiveBuffer } = this;
     const settings = options.tls;
-    if (settings === undefined) {
-      return this.open(options, socket => onConnection(takeOver(socket, this.receiveBuffer)));
-    }
-    const tls = await this.loadTls();
-    return this.open(options, socket => onConnection(tls.accept(socket, this.receiveBuffer, settings)));
+    const tls = settings && (await this.loadTls());
+    const server = net.createServer({ noDelay: true, pauseOnConnect: true });
+    const accept = (socket: Socket): void => {
+      server.emit(ACCEPTED);
+      onConnection(socket);
+    };
+    server.on('connection', socket =>
+      accept(settings && tls ? tls.accept(socket, receiveBuffer, settings) : readInChunks(socket)),
+    );
+    if (settings === undefined) server.once('listening', () => acceptHandles(server, receiveBuffer, accept));
+    return this.open(server, options);
   }
 
-  private open(options: ListenOptions, onAccepted: (socket: net.Socket) => void): Promise<ServerSocket> {
+  private open(server: net.Server, options: ListenOptions): Promise<ServerSocket> {
     return new Promise((resolve, reject) => {
-      const server = net.createServer({ noDelay: true, pauseOnConnect: true }, onAccepted);
       server.once('error', reject);
       const where = {
         host: options.host === '' ? undefined : options.host,
@@ -131,35 +139,11 @@ function whenReady(
   });
 }
 
-/**
- * Makes an accepted socket read into a reused buffer. `net.connect` offers this as `onread`, but a server does not. By
- * default Node allocates 64 KiB per read, and collecting that garbage costs more than the broker's own work. If the
- * socket has no `_handle` to take over, it keeps one allocation per read.
- */
-function takeOver(accepted: net.Socket, buffer: Buffer): NodeSocket {
-  const owner = accepted as unknown as { _handle: unknown };
-  const handle = owner._handle;
-  if (handle === null || handle === undefined) {
-    const plain = new NodeSocket(accepted);
-    accepted.on('data', chunk => plain.receive(chunk));
-    return plain;
-  }
-  owner._handle = null;
-  // Without its handle this only takes the socket off the server's count of open connections.
-  accepted.destroy();
-  let taken: NodeSocket | undefined;
-  const options = {
-    handle,
-    onread: {
-      buffer,
-      callback: (size: number): boolean => {
-        taken?.receive(buffer.subarray(0, size));
-        return true;
-      },
-    },
-  };
-  taken = new FileSendingSocket(new net.Socket(options as unknown as net.SocketConstructorOpts));
-  return taken;
+/** For a Node on which {@link acceptHandles} has no effect: one allocation for each read. */
+function readInChunks(accepted: net.Socket): NodeSocket {
+  const plain = new NodeSocket(accepted);
+  accepted.on('data', chunk => plain.receive(chunk)).resume();
+  return plain;
 }
 
 /** The most event loop turns that a closing shared port keeps accepting connections. */
@@ -193,7 +177,7 @@ class NodeServerSocket implements ServerSocket {
    */
   private async takeWaiting(): Promise<void> {
     let hasTaken = false;
-    this.server.on('connection', () => {
+    this.server.on(ACCEPTED, () => {
       hasTaken = true;
     });
     for (let turn = 0; turn < LAST_TURNS_MAX; turn++) {
