@@ -10,14 +10,21 @@ export const SAMPLES_PER_TURN = 200;
 const LABEL_MAX_LENGTH = 200;
 const ESCAPED: Readonly<Record<string, string>> = { '\\': '\\\\', '"': '\\"', '\n': '\\n' };
 
-/** Metrics in the text format of Prometheus (version 0.0.4), written one family after the other. */
+/** The ends of the lines with the commonest values. */
+const SMALL_VALUES = Array.from({ length: 10 }, (_, value) => ` ${value}\n`);
+
+/**
+ * Metrics in the text format of Prometheus (version 0.0.4), written one family after the other. The text is kept as a
+ * list and joined once: a string that grows by `+=` is a tree, which takes twice as long to build and to send.
+ */
 export class MetricPage {
-  private text = '';
+  private texts: string[] = [];
+  private characters = 0;
   private name = '';
   private readonly aliases: ReadonlyMap<string, string>;
   /** The second name of the open family, and its text under that name. */
   private alias: string | undefined;
-  private aliasText = '';
+  private aliasTexts: string[] = [];
 
   /** A family that has an entry in `aliases` is written twice, the second time under that name. */
   constructor(aliases: ReadonlyMap<string, string> = new Map()) {
@@ -26,32 +33,34 @@ export class MetricPage {
 
   /** Begins the family `name`. A page may have each family only once. */
   open(name: string, type: MetricType, help: string): void {
-    this.endFamily();
+    this.addText(`# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`);
     this.name = name;
-    this.text += `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`;
     this.alias = this.aliases.get(name);
     if (this.alias !== undefined)
-      this.aliasText = `# HELP ${this.alias} The same as ${name}.\n# TYPE ${this.alias} ${type}\n`;
+      this.aliasTexts.push(`# HELP ${this.alias} The same as ${name}.\n# TYPE ${this.alias} ${type}\n`);
   }
 
   /** Ends the open family. Call it after the last family of a page. */
   endFamily(): void {
-    this.text += this.aliasText;
+    if (this.alias === undefined) return;
+    this.append(this.aliasTexts.join(''));
     this.alias = undefined;
-    this.aliasText = '';
+    this.aliasTexts = [];
   }
 
   /** Adds text that was taken from another page. */
   addText(text: string): void {
     this.endFamily();
-    this.text += text;
+    this.append(text);
   }
 
   /** Adds a sample to the open family. `labels` comes from {@link metricLabels}, `suffix` is `_sum` or `_count`. */
   add(value: number | bigint | boolean, labels = '', suffix = ''): void {
-    const sample = `${suffix}${labels} ${valueText(value)}\n`;
-    this.text += this.name + sample;
-    if (this.alias !== undefined) this.aliasText += this.alias + sample;
+    const end = lineEnd(value);
+    const name = this.name + suffix;
+    this.texts.push(name, labels, end);
+    this.characters += name.length + labels.length + end.length;
+    if (this.alias !== undefined) this.aliasTexts.push(this.alias + suffix, labels, end);
   }
 
   /** Writes a family that has one sample without labels. */
@@ -62,14 +71,20 @@ export class MetricPage {
 
   /** The characters that {@link take} would return. */
   get length(): number {
-    return this.text.length;
+    return this.characters;
   }
 
   /** Returns the text since the last call. */
   take(): string {
-    const { text } = this;
-    this.text = '';
+    const text = this.texts.join('');
+    this.texts = [];
+    this.characters = 0;
     return text;
+  }
+
+  private append(text: string): void {
+    this.texts.push(text);
+    this.characters += text.length;
   }
 }
 
@@ -79,6 +94,11 @@ export class MetricPage {
  */
 export function metricLabels(labels: Readonly<Record<string, string | number>>): string {
   return metricLabelsOf(Object.entries(labels));
+}
+
+/** {@link metricLabels} of a partition, several times as fast. The name of a topic needs no escapes. */
+export function partitionLabels(topic: string, partition: number): string {
+  return ['{topic="', topic, '",partition="', partition, '"}'].join('');
 }
 
 /** {@link metricLabels} for label names known only at run time. The names must be valid and distinct. */
@@ -97,9 +117,10 @@ function checksum(value: string): string {
   return crc32c(Buffer.from(value, 'utf8')).toString(16).padStart(8, '0');
 }
 
-function valueText(value: number | bigint | boolean): string {
-  if (value === true) return '1';
-  if (value === false) return '0';
-  if (value === Number.POSITIVE_INFINITY) return '+Inf';
-  return value === Number.NEGATIVE_INFINITY ? '-Inf' : String(value);
+function lineEnd(value: number | bigint | boolean): string {
+  if (typeof value === 'boolean') return SMALL_VALUES[value ? 1 : 0]!;
+  if (typeof value === 'number' && Number.isInteger(value) && value >= 0 && value < SMALL_VALUES.length)
+    return SMALL_VALUES[value]!;
+  if (value === Number.POSITIVE_INFINITY) return ' +Inf\n';
+  return value === Number.NEGATIVE_INFINITY ? ' -Inf\n' : ` ${value}\n`;
 }

@@ -1,5 +1,5 @@
 import { diff64 } from '../../base/int64.ts';
-import { type MetricPage, metricLabels, SAMPLES_PER_TURN } from '../../base/metric-page.ts';
+import { type MetricPage, metricLabels, partitionLabels, SAMPLES_PER_TURN } from '../../base/metric-page.ts';
 import type { MetricSource } from '../../base/metrics-registry.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
@@ -97,7 +97,7 @@ export function replicaMetrics(replicaManager: ReplicaManager): MetricSource {
     for (const partition of replicaManager.partitions()) {
       const { topic, partition: index } = partition.topicPartition;
       partitions.push(partition);
-      labels.push(`{topic="${topic}",partition="${index}"}`);
+      labels.push(partitionLabels(topic, index));
       if (partitions.length % SAMPLES_PER_TURN === 0) yield;
     }
     writeSummary(page, replicaManager, partitions);

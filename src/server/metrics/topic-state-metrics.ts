@@ -1,4 +1,4 @@
-import { MetricPage, metricLabels, SAMPLES_PER_TURN } from '../../base/metric-page.ts';
+import { MetricPage, metricLabels, partitionLabels, SAMPLES_PER_TURN } from '../../base/metric-page.ts';
 import type { MetricSource } from '../../base/metrics-registry.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { NO_LEADER, type PartitionRegistration } from '../../metadata/partition-registration.ts';
@@ -69,7 +69,7 @@ function* writeTopics(
     for (const [partition, state] of partitions.entries()) {
       if (isOwn(state)) {
         if (partition === 0) page.add(partitions.length, metricLabels({ topic }));
-        own.push([`{topic="${topic}",partition="${partition}"}`, state]);
+        own.push([partitionLabels(topic, partition), state]);
       }
       if (++seen % SAMPLES_PER_TURN === 0) yield;
     }
