@@ -71,6 +71,11 @@ export interface DiskFile {
   /** One gathered write of `chunks` at `position`. */
   writeSync(chunks: readonly Uint8Array[], position: number): void;
   write(chunks: readonly Uint8Array[], position: number): Promise<void>;
+  /**
+   * As {@link write}, but past the page cache if the file system gains from it. `bytes` come from {@link
+   * Disk.alignedBuffer}; their length and `position` are multiples of 64 KiB.
+   */
+  writeUncached?(bytes: Buffer, position: number): Promise<void>;
   truncateSync(size: number): void;
   truncate(size: number): Promise<void>;
   sizeSync(): number;
@@ -119,6 +124,8 @@ export interface Disk {
   readonly parallelOperations: number;
   openSync(path: string, mode: OpenMode): DiskFile;
   open(path: string, mode: OpenMode): Promise<DiskFile>;
+  /** Uninitialized memory for {@link DiskFile.writeUncached}. */
+  alignedBuffer?(size: number): Buffer;
   /** Whole content of a small file. */
   readFileSync(path: string): Buffer;
   /**

@@ -30,10 +30,11 @@ export async function filledTopic(
   return { topic, requests };
 }
 
-/** Drops the segments of a topic from the page cache. */
-async function dropFromCache(brokers: WarmBrokers, topic: string): Promise<void> {
-  for (const folder of brokers.partitionFolders(topic)) {
-    for (const name of readdirSync(folder).filter(each => each.endsWith('.log'))) {
+/** Drops the segments below these folders from the page cache. They must have been written back. */
+export async function dropFromCache(folders: readonly string[]): Promise<void> {
+  for (const folder of folders) {
+    const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+    for (const name of names.filter(each => each.endsWith('.log'))) {
       await runCommand('dd', [`if=${join(folder, name)}`, 'iflag=nocache', 'count=0', 'status=none']);
     }
   }
@@ -107,7 +108,7 @@ export const oldData: WarmCase = {
     onClose(() => consumer.close());
     return () =>
       brokers.withTopic(UNCOMPRESSED, async topic => {
-        await dropFromCache(brokers, old);
+        await dropFromCache(brokers.partitionFolders(old));
         const producers = Load.produce(await sendersTo(brokers, topic, UNCOMPRESSED), WINDOW);
         await leadIn(producers, scale);
         // The round ends early if the consumer has read everything.

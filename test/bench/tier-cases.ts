@@ -13,11 +13,11 @@ import { startCommand } from '../support/run-command.ts';
 import { type PartCase, percentiles, timed, type WarmCase } from './bench-case.ts';
 import { BenchConnection, check } from './bench-connection.ts';
 import { Channel } from './channel.ts';
-import { filledTopic } from './fetch-cases.ts';
+import { dropFromCache, filledTopic } from './fetch-cases.ts';
 import { PacedProducer } from './paced-producer.ts';
 import { MovingFetch } from './prebuilt-requests.ts';
 import { cost } from './produce-cases.ts';
-import { type Setup, WarmBrokers } from './warm-brokers.ts';
+import { type Setup, WarmBrokers, writeBack } from './warm-brokers.ts';
 
 /** Copies to tiered storage, and reads from it. */
 
@@ -50,7 +50,7 @@ const LOCAL_TIER: Setup = {
 export const tierCopyAndRead: WarmCase = {
   name: 'tier-directory',
   about:
-    '500 MB in 4 partitions go to a directory in the layout of LocalTieredStorage, and 4 consumers read them back',
+    '500 MB in 4 partitions go to a directory in the layout of LocalTieredStorage, and 4 consumers read them back from the disk',
   setup: LOCAL_TIER,
   warmUpSeconds: 10,
   figures: {
@@ -64,6 +64,9 @@ export const tierCopyAndRead: WarmCase = {
     const sizes = PARTITIONS.map(partition => logBytes(brokers, topic, partition));
     const bytes = sizes.reduce((sum, size) => sum + size);
     const [, copyCpu] = await brokers.withCpu(() => moveToTier(brokers.port, topic, PARTITIONS));
+    // Old records are not in the page cache when they are read. Only Apache Kafka's copies would be.
+    await writeBack(brokers.folder.path);
+    await dropFromCache([join(brokers.folder.path, 'tier')]);
     const [readMs, readCpu] = await brokers.withCpu(() =>
       timed(() =>
         Promise.all(sizes.map((size, partition) => readFromStart(brokers.port, topic, partition, size))),

@@ -1,9 +1,12 @@
 import * as fs from 'node:fs';
+import { promisify } from 'node:util';
 import type { DiskError, DiskFile } from '../runtime.ts';
 import { pageCache } from './page-cache.ts';
 
 /** Chunks in one system call; Linux takes 1024 at most. */
 const GATHER_MAX = 1024;
+/** The types of ext4 and XFS in `statfs`. On a network file system each direct write would wait for the server. */
+const LOCAL_FILE_SYSTEMS = [0xef53, 0x5846_5342];
 
 /**
  * A file descriptor. The system may read or write less than it was asked for; every method goes on until all is done,
@@ -12,6 +15,8 @@ const GATHER_MAX = 1024;
 export class NodeDiskFile implements DiskFile {
   readonly path: string;
   private readonly fd: number;
+  /** The same file, opened with O_DIRECT. `undefined` before its first use; `null` if it cannot be used. */
+  private direct: NodeDiskFile | null | undefined;
 
   constructor(path: string, fd: number) {
     this.path = path;
@@ -90,6 +95,39 @@ export class NodeDiskFile implements DiskFile {
     });
   }
 
+  /** One call at a time. */
+  async writeUncached(bytes: Buffer, position: number): Promise<void> {
+    if (this.direct === undefined) this.direct = await this.openDirect();
+    try {
+      if (this.direct !== null) return await this.direct.write([bytes], position);
+    } catch (error) {
+      // The memory is not aligned as this disk needs it.
+      if ((error as DiskError).code !== 'EINVAL') throw error;
+      await this.closeDirect();
+    }
+    await this.write([bytes], position);
+  }
+
+  private async openDirect(): Promise<NodeDiskFile | null> {
+    if (process.platform !== 'linux') return null;
+    // `path` may name another file by now.
+    const link = `/proc/self/fd/${this.fd}`;
+    try {
+      if (!LOCAL_FILE_SYSTEMS.includes((await promisify(fs.statfs)(link)).type)) return null;
+      const fd = await promisify(fs.open)(link, fs.constants.O_WRONLY | fs.constants.O_DIRECT);
+      return new NodeDiskFile(this.path, fd);
+    } catch {
+      // The write through the cache reports a fault of the disk.
+      return null;
+    }
+  }
+
+  private async closeDirect(): Promise<void> {
+    const { direct } = this;
+    this.direct = null;
+    await direct?.close();
+  }
+
   truncateSync(size: number): void {
     fs.ftruncateSync(this.fd, size);
   }
@@ -112,10 +150,12 @@ export class NodeDiskFile implements DiskFile {
 
   closeSync(): void {
     fs.closeSync(this.fd);
+    this.direct?.closeSync();
   }
 
   close(): Promise<void> {
-    return whenDone(callback => fs.close(this.fd, callback));
+    const closed = whenDone(callback => fs.close(this.fd, callback));
+    return this.direct ? closed.finally(() => this.closeDirect()) : closed;
   }
 }
 

@@ -12,6 +12,7 @@ import type {
 } from '../runtime.ts';
 import { takeLock } from './node-disk-lock.ts';
 import { NodeDiskFile } from './node-disk-file.ts';
+import { pageCache } from './page-cache.ts';
 
 const { O_RDONLY, O_RDWR, O_CREAT, O_EXCL } = fs.constants;
 
@@ -42,6 +43,10 @@ export class NodeDisk implements Disk {
         else reject(error);
       });
     });
+  }
+
+  alignedBuffer(size: number): Buffer {
+    return pageCache.alignedBuffer(size);
   }
 
   readFileSync(path: string): Buffer {

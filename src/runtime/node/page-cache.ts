@@ -1,9 +1,9 @@
 import { createRequire } from 'node:module';
 
 /*
- * Two calls of Linux that Node lacks: `mincore` says which pages of a file are in memory, and `sendfile` gives those
- * pages to a socket without a copy. They are reached through the optional package `koffi`, which is loaded at the first
- * use. Without it no bytes count as cached, so that callers read and write them.
+ * Calls of Linux that Node lacks: `mincore` says which pages of a file are in memory, and `sendfile` gives those pages
+ * to a socket without a copy. They are reached through the optional package `koffi`, which is loaded at the first use.
+ * Without it no bytes count as cached, so that callers read and write them.
  */
 
 const PROT_READ = 1;
@@ -20,6 +20,8 @@ interface SystemCalls {
   mmap(hint: 0, length: number, protection: number, flags: number, file: number, position: number): Address;
   mincore(address: Address, length: number, pages: Uint8Array): number;
   munmap(address: Address, length: number): number;
+  /** Returns the address of `target`. */
+  memset(target: Uint8Array, value: 0, length: 0): Address;
   sendfile(socket: number, file: number, position: BigInt64Array, length: number): number;
 }
 
@@ -37,6 +39,7 @@ function loadSystemCalls(): SystemCalls | null {
       mmap: library.func('intptr_t mmap(intptr_t, size_t, int, int, int, int64_t)'),
       mincore: library.func('int mincore(intptr_t, size_t, void *)'),
       munmap: library.func('int munmap(intptr_t, size_t)'),
+      memset: library.func('uintptr_t memset(void *, int, size_t)'),
       sendfile: library.func('intptr_t sendfile(int, int, void *, size_t)'),
     };
   } catch {
@@ -68,9 +71,23 @@ class PageCache {
     return Math.max(0, this.calls!.sendfile(socket, file, this.sendPosition, step));
   }
 
-  private hasStep(file: number, position: number, length: number): boolean {
+  /** Memory that starts at the border of a page, as a write past the cache needs it. Any memory without `koffi`. */
+  alignedBuffer(size: number): Buffer {
+    const calls = this.load();
+    if (calls === null) return Buffer.allocUnsafeSlow(size);
+    const memory = Buffer.allocUnsafeSlow(size + calls.pageBytes);
+    const start = calls.pageBytes - Number(BigInt(calls.memset(memory, 0, 0)) % BigInt(calls.pageBytes));
+    return memory.subarray(start, start + size);
+  }
+
+  private load(): SystemCalls | null {
     if (this.calls === undefined) this.calls = loadSystemCalls();
-    const { calls, pages } = this;
+    return this.calls;
+  }
+
+  private hasStep(file: number, position: number, length: number): boolean {
+    const calls = this.load();
+    const { pages } = this;
     if (calls === null) return false;
     const before = position % calls.pageBytes;
     const mapped = before + length;

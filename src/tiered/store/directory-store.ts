@@ -175,16 +175,21 @@ export class DirectoryStore implements ObjectStore {
     use: (work: () => Promise<void>) => Promise<void>,
   ): Promise<void> {
     const isLarge = source.sizeInBytes >= PIECE_BYTES;
-    const memory =
-      (isLarge && this.freePieces.pop()) || Buffer.allocUnsafe(Math.min(PIECE_BYTES, source.sizeInBytes));
+    const memory = isLarge ? this.takePiece() : Buffer.allocUnsafe(source.sizeInBytes);
     for (let position = 0; position < source.sizeInBytes; position += PIECE_BYTES) {
       const piece = memory.subarray(0, Math.min(PIECE_BYTES, source.sizeInBytes - position));
       await source.read(piece, position);
-      await use(() => file.write([piece], position));
+      // An object is rarely read soon. In the page cache it would displace the records that consumers need.
+      const isWhole = piece.length === PIECE_BYTES;
+      await use(() => (isWhole && file.writeUncached?.(piece, position)) || file.write([piece], position));
       if ((position + PIECE_BYTES) % SYNC_BYTES === 0) await use(() => file.sync());
     }
     // After a failure the memory is not reused: a write that was given up may still read it.
     if (isLarge && this.freePieces.length < 4) this.freePieces.push(memory);
+  }
+
+  private takePiece(): Buffer {
+    return this.freePieces.pop() ?? this.disk.alignedBuffer?.(PIECE_BYTES) ?? Buffer.allocUnsafe(PIECE_BYTES);
   }
 
   private read<T>(key: string, use: (file: DiskFile, commit: () => void) => Promise<T>): Promise<T> {
