@@ -15,7 +15,7 @@ const SMALL_VALUES = Array.from({ length: 10 }, (_, value) => ` ${value}\n`);
 
 /**
  * Metrics in the text format of Prometheus (version 0.0.4), written one family after the other. The text is kept as a
- * list and joined once: a string that grows by `+=` is a tree, which takes twice as long to build and to send.
+ * list and joined once: a string that grows by `+=` is a tree, which is slower to build and to send.
  */
 export class MetricPage {
   private texts: string[] = [];
@@ -96,7 +96,7 @@ export function metricLabels(labels: Readonly<Record<string, string | number>>):
   return metricLabelsOf(Object.entries(labels));
 }
 
-/** {@link metricLabels} of a partition, several times as fast. The name of a topic needs no escapes. */
+/** {@link metricLabels} of a partition, as one flat string. The name of a topic needs no escapes. */
 export function partitionLabels(topic: string, partition: number): string {
   return ['{topic="', topic, '",partition="', partition, '"}'].join('');
 }

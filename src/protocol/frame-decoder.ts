@@ -36,8 +36,8 @@ export class FrameDecoder {
   private frames: MemoryReference[] = [];
   private head = 0;
   private available = 0;
-  /** The bytes received so far of an incomplete length prefix. */
-  private readonly lengthBytes = Buffer.alloc(LENGTH_BYTES);
+  /** The bytes received so far of an incomplete length prefix, as an integer. */
+  private lengthSoFar = 0;
   private lengthFilled = 0;
   /** The length of the frame that has begun; -1 between frames. */
   private frameBytes = -1;
@@ -105,11 +105,13 @@ export class FrameDecoder {
       return at + LENGTH_BYTES;
     }
     const size = Math.min(LENGTH_BYTES - this.lengthFilled, chunk.length - at);
-    chunk.copy(this.lengthBytes, this.lengthFilled, at, at + size);
+    // Four shifts push out the bytes of the previous prefix.
+    for (let index = at; index < at + size; index++)
+      this.lengthSoFar = (this.lengthSoFar << 8) | chunk[index]!;
     this.lengthFilled += size;
     if (this.lengthFilled === LENGTH_BYTES) {
       this.lengthFilled = 0;
-      this.begin(this.lengthBytes.readInt32BE(0));
+      this.begin(this.lengthSoFar);
     }
     return at + size;
   }
