@@ -4,6 +4,7 @@ import { freePort } from '../support/free-ports.ts';
 import { odradek } from '../support/odradek-process.ts';
 import type { Figures, PartCase, Scale } from './bench-case.ts';
 import { createServingTopics, load, RAW } from './bench-client.ts';
+import { writeBack } from './warm-brokers.ts';
 
 const GB = 1e9;
 /** In each turn both brokers have their load at once: the cost of the page cache changes from second to second. */
@@ -53,6 +54,7 @@ async function compare(scale: Scale, folder: string): Promise<Figures> {
     }
     const topics = Array.from({ length: TOPICS }, (_, index) => `topic-${index}`);
     await createServingTopics(withMetrics.port, topics, scale.partitionsPerTopic);
+    await writeBack(folder);
     const pages = [];
     for (let turn = 0; turn < TURNS; turn++) pages.push(await readPage(metricsPort));
     // Each page tells of the delays since the one before.

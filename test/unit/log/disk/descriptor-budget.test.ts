@@ -1,7 +1,7 @@
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { DescriptorBudget } from '../../../../src/log/disk/descriptor-budget.ts';
 import { NodeDisk } from '../../../../src/runtime/node/node-disk.ts';
 import type { DiskFile } from '../../../../src/runtime/runtime.ts';
@@ -65,6 +65,56 @@ test('an open file stays the same file through parking, renames and removals tha
   for (const file of texts.keys()) await file.close();
   expect(parkedMax).toBeGreaterThan(0);
   expect(budget.holders.size + budget.parked.size).toBe(0);
+});
+
+describe('a file keeps its descriptor if its path is in doubt', () => {
+  function budgetOfOne() {
+    const folder = newFolder();
+    const at = (name: string) => join(folder, name);
+    const disk = new NodeDisk();
+    const budget = new DescriptorBudget(disk, 1);
+    mkdirSync(at('old'));
+    for (const name of ['a', 'other']) writeFileSync(at(name), name);
+    const expectText = (file: DiskFile, text: string) => {
+      budget.openSync(at('other'), 'read').closeSync();
+      expect(textOf(file)).toBe(text);
+      file.closeSync();
+    };
+    return { at, disk, budget, expectText };
+  }
+
+  test('when it is renamed again before the end of a rename is known', async () => {
+    const { at, disk, budget, expectText } = budgetOfOne();
+    const file = budget.openSync(at('a'), 'read');
+    vi.spyOn(disk, 'rename').mockImplementation(async (from, to) => renameSync(from, to));
+    const renamed = budget.rename(at('a'), at('b'));
+    budget.renameSync(at('b'), at('c'));
+    await renamed;
+    expectText(file, 'a');
+  });
+
+  test('when it moves into a directory that is being renamed', async () => {
+    const { at, disk, budget, expectText } = budgetOfOne();
+    const file = budget.openSync(at('a'), 'read');
+    vi.spyOn(disk, 'rename').mockImplementation((from, to) =>
+      Promise.resolve().then(() => renameSync(from, to)),
+    );
+    const renamed = budget.rename(at('old'), at('new'));
+    budget.renameSync(at('a'), at('old/a'));
+    await renamed;
+    expectText(file, 'a');
+  });
+
+  test('when its path is renamed while it is being opened', async () => {
+    const { at, disk, budget, expectText } = budgetOfOne();
+    vi.spyOn(disk, 'open').mockImplementation((path, mode) =>
+      Promise.resolve().then(() => disk.openSync(path, mode)),
+    );
+    const opened = budget.open(at('a'), 'read');
+    budget.renameSync(at('a'), at('b'));
+    writeFileSync(at('a'), 'the next a');
+    expectText(await opened, 'the next a');
+  });
 });
 
 test('a parked file that has vanished is an error, and is not created again', () => {
