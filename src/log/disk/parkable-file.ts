@@ -1,6 +1,6 @@
 import type { Disk, DiskFile, OpenMode } from '../../runtime/runtime.ts';
 
-/** What the files of a `DescriptorBudget` share. */
+/** The part of a `DescriptorBudget` that its files use. */
 export interface Descriptors {
   readonly disk: Pick<Disk, 'openSync' | 'open'>;
   /** The files that have a descriptor or are getting one, oldest first. */

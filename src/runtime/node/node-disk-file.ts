@@ -15,7 +15,7 @@ const LOCAL_FILE_SYSTEMS = [0xef53, 0x5846_5342];
 export class NodeDiskFile implements DiskFile {
   readonly path: string;
   private readonly fd: number;
-  /** The same file, opened with O_DIRECT. `undefined` before its first use; `null` if it cannot be used. */
+  /** A second descriptor of this file, with O_DIRECT. `undefined` before its first use; `null` if it is not usable. */
   private direct: NodeDiskFile | null | undefined;
 
   constructor(path: string, fd: number) {
