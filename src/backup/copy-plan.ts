@@ -2,6 +2,7 @@ import { add64, max64, min64, type Offset } from '../base/int64.ts';
 import type { LogConfig } from '../config/log-config.ts';
 import type { UnifiedLog } from '../log/unified-log.ts';
 import { epochAt, type Lineage } from '../tiered/lineage.ts';
+import type { RemoteSegment } from '../tiered/remote-segment.ts';
 import { type PartitionEntry, type Piece, SEALED, sizeOfPieces } from './backup-format.ts';
 
 /**
@@ -112,10 +113,19 @@ function baseOf(request: CopyRequest, pieces: readonly Piece[], committed: Offse
   };
   const isRecent = ({ capturedMs }: { readonly capturedMs: number }): boolean =>
     nowMs - capturedMs < RECENT_MS;
-  if (!request.isTransactional || previous === undefined || previous.isLeftOut || !isRecent(previous))
-    return max64(boundaryUpTo(committed), localLogStartOffset);
+  const afterTier = max64(boundaryUpTo(committed), localLogStartOffset);
+  if (!request.isTransactional) return afterTier;
+  if (previous === undefined || previous.isLeftOut || !isRecent(previous)) {
+    const recent = lineage?.chain.find(segment => nowMs - lastMarkerMs(segment) < RECENT_MS);
+    return recent === undefined ? afterTier : min64(afterTier, boundaryUpTo(recent.startOffset));
+  }
   const settled = pieces.findLast(piece => !isRecent(piece))?.endOffset ?? 0;
   return max64(boundaryUpTo(settled), min64(previous.baseOffset, copiedTo));
+}
+
+/** No marker of the segment is newer. The time of its copy bounds timestamps that producers have set in the future. */
+function lastMarkerMs({ maxTimestamp, changedMs }: RemoteSegment): number {
+  return Number(changedMs < 0 ? maxTimestamp : min64(maxTimestamp, changedMs));
 }
 
 /** Whether a compacted log must be copied from its start. */

@@ -21,7 +21,14 @@ import { RecordBatchBuilder } from '../../src/record/record-batch-builder.ts';
 import { ClusterProcess, combinedNodes } from '../support/cluster-process.ts';
 import { odradek } from '../support/odradek-process.ts';
 import { projectRoot } from '../support/project.ts';
-import { awaitBackup, BACKUP_KEY, contentOf, RestoreSite, readCommitted } from '../support/restore-site.ts';
+import {
+  awaitBackup,
+  BACKUP_KEY,
+  contentOf,
+  manifestsIn,
+  RestoreSite,
+  readCommitted,
+} from '../support/restore-site.ts';
 import { S3Server } from '../support/s3-servers.ts';
 import { runCommand } from '../support/run-command.ts';
 
@@ -138,10 +145,14 @@ test('after the loss of all disks, 1,000 partitions serve again, with whole tran
     },
   });
   await cluster.start();
+  // The next backup of broker 1 is its last one, and the first one of its partitions.
+  await expect.poll(() => manifestsIn(store).map(({ brokerId }) => brokerId)).toContain(1);
   const client = site.connect(cluster.bootstrap);
   const tiered = {
     'remote.storage.enable': 'true',
     'segment.bytes': '1048576',
+    // So each backup finds markers of the last seconds in remote segments.
+    'segment.ms': '700',
     'local.retention.bytes': '1',
   };
   await createTopics(client, [
@@ -159,6 +170,8 @@ test('after the loss of all disks, 1,000 partitions serve again, with whole tran
     inputs.map(partition => ({ partition, key: null, value: null, timestamp: Date.now() })),
   );
   await readCommitted(client, 'wide');
+  // kafkajs gives up if it reaches the group's coordinator before the new offsets topic does.
+  await committedOffsets(client, 'workers');
 
   const kafka = new Kafka({
     brokers: cluster.bootstrap.split(','),

@@ -49,8 +49,8 @@ export interface Marker {
 export interface PartitionHistory {
   /** The backup has all that was committed by then. */
   readonly capturedMs: number;
-  /** Whether earlier markers may be in remote segments, where they cannot be changed. */
-  readonly hasRemotePart: boolean;
+  /** The newest timestamp of the remote segments, whose markers cannot be changed; `undefined` if there are none. */
+  readonly remoteUntilMs: number | undefined;
   /** `markers` has all markers from this time on; `Infinity` if that is not known. */
   readonly markersSinceMs: number;
   /** In order. Markers from long before `oldestMs` may be left out, unless their decision was waiting. */
@@ -132,13 +132,25 @@ export function cutTransactions(history: TransactionHistory): TransactionCut {
     for (const decision of unmarked) {
       const wasMarked = decision.completedMs + CLOCK_SKEW_MS <= partition.capturedMs;
       if (decision.decidedMs >= cutMs) {
-        if (wasMarked && partition.hasRemotePart) doubtful.add(name);
+        const isRemote = wasMarked || mayBeInTier(decision, partition, pairing);
+        if (isRemote && partition.remoteUntilMs !== undefined) doubtful.add(name);
       } else if (!hasRecords(partition, markers, decision)) doubtful.add(name);
       else if (!wasMarked && markers.every(({ timeMs }) => timeMs < decision.decidedMs + CLOCK_SKEW_MS))
         cut.commits.set(producerId, decision.recordEpoch);
     }
   }
   return { cutMs, partitions: cuts, doubtful };
+}
+
+/** Whether the marker of a decision may be missing from the series because it lies in a remote segment. */
+function mayBeInTier(
+  { decidedMs }: Decision,
+  partition: PartitionHistory,
+  pairing: readonly Match[],
+): boolean {
+  const { markersSinceMs, remoteUntilMs = -Infinity } = partition;
+  const followsMarker = pairing.some(match => typeof match !== 'string' && match.decidedMs < decidedMs);
+  return !followsMarker && markersSinceMs === Infinity && decidedMs - CLOCK_SKEW_MS <= remoteUntilMs;
 }
 
 /**

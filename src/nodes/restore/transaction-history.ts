@@ -67,8 +67,11 @@ export async function readTransactionHistory(
   await mapLimited(others, READS_AT_ONCE, async plan => {
     const { name, capturedMs, segments } = plan;
     const markers = await readMarkers(plan, reader, startMs, waitingSince.get(name));
-    if (plan.coverage !== 'left-out')
-      partitions.set(name, { capturedMs, hasRemotePart: segments.length > 0, ...markers });
+    const remoteUntilMs = segments.reduce<number | undefined>(
+      (newest, { maxTimestamp }) => Math.max(newest ?? -1, Number(maxTimestamp)),
+      undefined,
+    );
+    if (plan.coverage !== 'left-out') partitions.set(name, { capturedMs, remoteUntilMs, ...markers });
     onRead();
   });
   const coordinatorsMs = Math.min(

@@ -52,6 +52,9 @@ function tier(...bounds: number[]): Lineage {
       endOffset: next - 1,
       epochs: [{ epoch: 0, startOffset }],
       state,
+      // The log gets a record a second, and reaches offset 40 at `NOW_MS`.
+      maxTimestamp: NOW_MS - 1000 * (40 - next),
+      changedMs: NOW_MS - 1000 * (40 - next),
     } as unknown as RemoteSegment;
   });
   return new Lineage(segments, { epochs: EPOCHS, logEndOffset: 40 });
@@ -142,6 +145,19 @@ describe('a tiered partition', () => {
     });
     const late = { ...request, nowMs: NOW_MS + RECENT_MS };
     expect(plan({ localLogStartOffset: 25 }, late)).toMatchObject({ baseOffset: 35, kept: [] });
+  });
+
+  test.each([
+    { laterMs: 0, baseOffset: 0 },
+    { laterMs: RECENT_MS - 20_000, baseOffset: 8 },
+    { laterMs: RECENT_MS - 10_000, baseOffset: 25 },
+    { laterMs: RECENT_MS, baseOffset: 35 },
+  ])('with transactions takes the recent remote segments into its first backup: from $baseOffset', each => {
+    const { laterMs, baseOffset } = each;
+    const request = { lineage: tier(0, 8, 25, 35), previous: undefined, nowMs: NOW_MS + laterMs };
+    const log = { localLogStartOffset: 35 };
+    expect(plan(log, { ...request, isTransactional: true })).toMatchObject({ baseOffset, from: baseOffset });
+    expect(plan(log, request).baseOffset).toBe(35);
   });
 });
 

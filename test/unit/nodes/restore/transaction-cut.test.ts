@@ -47,15 +47,15 @@ describe('the cut', () => {
     timeMs,
     offset: timeMs,
   });
-  const cutOf = (decisions: Decision[][], partitions: Record<string, [number, Marker[], boolean?]>) =>
+  const cutOf = (decisions: Decision[][], partitions: Record<string, [number, Marker[], number?]>) =>
     cutTransactions({
       oldestMs: START_MS,
       coordinatorsMs: START_MS,
       producers: new Map(decisions.map((own, id) => [id, { decisions: own, knownUntilMs: START_MS + 99 }])),
       partitions: new Map(
-        Object.entries(partitions).map(([name, [capturedMs, markers, hasRemotePart = false]]) => [
+        Object.entries(partitions).map(([name, [capturedMs, markers, remoteUntilMs]]) => [
           name,
-          { capturedMs, markers, markersSinceMs: Infinity, hasRemotePart },
+          { capturedMs, markers, markersSinceMs: Infinity, remoteUntilMs },
         ]),
       ),
     });
@@ -66,6 +66,20 @@ describe('the cut', () => {
       cutOf([[decision(START_MS - 5, ['a', 'b'])]], { a: [START_MS, markers], b: [START_MS, markers] }).cutMs,
     ).toBe(Infinity);
   });
+
+  test.each([
+    { name: 'may be in the tier', remoteUntilMs: START_MS - 400, earlier: [], doubts: ['a'] },
+    { name: 'is newer than the tier', remoteUntilMs: START_MS - 9_000, earlier: [], doubts: [] },
+    { name: 'would follow one in the backup', remoteUntilMs: START_MS - 400, earlier: [-5_000], doubts: [] },
+  ])(
+    'names a partition whose marker it cannot undo: the marker $name',
+    ({ remoteUntilMs, earlier, doubts }) => {
+      const decisions = [...earlier, 10].map(ms => decision(START_MS + ms, ['a']));
+      const markers = earlier.map(ms => marker(0, START_MS + ms + 1));
+      const { cutMs, doubtful } = cutOf([decisions], { a: [START_MS, markers, remoteUntilMs] });
+      expect([cutMs, [...doubtful]]).toEqual([START_MS + 10, doubts]);
+    },
+  );
 
   test('also undoes the complete transaction of another producer, which may have read the incomplete one', () => {
     const { partitions } = cutOf([[decision(START_MS + 10, ['a', 'b'])], [decision(START_MS + 50, ['c'])]], {
@@ -95,7 +109,7 @@ describe('the cut', () => {
   test('names a partition whose marker is in a remote segment', () => {
     const { doubtful } = cutOf([[decision(START_MS + 10, ['a', 'b'])]], {
       a: [START_MS, []],
-      b: [START_MS + 9_000, [], true],
+      b: [START_MS + 9_000, [], START_MS],
     });
     expect([...doubtful]).toEqual(['b']);
   });
@@ -111,7 +125,7 @@ test('a recent commit whose marker is in the tier undoes nothing if a marker of 
     partitions: ['events-0'],
   }));
   const markers = [{ producerId: 7, producerEpoch: 1, isCommit: true, timeMs: 10_505, offset: 6 }];
-  const partition = { capturedMs: 11_000, hasRemotePart: true, markersSinceMs: Infinity, markers };
+  const partition = { capturedMs: 11_000, remoteUntilMs: 10_005, markersSinceMs: Infinity, markers };
   const cut = cutTransactions({
     oldestMs: 11_000,
     coordinatorsMs: 11_000,

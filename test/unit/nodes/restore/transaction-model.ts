@@ -111,7 +111,7 @@ function historyOf(world: World): TransactionHistory {
     markers.sort((a, b) => a.offset - b.offset);
     return [
       String(id),
-      { capturedMs: capturedMs + skewMs, hasRemotePart: false, markersSinceMs, markers },
+      { capturedMs: capturedMs + skewMs, remoteUntilMs: undefined, markersSinceMs, markers },
     ] as const;
   });
   return {
