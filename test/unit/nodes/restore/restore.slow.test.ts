@@ -2,6 +2,7 @@ import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFile
 import { join } from 'node:path';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { RECENT_MS } from '../../../../src/backup/copy-plan.ts';
 import { listAcls } from '../../../../src/client/admin/acls.ts';
 import { deleteRecords } from '../../../../src/client/admin/delete-records.ts';
 import { describeScramUsers } from '../../../../src/client/admin/scram-users.ts';
@@ -12,6 +13,7 @@ import { commitOffsets, committedOffsets } from '../../../../src/client/cluster/
 import { ShareConsumer } from '../../../../src/client/consumer/share-consumer.ts';
 import { RecordProducer } from '../../../../src/client/producer/record-producer.ts';
 import type { MetadataImage } from '../../../../src/metadata/metadata-image.ts';
+import { NodeClock } from '../../../../src/runtime/node/node-clock.ts';
 import { atBroker, snippetWith } from '../../../support/document-snippets.ts';
 import {
   awaitBackup,
@@ -79,7 +81,8 @@ async function fail(line: string): Promise<string> {
 beforeAll(async () => {
   mkdirSync(store);
   await runCommand('sh', ['-e', '-c', snippetWith('/dev/urandom | base64 > backup.key')], { cwd: site.root });
-  // The backup begins after the first segments are in the tier, so that it does not hold their records.
+  // The backup begins long after the first segments are in the tier, so that it does not hold their records.
+  const past = vi.spyOn(NodeClock.prototype, 'wallMs').mockImplementation(() => Date.now() - 2 * RECENT_MS);
   address = await site.configure(['server.properties'], 'data', [...SETTINGS.slice(0, 2), ...OTHER_SETTINGS]);
   site.format('server.properties');
   const [server] = await site.start('server.properties');
@@ -112,6 +115,7 @@ beforeAll(async () => {
   await vi.waitUntil(async () => (await keysIn('cleaned')).length === 3, 60_000);
   await vi.waitUntil(() => remoteSegments().length === 2, 60_000);
   await site.stop();
+  past.mockRestore();
 });
 
 afterAll(() => site.close());
