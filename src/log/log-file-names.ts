@@ -101,3 +101,8 @@ export function parseLogDirectoryName(name: string): LogDirectory | undefined {
   if (dash <= 0 || !/^\d{1,10}$/.test(digits) || Number(digits) > 0x7fff_ffff) return undefined;
   return { topicPartition: { topic: base.slice(0, dash), partition: Number(digits) }, kind };
 }
+
+/** Whether `path` is `root`, or lies in the directory `root`. */
+export function isAtOrBelow(path: string, root: string): boolean {
+  return (path.length === root.length || path[root.length] === '/') && path.startsWith(root);
+}

@@ -1,3 +1,5 @@
+import { isAtOrBelow } from '../log-file-names.ts';
+
 /** One change of a file or of a name, which runs off the event loop. */
 export interface DeferredChange {
   readonly kind: 'open' | 'write' | 'truncate' | 'close' | 'rename' | 'remove' | 'makeDirectory';
@@ -112,7 +114,7 @@ export class DeferredChanges {
     let { path } = change;
     for (let slot = pending.indexOf(change) - 1; slot >= 0; slot--) {
       const { path: from, to } = pending[slot]!;
-      if (to === undefined || (path !== to && !path.startsWith(`${to}/`))) continue;
+      if (to === undefined || !isAtOrBelow(path, to)) continue;
       const earlier = from + path.slice(to.length);
       if (slot === 0) return [earlier, path];
       path = earlier;

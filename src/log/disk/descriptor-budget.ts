@@ -1,4 +1,5 @@
 import type { Disk, DiskFile, OpenMode } from '../../runtime/runtime.ts';
+import { isAtOrBelow } from '../log-file-names.ts';
 import { type Descriptors, ParkableFile } from './parkable-file.ts';
 
 /** The calls of a disk that open files, or change which file a path names. */
@@ -128,8 +129,4 @@ export class DescriptorBudget implements NamedFiles, Descriptors {
     const overlaps = (path: string) => paths.some(each => isAtOrBelow(each, path) || isAtOrBelow(path, each));
     return [...this.running].filter(change => change.paths.some(overlaps));
   }
-}
-
-function isAtOrBelow(path: string, root: string): boolean {
-  return (path.length === root.length || path[root.length] === '/') && path.startsWith(root);
 }

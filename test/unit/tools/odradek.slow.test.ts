@@ -350,8 +350,8 @@ describe('the odradek command', () => {
     },
   );
 
-  test('serves more partitions than it may have files open', async () => {
-    const config = await writeConfig('num.partitions=300\nlog.durability=fsync\n');
+  test.each(['page-cache', 'fsync'])('serves more partitions than it may have files open: %s', async mode => {
+    const config = await writeConfig(`num.partitions=300\nlog.durability=${mode}\n`);
     const limited = 'ulimit -n 256; exec "$0" "$@"';
     const args = ['-c', limited, process.execPath, PROGRAM, 'server', 'start', config, '--format-if-new'];
     const child = spawn('sh', args, { cwd: root, stdio: ['ignore', 'pipe', 'inherit'] });
