@@ -30,7 +30,8 @@ export interface PlacementSpec {
  * Places replicas in stripes over racks and brokers. The goals, in order: no two replicas of a partition on one broker;
  * as many racks as possible for each partition; as many hosts as possible; the leader on an unfenced broker; leaders
  * and replicas spread evenly over racks, then over the brokers of a rack; a fenced broker only when the others in its
- * rack are used up. A broker that is shutting down, or has only cordoned directories, gets no replicas.
+ * rack are used up. A broker that is shutting down counts as fenced, so that topics can be created during a rolling
+ * restart. A broker that has only cordoned directories gets no replicas.
  *
  * Racks are visited in a fixed order, from a start that advances with each partition; so are the brokers of a rack. The
  * next topic continues where the last one ended, so the cost of a topic does not depend on the number of brokers. After
@@ -73,7 +74,7 @@ export class ReplicaPlacer {
 
   private nextRound(brokers: PlaceableBrokers): PlacementRound {
     const byId = new Map<number, PlaceableBroker>();
-    for (const broker of brokers.values()) if (isUsable(broker)) byId.set(broker.id, broker);
+    for (const broker of brokers.values()) if (hasUncordonedDirectory(broker)) byId.set(broker.id, broker);
     return { brokers, byId, racks: this.racksOf(byId.values()), start: 0, partitionsLeft: byId.size };
   }
 
@@ -85,7 +86,8 @@ export class ReplicaPlacer {
         rack = { unfenced: [], fenced: [] };
         byName.set(broker.rack, rack);
       }
-      (broker.fenced ? rack.fenced : rack.unfenced).push({ id: broker.id, host: hostOf(broker) });
+      const isAway = broker.fenced || broker.inControlledShutdown;
+      (isAway ? rack.fenced : rack.unfenced).push({ id: broker.id, host: hostOf(broker) });
     }
     const racks = [...byName.entries()]
       .sort(([a], [b]) => ((a ?? '') < (b ?? '') ? -1 : 1))
@@ -225,11 +227,6 @@ class PartitionPlacement {
 export function hostOf({ listeners }: PlaceableBroker): string | undefined {
   for (const { host } of listeners.values()) return host.toLowerCase();
   return undefined;
-}
-
-/** Whether the broker may get new replicas: it is not about to stop, and not all of its directories are cordoned. */
-function isUsable(broker: PlaceableBroker): boolean {
-  return !broker.inControlledShutdown && hasUncordonedDirectory(broker);
 }
 
 /** Whether a log directory of the broker may get new replicas. A broker with no known directories counts as one. */

@@ -184,10 +184,9 @@ describe('ReplicaPlacer', () => {
     expect(() => placer.place(brokers, { partitionCount: 1, replicationFactor })).toThrow(message);
   });
 
-  it('gives nothing new to brokers that are about to stop, or whose directories are all cordoned', () => {
+  it('gives nothing new to brokers whose directories are all cordoned', () => {
     const brokers = [
       broker(1),
-      { ...broker(2), inControlledShutdown: true },
       { ...broker(3, null, false, ['a', 'b']), cordonedDirectories: ['a', 'b'] },
       { ...broker(4, null, false, ['a', 'b']), cordonedDirectories: ['a'] },
     ];
@@ -196,5 +195,16 @@ describe('ReplicaPlacer', () => {
       expect([...replicas].sort()).toEqual([1, 4]);
     }
     expect(() => placer.place(brokers, { partitionCount: 1, replicationFactor: 3 })).toThrow('only 2 broker');
+  });
+
+  it.each([false, true])('uses a broker that stops (fenced: %s) last, and never as leader', fenced => {
+    const brokers = [broker(1), { ...broker(2, null, fenced), inControlledShutdown: true }, broker(3)];
+    const placer = new ReplicaPlacer(new ManualRuntime().random);
+    for (const replicationFactor of [2, 3]) {
+      for (const { replicas } of placer.place(brokers, { partitionCount: 10, replicationFactor })) {
+        expect(replicas.slice(0, 2).sort()).toEqual([1, 3]);
+        expect(replicas).toHaveLength(replicationFactor);
+      }
+    }
   });
 });
