@@ -1,6 +1,6 @@
 import type { ConfigMessage } from './config-message.ts';
 import { type KafkaConfig, parsePairs } from './kafka-config.ts';
-import { type EndPoint, formatEndPoint } from './listeners.ts';
+import { type EndPoint, formatEndPoint, isWildcardHost } from './listeners.ts';
 import { checkSaslListener, checkSaslLogin } from './sasl-config.ts';
 
 /** A check of values against each other. */
@@ -135,7 +135,7 @@ const checkAdvertised: Check = (config, report) => {
     if (!listeners.some(each => each.listenerName === endPoint.listenerName)) {
       report('advertised.listeners', `holds ${endPoint.listenerName}, which is not one of listeners`);
     }
-    if (endPoint.host === '0.0.0.0' || endPoint.host === '::') {
+    if (isWildcardHost(endPoint.host)) {
       const key = config.isSet('advertised.listeners') ? 'advertised.listeners' : 'listeners';
       report(
         key,
@@ -230,8 +230,13 @@ const checkTimes: Check = (config, report) => {
   if (config.long('log.cleaner.min.compaction.lag.ms') > config.long('log.cleaner.max.compaction.lag.ms')) {
     report('log.cleaner.min.compaction.lag.ms', 'must not be more than log.cleaner.max.compaction.lag.ms');
   }
-  if (config.int('broker.heartbeat.interval.ms') * 2 > config.int('broker.session.timeout.ms')) {
-    report('broker.heartbeat.interval.ms', 'must be at most half of broker.session.timeout.ms');
+  // The interval is a broker's and the timeout a controller's: the default of another node's key says nothing.
+  const [interval, session] = ['broker.heartbeat.interval.ms', 'broker.session.timeout.ms'];
+  const knowsBoth =
+    (config.processRoles.has('broker') || config.isSet(interval)) &&
+    (config.processRoles.has('controller') || config.isSet(session));
+  if (knowsBoth && config.int(interval) * 2 > config.int(session)) {
+    report(interval, `must be at most half of ${session}`);
   }
   if (config.int('replica.fetch.wait.max.ms') > config.int('replica.socket.timeout.ms')) {
     report('replica.fetch.wait.max.ms', 'must not be more than replica.socket.timeout.ms');

@@ -9,6 +9,7 @@ import type { ConfigValue } from './validators.ts';
 import {
   type EndPoint,
   type HostAndPort,
+  isWildcardHost,
   parseEndPoint,
   parseHostAndPort,
   parseMetricsListener,
@@ -122,13 +123,17 @@ export class KafkaConfig {
     this.advertisesDialledAddress = isAdvertisedAuto(advertisedTexts);
     const advertised = this.advertisesDialledAddress ? [] : advertisedTexts.map(parse);
     const isNoAddress = (host: string): boolean =>
-      host === '' || (this.advertisesDialledAddress && (host === '0.0.0.0' || host === '::'));
+      host === '' || (this.advertisesDialledAddress && isWildcardHost(host));
     const reachable = (endPoint: EndPoint): EndPoint =>
       isNoAddress(endPoint.host) ? { ...endPoint, host: surroundings.hostName } : endPoint;
     const chosen = advertised.filter(endPoint => !isForControllers(endPoint));
     this.advertisedListeners = (chosen.length > 0 ? chosen : this.brokerListeners).map(reachable);
+    this.quorumVoters = this.list('controller.quorum.voters').map(each => unwrap(parseQuorumVoter(each)));
     this.advertisedControllerListeners = this.controllerListeners.map(endPoint =>
-      reachable(advertised.find(each => each.listenerName === endPoint.listenerName) ?? endPoint),
+      reachable(
+        advertised.find(each => each.listenerName === endPoint.listenerName) ??
+          this.impliedControllerAddress(endPoint),
+      ),
     );
     this.bootstrapListeners = this.optionalList('bootstrap.listeners').map(parse);
     this.interBrokerListenerName = (
@@ -142,7 +147,6 @@ export class KafkaConfig {
     this.cordonedLogDirs = this.logDirs.filter(path => isAll || cordoned.map(absolute).includes(path));
     const metadataDirectory = this.optionalString('metadata.log.dir');
     this.metadataLogDir = metadataDirectory === null ? this.logDirs[0]! : absolute(metadataDirectory);
-    this.quorumVoters = this.list('controller.quorum.voters').map(each => unwrap(parseQuorumVoter(each)));
     this.quorumBootstrapServers = this.list('controller.quorum.bootstrap.servers').map(each =>
       unwrap(parseHostAndPort(each)),
     );
@@ -155,6 +159,19 @@ export class KafkaConfig {
         Number(count),
       ]),
     );
+  }
+
+  /**
+   * The address of a controller listener that `advertised.listeners` lacks. Nobody can connect to 0.0.0.0, so the first
+   * listener takes the node's entry in `controller.quorum.voters`, and any other the name of the machine.
+   */
+  private impliedControllerAddress(endPoint: EndPoint): EndPoint {
+    if (!isWildcardHost(endPoint.host) || this.advertisesDialledAddress) return endPoint;
+    const isFirst = endPoint.listenerName === this.controllerListenerNames[0];
+    const voter = isFirst ? this.quorumVoters.find(({ nodeId }) => nodeId === this.nodeId) : undefined;
+    if (voter === undefined || isWildcardHost(voter.host)) return { ...endPoint, host: '' };
+    // Port 0 stands for the port that the listener gets.
+    return { ...endPoint, host: voter.host, port: endPoint.port === 0 ? 0 : voter.port };
   }
 
   /** The JAAS file that `KAFKA_OPTS` names, as it was at the start. */

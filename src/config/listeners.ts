@@ -28,6 +28,11 @@ export type Parsed<T> =
   | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly problem: string };
 
+/** Whether `host` is the address that stands for all interfaces. */
+export function isWildcardHost(host: string): boolean {
+  return host === '0.0.0.0' || host === '::';
+}
+
 /** Parses `NAME://host:port`. The protocol is looked up in `protocols`, whose keys are in capitals. */
 export function parseEndPoint(
   text: string,

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { LimitedLogger, type Logger, silentLogger } from '../base/logger.ts';
-import type { EndPoint, HostAndPort } from '../config/listeners.ts';
+import { type EndPoint, type HostAndPort, isWildcardHost } from '../config/listeners.ts';
 import { DynamicBrokerConfig } from '../config/dynamic-broker-config.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { Policies } from '../controller/policies.ts';
@@ -195,9 +195,8 @@ export class ControllerServer {
     // Nodes connect to the first of `controller.listener.names`, wherever `listeners` has it.
     const isUsed = ({ listenerName }: EndPoint): boolean => listenerName === controllerListenerNames[0];
     const { listenerName, host } = controllerListeners.find(isUsed) ?? controllerListeners[0]!;
-    const isWildcard = host === '' || host === '0.0.0.0' || host === '::';
     return {
-      host: isWildcard ? '127.0.0.1' : host,
+      host: host === '' || isWildcardHost(host) ? '127.0.0.1' : host,
       port: this.ports.get(listenerName)!,
       // The certificate is valid for the advertised host.
       serverName: (advertisedControllerListeners.find(isUsed) ?? advertisedControllerListeners[0]!).host,

@@ -188,6 +188,30 @@ describe('loading a configuration', () => {
     );
   });
 
+  test.each([
+    ['0.0.0.0', 'controller.quorum.voters=2@other:1,1@mine:19093', { host: 'mine', port: 19093 }],
+    ['[::]', 'controller.quorum.voters=1@mine:9093', { host: 'mine', port: 9093 }],
+    ['0.0.0.0', 'controller.quorum.voters=1@0.0.0.0:9093', { host: 'host.example', port: 9093 }],
+    ['0.0.0.0', '', { host: 'host.example', port: 9093 }],
+    ['0.0.0.0', 'advertised.listeners=PLAINTEXT://a:1,CONTROLLER://b:2', { host: 'b', port: 2 }],
+  ])('gives a controller listener at %s an address that others reach: %s', (host, line, address) => {
+    const config = load(`${MINIMAL}listeners=PLAINTEXT://:9092,CONTROLLER://${host}:9093\n${line}\n`);
+    expect(config.advertisedControllerListeners).toMatchObject([address]);
+  });
+
+  test('refuses to advertise 0.0.0.0 for a controller', () => {
+    const problems = problemsOf('advertised.listeners=PLAINTEXT://a:9092,CONTROLLER://0.0.0.0:9093\n');
+    expect(problems.join()).toContain('0.0.0.0 is no address');
+  });
+
+  test("compares heartbeats and sessions without the default of another role's key", () => {
+    const broker = 'process.roles=broker\nlisteners=PLAINTEXT://:9092\nbroker.heartbeat.interval.ms=5000\n';
+    const controller =
+      'process.roles=controller\nlisteners=CONTROLLER://:9093\nbroker.session.timeout.ms=3000\n';
+    expect([...problemsOf(broker), ...problemsOf(controller)]).toEqual([]);
+    expect(problemsOf(`${broker}broker.session.timeout.ms=9000\n`).join()).toContain('at most half');
+  });
+
   test('wants a known port and the name of a listener for an address to bootstrap from', () => {
     const config = load(`${MINIMAL}bootstrap.listeners=plaintext://:9192,PLAINTEXT://[::1]:9292\n`);
     expect(config.bootstrapListeners.map(({ host, port }) => [host, port])).toEqual([
