@@ -32,9 +32,8 @@ export async function allocateProducerIds(
 }
 
 /**
- * Asks the controller to create topics with the default settings of the cluster; internal topics get their own
- * settings, for `brokerCount` registered brokers. Returns the error for each name, or `undefined` if the topic exists
- * now.
+ * Asks the controller to create topics with {@link onDemandCounts}; internal topics get their own settings, for
+ * `brokerCount` registered brokers. Returns the error for each name, or `undefined` if the topic exists now.
  */
 export async function createTopicsOnDemand(
   channel: BrokerToControllerChannel,
@@ -45,7 +44,7 @@ export async function createTopicsOnDemand(
 ): Promise<Map<string, KafkaError | undefined>> {
   const topics = Array.from(
     new Set(names),
-    name => internalTopic(name, config, brokerCount) ?? plainTopic(name),
+    name => internalTopic(name, config, brokerCount) ?? { name, ...onDemandCounts(config) },
   );
   const answer = await channel.send(CREATE_TOPICS, { topics, timeoutMs }, { timeoutMs });
   return new Map(
@@ -62,6 +61,11 @@ export async function createTopicsOnDemand(
   );
 }
 
-function plainTopic(name: string) {
-  return { name, numPartitions: -1, replicationFactor: -1 };
+/**
+ * The counts of a topic that a broker creates on demand. Each is the broker's own if its configuration sets it, and else
+ * -1, which stands for the controller's.
+ */
+export function onDemandCounts(config: KafkaConfig): { numPartitions: number; replicationFactor: number } {
+  const own = (key: string): number => (config.isSet(key) ? config.int(key) : -1);
+  return { numPartitions: own('num.partitions'), replicationFactor: own('default.replication.factor') };
 }

@@ -19,6 +19,10 @@ export interface TestClusterOptions {
   readonly roles: readonly ('broker' | 'controller' | 'broker,controller')[];
   /** Keys of `server.properties` for all nodes. */
   readonly properties?: Readonly<Record<string, string>>;
+  /** Keys for the nodes that are brokers, over `properties`. A node that is only a controller lacks them. */
+  readonly brokerProperties?: Readonly<Record<string, string>>;
+  /** Keys for the nodes that are only controllers, over `properties`. */
+  readonly controllerProperties?: Readonly<Record<string, string>>;
   /** The `metadata.version` that the storage is formatted with, such as `3.3-IV3`; the newest if left out. */
   readonly releaseVersion?: string;
   /** Users that can log in from the start, as arguments of `--add-scram`. */
@@ -108,6 +112,8 @@ export class TestCluster {
   static async create({
     roles,
     properties,
+    brokerProperties,
+    controllerProperties,
     releaseVersion,
     scramUsers,
     logDirs,
@@ -137,6 +143,7 @@ export class TestCluster {
           'log.dirs': logDirsOf(nodeDirectory, logDirs),
           'metadata.log.dir': logDirs === undefined ? nodeDirectory : join(nodeDirectory, 'metadata'),
           ...properties,
+          ...(role.includes('broker') ? brokerProperties : controllerProperties),
         }),
         workingDirectory: directory,
         hostName: HOST,

@@ -2,6 +2,9 @@ import { atLeast, oneOf } from '../validators.ts';
 import { boolean, className, int, type KeyDefinition, long, refused, string } from '../key-definition.ts';
 import { NO_JAVA, NO_PURGATORY, SYSTEM_BUFFERS } from './statuses.ts';
 
+const ROLE_OF_COUNT =
+  "The active controller's value counts. A broker whose file has the key uses it for the topics that it creates on demand.";
+
 /** The creation of topics, and how they are replicated. */
 export const TOPIC_AND_REPLICATION_KEYS: readonly KeyDefinition[] = [
   boolean(
@@ -11,14 +14,20 @@ export const TOPIC_AND_REPLICATION_KEYS: readonly KeyDefinition[] = [
     'Whether a topic is created when a client asks for one that is missing.',
   ),
   boolean('delete.topic.enable', true, 'HIGH', 'Whether topics may be deleted.'),
-  int('num.partitions', 1, 'MEDIUM', 'Partitions of a topic that is created without a number of its own.', {
-    check: atLeast(1),
-  }),
+  int(
+    'num.partitions',
+    1,
+    'MEDIUM',
+    `Partitions of a topic that is created without a number of its own. ${ROLE_OF_COUNT}`,
+    {
+      check: atLeast(1),
+    },
+  ),
   int(
     'default.replication.factor',
     1,
     'MEDIUM',
-    'Replicas of a topic that is created without a number of its own.',
+    `Replicas of a topic that is created without a number of its own. ${ROLE_OF_COUNT}`,
   ),
   int(
     'min.insync.replicas',
