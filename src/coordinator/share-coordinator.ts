@@ -42,7 +42,7 @@ export interface ShareCoordinatorOptions {
 }
 
 /** The partitions of a request that are handled in one turn of the event loop: a few ms of work. */
-const PARTITIONS_PER_TURN = 500;
+export const PARTITIONS_PER_TURN = 500;
 
 type Operation<P> = (
   shard: ShareCoordinatorShard,

@@ -33,6 +33,11 @@ export const produceHandler = defineHandler({
   request: ProduceRequest,
   response: ProduceResponse,
   authorize: ['Write Topic', 'Write TransactionalId'],
+  overlap: {
+    reason: 'records get their offsets in the order of the requests, and only the wait for replicas overlaps',
+    // Records that wait for the verification of their transaction hold up only the records of their own producer.
+    allows: (earlier, next) => earlier.transactionalId === next.transactionalId,
+  },
   prepare: scanInWorkers,
   handle(context, request, broker, rights) {
     const { acks } = request;

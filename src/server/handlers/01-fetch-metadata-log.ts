@@ -11,7 +11,6 @@ export const fetchMetadataLog = defineControllerHandler({
   request: FetchRequest,
   response: FetchResponse,
   minVersion: FETCH_MIN_VERSION,
-  largeAnswers: true,
   authorize: ['ClusterAction Cluster'],
   handle(context, request, { raft }) {
     return raft.handleFetch(request, context);

@@ -62,7 +62,6 @@ interface PartitionAnswer {
 export const fetchHandler = defineHandler({
   request: FetchRequest,
   response: FetchResponse,
-  largeAnswers: true,
   authorize: ['Read Topic', 'ClusterAction Cluster'],
   isExempt: (context, request) => followerIdOf(context, request) !== CONSUMER,
   handle(context, request, broker, rights) {

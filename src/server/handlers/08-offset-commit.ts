@@ -19,6 +19,9 @@ export const offsetCommit = defineHandler({
   request: OffsetCommitRequest,
   response: OffsetCommitResponse,
   authorize: ['Read Group', 'Read Topic'],
+  overlap: {
+    reason: 'a shard checks and applies commits in their order, and only the wait for replicas overlaps',
+  },
   handle({ apiVersion }, request, broker, rights) {
     if (apiVersion === 0) {
       throw new KafkaError(Errors.UNSUPPORTED_VERSION, 'offsets of version 0 were kept in ZooKeeper');

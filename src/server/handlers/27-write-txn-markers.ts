@@ -36,6 +36,13 @@ export const writeTxnMarkers = defineHandler({
   response: WriteTxnMarkersResponse,
   authorize: ['Alter Cluster', 'ClusterAction Cluster'],
   isExempt: () => true,
+  overlap: {
+    reason:
+      'markers of one turn are appended in the order of the requests, and only the wait for replicas overlaps',
+    allows: ({ markers }) =>
+      markers.flatMap(({ topics }) => topics).reduce((sum, topic) => sum + topic.partitionIndexes.length, 0) <
+      MARKERS_PER_TURN,
+  },
   handle(_context, request, broker, rights) {
     // Check ClusterAction first: the audit log records each use of Alter, and a coordinator's markers are not
     // administrative changes.

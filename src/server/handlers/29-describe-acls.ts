@@ -13,7 +13,6 @@ import { defineNodeHandler } from './handler.ts';
 export const describeAcls = defineNodeHandler({
   request: DescribeAclsRequest,
   response: DescribeAclsResponse,
-  largeAnswers: true,
   authorize: ['Describe Cluster'],
   handle(_context, filter, node) {
     checkAuthorizer(node);

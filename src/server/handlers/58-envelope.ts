@@ -31,6 +31,9 @@ export function envelopeHandler(forwardable: HandlerTable<ControllerServices>): 
     request: EnvelopeRequest,
     response: EnvelopeResponse,
     authorize: ['ClusterAction Cluster'],
+    overlap: {
+      reason: 'a broker passes on one request of a client at a time, so these are of different clients',
+    },
     async handle(context, { requestData, requestPrincipal, clientHostAddress }, controller) {
       const principal = principalOf(requestPrincipal);
       const clientAddress = clientAddressOf(clientHostAddress);

@@ -7,7 +7,6 @@ import { defineControllerHandler } from './handler.ts';
 export const fetchSnapshot = defineControllerHandler({
   request: FetchSnapshotRequest,
   response: FetchSnapshotResponse,
-  largeAnswers: true,
   authorize: ['ClusterAction Cluster'],
   handle(context, request, { raft }) {
     return raft.handleFetchSnapshot(request, context);

@@ -20,7 +20,6 @@ export const describeProducers = defineHandler({
   request: DescribeProducersRequest,
   response: DescribeProducersResponse,
   authorize: ['Read Topic'],
-  largeAnswers: true,
   handle({ principal }, { topics }, broker, rights) {
     const mayRead = rights.filter('Read Topic');
     return {

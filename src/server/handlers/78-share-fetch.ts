@@ -26,7 +26,6 @@ export const shareFetch = defineHandler({
   request: ShareFetchRequest,
   response: ShareFetchResponse,
   minVersion: 1,
-  largeAnswers: true,
   authorize: ['Read Group', 'Read Topic'],
   async handle(context, request, broker, rights) {
     const member = shareMember(broker, request, rights);

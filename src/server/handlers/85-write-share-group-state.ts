@@ -1,3 +1,4 @@
+import { PARTITIONS_PER_TURN } from '../../coordinator/share-coordinator.ts';
 import { failedAnswer } from '../../coordinator/share-state/share-state-apis.ts';
 import {
   WriteShareGroupStateRequest,
@@ -15,6 +16,11 @@ export const writeShareGroupState = defineHandler({
   request: WriteShareGroupStateRequest,
   response: WriteShareGroupStateResponse,
   authorize: ['ClusterAction Cluster'],
+  overlap: {
+    reason: 'a shard applies the writes of one turn in their order, and only the wait for replicas overlaps',
+    allows: ({ topics }) =>
+      topics.reduce((sum, { partitions }) => sum + partitions.length, 0) < PARTITIONS_PER_TURN,
+  },
   handle: (_context, request, broker) => broker.shareCoordinator.write(request),
   failure: (request, errorCode, message) => failedAnswer('write', request, errorCode, message),
 });

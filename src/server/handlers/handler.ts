@@ -8,7 +8,7 @@ import type { NodeServices } from '../node-services.ts';
 import { type Rights, rightsOf } from './rights.ts';
 import { changesOf, isAdministrative } from '../broker/administrative-changes.ts';
 import type { Access } from '../access.ts';
-import type { Handler } from '../network/served-api.ts';
+import type { Handler, Overlap } from '../network/served-api.ts';
 
 /** The body of an answer, or `undefined` for a request that wants none (Produce with acks=0). */
 export type Answer<Response> = Response | undefined;
@@ -25,11 +25,8 @@ export interface HandlerDefinition<
   readonly minVersion?: number;
   /** The last version served; the last stable one defined if left out. */
   readonly maxVersion?: number;
-  /**
-   * At most one request of this API is in flight on a connection, because its answers may be large (Fetch). False if
-   * left out.
-   */
-  readonly largeAnswers?: boolean;
+  /** If left out, a request starts when all earlier requests of its connection have their answers. */
+  readonly overlap?: Overlap<Infer<Request>>;
   /**
    * Whether a request is internal cluster traffic, which request-time quotas do not count. Default: true if the API
    * needs ClusterAction and no other right, else false.
@@ -46,9 +43,8 @@ export interface HandlerDefinition<
    */
   prepare?(request: Infer<Request>, services: Services, rights: Rights<Declared>): Promise<void> | undefined;
   /**
-   * Serves one request. The synchronous half runs inside the call: when it returns, the request's effect is ordered
-   * before the connection's next request. The answer may come later. A `KafkaError`, thrown or as a rejection, is
-   * answered with its code as {@link failure} says.
+   * Serves one request. The answer may come later, and the connection's next request waits for it, except as
+   * {@link overlap} says. A `KafkaError`, thrown or as a rejection, is answered with its code as {@link failure} says.
    *
    * `request` and its fields may be views of the received frame: copy any data that outlives the request.
    */
@@ -141,7 +137,7 @@ function makeHandler<
     name: request.name.replace(/Request$/, ''),
     minVersion: definition.minVersion ?? request.minVersion,
     maxVersion: definition.maxVersion ?? lastStableVersion(request),
-    largeAnswers: definition.largeAnswers ?? false,
+    overlap: definition.overlap,
     isExempt(context, body, { authorizer }) {
       const isClaimed = definition.isExempt?.(context, body as Infer<Request>) ?? isClusterAction;
       return isClaimed && mayActForCluster(context, authorizer);

@@ -77,7 +77,14 @@ interface Exchange {
   outcome: Outcome | undefined;
   readonly context: RoutedContext;
   readonly frameBytes: number;
-  readonly largeAnswers: boolean;
+}
+
+/** A request that is decoded and has not started. */
+interface Decoded {
+  readonly request: RoutedRequest;
+  readonly frameBytes: number;
+  /** Whether the router has been asked to prepare the request. */
+  isPrepared: boolean;
 }
 
 /**
@@ -92,10 +99,10 @@ interface Exchange {
  *                     closed
  * ```
  *
- * Requests start in the order of their frames, each as soon as the synchronous half of the one before has run; answers
- * leave in the same order. All answers that are ready at one moment leave in one write. A connection starts nothing
- * new while it has too many requests or bytes in flight, or while its peer does not read what was answered; it then
- * stops reading, so that what it holds stays bounded.
+ * Requests take effect in the order of their frames: each starts when all earlier ones have their answers, unless its
+ * handler declares an `Overlap`. Answers leave in the same order, and all that are ready at one moment leave in one
+ * write. A connection starts nothing new while it has too many requests or bytes in flight, or while its peer does not
+ * read what was answered; it then stops reading, so that what it holds stays bounded.
  *
  * A client that has used more than its quota allows is answered at once, and told for how long it is throttled. The
  * connection is then muted for that time: it reads nothing and starts nothing, which costs other connections nothing.
@@ -121,11 +128,16 @@ export class Connection implements Peer {
   private role: PeerRole = 'unknown';
   private readonly exchanges: Exchange[] = [];
   private inFlightBytes = 0;
-  private largeInFlight = false;
+  /** The number of exchanges without an outcome. */
+  private running = 0;
+  /** The request that started last, while any request is running. */
+  private lastStarted: RoutedRequest | undefined;
+  /** Whether a request has ended with the close of the connection. No later request may take effect. */
+  private isEnding = false;
   /** The size of the answers that are complete but wait for an earlier answer. */
   private readyBytes = 0;
-  /** The next request, if it is being prepared or waits until an earlier large answer is written. */
-  private parked: { request: RoutedRequest; frameBytes: number } | undefined;
+  /** The next request, if it is being prepared or waits for earlier requests. */
+  private parked: Decoded | undefined;
   private isPreparing = false;
   private serving: boolean;
   private reading = true;
@@ -314,6 +326,7 @@ export class Connection implements Peer {
   private hasRoom(): boolean {
     return (
       this.serving &&
+      !this.isEnding &&
       this.muteTimer === undefined &&
       this.exchanges.length < IN_FLIGHT_MAX &&
       this.inFlightBytes < IN_FLIGHT_BYTES_MAX &&
@@ -327,8 +340,12 @@ export class Connection implements Peer {
     const next = this.parked ?? this.decodeNext(nowMs);
     if (next === undefined) return false;
     const { request, frameBytes } = next;
-    // A parked request has been prepared: no API with large answers needs it.
-    const preparing = this.parked === undefined ? this.owner.router.prepare(request) : undefined;
+    if (this.running > 0 && !this.mayOverlap(request)) {
+      this.parked = next;
+      return false;
+    }
+    const preparing = next.isPrepared ? undefined : this.owner.router.prepare(request);
+    next.isPrepared = true;
     if (preparing !== undefined) {
       this.parked = next;
       this.isPreparing = true;
@@ -338,21 +355,12 @@ export class Connection implements Peer {
       });
       return false;
     }
-    if (request.handler.largeAnswers && this.largeInFlight) {
-      this.parked = next;
-      return false;
-    }
     this.parked = undefined;
-    const { context, handler } = request;
-    const exchange: Exchange = {
-      outcome: undefined,
-      context,
-      frameBytes,
-      largeAnswers: handler.largeAnswers,
-    };
+    const exchange: Exchange = { outcome: undefined, context: request.context, frameBytes };
     this.exchanges.push(exchange);
     this.inFlightBytes += frameBytes;
-    if (exchange.largeAnswers) this.largeInFlight = true;
+    this.running++;
+    if (request.outcome === undefined) this.lastStarted = request;
     const outcome = this.owner.router.dispatch(request);
     if (outcome instanceof Promise) {
       outcome.then(value => {
@@ -365,7 +373,17 @@ export class Connection implements Peer {
     return true;
   }
 
-  private decodeNext(nowMs: number): { request: RoutedRequest; frameBytes: number } | undefined {
+  /** Whether `request` may start while earlier requests are running. */
+  private mayOverlap({ handler, body, outcome }: RoutedRequest): boolean {
+    // The answer of a login is decided when it is decoded, and a failed login must be answered before the close.
+    if (outcome !== undefined) return true;
+    const { overlap } = handler;
+    const earlier = this.lastStarted;
+    if (overlap === undefined || earlier?.handler !== handler) return false;
+    return overlap.allows?.(earlier.body, body) ?? true;
+  }
+
+  private decodeNext(nowMs: number): Decoded | undefined {
     try {
       const memory = this.decoder.nextReference();
       if (memory === undefined) return undefined;
@@ -379,7 +397,7 @@ export class Connection implements Peer {
       request.context.arrivedMs = this.arrivedMs;
       request.context.frameMemory = memory;
       if (this.role === 'unknown' && !this.identify(request)) return undefined;
-      return { request, frameBytes: frame.length };
+      return { request, frameBytes: frame.length, isPrepared: false };
     } catch (error) {
       if (!(error instanceof FrameError || error instanceof UnanswerableRequestError)) throw error;
       this.owner.logger.warn('bad request', 'a connection is closed for a bad request', {
@@ -439,6 +457,8 @@ export class Connection implements Peer {
   private complete(exchange: Exchange, outcome: Outcome): void {
     if (this.state === 'closed') return;
     exchange.outcome = outcome;
+    if (--this.running === 0) this.lastStarted = undefined;
+    if (outcome === 'close') this.isEnding = true;
     const { throttleMs } = exchange.context;
     if (throttleMs > 0) this.mute(throttleMs);
     if (typeof outcome !== 'string') {
@@ -500,7 +520,6 @@ export class Connection implements Peer {
       if (outcome === undefined) break;
       context.answered();
       this.inFlightBytes -= exchange.frameBytes;
-      if (exchange.largeAnswers) this.largeInFlight = false;
       if (outcome === 'close') ended = true;
       else if (outcome !== 'none') {
         chunks ??= [];

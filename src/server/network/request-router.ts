@@ -83,8 +83,6 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
   private readonly timers: Timers | undefined;
   private readonly intercept: RequestInterceptor | undefined;
   private readonly requestQuota: RequestTimeQuota | undefined;
-  /** By connection id: resolves when the request that is being served in parts is answered. */
-  private readonly inParts = new Map<string, Promise<unknown>>();
   /** Undefined if requests are not measured. */
   readonly metrics: RequestRecorder | undefined;
 
@@ -145,15 +143,10 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
     return new KafkaError(Errors.INVALID_REQUEST, reason);
   }
 
-  /**
-   * Starts the work that must end before the request is dispatched, if any: see `HandlerDefinition.prepare`. An earlier
-   * request of the connection that is served in parts must end too, so that requests take effect in their order.
-   */
+  /** Starts the work that must end before the request is dispatched, if any: see `HandlerDefinition.prepare`. */
   prepare(request: RoutedRequest): Promise<void> | undefined {
     const { handler, context, body, refusal, outcome } = request;
     if (outcome !== undefined || refusal !== undefined) return undefined;
-    const earlier = this.inParts.size > 0 ? this.inParts.get(context.connectionId) : undefined;
-    if (earlier !== undefined) return earlier.then(() => this.prepare(request));
     try {
       return handler.prepare?.(body, this.services, context);
     } catch (error) {
@@ -194,7 +187,7 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
     if (quota !== undefined) context.busyMs += quota.nowMs() - begunMs;
     context.onHandled();
     if (answer instanceof Promise) {
-      const outcome = answer.then(
+      return answer.then(
         value => {
           if (metrics !== undefined) context.answeredMs = metrics.nowMs();
           return this.encoded(request, value);
@@ -204,14 +197,6 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
           return this.failed(request, error);
         },
       );
-      if (parts) {
-        const { connectionId } = context;
-        this.inParts.set(
-          connectionId,
-          outcome.then(() => this.inParts.delete(connectionId)),
-        );
-      }
-      return outcome;
     }
     return this.encoded(request, answer);
   }

@@ -24,6 +24,17 @@ export interface ServedApi {
   readonly refusal?: Refusal;
 }
 
+/**
+ * An exception to the order of a connection: a request may start while the request before it, of the same API, still
+ * waits for its answer. The synchronous half of the handler must fix the order of the effects.
+ */
+export interface Overlap<Request> {
+  /** Why a client cannot tell the overlap from one request after the other. */
+  readonly reason: string;
+  /** Whether `next` may start while `earlier` runs. Default: always. */
+  allows?(earlier: Request, next: Request): boolean;
+}
+
 /** The services of the node that every handler needs. */
 export interface AuthorizingNode {
   /** Undefined if no authorizer is configured. */
@@ -35,7 +46,8 @@ export interface AuthorizingNode {
  * broker, of the controller, or the services that every node has.
  */
 export interface Handler<Services> extends ServedApi {
-  readonly largeAnswers: boolean;
+  /** Undefined if a request waits until all earlier requests of its connection have ended. */
+  readonly overlap: Overlap<unknown> | undefined;
   /**
    * Whether a request is the cluster's own work, from a client that may do it. No quota and no limit of connections
    * counts it.

@@ -40,13 +40,13 @@ let onProduce: (context: RequestContext) => Promise<undefined> | undefined;
 const heartbeat = defineHandler({
   request: HeartbeatRequest,
   response: HeartbeatResponse,
+  overlap: { reason: 'these tests need many requests in flight', allows: (a, b) => a.groupId === b.groupId },
   authorize: [],
   handle: context => new Promise((resolve, reject) => waiting.push({ context, resolve, reject })),
 });
 const fetch = defineHandler({
   request: FetchRequest,
   response: FetchResponse,
-  largeAnswers: true,
   authorize: [],
   handle: context => new Promise((resolve, reject) => fetches.push({ context, resolve, reject })),
 });
@@ -137,9 +137,8 @@ describe('the memory of a request', () => {
     let sent = 0;
     fetches[0]!.context.onSent!(() => sent++);
     fetches[0]!.resolve({});
-    waiting[0]!.resolve({});
     await settle();
-    expect(socket.writes.map(correlationIds)).toEqual([[1, 2]]);
+    expect(socket.writes.map(correlationIds)).toEqual([[1]]);
     expect(sent).toBe(0);
     socket.drain();
     expect(sent).toBe(1);
@@ -147,7 +146,7 @@ describe('the memory of a request', () => {
 });
 
 describe('the order of a connection', () => {
-  test('requests start at once and in order, answers leave in the order of the requests', async () => {
+  test('requests that may overlap start at once and in order, answers leave in the order of the requests', async () => {
     socket.receive(Buffer.concat([beat(1), beat(2), beat(3)]));
     expect(waiting.map(each => each.context.correlationId)).toEqual([1, 2, 3]);
     waiting[2]!.resolve({});
@@ -191,28 +190,65 @@ describe('the order of a connection', () => {
   test('a request without an answer leaves no gap', async () => {
     const produceNothing = requestFrame(ProduceRequest, 3, { acks: 0, timeoutMs: 1, topicData: [] }, 2);
     socket.receive(Buffer.concat([beat(1), produceNothing, beat(3)]));
-    waiting[1]!.resolve({});
     waiting[0]!.resolve({});
     await settle();
-    expect(socket.writes.map(correlationIds)).toEqual([[1, 3]]);
+    waiting[1]!.resolve({});
+    await settle();
+    expect(socket.writes.flatMap(correlationIds)).toEqual([1, 3]);
   });
 
-  test('only one request with large answers is in flight; what follows it waits', async () => {
+  test('a request starts when the one before it has its answer, and nothing is read meanwhile', async () => {
     const fetchFrame = (id: number) =>
       requestFrame(FetchRequest, 4, { maxWaitMs: 1, minBytes: 1, topics: [] }, id);
     socket.receive(Buffer.concat([fetchFrame(1), fetchFrame(2), beat(3)]));
-    expect(fetches).toHaveLength(1);
-    expect(waiting).toHaveLength(0);
-    expect(socket.paused).toBe(true);
+    expect([fetches.length, waiting.length, socket.paused]).toEqual([1, 0, true]);
     fetches[0]!.resolve({});
     await settle();
-    expect(fetches).toHaveLength(2);
-    expect(waiting).toHaveLength(1);
-    expect(socket.paused).toBe(false);
+    expect([fetches.length, waiting.length, socket.paused]).toEqual([2, 0, true]);
     fetches[1]!.resolve({});
+    await settle();
+    expect([fetches.length, waiting.length, socket.paused]).toEqual([2, 1, false]);
     waiting[0]!.resolve({});
     await settle();
     expect(socket.writes.flatMap(correlationIds)).toEqual([1, 2, 3]);
+  });
+
+  test('a request of another API waits for all requests that overlap', async () => {
+    socket.receive(beat(1), beat(2), requestFrame(FetchRequest, 12, {}, 3));
+    waiting[1]!.resolve({});
+    await settle();
+    expect(fetches).toHaveLength(0);
+    waiting[0]!.resolve({});
+    await settle();
+    expect(fetches).toHaveLength(1);
+  });
+
+  test('requests of one API overlap only where their handler allows it', async () => {
+    socket.receive(beat(1), requestFrame(HeartbeatRequest, 4, { groupId: 'other' }, 2));
+    expect(waiting).toHaveLength(1);
+    waiting[0]!.resolve({});
+    await settle();
+    expect(waiting).toHaveLength(2);
+  });
+
+  test('a request without an answer is waited for too', async () => {
+    let written = (): void => {};
+    onProduce = () => new Promise(resolve => (written = () => resolve(undefined)));
+    socket.receive(requestFrame(ProduceRequest, 3, { acks: 0, timeoutMs: 1, topicData: [] }, 1), beat(2));
+    await settle();
+    expect(waiting).toHaveLength(0);
+    written();
+    await settle();
+    expect(waiting).toHaveLength(1);
+  });
+
+  test('no request takes effect behind one that closes the connection', () => {
+    onProduce = () => {
+      throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER);
+    };
+    const failing = requestFrame(ProduceRequest, 3, { acks: 0, timeoutMs: 1, topicData: [] }, 1);
+    socket.receive(Buffer.concat([failing, beat(2)]));
+    expect(waiting).toHaveLength(0);
   });
 
   test('more requests than may be in flight are all answered, though they come at once', async () => {
