@@ -2,12 +2,13 @@
 #
 #   docker build -f config/docker/Dockerfile -t odradek:0.1.0 .
 #
-# Format the volume once. The node does not do that by itself: an empty volume may be a disk that is not mounted.
+# The first start formats an empty volume, unless the configuration names other controllers.
 #
-#   docker run --rm -v odradek:/var/lib/odradek odradek:0.1.0 storage format --standalone \
-#     -t "$(docker run --rm odradek:0.1.0 storage random-uuid)" -c /etc/odradek/server.properties
 #   docker run -d --name odradek -p 9092:9092 -v odradek:/var/lib/odradek --stop-timeout 120 \
 #     --memory 2g --ulimit nofile=100000:100000 --log-opt max-size=50m --log-opt max-file=5 odradek:0.1.0
+#
+# An empty volume may also be a disk that is not mounted. To refuse it at later starts, put this after the image's name:
+# server start /etc/odradek/server.properties
 #
 # The commands are in it too: docker exec odradek odradek topic list
 
@@ -42,4 +43,4 @@ HEALTHCHECK --interval=10s --timeout=5s --start-period=1h \
   CMD ["node", "-e", "fetch('http://localhost:9404/readyz').then(({ ok }) => process.exit(ok ? 0 : 1), () => process.exit(1))"]
 
 ENTRYPOINT ["node", "--initial-old-space-size=128", "--max-semi-space-size=8", "/opt/odradek/bin/odradek.mjs"]
-CMD ["server", "start", "/etc/odradek/server.properties"]
+CMD ["server", "start", "/etc/odradek/server.properties", "--format-if-new"]

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { freePorts } from '../../../support/free-ports.ts';
@@ -10,6 +10,8 @@ import { runTool } from '../../../support/tool-runner.ts';
 
 const HOST = 'odradek host start -c server.properties --brokers 2';
 const SERVER = 'odradek server start server.properties --format-if-new';
+
+const textOf = (path: string): string => readFileSync(join(projectRoot, 'config', path), 'utf8');
 
 /** The indented lines of a message: its commands, or its list of paths. */
 function remedyIn(message: string): string[] {
@@ -101,9 +103,8 @@ describe('a new node', () => {
   });
 
   test('is not formatted by the commands of the service files', async () => {
-    const textOf = (path: string): string => readFileSync(join(projectRoot, 'config', path), 'utf8');
     const commands = [
-      (JSON.parse(/^CMD (.*)$/m.exec(textOf('docker/Dockerfile'))![1]!) as string[]).join(' '),
+      /^# (server start .*)$/m.exec(textOf('docker/Dockerfile'))![1]!,
       ...['systemd/odradek.service', 'systemd/host.conf'].map(
         path => /^ExecStart=.*bin\/odradek (.*)$/m.exec(textOf(path))![1]!,
       ),
@@ -113,6 +114,46 @@ describe('a new node', () => {
       expect(await folder.refusal(`odradek ${command.replace('/etc/odradek/', '')}`)).toContain('mount');
     }
     expect(folder.has('data')).toBe(false);
+  });
+});
+
+describe('the command of the image', () => {
+  /** A folder with the image's configuration and an empty volume, and the image's entry point with its arguments. */
+  async function container(): Promise<{ folder: HostFolder; command: string }> {
+    const folder = await HostFolder.create();
+    const configuration = textOf('docker/server.properties')
+      .replace('PLAINTEXT://:9092', `PLAINTEXT://${folder.bootstrap}`)
+      .replace(/\$\{env:ADVERTISED_HOST\}:9092/, folder.bootstrap)
+      .replaceAll('localhost:9093', folder.controller)
+      .replace('0.0.0.0:9404', `127.0.0.1:${(await freePorts(1))[0]}`)
+      .replace('/var/lib/odradek', 'volume');
+    writeFileSync(join(folder.path, 'server.properties'), configuration);
+    await folder.run('mkdir -p volume/lost+found');
+    const command = Array.from(textOf('docker/Dockerfile').matchAll(/^(?:ENTRYPOINT|CMD) (.*)$/gm))
+      .flatMap(([, words]) => JSON.parse(words!) as string[])
+      .join(' ')
+      .replace('/opt/odradek', projectRoot)
+      .replace('/etc/odradek/', '');
+    return { folder, command };
+  }
+
+  test('starts on an empty volume, keeps its cluster, and never formats over data', async () => {
+    const { folder, command } = await container();
+    const first = await folder.start(command).started(1);
+    await folder.run(`odradek topic create kept -b ${folder.bootstrap}`);
+    await first.stop();
+    const second = await folder.start(command).started(1);
+    expect((await folder.run(`odradek topic list -b ${folder.bootstrap}`)).stdout).toContain('kept');
+    await second.stop();
+    await folder.run('rm volume/meta.properties');
+    expect(await folder.refusal(command)).toContain('meta.properties');
+  });
+
+  test('founds no cluster if the configuration names other controllers', async () => {
+    const { folder, command } = await container();
+    const other = `127.0.0.1:${(await freePorts(1))[0]}`;
+    folder.configure({ 'controller.quorum.bootstrap.servers': `${folder.controller},${other}` });
+    expect(await folder.refusal(command)).toContain('names controllers elsewhere');
   });
 });
 
