@@ -170,11 +170,19 @@ export interface Disk {
 /** Another process holds the lock of a directory. */
 export class LockedError extends Error {
   readonly path: string;
-  /** The process id of the holder, if it is known. */
+  /** The holder's process id; `undefined` if it is not visible here, as in another container. */
   readonly holderPid: number | undefined;
+  /** Whether the holder may have ended: it has no lock of the kernel, and is not visible here. */
+  readonly isInDoubt: boolean;
 
-  constructor(path: string, holderPid: number | undefined) {
-    super(`${path} is locked by ${holderPid === undefined ? 'another process' : `process ${holderPid}`}`);
+  constructor(path: string, holderPid: number | undefined, isInDoubt = false) {
+    super(
+      isInDoubt
+        ? `${path}: a process of another container took this lock, and whether it still runs cannot be seen from ` +
+            'here. Stop every other container that uses the directory; if this file is still there then, remove it'
+        : `${path} is locked by ${holderPid === undefined ? 'another process' : `process ${holderPid}`}`,
+    );
+    this.isInDoubt = isInDoubt;
     this.name = 'LockedError';
     this.path = path;
     this.holderPid = holderPid;

@@ -5,8 +5,10 @@ import { ToolError } from '../../base/tool-error.ts';
 
 /* The errors of commands that cannot start a node on its directories. */
 
-export function inUseError({ path, holderPid }: LockedError): ToolError {
-  const holder = holderPid === undefined ? 'another process' : `process ${holderPid}`;
+export function inUseError({ path, holderPid, isInDoubt, message }: LockedError): ToolError {
+  if (isInDoubt) return new ToolError(message);
+  const holder =
+    holderPid === undefined ? 'a process of another container or machine' : `process ${holderPid}`;
   return new ToolError(`${path}: the directory is in use by ${holder}; stop that one first`);
 }
 

@@ -12,6 +12,7 @@ import {
   QUORUM_STATE_FILE,
   RECOVERY_MARKER,
 } from '../../server/quorum/metadata-log-names.ts';
+import { inUseError } from '../format/storage-errors.ts';
 import { directoriesOf } from '../format/storage-formatter.ts';
 import { endOf, type MetadataCopy, readMetadataCopy, writeMetadataCopy } from './metadata-copy.ts';
 
@@ -42,6 +43,7 @@ export function whileStopped<T>(disk: Disk, config: KafkaConfig, work: () => T):
     return work();
   } catch (error) {
     if (!(error instanceof LockedError)) throw error;
+    if (error.holderPid === undefined) throw inUseError(error);
     throw new ToolError(`node ${config.nodeId} is running, as process ${error.holderPid}: stop it first`);
   } finally {
     for (const lock of locks) lock.release();

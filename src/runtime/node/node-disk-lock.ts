@@ -1,46 +1,43 @@
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { type DiskError, type DiskLock, LockedError } from '../runtime.ts';
+import { KERNEL_LOCKERS, type KernelLocker, listedLock } from './kernel-lock.ts';
+import { type Claim, formatClaim, hadKernelLock, holderOfClaim, ownClaim, readClaim } from './lock-claim.ts';
 
 /*
- * Node has no flock, so the lock file holds a claim: the pid, the process's start time (pids are reused), and a unique
- * token.
+ * The lock of a directory has two parts. The kernel's lock on the file keeps out Apache Kafka and the nodes of other
+ * containers. The claim in the file names the holder, and keeps out the processes that cannot take the kernel's lock:
+ * earlier versions, and nodes on other systems than Linux.
  *
- * A free lock is taken by link(2) of a complete claim file to the lock's name, which fails if the name exists. A dead
- * process's claim is taken over, never removed: the successor links its claim to `<lock>.<token of the dead claim>`,
- * which only one process can do. It then checks that the lock still holds the dead claim, and renames its own over it.
- * So if two processes find the same dead claim, one wins and the other finds the lock held.
- *
- * Apache Kafka locks the same file with fcntl. Node cannot take such a lock, but Linux lists them in /proc/locks.
+ * A dead process's claim is taken over, never removed: the successor links its claim to `<lock>.<token of the dead
+ * claim>`, which only one process can do. It then checks that the lock still holds the dead claim, and puts its own
+ * there. So if two processes find the same dead claim, one wins and the other finds the lock held.
  */
 
-interface Claim {
-  readonly pid: number;
-  /** The start time of the process, in the system's units; '' if unavailable. */
-  readonly startTime: string;
-  readonly token: string;
-}
-
 const ATTEMPTS_MAX = 100;
+/** A holder writes its claim just after it has taken the kernel's lock. A refusal waits so long for its name. */
+const NAME_WAITS_MAX = 20;
+const NAME_WAIT_MS = 10;
 
 /** Takes the lock or throws {@link LockedError}. */
-export function takeLock(path: string): DiskLock {
-  const foreign = lockingProcess(path);
-  if (foreign !== undefined) throw new LockedError(path, foreign);
-
-  const own: Claim = {
-    pid: process.pid,
-    startTime: startTimeOf(process.pid),
-    token: randomBytes(8).toString('hex'),
-  };
-  const draft = `${path}.${own.token}.tmp`;
-  fs.writeFileSync(draft, `${own.pid} ${own.startTime || '-'} ${own.token}\n`, { flag: 'wx', mode: 0o644 });
-  try {
-    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-      if (tryLink(draft, path) || trySucceed(path, draft)) return new HeldLock(path, own.token);
+export function takeLock(path: string, lockers: readonly KernelLocker[] = KERNEL_LOCKERS): DiskLock {
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+    const file = lockFile(path, lockers);
+    if (file === 'held') {
+      const pid = visibleHolder(path);
+      if (pid !== undefined || attempt >= NAME_WAITS_MAX) throw new LockedError(path, pid);
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, NAME_WAIT_MS);
+      continue;
     }
-  } finally {
-    fs.rmSync(draft, { force: true });
+    const fd = file === 'unavailable' ? undefined : file;
+    let lock: DiskLock | undefined;
+    try {
+      const own = ownClaim(fd !== undefined);
+      if (tryClaim(path, own, fd)) lock = new HeldLock(path, own.token, fd);
+    } finally {
+      if (lock === undefined && fd !== undefined) fs.closeSync(fd);
+    }
+    if (lock !== undefined) return lock;
   }
   throw new LockedError(path, undefined);
 }
@@ -48,35 +45,101 @@ export function takeLock(path: string): DiskLock {
 class HeldLock implements DiskLock {
   private readonly path: string;
   private readonly token: string;
+  /** The descriptor with the kernel's lock, until the release. */
+  private fd: number | undefined;
 
-  constructor(path: string, token: string) {
+  constructor(path: string, token: string, fd: number | undefined) {
     this.path = path;
     this.token = token;
+    this.fd = fd;
   }
 
   release(): void {
-    if (readClaim(this.path)?.token === this.token) fs.rmSync(this.path, { force: true });
+    const { fd } = this;
+    this.fd = undefined;
+    try {
+      // The file goes first: after the close it may be the lock of another process.
+      if (readClaim(this.path)?.token === this.token) fs.rmSync(this.path, { force: true });
+    } finally {
+      if (fd !== undefined) fs.closeSync(fd);
+    }
   }
 }
 
-/** Takes over from a dead claim. `false` if the lock changed meanwhile; throws {@link LockedError} if it is held. */
-function trySucceed(path: string, draft: string): boolean {
+/** Creates the file if it is missing, and takes the kernel's lock. Returns the descriptor that has the lock. */
+function lockFile(path: string, lockers: readonly KernelLocker[]): number | 'held' | 'unavailable' {
+  if (lockers.length > 0) {
+    const fd = fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o644);
+    let outcome: ReturnType<KernelLocker> = 'unavailable';
+    try {
+      for (const locker of lockers) if (outcome === 'unavailable') outcome = locker(fd);
+    } finally {
+      if (outcome !== 'taken') fs.closeSync(fd);
+    }
+    if (outcome !== 'unavailable') return outcome === 'taken' ? fd : outcome;
+  }
+  return listedLock(path) === undefined ? 'unavailable' : 'held';
+}
+
+/** The id that the holder of the kernel's lock has in this PID namespace. */
+function visibleHolder(path: string): number | undefined {
+  const claim = readClaim(path);
+  const holder = listedLock(path)?.pid ?? (claim && holderOfClaim(claim));
+  return typeof holder === 'number' ? holder : undefined;
+}
+
+/** Puts `own` into the file. `false` if the lock changed meanwhile; throws {@link LockedError} if it is held. */
+function tryClaim(path: string, own: Claim, fd: number | undefined): boolean {
+  const draft = `${path}.${randomBytes(8).toString('hex')}.tmp`;
+  try {
+    fs.writeFileSync(draft, formatClaim(own), { flag: 'wx', mode: 0o644 });
+    return (fd === undefined && tryLink(draft, path)) || trySucceed(path, draft, fd);
+  } finally {
+    fs.rmSync(draft, { force: true });
+  }
+}
+
+/** Takes over from a dead claim, or from a file without a claim. */
+function trySucceed(path: string, draft: string, fd: number | undefined): boolean {
+  const refuseUnlessDead = (claim: Claim, file: string): void => {
+    const holder = fd !== undefined && hadKernelLock(claim) ? 'ended' : holderOfClaim(claim);
+    if (holder === 'unknown') throw new LockedError(file, undefined, true);
+    if (holder !== 'ended') throw new LockedError(path, holder);
+  };
   const dead = readClaim(path);
   if (dead === undefined) return false;
-  if (isAlive(dead)) throw new LockedError(path, dead.pid);
+  refuseUnlessDead(dead, path);
 
   // A successor may have died between its two takeover steps. Then its claim is the one to take over.
   const steps = [`${path}.${dead.token}`];
   while (!tryLink(draft, steps.at(-1)!)) {
     const successor = readClaim(steps.at(-1)!);
     if (successor === undefined) return false;
-    if (isAlive(successor)) throw new LockedError(path, successor.pid);
+    refuseUnlessDead(successor, steps.at(-1)!);
     steps.push(`${path}.${successor.token}`);
   }
-  const unchanged = readClaim(path)?.token === dead.token;
-  if (unchanged) fs.renameSync(draft, path);
-  for (const step of unchanged ? steps : [steps.at(-1)!]) fs.rmSync(step, { force: true });
-  return unchanged;
+  let isTaken = false;
+  try {
+    isTaken = readClaim(path)?.token === dead.token && replaceClaim(path, draft, fd);
+  } finally {
+    for (const step of isTaken ? steps : [steps.at(-1)!]) fs.rmSync(step, { force: true });
+  }
+  return isTaken;
+}
+
+/** `false` if the file that `fd` has locked is no longer at `path`: its last holder removed it after the open. */
+function replaceClaim(path: string, draft: string, fd: number | undefined): boolean {
+  if (fd === undefined) {
+    fs.renameSync(draft, path);
+    return true;
+  }
+  const named = fs.statSync(path, { bigint: true, throwIfNoEntry: false });
+  if (named?.ino !== fs.fstatSync(fd, { bigint: true }).ino) return false;
+  // The kernel's lock belongs to this file, so the claim is written in place.
+  const claim = fs.readFileSync(draft);
+  fs.writeSync(fd, claim, 0, claim.length, 0);
+  fs.ftruncateSync(fd, claim.length);
+  return true;
 }
 
 function tryLink(from: string, to: string): boolean {
@@ -99,80 +162,5 @@ function tryCopy(from: string, to: string): boolean {
   } catch (error) {
     if ((error as DiskError).code === 'EEXIST') return false;
     throw error;
-  }
-}
-
-/**
- * Reads the claim in the file; `undefined` if there is no file. A file without a claim (Kafka's is empty) counts as the
- * claim of a dead process.
- */
-function readClaim(path: string): Claim | undefined {
-  let text: string;
-  try {
-    text = fs.readFileSync(path, 'latin1');
-  } catch (error) {
-    if ((error as DiskError).code === 'ENOENT') return undefined;
-    throw error;
-  }
-  const [, pid, startTime, token] = /^(\d{1,10}) (\S{1,40}) ([0-9a-f]{16})\n$/.exec(text) ?? [];
-  if (pid === undefined) return { pid: 0, startTime: '', token: 'none' };
-  return { pid: Number(pid), startTime: startTime === '-' ? '' : startTime!, token: token! };
-}
-
-function isAlive(claim: Claim): boolean {
-  if (claim.pid === 0) return false;
-  try {
-    process.kill(claim.pid, 0);
-  } catch (error) {
-    // EPERM: the process exists and belongs to another user.
-    if ((error as DiskError).code !== 'EPERM') return false;
-  }
-  const startTime = startTimeOf(claim.pid);
-  return startTime === '' || claim.startTime === '' || startTime === claim.startTime;
-}
-
-/** Field 22 of /proc/PID/stat, in clock ticks since boot, together with the boot id. */
-function startTimeOf(pid: number): string {
-  try {
-    const stat = fs.readFileSync(`/proc/${pid}/stat`, 'latin1');
-    // The second field is the name of the program in parentheses and may hold anything.
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    const boot = fs.readFileSync('/proc/sys/kernel/random/boot_id', 'latin1').slice(0, 8);
-    // A zombie has exited and only waits to be reaped.
-    if (fields[0] === 'Z') return 'ended';
-    return `${fields[19]}@${boot}`;
-  } catch {
-    return '';
-  }
-}
-
-/** The process that holds an fcntl lock on the file, where the system lists them. */
-function lockingProcess(path: string): number | undefined {
-  const stat = fs.statSync(path, { throwIfNoEntry: false });
-  if (stat === undefined) return undefined;
-  let table: string;
-  try {
-    table = fs.readFileSync('/proc/locks', 'latin1');
-  } catch {
-    return undefined;
-  }
-  for (const line of table.split('\n')) {
-    const found = /POSIX .* (\d+) [0-9a-f]+:[0-9a-f]+:(\d+) /.exec(line);
-    if (found !== null && Number(found[2]) === stat.ino && hasOpen(Number(found[1]), stat))
-      return Number(found[1]);
-  }
-  return undefined;
-}
-
-/** Whether the process has the file open; also true if it cannot be asked. Inode numbers repeat across file systems. */
-function hasOpen(pid: number, stat: fs.Stats): boolean {
-  try {
-    for (const fd of fs.readdirSync(`/proc/${pid}/fd`)) {
-      const open = fs.statSync(`/proc/${pid}/fd/${fd}`, { throwIfNoEntry: false });
-      if (open !== undefined && open.ino === stat.ino && open.dev === stat.dev) return true;
-    }
-    return false;
-  } catch {
-    return true;
   }
 }

@@ -120,10 +120,11 @@ async function prepareStorage(
 async function warnOfHost(context: ToolContext, logger: Logger, first: SupervisedNode): Promise<void> {
   if (!first.config.processRoles.has('broker')) return;
   if (context.runtime.disk.statSync(metadataDirectoryOf(first.config, 1)) === undefined) return;
-  const { formattedNodes, hasReplicas, processOf } = await import('../../../nodes/host/host-nodes.ts');
+  const { formattedNodes, hasReplicas } = await import('../../../nodes/host/host-nodes.ts');
+  const { isInUse } = await import('../../../nodes/lock-holders.ts');
   const brokers = formattedNodes(context, { config: first.path, override: first.overrides })
     .filter(node => node.config.nodeId !== first.config.nodeId)
-    .filter(node => hasReplicas(context, node) && processOf(context, node) === undefined)
+    .filter(node => hasReplicas(context, node) && !isInUse(context, node.config.metadataLogDir))
     .map(({ config }) => config.nodeId);
   if (brokers.length === 0) return;
   logger.warn('other brokers of this host are not started, and their replicas are offline', {

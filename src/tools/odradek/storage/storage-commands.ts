@@ -8,6 +8,8 @@ import {
   formatStorage,
   type InitialVoters,
 } from '../../../nodes/format/storage-formatter.ts';
+import { inUseError } from '../../../nodes/format/storage-errors.ts';
+import { LockedError } from '../../../runtime/runtime.ts';
 import { loadConfig } from '../../../nodes/configuration-files.ts';
 import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
@@ -241,6 +243,6 @@ function attempt<T>(action: () => T): T {
   } catch (error) {
     if (error instanceof FormatError || error instanceof MetaPropertiesError)
       throw new ToolError(error.message);
-    throw error;
+    throw error instanceof LockedError ? inUseError(error) : error;
   }
 }

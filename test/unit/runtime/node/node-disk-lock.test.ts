@@ -3,6 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { type KernelLocker, lockWithKoffi } from '../../../../src/runtime/node/kernel-lock.ts';
 import { takeLock } from '../../../../src/runtime/node/node-disk-lock.ts';
 import { LockedError } from '../../../../src/runtime/runtime.ts';
 
@@ -101,6 +102,53 @@ describe('the lock of a directory', () => {
     writeFileSync(path, `${process.pid} - 0123456789abcdef\n`);
     lock.release();
     expect(existsSync(path)).toBe(true);
+  });
+});
+
+describe.runIf(process.platform === 'linux')('the lock of the kernel', () => {
+  test('holds whatever the claim in the file says, and then names no process', () => {
+    const lock = takeLock(path);
+    writeFileSync(path, `${deadPid()} - aaaaaaaaaaaaaaaa\n`);
+    expect(holderOf(path)).toBeUndefined();
+    lock.release();
+    expect(holderOf(path)).toBe('free');
+  });
+
+  test('decides alone about the claim of a holder that had it', () => {
+    const lock = takeLock(path);
+    const claim = readFileSync(path);
+    lock.release();
+    writeFileSync(path, claim);
+    expect(holderOf(path)).toBe('free');
+  });
+
+  test('counts only on the file that has the name: the last holder may remove it after the open', () => {
+    const first = takeLock(path);
+    let calls = 0;
+    const late: KernelLocker = fd => {
+      if (calls++ === 0) {
+        first.release();
+        writeFileSync(path, '');
+      }
+      return lockWithKoffi(fd);
+    };
+    const second = takeLock(path, [late]);
+    expect(holderOf(path)).toBe(process.pid);
+    second.release();
+  });
+
+  test('and a claim without it keep each other out', () => {
+    const unavailable: KernelLocker[] = [() => 'unavailable'];
+    for (const [first, second] of [
+      [undefined, unavailable],
+      [unavailable, undefined],
+      [[], unavailable],
+    ]) {
+      const lock = takeLock(path, first);
+      expect(() => takeLock(path, second)).toThrow(`locked by process ${process.pid}`);
+      lock.release();
+      expect(readdirSync(directory)).toEqual([]);
+    }
   });
 });
 

@@ -1,0 +1,114 @@
+import { spawnSync } from 'node:child_process';
+import * as fs from 'node:fs';
+import { createRequire } from 'node:module';
+import { constants } from 'node:os';
+
+/*
+ * Linux's lock of an open file description: `fcntl(F_OFD_SETLK)`. It conflicts with the `fcntl` lock that Apache Kafka
+ * takes, holds across containers, and ends when the description is closed, also by a crash. Unlike Apache Kafka's lock
+ * it survives the close of another descriptor of the same file.
+ *
+ * Node lacks the call. The optional package `koffi` makes it, or else a short child process that inherits the
+ * descriptor: the lock belongs to the description, so it stays with this process when the child has ended.
+ */
+
+/** `unavailable`: the system, the file system or this installation cannot take the lock. */
+export type LockOutcome = 'taken' | 'held' | 'unavailable';
+
+/** Tries to lock the whole file of a descriptor that is open for writing. It never waits for the holder. */
+export type KernelLocker = (fd: number) => LockOutcome;
+
+const F_OFD_SETLK = 37;
+const F_WRLCK = 1;
+const { EAGAIN, EACCES } = constants.errno;
+/** The exit code of a child that found the lock held. */
+const HELD_CODE = 75;
+const CHILD_MS_MAX = 10_000;
+
+interface Koffi {
+  load(library: null): { func(declaration: string): (...values: unknown[]) => number };
+  errno(): number;
+}
+
+export const lockWithKoffi: KernelLocker = fd => {
+  // `struct flock` begins with the type. Zeros in all other fields mean the whole file.
+  const request = new Int16Array(32).fill(F_WRLCK, 0, 1);
+  try {
+    const koffi = createRequire(import.meta.url)('koffi') as Koffi;
+    if (koffi.load(null).func('int fcntl(int, int, void *)')(fd, F_OFD_SETLK, request) === 0) return 'taken';
+    return [EAGAIN, EACCES].includes(koffi.errno()) ? 'held' : 'unavailable';
+  } catch {
+    return 'unavailable';
+  }
+};
+
+function lockWithProgram(program: string, ...args: string[]): KernelLocker {
+  return fd => {
+    const { status } = spawnSync(program, args, {
+      stdio: ['ignore', 'ignore', 'ignore', fd],
+      timeout: CHILD_MS_MAX,
+    });
+    if (status === 0) return 'taken';
+    return status === HELD_CODE ? 'held' : 'unavailable';
+  };
+}
+
+export const lockWithPerl = lockWithProgram(
+  'perl',
+  '-e',
+  `open(F, '+<&=', 3) or exit 1; $request = pack('s x62', ${F_WRLCK});
+exit 0 if fcntl(F, ${F_OFD_SETLK}, $request); exit($! == ${EAGAIN} || $! == ${EACCES} ? ${HELD_CODE} : 1)`,
+);
+
+export const lockWithPython = lockWithProgram(
+  'python3',
+  '-ISc',
+  `import fcntl, struct, sys
+try: fcntl.fcntl(3, ${F_OFD_SETLK}, struct.pack('h62x', ${F_WRLCK}))
+except OSError as error: sys.exit(${HELD_CODE} if error.errno in (${EAGAIN}, ${EACCES}) else 1)`,
+);
+
+/** The ways to take the lock on this system, the quickest first. */
+export const KERNEL_LOCKERS: readonly KernelLocker[] =
+  process.platform === 'linux' ? [lockWithKoffi, lockWithPerl, lockWithPython] : [];
+
+/**
+ * Looks for a lock on the file in Linux's `/proc/locks`. The list has the locks of all open file descriptions, without
+ * their processes, and Apache Kafka's lock only if its process is visible in this PID namespace.
+ */
+export function listedLock(path: string): { readonly pid: number | undefined } | undefined {
+  const stat = fs.statSync(path, { throwIfNoEntry: false });
+  if (stat === undefined) return undefined;
+  let table: string;
+  try {
+    table = fs.readFileSync('/proc/locks', 'latin1');
+  } catch {
+    return undefined;
+  }
+  const lines = table.matchAll(/^\d+: (POSIX|OFDLCK) .* (-?\d+) ([0-9a-f]+):([0-9a-f]+):(\d+) /gm);
+  for (const [, kind, pid, major, minor, inode] of lines) {
+    if (Number(inode) !== stat.ino) continue;
+    if (kind === 'POSIX' && hasOpen(Number(pid), stat)) return { pid: Number(pid) };
+    if (kind === 'OFDLCK' && deviceOf(major!, minor!) === stat.dev) return { pid: undefined };
+  }
+  return undefined;
+}
+
+/** Joins the two hexadecimal parts of a device number as `stat` does. */
+function deviceOf(major: string, minor: string): number {
+  const low = Number.parseInt(minor, 16);
+  return (low >>> 8) * 2 ** 20 + Number.parseInt(major, 16) * 256 + (low & 0xff);
+}
+
+/** Whether the process has the file open; also true if it cannot be asked. Inode numbers repeat across file systems. */
+function hasOpen(pid: number, stat: fs.Stats): boolean {
+  try {
+    for (const fd of fs.readdirSync(`/proc/${pid}/fd`)) {
+      const open = fs.statSync(`/proc/${pid}/fd/${fd}`, { throwIfNoEntry: false });
+      if (open !== undefined && open.ino === stat.ino && open.dev === stat.dev) return true;
+    }
+    return false;
+  } catch {
+    return true;
+  }
+}
