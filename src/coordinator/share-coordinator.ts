@@ -201,7 +201,12 @@ export class ShareCoordinator implements ShareStatePersister {
       return { ...failedPartition(api, partition, Errors.NONE, null), ...answer };
     } catch (error) {
       const code = errorCodeOf(error);
-      return failedPartition(api, partition, code, errorName(code));
+      return failedPartition(
+        api,
+        partition,
+        code,
+        error instanceof KafkaError ? error.message : errorName(code),
+      );
     }
   }
 }

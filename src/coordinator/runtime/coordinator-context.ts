@@ -7,7 +7,7 @@ import { Errors, KafkaError } from '../../protocol/errors.ts';
 import type { Runtime, Timer } from '../../runtime/runtime.ts';
 import type { TransactionMarker } from '../../record/transaction-marker.ts';
 import type { VerifiedTransaction } from './coordinator-batch.ts';
-import { coordinatorErrorCode, coordinatorErrorOf } from './coordinator-errors.ts';
+import { coordinatorErrorCode, coordinatorErrorOf, coordinatorReasonOf } from './coordinator-errors.ts';
 import { CoordinatorLog, type LogOwner } from './coordinator-log.ts';
 import {
   type CoordinatorRecordSerde,
@@ -60,7 +60,7 @@ type ContextOptions<S extends CoordinatorShard<R>, R> = CoordinatorOptions<S, R>
   readonly turns: OperationTurns;
 };
 
-type Complete<T> = (code: number | undefined, response?: T) => void;
+type Complete<T> = (code: number | undefined, response?: T, reason?: string) => void;
 
 /** How long a timer's operation that failed waits for its next attempt, ms. */
 const TIMER_RETRY_MS = 500;
@@ -214,7 +214,7 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
       } catch (error) {
         const code = coordinatorErrorOf(error);
         if (code === Errors.UNKNOWN_SERVER_ERROR) this.onUnexpected('a write operation failed', error);
-        complete(code);
+        complete(code, undefined, coordinatorReasonOf(error));
         return true;
       }
       this.append(result, serialized, complete, transaction);

@@ -1,4 +1,7 @@
-import { Errors, errorCodeOf } from '../../protocol/errors.ts';
+import { Errors, errorCodeOf, KafkaError } from '../../protocol/errors.ts';
+
+/** A reason may quote strings of the request, and must still fit into one string of the answer. */
+const REASON_MAX_LENGTH = 4_000;
 
 /**
  * Maps an error of the coordinator's log to the error for its client. A client that asked about a group cannot act on
@@ -30,4 +33,10 @@ export function coordinatorErrorCode(code: number): number {
 /** Applies {@link coordinatorErrorCode} to a thrown error. */
 export function coordinatorErrorOf(error: unknown): number {
   return coordinatorErrorCode(errorCodeOf(error));
+}
+
+/** The message of a thrown error for the client; `undefined` if the client gets another code than the error's. */
+export function coordinatorReasonOf(error: unknown): string | undefined {
+  const isPassedOn = error instanceof KafkaError && coordinatorErrorCode(error.code) === error.code;
+  return isPassedOn ? error.message.slice(0, REASON_MAX_LENGTH) : undefined;
 }

@@ -5,7 +5,7 @@ import type { Logger } from '../../base/logger.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import type { TransactionMarker } from '../../record/transaction-marker.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
-import { coordinatorErrorOf } from './coordinator-errors.ts';
+import { coordinatorErrorOf, coordinatorReasonOf } from './coordinator-errors.ts';
 import { CoordinatorContext, type CoordinatorOptions } from './coordinator-context.ts';
 import { LoadTurns, loadShard } from './coordinator-loader.ts';
 import type { CoordinatorResult, CoordinatorShard, OperationOutcome } from './coordinator-shard.ts';
@@ -194,7 +194,7 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
         this.active(partition).write(operation, completionOf(resolve, reject), producer);
       });
     } catch (error) {
-      throw new KafkaError(coordinatorErrorOf(error));
+      throw new KafkaError(coordinatorErrorOf(error), coordinatorReasonOf(error));
     }
   }
 
@@ -260,8 +260,8 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
 }
 
 function completionOf<T>(resolve: (response: T) => void, reject: (error: KafkaError) => void) {
-  return (code: number | undefined, response?: T): void => {
+  return (code: number | undefined, response?: T, reason?: string): void => {
     if (code === undefined) resolve(response as T);
-    else reject(new KafkaError(code));
+    else reject(new KafkaError(code, reason));
   };
 }

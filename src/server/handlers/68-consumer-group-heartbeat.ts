@@ -19,7 +19,10 @@ export const consumerGroupHeartbeat = defineHandler({
     rights.require('Read Group', request.groupId);
     const mayDescribe = rights.filter('Describe Topic');
     if (mayDescribe !== undefined && request.subscribedTopicNames?.every(mayDescribe) === false)
-      throw new KafkaError(Errors.TOPIC_AUTHORIZATION_FAILED);
+      throw new KafkaError(
+        Errors.TOPIC_AUTHORIZATION_FAILED,
+        'The subscription has topics that the client is not authorized to describe.',
+      );
     const context = {
       apiVersion,
       clientId: clientId ?? '',

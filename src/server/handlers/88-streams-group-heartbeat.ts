@@ -69,7 +69,10 @@ function checkTopics(
   }
   const mayDescribe = rights.filter('Describe Topic');
   if (mayDescribe !== undefined && ![...names].every(mayDescribe))
-    throw new KafkaError(Errors.TOPIC_AUTHORIZATION_FAILED);
+    throw new KafkaError(
+      Errors.TOPIC_AUTHORIZATION_FAILED,
+      'The topology has topics that the client is not authorized to describe.',
+    );
 }
 
 /** Starts creating the topics in the background. Returns the reason why that fails, if known, for the member's log. */
