@@ -5,11 +5,17 @@ import { ClosedByPeerError } from '../closed-by-peer.ts';
 import type { ConnectOptions, SocketHandlers, TlsPeer, TlsSettings } from '../runtime.ts';
 import { NodeSocket } from './node-socket.ts';
 import { receiveDecrypted } from './receive-decrypted.ts';
+import { Alert, closeWithAlert } from './tls-alert.ts';
 
 /** OpenSSL needs a name for the sessions that clients can resume. */
 const SESSION_CONTEXT = 'odradek';
 
 interface Handshake {
+  readonly below: TcpSocket;
+  /** The secret of the server's records in TLS 1.3, for an alert. */
+  secret?: Buffer;
+  /** The reason why the client's certificate is refused, while the connection closes. */
+  refusal?: Error;
   readonly resolve: (socket: tls.TLSSocket) => void;
   readonly reject: (error: Error) => void;
 }
@@ -32,6 +38,8 @@ class TlsServer {
     });
     // `tls.Server` makes its own context and drops `allowPartialTrustChain`. No option gives it a finished context.
     Object.assign(this.server, { _sharedCreds: context });
+    if (settings.clientAuthentication !== 'none')
+      this.server.on('keylog', (line, socket) => this.keysKnown(line, socket));
     this.server.on('secureConnection', socket => this.secured(socket));
     this.server.on('tlsClientError', (error, socket) => this.failed(error, socket));
   }
@@ -41,13 +49,15 @@ class TlsServer {
     const key = keyOf(socket);
     return new Promise((resolve, reject) => {
       // If TLS closed the connection, `tlsClientError` with the reason comes first.
-      const onClose = (): unknown => setImmediate(() => handshake.reject(new ClosedByPeerError()));
+      const onClose = (): unknown =>
+        setImmediate(() => handshake.reject(handshake.refusal ?? new ClosedByPeerError()));
       const end = (): void => {
         socket.off('close', onClose);
         // A later connection may have the same address and port.
         if (this.handshakes.get(key) === handshake) this.handshakes.delete(key);
       };
       const handshake: Handshake = {
+        below: socket,
         resolve: secured => {
           end();
           resolve(secured);
@@ -63,17 +73,33 @@ class TlsServer {
     });
   }
 
+  /** Prepares for an alert. No other event gives the TLS socket before its handshake ends. */
+  private keysKnown(line: Buffer, socket: tls.TLSSocket): void {
+    // Node would close an untrusted client's connection without an alert; `secured` refuses it instead. OpenSSL has
+    // read the option already, and still refuses a client without a certificate.
+    Object.assign(socket, { _rejectUnauthorized: false });
+    const [label, , secret] = line.toString('latin1').trim().split(' ');
+    if (label !== 'SERVER_TRAFFIC_SECRET_0' || secret === undefined) return;
+    const handshake = this.handshakes.get(keyOf(socket));
+    if (handshake !== undefined) handshake.secret = Buffer.from(secret, 'hex');
+  }
+
   private secured(socket: tls.TLSSocket): void {
     const handshake = this.handshakes.get(keyOf(socket));
-    const isRefused = this.settings.clientAuthentication === 'requested' && !socket.authorized;
-    if (handshake !== undefined && isRefused && socket.getPeerX509Certificate() !== undefined) {
-      handshake.reject(untrusted(socket));
+    if (handshake === undefined) {
       socket.destroy();
-    } else if (handshake === undefined) {
-      socket.destroy();
-    } else {
+    } else if (this.admits(socket)) {
       handshake.resolve(socket);
+    } else {
+      handshake.refusal = untrusted(socket);
+      closeWithAlert(socket, handshake.below, problemOf(socket).alert, handshake.secret);
     }
+  }
+
+  private admits(socket: tls.TLSSocket): boolean {
+    const { clientAuthentication } = this.settings;
+    if (clientAuthentication === 'none' || socket.authorized) return true;
+    return clientAuthentication === 'requested' && socket.getPeerX509Certificate() === undefined;
   }
 
   private failed(error: Error, socket: tls.TLSSocket): void {
@@ -101,25 +127,37 @@ function readable(error: Error): Error {
   return reason === undefined ? error : new Error(reason);
 }
 
-/** Advice for an invalid certificate, by OpenSSL error code. All other codes concern the certificate authority. */
-const REMEDIES: ReadonlyMap<string, string> = new Map([
-  ['CERT_HAS_EXPIRED', 'renew it'],
-  ['CERT_NOT_YET_VALID', 'check the clocks of both machines'],
-  ['INVALID_PURPOSE', 'it is for servers only: issue one for clients (extendedKeyUsage=clientAuth)'],
-]);
+/** The alert for the client of an invalid certificate, and the advice for the log of this node. */
+interface CertificateProblem {
+  readonly alert: number;
+  readonly remedy: string;
+}
 
-/**
- * Node has no way to refuse a certificate with an alert of TLS: it lets each handshake succeed and then closes the
- * connection. The client hears no reason, so the log of this node must say all.
- */
-function untrusted({ authorizationError }: tls.TLSSocket): Error {
-  const code = String(authorizationError);
-  const remedy =
-    REMEDIES.get(code) ??
-    'add the certificate of its authority to ssl.truststore.location, or give the client one of an authority in there';
-  return new Error(
-    `the certificate of the client is not trusted (${code}): ${remedy}. The client is not told this reason`,
-  );
+/** By OpenSSL error code. All other codes concern the certificate authority. */
+const PROBLEMS: ReadonlyMap<string, CertificateProblem> = new Map([
+  ['CERT_HAS_EXPIRED', { alert: Alert.CERTIFICATE_EXPIRED, remedy: 'renew it' }],
+  ['CERT_NOT_YET_VALID', { alert: Alert.BAD_CERTIFICATE, remedy: 'check the clocks of both machines' }],
+  [
+    'INVALID_PURPOSE',
+    {
+      alert: Alert.UNSUPPORTED_CERTIFICATE,
+      remedy: 'it is for servers only: issue one for clients (extendedKeyUsage=clientAuth)',
+    },
+  ],
+]);
+const UNKNOWN_AUTHORITY: CertificateProblem = {
+  alert: Alert.UNKNOWN_CA,
+  remedy:
+    'add the certificate of its authority to ssl.truststore.location, or give the client one of an authority in there',
+};
+
+function problemOf({ authorizationError }: tls.TLSSocket): CertificateProblem {
+  return PROBLEMS.get(String(authorizationError)) ?? UNKNOWN_AUTHORITY;
+}
+
+function untrusted(socket: tls.TLSSocket): Error {
+  const { remedy } = problemOf(socket);
+  return new Error(`the certificate of the client is not trusted (${socket.authorizationError}): ${remedy}`);
 }
 
 function keyOf({ remoteAddress, remotePort }: TcpSocket): string {

@@ -79,7 +79,7 @@ export class TlsHandshakes {
         else if (this.end(socket)) target.secured(principal);
       },
       (error: unknown) => {
-        // Node closes the connection of a client whose certificate is not trusted before it gives the reason.
+        // The connection of a client with an untrusted certificate closes before the reason is given.
         const isRefused = !(error instanceof ClosedByPeerError);
         refuse(error instanceof Error ? error.message : String(error), isRefused);
       },

@@ -226,6 +226,42 @@ describe('a listener with TLS', () => {
       connect(port, settings(own)).catch(() => {});
       await expect(next()).rejects.toThrow(reason);
     });
+
+    describe.each([
+      ['TLSv1.2', 'ECDHE-ECDSA-AES128-GCM-SHA256'],
+      ['TLSv1.3', 'TLS_AES_128_GCM_SHA256'],
+      ['TLSv1.3', 'TLS_AES_256_GCM_SHA384'],
+      ['TLSv1.3', 'TLS_CHACHA20_POLY1305_SHA256'],
+    ] as const)('with %s and %s', (maxVersion, ciphers) => {
+      test.each([
+        ['unknown ca', stranger],
+        ['certificate expired', expired],
+        ['bad certificate', future],
+      ])(
+        'sends the alert "%s", and no session ticket',
+        async (alert, { privateKey: key, certificate: cert }) => {
+          const { port, next } = await listen(() => settings({ clientAuthentication }));
+          const from = tls.connect({
+            host: '127.0.0.1',
+            port,
+            ca: authority.certificate,
+            key,
+            cert,
+            maxVersion,
+            ciphers,
+          });
+          opened.push(from);
+          const sessions: Buffer[] = [];
+          from.on('session', session => sessions.push(session)).resume();
+          from.write('a request');
+          const error = await new Promise(resolve => from.on('error', resolve).on('close', resolve));
+          expect(String(error)).toContain(`alert ${alert}`);
+          expect(sessions).toEqual([]);
+          from.destroy();
+          await expect(next()).rejects.toThrow(/is not trusted/);
+        },
+      );
+    });
   });
 
   test('refuses versions of TLS before 1.2', async () => {
