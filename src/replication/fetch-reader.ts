@@ -168,7 +168,8 @@ export class FetchReader {
     minOneMessage: boolean,
   ): FetchPartitionResult {
     const { clientRack, isolation } = params;
-    const log = clientRack === undefined ? partition.leaderLog() : partition.anyLog();
+    const log =
+      clientRack === undefined ? partition.leaderLog(wanted.currentLeaderEpoch) : partition.anyLog();
     partition.checkLeaderEpoch(wanted.currentLeaderEpoch);
     const preferredReadReplica = this.preferredReadReplica(partition, clientRack, wanted);
     if (preferredReadReplica >= 0) return { ...resultOf(log, undefined, false), preferredReadReplica };
@@ -202,8 +203,7 @@ export class FetchReader {
     const { wanted, isNamed } = target;
     const { fetchOffset, logStartOffset } = wanted;
     target.isNamed = false;
-    const log = partition.leaderLog();
-    partition.checkLeaderEpoch(wanted.currentLeaderEpoch);
+    const log = partition.leaderLog(wanted.currentLeaderEpoch);
     const divergingEpoch = divergence(log, wanted);
     if (divergingEpoch !== undefined) return { ...resultOf(log, undefined, false), divergingEpoch };
     if (fetchOffset < log.localLogStartOffset && fetchOffset >= log.logStartOffset) {

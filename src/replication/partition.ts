@@ -148,9 +148,13 @@ export class Partition implements LogOffsetsListener {
     return low;
   }
 
-  /** The log of a leader. Throws NOT_LEADER_OR_FOLLOWER, or KAFKA_STORAGE_ERROR if its disk has failed. */
-  leaderLog(): UnifiedLog {
+  /**
+   * The log of a leader. Throws NOT_LEADER_OR_FOLLOWER, or KAFKA_STORAGE_ERROR if its disk has failed. A request's
+   * `currentLeaderEpoch` is checked before the role, as in Apache Kafka: see {@link checkLeaderEpoch}.
+   */
+  leaderLog(currentLeaderEpoch: LeaderEpoch = -1): UnifiedLog {
     const log = this.anyLog();
+    this.checkLeaderEpoch(currentLeaderEpoch);
     if (!this.isLeader) {
       throw new KafkaError(
         Errors.NOT_LEADER_OR_FOLLOWER,

@@ -24,6 +24,7 @@ import { type FetchContext, FetchSessions } from './fetch-session.ts';
 import type { TargetRead } from './fetch-target.ts';
 import { Partition } from './partition.ts';
 import type { IsrOwner, PartitionContext } from './partition-context.ts';
+import { PreferredLogDirs } from './preferred-log-dirs.ts';
 import { ReplicaAlterLogDirsManager } from './replica-alter-log-dirs.ts';
 import { ReplicaFetcherManager } from './replica-fetcher-manager.ts';
 import type { ReplicaManagerOptions } from './replication-options.ts';
@@ -100,8 +101,7 @@ export class ReplicaManager {
   readonly traffic = new TopicTraffic();
   /** Moves between log directories. */
   readonly moves: ReplicaAlterLogDirsManager;
-  /** The log directory for each replica that does not exist yet: AlterReplicaLogDirs may arrive first. */
-  private readonly preferredLogDirs = new Map<string, string>();
+  private readonly preferredLogDirs = new PreferredLogDirs();
 
   constructor(
     runtime: Runtime,
@@ -563,8 +563,7 @@ export class ReplicaManager {
         `${partition.name} is in log directory ${assigned}, which does not work: repair its disk and start again`,
       );
     }
-    const preferred = this.preferredLogDirs.get(partition.name);
-    this.preferredLogDirs.delete(partition.name);
+    const preferred = this.preferredLogDirs.take(topicPartition);
     const isUsable = preferred !== undefined && logManager.onlineLogDirs.includes(preferred);
     const place = logDir ?? (isUsable ? preferred : undefined);
     const log = logManager.getOrCreateLog(topicPartition, topicId, config, place);
@@ -594,9 +593,7 @@ export class ReplicaManager {
     const { topic, partition: index } = topicPartition;
     const isHere = this.partition(topic, index) !== undefined;
     this.logManager.futures.checkDestination(topicPartition, logDir);
-    if (!isHere && this.options.metadata().topics.partition(topic, index) !== undefined) {
-      this.preferredLogDirs.set(topicPartitionKey(topicPartition), logDir);
-    }
+    if (!isHere) this.preferredLogDirs.remember(topicPartition, logDir);
     this.moves.alter(this.partitionOrThrow(topicPartition), logDir);
   }
 

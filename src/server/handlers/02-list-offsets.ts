@@ -144,7 +144,10 @@ async function listOne(
       );
     }
     const partition = broker.replicaManager.partitionOrThrow({ topic, partition: wanted.partitionIndex });
-    const log = request.replicaId === DEBUGGING_CONSUMER ? partition.anyLog() : partition.leaderLog();
+    const log =
+      request.replicaId === DEBUGGING_CONSUMER
+        ? partition.anyLog()
+        : partition.leaderLog(wanted.currentLeaderEpoch);
     partition.checkLeaderEpoch(wanted.currentLeaderEpoch);
     if (context.apiVersion === 0) {
       return { ...NONE, oldStyleOffsets: segmentStarts(log, timestamp, wanted.maxNumOffsets) };

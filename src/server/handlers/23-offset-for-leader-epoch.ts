@@ -51,8 +51,7 @@ function endOffsetOf(
 ) {
   try {
     const partition = broker.replicaManager.partitionOrThrow({ topic, partition: index });
-    const log = partition.leaderLog();
-    partition.checkLeaderEpoch(currentLeaderEpoch);
+    const log = partition.leaderLog(currentLeaderEpoch);
     const end = log.endOffsetForEpoch(leaderEpoch);
     if (end === undefined) return { errorCode: Errors.NONE, leaderEpoch: -1, endOffset: -1 };
     return { errorCode: Errors.NONE, leaderEpoch: end.leaderEpoch, endOffset: end.offset };

@@ -209,6 +209,17 @@ describe('AlterReplicaLogDirs', () => {
     expect(broker.log.logDirectory).toBe('/a');
   });
 
+  it('makes a replica where it was wanted before its partition existed', async () => {
+    const cluster = await clusterOf([1], 1);
+    const broker = cluster.broker(1);
+    const later = { topic: TOPIC, partition: 1 };
+    expect(alter(broker, '/c', later)).toBe(Errors.UNKNOWN_TOPIC_OR_PARTITION);
+    const [first] = cluster.partitions;
+    cluster.partitions = [first!, { ...first!, directories: ['AAAAAAAAAAAAAAAAAAAAAA'] }];
+    await cluster.publish();
+    expect(broker.replicaManager.partition(TOPIC, 1)!.log!.logDirectory).toBe('/c');
+  });
+
   it('answers with the codes of Kafka, and makes a replica that comes later where it was wanted', async () => {
     const cluster = await clusterOf([1, 2], 1);
     const broker = cluster.broker(1);

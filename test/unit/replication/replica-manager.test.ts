@@ -265,6 +265,21 @@ describe('the replica manager', () => {
     expect([4, 5, 6, -1].map(code)).toEqual([Errors.FENCED_LEADER_EPOCH, 0, Errors.UNKNOWN_LEADER_EPOCH, 0]);
   });
 
+  it('as a follower, tells a reader of another leader epoch so before it says that it does not lead (R7)', () => {
+    const followed = { replicas: [OTHER, BROKER], directories: [ZERO_UUID, ZERO_UUID], leader: OTHER };
+    replicaManager.applyTopics([topic([registration({ ...followed, leaderEpoch: 5 })])], []);
+    for (const replicaId of [CONSUMER, OTHER]) {
+      const code = (currentLeaderEpoch: number) =>
+        fetch({ maxWaitMs: 0, replicaId }, from(0, { currentLeaderEpoch })).results![0]!.errorCode;
+      expect([4, 5, 6, -1].map(code)).toEqual([
+        Errors.FENCED_LEADER_EPOCH,
+        Errors.NOT_LEADER_OR_FOLLOWER,
+        Errors.UNKNOWN_LEADER_EPOCH,
+        Errors.NOT_LEADER_OR_FOLLOWER,
+      ]);
+    }
+  });
+
   it('tells a reader whose last epoch is not ours where its log parts from ours', () => {
     replicaManager.applyTopics([topic([registration({ leaderEpoch: 3 })])], []);
     append(batch(10));
