@@ -1,4 +1,6 @@
+import { FeatureName } from '../../metadata/features.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
+import { metadataVersionSupports } from '../../metadata/metadata-version.ts';
 import { Errors } from '../../protocol/errors.ts';
 import {
   DescribeClusterRequest,
@@ -35,6 +37,21 @@ export const describeCluster = defineNodeHandler({
       };
     }
     const image = node.metadata();
+    // Before the metadata is read its version is unknown, and the client should try again.
+    const level = image.features.finalizedVersions.get(FeatureName.METADATA_VERSION);
+    if (
+      listenerKind === 'controller' &&
+      level !== undefined &&
+      !metadataVersionSupports.controllerRegistration(level)
+    ) {
+      return {
+        errorCode: Errors.UNSUPPORTED_VERSION,
+        errorMessage:
+          'Direct-to-controller communication needs metadata.version 3.7-IV0 or later: connect to a broker (bootstrap.servers), or upgrade metadata.version',
+        // A starting node asks controllers for their cluster id.
+        clusterId: node.clusterId,
+      };
+    }
     const brokers =
       listenerKind === 'broker'
         ? brokersOf(image, context, node, request.includeFencedBrokers)

@@ -32,12 +32,13 @@ async function request(
   version: number,
   body: Input<typeof DescribeClusterRequest> = {},
   kind: 'broker' | 'controller' = 'broker',
+  metadata = image,
 ) {
   const quorum = { leaderAndEpoch: () => ({ leaderId: 7, epoch: 1 }) } as unknown as QuorumAccess;
   const services = {
     runtime: { random: { below: () => 0 } },
     config: { advertisesDialledAddress },
-    metadata: () => image,
+    metadata: () => metadata,
     clusterId: 'cluster',
     nodeId: 1,
     quorum,
@@ -75,6 +76,18 @@ describe('DescribeCluster', () => {
     expect((await request(1, { endpointType: 2 })).errorCode).toBe(Errors.MISMATCHED_ENDPOINT_TYPE);
     expect((await request(1, { endpointType: 9 })).errorCode).toBe(Errors.UNSUPPORTED_ENDPOINT_TYPE);
     expect((await request(0, {}, 'controller')).errorCode).toBe(Errors.INVALID_REQUEST);
+  });
+
+  test('a controller refuses at a metadata version at which controllers do not register', async () => {
+    const at = (featureLevel: number) =>
+      imageOf(metadataRecord('FeatureLevelRecord', { name: 'metadata.version', featureLevel }));
+    expect(await request(1, { endpointType: 2 }, 'controller', at(14))).toMatchObject({
+      errorCode: Errors.UNSUPPORTED_VERSION,
+      errorMessage: expect.stringContaining('3.7-IV0 or later'),
+      clusterId: 'cluster',
+    });
+    expect((await request(1, { endpointType: 2 }, 'controller', at(15))).errorCode).toBe(0);
+    expect((await request(1, {}, 'broker', at(14))).errorCode).toBe(0);
   });
 
   test('a controller endpoint lists controllers and the active one', async () => {
