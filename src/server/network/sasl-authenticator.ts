@@ -39,6 +39,7 @@ type Decode = () => RoutedRequest;
  *  exchange       SaslAuthenticate, not the last one     the mechanism's answer              exchange
  *                 SaslAuthenticate, the last one         the same, lifetime of the session   authenticated
  *                 SaslAuthenticate, refused              SASL_AUTHENTICATION_FAILED          failed
+ *                 ApiVersions, SaslHandshake             ILLEGAL_SASL_STATE                  failed
  *  authenticated  SaslHandshake, if sessions end         the enabled mechanisms              exchange
  *                 any other after the session's end      none                                connection closes
  *                 any other                              as always                           authenticated
@@ -162,6 +163,11 @@ export class SaslAuthenticator {
       request = { ...exchange.handshake, context };
     } else {
       const apiKey = apiKeyOf(frame);
+      if (apiKey === ApiKeys.API_VERSIONS || apiKey === ApiKeys.SASL_HANDSHAKE) {
+        const misplaced = decode();
+        this.record(exchange.mechanism, `${misplaced.handler.name} came in the middle of the login`);
+        return this.fail(misplaced, { errorCode: Errors.ILLEGAL_SASL_STATE });
+      }
       if (apiKey !== ApiKeys.SASL_AUTHENTICATE) {
         const reason = exchange.server.refusal === undefined ? '' : ', which has been refused';
         throw new UnanswerableRequestError(

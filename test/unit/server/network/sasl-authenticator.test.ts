@@ -159,6 +159,22 @@ describe('a connection that has to log in', () => {
     expect([socket.ended, served]).toEqual([true, []]);
   });
 
+  test.each([
+    ['ApiVersions', ApiVersionsRequest, ApiVersionsResponse, {}],
+    ['a second SaslHandshake', SaslHandshakeRequest, SaslHandshakeResponse, { mechanism: 'PLAIN' }],
+  ] as const)(
+    'hears ILLEGAL_SASL_STATE for %s in the middle of the login, and is closed',
+    async (_what, request, response, body) => {
+      shakeHands();
+      socket.receive(requestFrame(request, 1, body));
+      authenticate('\0alice\0secret');
+      socket.receive(beat());
+      await runtime.pass(100);
+      expect(responseBody(response, 1, socket.writes[1]!).errorCode).toBe(Errors.ILLEGAL_SASL_STATE);
+      expect([socket.writes.length, socket.ended, served]).toEqual([2, true, []]);
+    },
+  );
+
   test('hears which mechanisms there are when it asks for another one', async () => {
     socket.receive(requestFrame(SaslHandshakeRequest, 1, { mechanism: 'GSSAPI' }));
     await runtime.pass(100);
