@@ -4,6 +4,7 @@ import type { MetricsRegistry } from '../../base/metrics-registry.ts';
 import type { HostAndPort } from '../../config/listeners.ts';
 import type { HttpResponse, Runtime, ServerSocket } from '../../runtime/runtime.ts';
 import { METRIC_ALIASES } from './metric-aliases.ts';
+import { listeningHost } from '../network/listening-host.ts';
 
 /** The longest time spent writing a page before yielding to the event loop. */
 const TURN_MS = 4;
@@ -50,7 +51,9 @@ export class MetricsListener {
   async listen({ host, port }: HostAndPort): Promise<number> {
     const { httpServer } = this.runtime;
     if (httpServer === undefined) throw new Error('nobody can be answered by HTTP here');
-    this.server = await httpServer.listen({ host, port }, path => this.answer(path));
+    this.server = await httpServer.listen({ host: listeningHost({ host, port }), port }, path =>
+      this.answer(path),
+    );
     this.logger.info('metrics are published', { host, port: this.server.port });
     return this.server.port;
   }

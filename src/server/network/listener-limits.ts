@@ -26,6 +26,7 @@ export function listenerLimits({ disk }: Runtime, config: KafkaConfig): SocketSe
     maxConnectionsPerIp: config.int('max.connections.per.ip'),
     perIpOverrides: config.maxConnectionsPerIpOverrides,
     nodeListeners: new Set([config.interBrokerListenerName, ...config.controllerListenerNames]),
+    listeners: config.listeners,
     backlog: config.isSet('socket.listen.backlog.size') ? config.int('socket.listen.backlog.size') : BACKLOG,
   };
 }

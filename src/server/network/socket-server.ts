@@ -9,6 +9,7 @@ import { ConnectionTurns } from './connection-turns.ts';
 import { type ListenerCounts, newListenerCounts } from './listener-counts.ts';
 import type { ListenerKind } from './request-context.ts';
 import { ConnectionRates, NO_RATE_LIMITS } from '../quotas/connection-rates.ts';
+import { listeningHost } from './listening-host.ts';
 import type { RequestRouter } from './request-router.ts';
 import type { SaslListener } from './sasl-listener.ts';
 import { TlsHandshakes } from './tls-handshakes.ts';
@@ -31,6 +32,8 @@ export interface Endpoint {
 export interface SocketServerOptions extends ConnectionOptions, ConnectionLimitOptions {
   /** `socket.listen.backlog.size`. */
   readonly backlog: number;
+  /** All listeners of the node, for {@link listeningHost}. */
+  readonly listeners?: readonly HostAndPort[];
 }
 
 /** An open endpoint. */
@@ -191,14 +194,20 @@ export class SocketServer {
   async listenToo(listenerName: string, { host, port }: HostAndPort): Promise<ServerSocket> {
     const { endpoint, acceptor, server } = this.listeners.get(listenerName)!;
     this.ownPorts.set(port, server.port);
-    return this.runtime.network.listen({ ...this.optionsOf(endpoint), host, port, isShared: true }, socket =>
-      this.accept(socket, listenerName, acceptor),
+    return this.runtime.network.listen(
+      { ...this.optionsOf({ ...endpoint, host, port }), isShared: true },
+      socket => this.accept(socket, listenerName, acceptor),
     );
   }
 
   private optionsOf({ host, port, tls }: Endpoint): ListenOptions {
-    const { backlog } = this.options;
-    return { host, port, backlog, ...(tls === undefined ? {} : { tls: () => tls.settings() }) };
+    const { backlog, listeners } = this.options;
+    return {
+      host: listeningHost({ host, port }, listeners),
+      port,
+      backlog,
+      ...(tls === undefined ? {} : { tls: () => tls.settings() }),
+    };
   }
 
   /** Starts to serve requests, including requests on connections that were accepted earlier. */
