@@ -1,4 +1,5 @@
 import { fileURLToPath } from 'node:url';
+import { VERSION } from '../../base/version.ts';
 import type { HttpRequest, Runtime, TlsSettings } from '../../runtime/runtime.ts';
 import { readListenerTls } from '../tls/listener-tls.ts';
 
@@ -43,7 +44,8 @@ export async function askServer(
   const { http, clock } = runtime;
   if (http === undefined) throw new Error('this process cannot ask servers by HTTP');
   const { tlsValues } = endpoint;
-  const headers = { accept: 'application/json', ...request.headers };
+  // Firewalls in front of identity providers refuse requests without a User-Agent.
+  const headers = { accept: 'application/json', 'user-agent': `odradek/${VERSION}`, ...request.headers };
   const startMs = clock.monotonicMs();
   let { url, timeoutMs } = endpoint;
   for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {

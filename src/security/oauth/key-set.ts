@@ -1,8 +1,9 @@
-import { createLocalJWKSet, type CompactVerifyGetKey, type JSONWebKeySet } from 'jose';
+import { createLocalJWKSet, type CompactVerifyGetKey } from 'jose';
 import type { Logger } from '../../base/logger.ts';
 import { withoutSecrets } from '../../config/secret-text.ts';
 import type { Runtime, Timer } from '../../runtime/runtime.ts';
 import { askServer, type Endpoint, pathOf, readSmallFile } from './endpoint.ts';
+import { parseKeySet } from './public-keys.ts';
 
 export interface KeySetOptions extends Endpoint {
   /** The interval between key refreshes. */
@@ -133,13 +134,5 @@ export class KeySet {
 
   private modifiedMs(path: string): number | undefined {
     return this.runtime.disk.statSync(path)?.modifiedMs;
-  }
-}
-
-function parseKeySet(text: string): JSONWebKeySet {
-  try {
-    return JSON.parse(text) as JSONWebKeySet;
-  } catch {
-    throw new Error('it is not JSON; a JSON Web Key Set is expected: {"keys": [...]}');
   }
 }

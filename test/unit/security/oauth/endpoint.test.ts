@@ -54,6 +54,12 @@ test.each([301, 302, 303, 307, 308])('a GET follows a redirect with status %i', 
   expect(asked).toEqual(['/a/old', '/a/new']);
 });
 
+test.each(['GET', 'POST'] as const)('a %s names its User-Agent', async method => {
+  const origin = await serve('http');
+  const [[request]] = await Promise.all([once(servers[0]!, 'request'), ask(origin, method)]);
+  expect(request.headers['user-agent']).toMatch(/^odradek\/\d/);
+});
+
 test('a redirect may lead to https, where the trust store applies', async () => {
   const trusted = await serve('https');
   const untrusted = await serve('https', {}, { issuer: new CertificateAuthority('Other') });
