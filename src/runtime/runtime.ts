@@ -23,6 +23,8 @@ export interface Clock {
   wallMs(): number;
   /** Monotonic, ms since some fixed moment, with a fraction. For durations and deadlines. */
   monotonicMs(): number;
+  /** The total time, in ms, that this thread was ready to run and had no core. 0 or left out if it is not known. */
+  coreWaitMs?(): number;
 }
 
 export interface Timer {
@@ -58,6 +60,8 @@ export type OpenMode = 'read' | 'write' | 'create' | 'create-private' | 'existin
 /** An open file. Positions and sizes are bytes. A write writes all bytes or throws. */
 export interface DiskFile {
   readonly path: string;
+  /** Stays the same through writes and renames, and differs for another file. Left out if the system cannot tell. */
+  readonly identity?: string | undefined;
   /** Reads up to `length` bytes at `position` into `target` at `offset`; returns the count, 0 at the end. */
   readSync(target: Buffer, offset: number, length: number, position: number): number;
   read(target: Buffer, offset: number, length: number, position: number): Promise<number>;
@@ -124,6 +128,8 @@ export interface Disk {
   readonly parallelOperations: number;
   openSync(path: string, mode: OpenMode): DiskFile;
   open(path: string, mode: OpenMode): Promise<DiskFile>;
+  /** Whether the process has run out of descriptors, so that files are opened with its spare ones. */
+  lacksDescriptors?(): boolean;
   /** Uninitialized memory for {@link DiskFile.writeUncached}. */
   alignedBuffer?(size: number): Buffer;
   /** Whole content of a small file. */
@@ -383,6 +389,8 @@ export type ExecutorTask = (input: never, effects: TaskEffects) => unknown;
 export interface Executor {
   /** The number of short tasks that keeps the other cores busy. 0 or absent if moving work there gains nothing. */
   readonly parallelTasks?: number;
+  /** The most worker threads. Left out if tasks run in this thread. */
+  readonly threadsMax?: number;
   /**
    * Runs a registered task in a worker (Node) or at a later moment of the same loop (simulator). `input` and output
    * are structured-cloneable; a `SharedArrayBuffer` in them is shared, not copied.

@@ -26,7 +26,7 @@ interface Queue {
  * therefore leaves a partition in a state that it had a moment earlier. After a failure only files are still closed.
  */
 export class DeferredChanges {
-  /** Called for the first change that fails. Its caller has already continued, so the log directory must go offline. */
+  /** Called for the first failure. No caller gets that error, so the log directory must go offline. */
   onFailure: (error: Error) => void = () => {};
   private readonly prefix: string;
   private readonly runInLane: (operation: () => Promise<void>) => Promise<void>;
@@ -40,6 +40,20 @@ export class DeferredChanges {
 
   get isEmpty(): boolean {
     return this.queues.size === 0;
+  }
+
+  /**
+   * Fails the log directory because closing one of its files has reported a lost write. From now on its writes and
+   * fsyncs fail. {@link onFailure} is called in a later step, since the caller may be in the middle of another log.
+   */
+  fail(error: Error): void {
+    if (this.failure !== undefined) return;
+    this.failure = error;
+    void Promise.resolve().then(() => this.onFailure(error));
+  }
+
+  throwIfFailed(): void {
+    if (this.failure !== undefined) throw this.failure;
   }
 
   /** Whether changes are pending in the queue of `path`. */

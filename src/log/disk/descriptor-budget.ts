@@ -34,11 +34,13 @@ export class DescriptorBudget implements NamedFiles, Descriptors {
   readonly disk: NamedFiles;
   readonly holders = new Set<ParkableFile>();
   readonly parked = new Set<ParkableFile>();
+  readonly onCloseError: Descriptors['onCloseError'];
   private readonly maxDescriptors: number;
   /** The changes that run off the event loop. */
   private readonly running = new Set<NameChange>();
 
-  constructor(disk: NamedFiles, maxDescriptors: number) {
+  constructor(disk: NamedFiles, maxDescriptors: number, onCloseError: Descriptors['onCloseError']) {
+    this.onCloseError = onCloseError;
     this.disk = disk;
     this.maxDescriptors = maxDescriptors;
   }

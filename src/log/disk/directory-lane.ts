@@ -177,6 +177,7 @@ export class DirectoryLane {
 
   /** Writes on the event loop, and measures the time. */
   writeNow(file: DiskFile, chunks: readonly Uint8Array[], position: number): void {
+    this.changes.throwIfFailed();
     const startMs = this.clock.monotonicMs();
     file.writeSync(chunks, position);
     for (const chunk of chunks) this.writtenBytes += chunk.length;
@@ -186,6 +187,7 @@ export class DirectoryLane {
   /** Writes off the event loop, and measures the time. */
   write(file: DiskFile, chunks: readonly Uint8Array[], position: number): Promise<void> {
     return this.run(async () => {
+      this.changes.throwIfFailed();
       const startMs = this.clock.monotonicMs();
       await file.write(chunks, position);
       let bytes = 0;

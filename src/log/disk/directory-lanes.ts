@@ -11,6 +11,7 @@ import type {
 import { DescriptorBudget, type NamedFiles } from './descriptor-budget.ts';
 import { DirectoryLane } from './directory-lane.ts';
 import { FileInLane } from './file-in-lane.ts';
+import { sameFile } from './same-file.ts';
 
 /** The last answer to a query of free space, or its error. */
 interface KnownSpace {
@@ -48,7 +49,9 @@ export class DirectoryLanes implements Disk {
     // Reserve one thread, if there are enough, for work that has nothing to do with log directories.
     const limit = Math.max(1, Math.floor((disk.parallelOperations - 1) / Math.max(1, logDirs.length)));
     this.disk = disk;
-    this.files = maxDescriptors === undefined ? disk : new DescriptorBudget(disk, maxDescriptors);
+    const onCloseError = (path: string, error: Error) => this.laneOf(path).changes.fail(error);
+    this.files =
+      maxDescriptors === undefined ? disk : new DescriptorBudget(disk, maxDescriptors, onCloseError);
     this.parallelOperations = disk.parallelOperations;
     this.lanes = logDirs.map(path => ({
       prefix: `${path}/`,
@@ -73,8 +76,9 @@ export class DirectoryLanes implements Disk {
     this.otherLane.close();
   }
 
-  openSync(path: string, mode: OpenMode): DiskFile {
-    return new FileInLane(this.files, this.laneOf(path), path, mode);
+  /** With `identity`, the open fails with ESTALE if `path` names another file by now. */
+  openSync(path: string, mode: OpenMode, identity?: string): DiskFile {
+    return new FileInLane(this.files, this.laneOf(path), path, mode, identity);
   }
 
   async open(path: string, mode: OpenMode): Promise<DiskFile> {
@@ -164,6 +168,7 @@ export class DirectoryLanes implements Disk {
 
   syncDirectorySync(path: string): void {
     this.laneOf(path).checkNoChanges(path);
+    this.laneOf(path).changes.throwIfFailed();
     this.disk.syncDirectorySync(path);
   }
 
@@ -210,6 +215,12 @@ export class DirectoryLanes implements Disk {
     const lane = this.laneOf(path);
     return lane.afterChanges(path, () => lane.run(operation));
   }
+}
+
+/** Opens the existing file at `path`, which had `identity` when it was last open. See {@link sameFile}. */
+export function reopen(disk: Disk, path: string, identity: string | undefined): DiskFile {
+  if (disk instanceof DirectoryLanes) return disk.openSync(path, 'existing', identity);
+  return sameFile(disk.openSync(path, 'existing'), identity);
 }
 
 /** Whether the event loop must stay away from the file at `path`, because `disk` defers the changes there. */

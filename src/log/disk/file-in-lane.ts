@@ -5,6 +5,7 @@ import type { DeferredChange } from './deferred-changes.ts';
 import type { NamedFiles } from './descriptor-budget.ts';
 import type { DirectoryLane } from './directory-lane.ts';
 import { isNoRoom } from './log-dir-space.ts';
+import { sameFile } from './same-file.ts';
 
 /** A file of `DirectoryLanes`. While its lane defers changes, opening, writing, truncating and closing are deferred. */
 export class FileInLane implements DiskFile {
@@ -16,25 +17,30 @@ export class FileInLane implements DiskFile {
   private opening: DeferredChange | undefined;
   private openError: unknown;
 
-  constructor(disk: NamedFiles, lane: DirectoryLane, path: string, mode: OpenMode) {
+  /** With `identity`, the open fails if `path` names another file by now. */
+  constructor(disk: NamedFiles, lane: DirectoryLane, path: string, mode: OpenMode, identity?: string) {
     this.path = path;
     this.disk = disk;
     this.lane = lane;
     if (this.isDeferring) {
-      this.opening = { kind: 'open', path, run: () => this.open(mode) };
+      this.opening = { kind: 'open', path, run: () => this.open(mode, identity) };
       lane.changes.add(this.opening);
     } else {
-      this.file = lane.timed(() => disk.openSync(path, mode));
+      this.file = lane.timed(() => sameFile(disk.openSync(path, mode), identity));
     }
+  }
+
+  get identity(): string | undefined {
+    return this.file?.identity;
   }
 
   get isDeferring(): boolean {
     return this.lane.defers(this.path);
   }
 
-  private async open(mode: OpenMode): Promise<void> {
+  private async open(mode: OpenMode, identity: string | undefined): Promise<void> {
     try {
-      this.file = await this.disk.open(this.path, mode);
+      this.file = sameFile(await this.disk.open(this.path, mode), identity);
     } catch (error) {
       this.openError = error;
       // If an existing file cannot be opened, the operation that needs it gets the error. A failed creation is a failed
@@ -123,20 +129,33 @@ export class FileInLane implements DiskFile {
 
   syncSync(): void {
     this.lane.checkNoChanges(this.path);
+    this.lane.changes.throwIfFailed();
     this.opened.syncSync();
   }
 
   sync(): Promise<void> {
-    return this.inOrder(() => this.opened.sync());
+    return this.inOrder(async () => {
+      await this.opened.sync();
+      // A write that was lost when the file was parked is not reported again by the fsync.
+      this.lane.changes.throwIfFailed();
+    });
   }
 
+  /** Never throws: an error takes the directory of this file offline, whichever log has caused the call. */
   closeSync(): void {
     const change = { kind: 'close', path: this.path, run: async () => this.file?.close() } as const;
-    this.lane.change(change, () => this.file?.closeSync());
+    try {
+      this.lane.change(change, () => this.file?.closeSync());
+    } catch (error) {
+      this.lane.changes.fail(error as Error);
+    }
   }
 
   close(): Promise<void> {
-    return this.inOrder(async () => this.file?.close());
+    return this.inOrder(async () => this.file?.close()).catch((error: Error) => {
+      this.lane.changes.fail(error);
+      throw error;
+    });
   }
 
   private inOrder<Value>(operation: () => Promise<Value>): Promise<Value> {

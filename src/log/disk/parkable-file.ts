@@ -1,4 +1,5 @@
 import type { Disk, DiskFile, OpenMode } from '../../runtime/runtime.ts';
+import { sameFile } from './same-file.ts';
 
 /** The part of a `DescriptorBudget` that its files use. */
 export interface Descriptors {
@@ -8,6 +9,8 @@ export interface Descriptors {
   readonly parked: Set<ParkableFile>;
   /** Parks files until one more can have a descriptor, or none is idle. */
   makeRoom(): void;
+  /** Called when parking the file at `path` has reported a lost write. */
+  onCloseError(path: string, error: Error): void;
 }
 
 const CLOSED = Object.assign(new Error('EBADF: a file of a log is used after it was closed'), {
@@ -19,6 +22,7 @@ export class ParkableFile implements DiskFile {
   readonly path: string;
   /** {@link path} after the renames since the file was opened. */
   pathNow: string;
+  identity: string | undefined;
   isOpening = false;
   private readonly descriptors: Descriptors;
   private mode: OpenMode;
@@ -38,7 +42,8 @@ export class ParkableFile implements DiskFile {
   openSync(): DiskFile {
     const { descriptors } = this;
     descriptors.makeRoom();
-    this.file = descriptors.disk.openSync(this.pathNow, this.mode);
+    this.file = sameFile(descriptors.disk.openSync(this.pathNow, this.mode), this.identity);
+    this.identity ??= this.file.identity;
     descriptors.parked.delete(this);
     descriptors.holders.add(this);
     return this.file;
@@ -51,6 +56,7 @@ export class ParkableFile implements DiskFile {
     this.isOpening = true;
     try {
       this.file = await descriptors.disk.open(this.pathNow, this.mode);
+      this.identity = this.file.identity;
     } catch (error) {
       descriptors.holders.delete(this);
       throw error;
@@ -71,6 +77,7 @@ export class ParkableFile implements DiskFile {
     } catch (error) {
       // A network file system may report a lost write here. That is an error of this file, not of the one that opens.
       this.release(error as Error);
+      descriptors.onCloseError(this.pathNow, error as Error);
     }
   }
 

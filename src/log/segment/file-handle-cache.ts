@@ -1,7 +1,8 @@
 import { invariant } from '../../base/assert.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import type { Disk, DiskFile } from '../../runtime/runtime.ts';
-import { hasDeferredChanges, isSlowAt } from '../disk/directory-lanes.ts';
+import { hasDeferredChanges, isSlowAt, reopen } from '../disk/directory-lanes.ts';
+import { DELETED_SUFFIX } from '../log-file-names.ts';
 
 /**
  * Keeps at most `maxOpenFiles` files of all logs open, so that a broker with 10,000 partitions runs with `ulimit -n
@@ -10,11 +11,17 @@ import { hasDeferredChanges, isSlowAt } from '../disk/directory-lanes.ts';
  */
 export class FileHandleCache {
   readonly disk: Disk;
+  readonly onCloseError: (error: Error) => void;
   private readonly maxOpenFiles: number;
   private readonly open: LogFile[] = [];
   private hand = 0;
 
-  constructor(disk: Disk, maxOpenFiles: number) {
+  /**
+   * `DirectoryLanes` gives an error of close() to the log directory of the file. With another `disk` all files must
+   * belong to one owner: `onCloseError` gets the error, and the call that has caused the close throws it.
+   */
+  constructor(disk: Disk, maxOpenFiles: number, onCloseError: (error: Error) => void = () => {}) {
+    this.onCloseError = onCloseError;
     this.disk = disk;
     this.maxOpenFiles = Math.max(1, maxOpenFiles);
   }
@@ -57,6 +64,8 @@ export class LogFile {
   private pathNow: string;
   private existsNow: boolean;
   private handle: DiskFile | undefined;
+  /** The identity of the file when it was last open. */
+  private identity: string | undefined;
   private pins = 0;
   private closeWhenUnpinned = false;
   /** Why the file must not be opened again: its path may name a file of another segment or log by now. */
@@ -106,8 +115,13 @@ export class LogFile {
     if (this.end === 'removed')
       throw Object.assign(new Error(`ENOENT: ${this.pathNow} was removed`), { code: 'ENOENT' });
     this.handles.add(this);
+    const { disk } = this.handles;
+    // The broker itself replaces a `.deleted` file, when it compacts the same offsets again.
+    const identity = this.pathNow.endsWith(DELETED_SUFFIX) ? undefined : this.identity;
     try {
-      this.handle = this.handles.disk.openSync(this.pathNow, this.existsNow ? 'existing' : 'write');
+      this.handle = this.existsNow
+        ? reopen(disk, this.pathNow, identity)
+        : disk.openSync(this.pathNow, 'write');
     } catch (error) {
       this.handles.remove(this);
       throw error;
@@ -139,7 +153,13 @@ export class LogFile {
     const { handle } = this;
     this.handle = undefined;
     this.handles.remove(this);
-    handle.closeSync();
+    this.identity = handle.identity ?? this.identity;
+    try {
+      handle.closeSync();
+    } catch (error) {
+      this.handles.onCloseError(error as Error);
+      throw error;
+    }
   }
 
   /** Closes the file for good, because its log has ended. I/O that has begun continues. */

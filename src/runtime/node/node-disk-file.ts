@@ -14,12 +14,14 @@ const LOCAL_FILE_SYSTEMS = [0xef53, 0x5846_5342];
  */
 export class NodeDiskFile implements DiskFile {
   readonly path: string;
+  readonly identity: string | undefined;
   private readonly fd: number;
   /** A second descriptor of this file, with O_DIRECT. `undefined` before its first use; `null` if it is not usable. */
   private direct: NodeDiskFile | null | undefined;
 
-  constructor(path: string, fd: number) {
+  constructor(path: string, fd: number, identity?: string) {
     this.path = path;
+    this.identity = identity;
     this.fd = fd;
   }
 
@@ -149,8 +151,11 @@ export class NodeDiskFile implements DiskFile {
   }
 
   closeSync(): void {
-    fs.closeSync(this.fd);
-    this.direct?.closeSync();
+    try {
+      fs.closeSync(this.fd);
+    } finally {
+      this.direct?.closeSync();
+    }
   }
 
   close(): Promise<void> {

@@ -1,5 +1,6 @@
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
 import type {
   Disk,
   DiskEntry,
@@ -11,6 +12,7 @@ import type {
   OpenMode,
 } from '../runtime.ts';
 import { takeLock } from './node-disk-lock.ts';
+import { identity, identitySync } from './file-identity.ts';
 import { NodeDiskFile } from './node-disk-file.ts';
 import { pageCache } from './page-cache.ts';
 
@@ -33,16 +35,13 @@ export class NodeDisk implements Disk {
   readonly parallelOperations = poolThreads(process.env.UV_THREADPOOL_SIZE);
 
   openSync(path: string, mode: OpenMode): DiskFile {
-    return new NodeDiskFile(path, fs.openSync(path, OPEN_FLAGS[mode], permissionsOf(mode)));
+    const fd = fs.openSync(path, OPEN_FLAGS[mode], permissionsOf(mode));
+    return new NodeDiskFile(path, fd, identitySync(fd));
   }
 
-  open(path: string, mode: OpenMode): Promise<DiskFile> {
-    return new Promise((resolve, reject) => {
-      fs.open(path, OPEN_FLAGS[mode], permissionsOf(mode), (error, fd) => {
-        if (error === null) resolve(new NodeDiskFile(path, fd));
-        else reject(error);
-      });
-    });
+  async open(path: string, mode: OpenMode): Promise<DiskFile> {
+    const fd = await openDescriptor(path, mode);
+    return new NodeDiskFile(path, fd, await identity(fd));
   }
 
   alignedBuffer(size: number): Buffer {
@@ -163,7 +162,7 @@ export class NodeDisk implements Disk {
 
   async syncDirectory(path: string): Promise<void> {
     if (process.platform === 'win32') return;
-    const directory = await this.open(path, 'read');
+    const directory = new NodeDiskFile(path, await openDescriptor(path, 'read'));
     try {
       await directory.sync();
     } finally {
@@ -182,6 +181,10 @@ export class NodeDisk implements Disk {
   lockSync(path: string): DiskLock {
     return takeLock(path);
   }
+}
+
+function openDescriptor(path: string, mode: OpenMode): Promise<number> {
+  return promisify(fs.open)(path, OPEN_FLAGS[mode], permissionsOf(mode));
 }
 
 function permissionsOf(mode: OpenMode): number {

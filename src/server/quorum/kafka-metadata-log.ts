@@ -108,7 +108,7 @@ export class KafkaMetadataLog implements ReplicatedLog {
       runtime,
       logger,
       disk,
-      handles: new FileHandleCache(disk, MAX_OPEN_FILES),
+      handles: new FileHandleCache(disk, MAX_OPEN_FILES, error => dir.fail(error)),
       indexMemory: new IndexMemory(INDEX_MEMORY_BYTES),
       tailCache: new TailCache(TAIL_CACHE_BYTES, TAIL_CACHE_BYTES),
       writer: new LogWriter(runtime.timers, 'synchronous'),

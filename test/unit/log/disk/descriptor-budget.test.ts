@@ -27,7 +27,7 @@ function textOf(file: DiskFile): string {
 test('an open file stays the same file through parking, renames and removals that overlap', async () => {
   const random = new SimRandom(SEED);
   const folder = newFolder();
-  const budget = new DescriptorBudget(new NodeDisk(), BUDGET);
+  const budget = new DescriptorBudget(new NodeDisk(), BUDGET, () => {});
   const texts = new Map<DiskFile, string>();
   const directory = () => join(folder, random.pick(['a', 'ab', 'b']));
   const name = () => join(directory(), random.pick(['x', 'xy', 'y', 'z']));
@@ -72,7 +72,7 @@ describe('a file keeps its descriptor if its path is in doubt', () => {
     const folder = newFolder();
     const at = (name: string) => join(folder, name);
     const disk = new NodeDisk();
-    const budget = new DescriptorBudget(disk, 1);
+    const budget = new DescriptorBudget(disk, 1, () => {});
     mkdirSync(at('old'));
     for (const name of ['a', 'other']) writeFileSync(at(name), name);
     const expectText = (file: DiskFile, text: string) => {
@@ -119,7 +119,7 @@ describe('a file keeps its descriptor if its path is in doubt', () => {
 
 test('a parked file that has vanished is an error, and is not created again', () => {
   const folder = newFolder();
-  const budget = new DescriptorBudget(new NodeDisk(), 1);
+  const budget = new DescriptorBudget(new NodeDisk(), 1, () => {});
   const [first, second] = ['first', 'second'].map(name => budget.openSync(join(folder, name), 'write'));
   rmSync(first!.path);
   expect(() => first!.writeSync([Buffer.from('x')], 0)).toThrow('ENOENT');
