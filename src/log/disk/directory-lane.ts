@@ -1,6 +1,8 @@
 import { invariant } from '../../base/assert.ts';
 import type { Clock, DiskFile, Timer, Timers } from '../../runtime/runtime.ts';
 import { type DeferredChange, DeferredChanges } from './deferred-changes.ts';
+import { DiskStopwatch } from './disk-stopwatch.ts';
+import { FairSlots, type WorkKind } from './fair-slots.ts';
 
 /** A write on the event loop that takes this long, in ms, marks the disk as slow. */
 const SLOW_WRITE_MS = 20;
@@ -11,10 +13,7 @@ const SLOW_CALL_MS = 50;
  * for some fsyncs.
  */
 const SLOW_OPERATION_MS = 250;
-/**
- * As {@link SLOW_WRITE_MS}, for a write off the event loop. Higher, because its end is noticed only when the loop is
- * free.
- */
+/** A write off the event loop that takes this long, in ms, keeps a slow disk marked as slow. */
 const SLOW_POOLED_WRITE_MS = 50;
 /** The write speed, in bytes per ms, that is allowed for when the duration of a large write is judged. */
 const FAST_BYTES_PER_MS = 100_000;
@@ -23,9 +22,9 @@ const RECOVERY_MIN_MS = 1_000;
 const RECOVERY_MAX_MS = 10_000;
 
 /**
- * Limits the operations off the event loop on the files of one log directory to `limit` at a time; others wait in
- * order. A disk that hangs can thus block only `limit` threads of the pool, and other directories, DNS and cryptography
- * have the rest. If `limit` is 2 or more, one slot is reserved for writes, which the system accepts during an fsync.
+ * Limits the operations off the event loop on the files of one log directory to `limit` at a time; others wait for
+ * their turn ({@link FairSlots}). A disk that hangs can thus block only `limit` threads of the pool, and other
+ * directories, DNS and cryptography have the rest.
  */
 export class DirectoryLane {
   readonly changes: DeferredChanges;
@@ -33,12 +32,10 @@ export class DirectoryLane {
   writtenBytes = 0;
   private readonly clock: Clock;
   private readonly timers: Timers;
-  private readonly limit: number;
+  private readonly slots: FairSlots;
+  private readonly stopwatch: DiskStopwatch;
   /** The numbers of the running operations, in the order in which they started. */
   private readonly running = new Set<number>();
-  private runningWrites = 0;
-  private readonly waiting: (() => void)[] = [];
-  private readonly waitingWrites: (() => void)[] = [];
   private started = 0;
   private isWatching = false;
   private watch: Timer | undefined;
@@ -57,7 +54,8 @@ export class DirectoryLane {
     this.changes = new DeferredChanges(logDir, operation => this.runChange(operation));
     this.clock = clock;
     this.timers = timers;
-    this.limit = limit;
+    this.slots = new FairSlots(limit);
+    this.stopwatch = new DiskStopwatch(clock);
   }
 
   /** Whether the disk was slow recently, so that a write on the event loop could block the loop. */
@@ -79,13 +77,46 @@ export class DirectoryLane {
     else this.timed(now);
   }
 
-  /** Runs a deferred change in a write slot of the lane, and measures the time. */
   private runChange(operation: () => Promise<void>): Promise<void> {
-    return this.run(async () => {
-      const startMs = this.clock.monotonicMs();
-      await operation();
-      if (this.isSlow && this.clock.monotonicMs() - startMs >= SLOW_POOLED_WRITE_MS) this.noteSlow();
-    }, true);
+    return this.run(() => this.stillSlowAfter(SLOW_POOLED_WRITE_MS, operation()), 'change');
+  }
+
+  /** Keeps a slow disk marked as slow if `operation`, which has just begun, takes `limitMs`. */
+  private async stillSlowAfter(limitMs: number, operation: Promise<void>): Promise<void> {
+    if (!this.isSlow) return operation;
+    let isOverdue = false;
+    const timer = this.afterDiskTime(limitMs, () => {
+      isOverdue = true;
+    });
+    try {
+      await operation;
+    } finally {
+      timer.cancel();
+    }
+    if (isOverdue && this.isSlow) this.noteSlow();
+  }
+
+  /**
+   * Calls `callback` when the disk has had `limitMs`, and the operations that ended while the event loop was busy have
+   * been noticed.
+   */
+  private afterDiskTime(limitMs: number, callback: () => void): Timer {
+    const { stopwatch, timers } = this;
+    const start = stopwatch.start();
+    let timer: Timer | undefined;
+    const check = (): void => {
+      if (timer === undefined) return;
+      const leftMs = stopwatch.leftMs(start, limitMs);
+      if (leftMs > 0) timer = timers.after(Math.ceil(leftMs), () => timers.soon(check));
+      else callback();
+    };
+    timer = timers.after(limitMs, () => timers.soon(check));
+    return {
+      cancel() {
+        timer?.cancel();
+        timer = undefined;
+      },
+    };
   }
 
   /** Starts `operation` when the deferred changes that concern `path` are done. */
@@ -112,53 +143,39 @@ export class DirectoryLane {
 
   /** Makes a call on the event loop, and measures the time. */
   timed<Value>(call: () => Value): Value {
-    const startMs = this.clock.monotonicMs();
+    const start = this.stopwatch.start();
     const value = call();
-    if (this.clock.monotonicMs() - startMs >= SLOW_CALL_MS) this.noteSlow();
+    if (this.stopwatch.hasPassed(start, SLOW_CALL_MS)) this.noteSlow();
     return value;
   }
 
-  /** Runs `operation` now, or when the limit allows it. */
-  run<Value>(operation: () => Promise<Value>, isWrite = false): Promise<Value> {
-    if (this.hasRoomFor(isWrite)) return this.start(operation, isWrite);
+  /** Runs `operation` now, or when its turn has come. */
+  run<Value>(operation: () => Promise<Value>, kind: WorkKind = 'other'): Promise<Value> {
     return new Promise((resolve, reject) => {
-      const waiting = isWrite ? this.waitingWrites : this.waiting;
-      waiting.push(() => this.start(operation, isWrite).then(resolve, reject));
+      this.slots.take(kind, () => void this.start(operation, kind).then(resolve, reject));
     });
   }
 
-  private hasRoomFor(isWrite: boolean): boolean {
-    const { limit, running, runningWrites } = this;
-    if (running.size >= limit) return false;
-    return isWrite || running.size - runningWrites < Math.max(1, limit - 1);
-  }
-
-  private async start<Value>(operation: () => Promise<Value>, isWrite: boolean): Promise<Value> {
+  private async start<Value>(operation: () => Promise<Value>, kind: WorkKind): Promise<Value> {
     const number = ++this.started;
     this.running.add(number);
-    if (isWrite) this.runningWrites++;
     if (!this.isWatching) void this.watchRunning();
     try {
       return await operation();
     } finally {
       this.running.delete(number);
-      if (isWrite) this.runningWrites--;
-      if (this.waitingWrites.length > 0) this.waitingWrites.shift()!();
-      else if (this.hasRoomFor(false)) this.waiting.shift()?.();
+      this.slots.release(kind);
     }
   }
 
-  /**
-   * Checks periodically whether an operation runs for too long. After each timer it yields once, so that operations
-   * that ended while the loop was busy are not counted.
-   */
+  /** Checks periodically whether an operation runs for too long. */
   private async watchRunning(): Promise<void> {
     this.isWatching = true;
     await Promise.resolve();
     while (this.running.size > 0 && !this.closed) {
       const last = this.started;
       await new Promise<void>(resolve => {
-        this.watch = this.timers.after(SLOW_OPERATION_MS, () => this.timers.soon(resolve));
+        this.watch = this.afterDiskTime(SLOW_OPERATION_MS, resolve);
       });
       const [oldest] = this.running;
       if (oldest !== undefined && oldest <= last) this.noteSlow();
@@ -178,25 +195,24 @@ export class DirectoryLane {
   /** Writes on the event loop, and measures the time. */
   writeNow(file: DiskFile, chunks: readonly Uint8Array[], position: number): void {
     this.changes.throwIfFailed();
-    const startMs = this.clock.monotonicMs();
+    const start = this.stopwatch.start();
     file.writeSync(chunks, position);
     for (const chunk of chunks) this.writtenBytes += chunk.length;
-    if (this.clock.monotonicMs() - startMs >= SLOW_WRITE_MS) this.noteSlow();
+    if (this.stopwatch.hasPassed(start, SLOW_WRITE_MS)) this.noteSlow();
   }
 
   /** Writes off the event loop, and measures the time. */
   write(file: DiskFile, chunks: readonly Uint8Array[], position: number): Promise<void> {
     return this.run(async () => {
       this.changes.throwIfFailed();
-      const startMs = this.clock.monotonicMs();
-      await file.write(chunks, position);
       let bytes = 0;
       for (const chunk of chunks) bytes += chunk.length;
+      await this.stillSlowAfter(
+        SLOW_POOLED_WRITE_MS + bytes / FAST_BYTES_PER_MS,
+        file.write(chunks, position),
+      );
       this.writtenBytes += bytes;
-      if (!this.isSlow) return;
-      const tookMs = this.clock.monotonicMs() - startMs;
-      if (tookMs >= SLOW_POOLED_WRITE_MS + bytes / FAST_BYTES_PER_MS) this.noteSlow();
-    }, true);
+    }, 'write');
   }
 
   close(): void {

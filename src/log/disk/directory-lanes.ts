@@ -198,13 +198,12 @@ export class DirectoryLanes implements Disk {
       const { writtenBytes } = lane;
       known.answer = await this.disk.space(path).catch((error: Error) => error);
       known.writtenBytes = writtenBytes;
-    }, true);
+    }, 'space');
     known.isQueried = false;
   }
 
   space(path: string): Promise<DiskSpace> {
-    // Use a write slot, so that the query does not wait behind fsyncs while writes fill the disk.
-    return this.laneOf(path).run(() => this.disk.space(path), true);
+    return this.laneOf(path).run(() => this.disk.space(path), 'space');
   }
 
   lockSync(path: string): DiskLock {

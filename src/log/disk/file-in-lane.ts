@@ -4,6 +4,7 @@ import { TRANSACTION_INDEX_SUFFIX } from '../log-file-names.ts';
 import type { DeferredChange } from './deferred-changes.ts';
 import type { NamedFiles } from './descriptor-budget.ts';
 import type { DirectoryLane } from './directory-lane.ts';
+import type { WorkKind } from './fair-slots.ts';
 import { isNoRoom } from './log-dir-space.ts';
 import { sameFile } from './same-file.ts';
 
@@ -78,7 +79,7 @@ export class FileInLane implements DiskFile {
   }
 
   read(target: Buffer, offset: number, length: number, position: number): Promise<number> {
-    return this.inOrder(() => this.opened.read(target, offset, length, position));
+    return this.inOrder(() => this.opened.read(target, offset, length, position), 'read');
   }
 
   isCached(position: number, length: number): boolean {
@@ -158,8 +159,8 @@ export class FileInLane implements DiskFile {
     });
   }
 
-  private inOrder<Value>(operation: () => Promise<Value>): Promise<Value> {
-    return this.lane.afterChanges(this.path, () => this.lane.run(operation));
+  private inOrder<Value>(operation: () => Promise<Value>, kind?: WorkKind): Promise<Value> {
+    return this.lane.afterChanges(this.path, () => this.lane.run(operation, kind));
   }
 }
 

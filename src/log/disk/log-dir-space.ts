@@ -98,7 +98,7 @@ export class LogDirSpace {
    */
   check(): void {
     this.reserveBytes = this.reserve();
-    if (this.reserveBytes === 0 && this.current === 'ample') return;
+    // Ask also without a reserve: a disk that becomes slow is answered from its last query.
     this.usableBytes = this.disk.spaceSync(this.path).usableBytes;
     this.writtenSince = 0;
     const resumeBytes = this.reserveBytes + Math.max(this.reserveBytes / 10, MARGIN_MIN_BYTES);

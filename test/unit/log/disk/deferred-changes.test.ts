@@ -197,7 +197,8 @@ describe('the event loop does not touch a slow log directory', () => {
     await commit(log, numbered(1));
     onLoop.length = 0;
     disk.fault = (_, path) => {
-      if (path.startsWith('/slow')) runtime.nowMs += 100;
+      // Only a call on the event loop makes the clock jump.
+      if (onLoop.at(-1)?.endsWith(path) === true) runtime.nowMs += 100;
       return undefined;
     };
     await commit(log, numbered(6));

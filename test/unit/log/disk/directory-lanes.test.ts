@@ -28,15 +28,100 @@ describe('the lane of a log directory', () => {
     const operations = new Operations();
     for (const name of ['a', 'b', 'c', 'd']) void lane.run(operations.begin(name));
     expect(operations.begun).toEqual(['a', 'b']);
-    void lane.run(operations.begin('write'), true);
-    void lane.run(operations.begin('next write'), true);
+    void lane.run(operations.begin('write'), 'write');
+    void lane.run(operations.begin('next write'), 'write');
     expect(operations.begun).toEqual(['a', 'b', 'write']);
     await operations.end('a');
-    expect(operations.begun.slice(3)).toEqual(['next write']);
+    expect(operations.begun.slice(3)).toEqual(['c']);
     await operations.end('write');
-    expect(operations.begun.slice(4)).toEqual(['c']);
+    expect(operations.begun.slice(4)).toEqual(['next write']);
     await operations.end('b');
     expect(operations.begun.slice(5)).toEqual(['d']);
+  });
+
+  it.each([1, 3, 15])(
+    'gives reads, fsyncs and changes a turn while writes keep coming (%i slots)',
+    async slots => {
+      const runtime = new ManualRuntime();
+      const { disk } = runtime;
+      Object.assign(disk, { parallelOperations: slots + 1 });
+      disk.makeDirectorySync('/logs');
+      const lanes = new DirectoryLanes(runtime, ['/logs']);
+      const file = lanes.openSync('/logs/file', 'write');
+      const done = new Set<string>();
+      disk.hangs = () => true;
+      for (let i = 0; i < 200; i++) void file.write([Buffer.from('x')], 0);
+      for (let i = 0; i < 200; i++) void file.sync().then(() => done.add('fsync'));
+      void file.read(Buffer.alloc(1), 0, 1, 0).then(() => done.add('read'));
+      void lanes.space('/logs').then(() => done.add('space'));
+      const run = async () => void done.add('change');
+      lanes.laneOf('/logs').changes.add({ kind: 'remove', path: '/logs/other', run });
+      for (let round = 0; round < 5; round++) {
+        disk.release();
+        disk.hangs = () => true;
+        await runtime.settle();
+      }
+      expect([...done].sort()).toEqual(['change', 'fsync', 'read', 'space']);
+    },
+  );
+
+  describe('is not slow because', () => {
+    function busyMachine() {
+      const runtime = new ManualRuntime();
+      let waitedMs = 0;
+      const clock = { ...runtime.clock, coreWaitMs: () => waitedMs };
+      const lane = new DirectoryLane(clock, runtime.timers, 3);
+      const waitForCore = (ms: number): void => {
+        runtime.nowMs += ms;
+        waitedMs += ms;
+      };
+      return { runtime, lane, waitForCore, file: runtime.disk.openSync('/file', 'write') };
+    }
+
+    it('a call on the event loop waited for a core', () => {
+      const { runtime, lane, waitForCore, file } = busyMachine();
+      runtime.disk.fault = () => void waitForCore(80);
+      lane.writeNow(file, [Buffer.from('x')], 0);
+      lane.timed(() => waitForCore(80));
+      expect(lane.isSlow).toBe(false);
+      // A wait before the call does not excuse the disk.
+      waitForCore(500);
+      lane.timed(() => {
+        runtime.nowMs += 60;
+      });
+      expect(lane.isSlow).toBe(true);
+    });
+
+    it('the process waited for a core during an operation', async () => {
+      const { runtime, lane, waitForCore } = busyMachine();
+      void lane.run(() => new Promise(() => {}));
+      await runtime.settle();
+      waitForCore(300);
+      await runtime.pass(0);
+      expect(lane.isSlow).toBe(false);
+      await runtime.pass(300);
+      expect(lane.isSlow).toBe(true);
+    });
+
+    it.each([
+      ['a busy event loop notices the ends of writes late', false],
+      ['of anything but writes that take long', true],
+    ])('%s', async (_, isDiskSlow) => {
+      const { runtime, lane, file } = busyMachine();
+      lane.timed(() => {
+        runtime.nowMs += 60;
+      });
+      for (let i = 0; i < 20; i++) {
+        runtime.disk.hangs = () => true;
+        const write = lane.write(file, [Buffer.from('x')], 0);
+        if (isDiskSlow) await runtime.pass(100);
+        else runtime.nowMs += 100;
+        runtime.disk.release();
+        await write;
+        await runtime.pass(0);
+      }
+      expect(lane.isSlow).toBe(isDiskSlow);
+    });
   });
 
   it('is slow while something takes long and some time after, not when the process itself stood still', async () => {

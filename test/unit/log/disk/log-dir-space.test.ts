@@ -2,6 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { MemoryLogger } from '../../../../src/base/logger.ts';
 import { LogDirSpace } from '../../../../src/log/disk/log-dir-space.ts';
 import type { Disk } from '../../../../src/runtime/runtime.ts';
+import { ManualRuntime } from '../../../support/manual-runtime.ts';
+import { openLog } from '../log-fixture.ts';
 
 const MIB = 1024 * 1024;
 
@@ -104,9 +106,10 @@ describe('the space of a log directory', () => {
 
   it('refuses nothing beforehand without a reserve, and comes back from a full disk all the same', () => {
     const { space, disk } = spaceOf(0, 10);
+    const { looks } = disk;
     space.onWritten(1_000_000);
     space.check();
-    expect([space.state, disk.looks]).toEqual(['ample', 0]);
+    expect([space.state, disk.looks]).toEqual(['ample', looks + 1]);
     space.onNoRoom();
     space.check();
     expect(space.state).toBe('full');
@@ -114,4 +117,20 @@ describe('the space of a log directory', () => {
     space.check();
     expect(space.state).toBe('ample');
   });
+});
+
+it('a reserve that is set while the disk is slow is compared with a recent answer', async () => {
+  const runtime = new ManualRuntime();
+  const { disk } = runtime;
+  disk.capacityBytes = 1_000;
+  let reserve = 0;
+  const { manager } = await openLog({}, runtime, { minFreeBytes: () => reserve });
+  disk.capacityBytes = 100_000_000;
+  await runtime.pass(2_000);
+  disk.hangs = () => true;
+  void manager.environment.disk.syncDirectory('/data');
+  await runtime.pass(500);
+  reserve = 1_000_000;
+  manager.onConfigChanged();
+  expect(manager.hasFullLogDirs).toBe(false);
 });
