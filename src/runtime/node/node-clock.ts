@@ -1,15 +1,8 @@
-import { openSync, readSync } from 'node:fs';
 import type { Clock, Timer, Timers } from '../runtime.ts';
+import { coreWaits } from './core-waits.ts';
 
 /** `setTimeout` treats a longer delay as 1 ms. */
 const TIMEOUT_MAX_MS = 0x7fff_ffff;
-
-/** Linux's account of the calling thread: ns on a core, ns of waiting for one, and the number of turns. */
-const SCHEDULER_STATISTICS = '/proc/thread-self/schedstat';
-const NS_PER_MS = 1e6;
-const statistics = Buffer.alloc(64);
-/** Stays open for the life of the thread. `undefined` before its first use; `null` if the system has no such file. */
-let statisticsFile: number | null | undefined;
 
 export class NodeClock implements Clock {
   wallMs(): number {
@@ -21,15 +14,7 @@ export class NodeClock implements Clock {
   }
 
   coreWaitMs(): number {
-    if (statisticsFile === null) return 0;
-    try {
-      statisticsFile ??= openSync(SCHEDULER_STATISTICS, 'r');
-      const length = readSync(statisticsFile, statistics, 0, statistics.length, 0);
-      return Number(statistics.toString('latin1', 0, length).split(' ')[1]) / NS_PER_MS || 0;
-    } catch {
-      statisticsFile = null;
-      return 0;
-    }
+    return coreWaits.totalMs();
   }
 }
 

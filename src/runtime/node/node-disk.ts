@@ -12,7 +12,7 @@ import type {
   OpenMode,
 } from '../runtime.ts';
 import { takeLock } from './node-disk-lock.ts';
-import { identity, identitySync } from './file-identity.ts';
+import { FileIdentities } from './file-identities.ts';
 import { NodeDiskFile } from './node-disk-file.ts';
 import { pageCache } from './page-cache.ts';
 
@@ -33,15 +33,16 @@ const POOL_THREADS_MAX = 1024;
 /** The file system of the machine. */
 export class NodeDisk implements Disk {
   readonly parallelOperations = poolThreads(process.env.UV_THREADPOOL_SIZE);
+  private readonly identities = new FileIdentities();
 
   openSync(path: string, mode: OpenMode): DiskFile {
     const fd = fs.openSync(path, OPEN_FLAGS[mode], permissionsOf(mode));
-    return new NodeDiskFile(path, fd, identitySync(fd));
+    return new NodeDiskFile(path, fd, this.identities.ofSync(fd));
   }
 
   async open(path: string, mode: OpenMode): Promise<DiskFile> {
     const fd = await openDescriptor(path, mode);
-    return new NodeDiskFile(path, fd, await identity(fd));
+    return new NodeDiskFile(path, fd, await this.identities.of(fd));
   }
 
   alignedBuffer(size: number): Buffer {
