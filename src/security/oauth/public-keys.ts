@@ -8,6 +8,8 @@ const COORDINATE_BYTES: ReadonlyMap<unknown, number> = new Map([
   ['P-384', 48],
   ['P-521', 66],
 ]);
+/** An `alg` that binds a key to one algorithm (RFC 8725, section 3.1). Any other text, such as `RSA`, is ignored. */
+const ALGORITHM = /^([RPEH]S\d{3}|Ed|RSA-OAEP|RSA1_5|ECDH-)/;
 
 type Members = Readonly<Record<string, unknown>>;
 
@@ -29,22 +31,25 @@ export function parseKeySet(text: string): JSONWebKeySet {
   return { keys: keys.filter(mayVerify).map(strictKey) };
 }
 
-/** A published private key is never used: everybody who has read it can sign tokens. */
 function mayVerify(entry: unknown): entry is Members {
   if (typeof entry !== 'object' || entry === null) return false;
-  const { key_ops: operations, d: privatePart } = entry as Members;
-  if ((privatePart ?? undefined) !== undefined) return false;
-  return (
-    (operations ?? undefined) === undefined || (Array.isArray(operations) && operations.includes('verify'))
-  );
+  const { key_ops: operations } = entry as Members;
+  return isAbsent(operations) || (Array.isArray(operations) && operations.includes('verify'));
+}
+
+function isAbsent(member: unknown): boolean {
+  return member === undefined || member === null;
 }
 
 /** Leaves out `key_ops`: Web Crypto refuses a public key that lists any other operation than `verify`. */
 function strictKey(key: Members): JWK {
+  // A published private key stays private, so that jose refuses it: everybody who has read it can sign tokens.
+  if (!isAbsent(key['d'])) return key;
   const strict: Record<string, unknown> = {};
-  for (const name of ['kty', 'kid', 'use', 'alg', 'crv']) {
-    if ((key[name] ?? undefined) !== undefined) strict[name] = key[name];
+  for (const name of ['kty', 'kid', 'use', 'crv']) {
+    if (!isAbsent(key[name])) strict[name] = key[name];
   }
+  if (ALGORITHM.test(String(key['alg']))) strict['alg'] = key['alg'];
   const size = COORDINATE_BYTES.get(key['crv']);
   for (const name of NUMBERS) {
     const value = key[name];

@@ -109,8 +109,11 @@ export class SignedTokenValidator implements TokenValidator {
 /** The payload of a token that one of the keys has signed. Throws errors of jose. */
 async function verified(token: string, keys: CompactVerifyGetKey): Promise<Uint8Array> {
   const options = { algorithms: ALGORITHMS };
+  // A key id that is null counts as absent.
+  const keyOf: CompactVerifyGetKey = ({ kid, ...header }, input) =>
+    keys(kid === null || kid === undefined ? header : { ...header, kid }, input);
   try {
-    return (await compactVerify(token, keys, options)).payload;
+    return (await compactVerify(token, keyOf, options)).payload;
   } catch (error) {
     if (!(error instanceof errors.JWKSMultipleMatchingKeys)) throw error;
     let tried = 0;

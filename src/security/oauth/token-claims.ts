@@ -85,10 +85,10 @@ export function scopesOf(claims: Claims, scopeClaim: string): readonly string[] 
   return scopes as readonly string[];
 }
 
-/** A time claim in ms; `undefined` if it is absent. Throws {@link SaslError} if it is not a valid time. */
+/** A time claim in ms; `undefined` if it is absent or null. Throws {@link SaslError} if it is not a valid time. */
 export function timeOf(claims: Claims, name: string): number | undefined {
   const value = claims.get(name);
-  if (value === undefined) return undefined;
+  if (value === undefined || value === null) return undefined;
   if (typeof value === 'number' && value >= 0 && value <= Number.MAX_SAFE_INTEGER / 1000)
     return Math.floor(value * 1000);
   throw new SaslError(`the claim ${name} of the token is no time in seconds: ${shown(value)}`);

@@ -5,6 +5,7 @@ import type { SignedTokenChecks, UnsecuredTokenChecks } from '../../../../src/co
 import type { TokenValidator } from '../../../../src/security/oauth/token-claims.ts';
 import { createTokenValidator } from '../../../../src/security/oauth/token-validator.ts';
 import { ManualRuntime, NOW_MS } from '../../../support/manual-runtime.ts';
+import { QUIRKS, quirkyKeySet, quirkyToken } from '../../../support/provider-quirks.ts';
 import { AUDIENCE, ISSUER, type TokenClaims, TokenIssuer } from '../../../support/token-issuer.ts';
 
 const SECONDS = NOW_MS / 1000;
@@ -50,6 +51,14 @@ describe('a signed token', () => {
   test('proves its user until it expires', async () => {
     const token = await issuer.token('alice', { aud: ['x', AUDIENCE], scope: ['a', 'b'] });
     expect(await validator().validate(token)).toEqual({ user: 'alice', expiresAtMs: NOW_MS + 300_000 });
+  });
+
+  test.each(QUIRKS)('with $name is accepted: $isAccepted', async quirk => {
+    const { keys } = JSON.parse(quirkyKeySet());
+    writeKeys(JSON.stringify({ keys: [null, 'no key', ...keys] }));
+    const proving = validator().validate(quirkyToken(quirk, NOW_MS));
+    if (quirk.isAccepted) expect((await proving).user).toBe('alice');
+    else await expect(proving).rejects.toThrow(/^the (token|signature)/);
   });
 
   test('may name the user in another claim, and come from anybody if the configuration says so', async () => {
