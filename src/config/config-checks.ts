@@ -295,6 +295,11 @@ const checkGroups: Check = (config, report) => {
   for (const what of ['delivery.count.limit', 'record.lock.duration.ms', 'partition.max.record.locks']) {
     checkWithin(config, `group.share.${what}`, `group.share.min.${what}`, `group.share.max.${what}`, report);
   }
+  const [reports, least] = [
+    'group.streams.task.offset.interval.ms',
+    'group.streams.min.task.offset.interval.ms',
+  ];
+  if (config.int(reports) < config.int(least)) report(reports, `must not be less than ${least}`);
   for (const role of ['standby', 'warmup']) {
     const [name, most] = [`group.streams.num.${role}.replicas`, `group.streams.max.${role}.replicas`];
     if (config.int(name) > config.int(most)) report(name, `must not be more than ${most}`);

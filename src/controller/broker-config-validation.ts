@@ -19,11 +19,13 @@ export interface BrokerConfigChange {
   /** All dynamic values after the change. */
   readonly values: ReadonlyMap<string, string>;
   readonly changed: ReadonlySet<string>;
-  /** The broker's whole configuration before and after the change. For a cluster-wide change, the controller's. */
+  /** The broker's whole configuration before and after the change. It has this node's file. */
   readonly before: KafkaConfig;
   readonly after: KafkaConfig;
-  /** Whether {@link before} belongs to a broker in this process. The static configuration of others is unknown. */
+  /** Whether {@link before} belongs to this process. The static configuration of other nodes is unknown. */
   readonly isLocalBroker: boolean;
+  /** Whether a broker has checked the values against its own file, which says more than a controller's. */
+  readonly isForwarded?: boolean;
 }
 
 /** Keys that Kafka changes in a running broker only with a listener prefix. */
@@ -76,6 +78,7 @@ export function brokerConfigProblem(change: BrokerConfigChange): string | undefi
     const problem = keyProblem(name, change.brokerName) ?? valueProblemOf(name, value, change);
     if (problem !== undefined) return problem;
   }
+  if (!change.isLocalBroker && change.isForwarded === true) return undefined;
   // Another broker resolves references in its own files, so its values are not known here.
   if (!change.isLocalBroker && [...change.values.values()].some(hasReference)) return undefined;
   const problem = relationProblem(change);
@@ -88,6 +91,7 @@ function relationProblem(change: BrokerConfigChange): string | undefined {
     threadsProblem(change) ??
     cordoningProblem(change) ??
     localRetentionProblem(change.after) ??
+    copyLagProblem(change) ??
     listenerChangeProblem(change.before, change.after) ??
     newProblem(change.before, change.after)
   );
@@ -179,6 +183,22 @@ function localRetentionProblem(config: KafkaConfig): string | undefined {
     if (limit < 0 || local === -2) continue;
     if (local === -1) return `${name} must not be -1 while ${limitName} is ${limit}`;
     if (local > limit) return `${name}, ${local}, must not be more than ${limitName}, ${limit}`;
+  }
+  return undefined;
+}
+
+/** Checks that a segment does not wait longer for its copy than it stays on the disk. An old conflict may stay. */
+function copyLagProblem({ before, after }: BrokerConfigChange): string | undefined {
+  const problemOf = (config: KafkaConfig, unit: string): string | undefined => {
+    const local = config.long(`log.local.retention.${unit}`);
+    const kept = local === -2 ? config.effectiveNumber(`log.retention.${unit}`) : local;
+    const lag = config.long(`log.remote.copy.lag.${unit}`);
+    if (kept < 0 || lag <= kept) return undefined;
+    return `log.remote.copy.lag.${unit}, ${lag}, must not be more than the local retention, ${kept}`;
+  };
+  for (const unit of ['ms', 'bytes']) {
+    const problem = problemOf(after, unit);
+    if (problem !== undefined && problem !== problemOf(before, unit)) return problem;
   }
   return undefined;
 }

@@ -150,7 +150,8 @@ export function describeGroupConfigs(
   broker: KafkaConfig,
   own: ReadonlyMap<string, string>,
 ): DescribedConfig[] {
-  return [...GROUP_RESOURCE_KEYS.values()].map(key => {
+  const shown = [...GROUP_RESOURCE_KEYS.values()].filter(key => !key.internal || own.has(key.name));
+  return shown.map(key => {
     const brokerKey = key.brokerKey;
     const inherited = brokerKey === undefined ? [] : brokerSynonyms(broker, brokerKey);
     if (inherited.length === 0 && key.defaultText != null) {

@@ -28,11 +28,12 @@ export function keysOf(resourceType: number): ReadonlyMap<string, KeyDefinition>
   }
 }
 
-/** Throws INVALID_REQUEST, INVALID_TOPIC_EXCEPTION or UNKNOWN_TOPIC_OR_PARTITION. */
+/** `nodeId` is this node's. Throws INVALID_REQUEST, INVALID_TOPIC_EXCEPTION or UNKNOWN_TOPIC_OR_PARTITION. */
 export function checkResource(
   image: MetadataImage,
   resource: ConfigResource,
-  isNewTopic: (name: string) => boolean,
+  isNewTopic: boolean,
+  nodeId: number,
 ): void {
   const { type, name } = resource;
   const invalid = (text: string): KafkaError => new KafkaError(Errors.INVALID_REQUEST, text);
@@ -41,18 +42,20 @@ export function checkResource(
       if (name === '') throw invalid('topics have no common configuration: name a topic');
       const problem = topicNameProblem(name);
       if (problem !== undefined) throw new KafkaError(Errors.INVALID_TOPIC_EXCEPTION, problem);
-      if (image.topics.topic(name) === undefined && !isNewTopic(name)) {
+      if (image.topics.topic(name) === undefined && !isNewTopic) {
         throw new KafkaError(Errors.UNKNOWN_TOPIC_OR_PARTITION, `there is no topic '${name}'`);
       }
       return;
     }
-    case ConfigResourceType.BROKER:
+    case ConfigResourceType.BROKER: {
       if (name === '') return;
       if (!/^\d{1,10}$/.test(name)) throw invalid(`'${name}' is not the id of a broker`);
-      if (image.cluster.broker(Number(name)) === undefined) {
-        throw invalid(`broker ${name} is not registered`);
-      }
+      const id = Number(name);
+      // A node that is only a controller has a configuration of this type too.
+      const node = image.cluster.broker(id) ?? image.cluster.controllers.get(id);
+      if (node === undefined && id !== nodeId) throw invalid(`broker ${name} is not registered`);
       return;
+    }
     case ConfigResourceType.CLIENT_METRICS:
       if (name === '') throw invalid('a subscription to client metrics must have a name');
       return;
@@ -84,10 +87,7 @@ export function validateConfigs(
       fail(Errors.INVALID_CONFIG, validateTopicConfigs(values, config, stored));
       break;
     case ConfigResourceType.GROUP:
-      fail(
-        Errors.INVALID_CONFIG,
-        tableProblem(GROUP_RESOURCE_KEYS, values) ?? groupLimitProblem(values, config),
-      );
+      fail(Errors.INVALID_CONFIG, groupProblem(values, config, stored));
       break;
     default:
       validateClientMetrics(values);
@@ -96,6 +96,39 @@ export function validateConfigs(
 
 function fail(code: number, problem: string | undefined): void {
   if (problem !== undefined) throw new KafkaError(code, problem);
+}
+
+/** Values that are the same in `stored` are not checked: they must not prevent a change of another key. */
+function groupProblem(
+  values: ReadonlyMap<string, string>,
+  config: KafkaConfig,
+  stored: ReadonlyMap<string, string>,
+): string | undefined {
+  const changed = new Map([...values].filter(([name, value]) => stored.get(name) !== value));
+  const timing = sessionProblem(values, config);
+  return (
+    tableProblem(GROUP_RESOURCE_KEYS, changed) ??
+    groupLimitProblem(changed, config) ??
+    assignorProblem(changed.get('streams.assignor.name'), config) ??
+    (timing === sessionProblem(stored, config) ? undefined : timing)
+  );
+}
+
+function assignorProblem(name: string | undefined, config: KafkaConfig): string | undefined {
+  const known = new Set(['sticky', ...config.list('group.streams.assignors')]);
+  if (name === undefined || known.has(name.trim())) return undefined;
+  return `streams.assignor.name: there is no assignor '${name}'; the assignors are ${[...known].join(', ')}`;
+}
+
+/** Checks that the session of a member lasts longer than the time between its heartbeats. */
+function sessionProblem(values: ReadonlyMap<string, string>, config: KafkaConfig): string | undefined {
+  const numberOf = (name: string): number => Number(values.get(name) ?? config.int(`group.${name}`));
+  for (const kind of ['consumer', 'share', 'streams']) {
+    const [session, heartbeat] = [`${kind}.session.timeout.ms`, `${kind}.heartbeat.interval.ms`];
+    if (numberOf(session) > numberOf(heartbeat)) continue;
+    return `${session}, ${numberOf(session)}, must be more than ${heartbeat}, ${numberOf(heartbeat)}`;
+  }
+  return undefined;
 }
 
 /** Checks group values against the broker's limits, such as `group.consumer.min.session.timeout.ms`. */

@@ -38,16 +38,23 @@ export interface ResourceResult {
   readonly errorMessage: string | null;
 }
 
+interface AlterOptions {
+  /** The resource is a topic that is created by the same operation. */
+  readonly isNewTopic?: boolean;
+  /** A broker has received the request, and has checked the values for brokers against its own file. */
+  readonly isForwarded?: boolean;
+}
+
 /** Dynamic configurations: of topics, brokers, client metrics and groups. */
 export class ConfigurationControlManager implements TopicElectionConfigs {
   private readonly staticConfig: KafkaConfig;
   private readonly nodeId: number;
-  private readonly policies: PolicyChecks;
+  private readonly policies: Pick<PolicyChecks, 'checkAlterConfig'>;
   private cached:
     | { readonly image: ConfigurationsImage; readonly config: KafkaConfig; ofTopics: LogConfig | undefined }
     | undefined;
 
-  constructor(staticConfig: KafkaConfig, policies: PolicyChecks) {
+  constructor(staticConfig: KafkaConfig, policies: Pick<PolicyChecks, 'checkAlterConfig'>) {
     this.staticConfig = staticConfig;
     this.policies = policies;
     this.nodeId = staticConfig.nodeId;
@@ -95,9 +102,9 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
     image: MetadataImage,
     resource: ConfigResource,
     alterations: readonly ConfigAlteration[],
-    isNewTopic: (name: string) => boolean = () => false,
+    { isNewTopic = false, isForwarded = false }: AlterOptions = {},
   ): MetadataRecord[] {
-    checkResource(image, resource, isNewTopic);
+    checkResource(image, resource, isNewTopic, this.nodeId);
     checkAlterations(alterations);
     const old = image.configs.values(resource.type, resource.name);
     const values = new Map(old);
@@ -108,19 +115,19 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
     }
     const changed = new Set(alterations.map(alteration => alteration.name));
     if (resource.type === ConfigResourceType.BROKER) {
-      if (this.concernsOwnBroker(image, resource.name)) {
+      if (this.concernsOwnNode(image, resource.name)) {
         // AlterConfigs resends all values, even ones that Apache Kafka 3 stored. A reference may resolve differently
         // now.
         const isNew = (name: string) =>
           values.get(name) !== old.get(name) || hasReference(values.get(name) ?? '');
-        this.validateBroker(image, resource.name, values, new Set([...changed].filter(isNew)));
+        this.validateBroker(image, resource.name, values, new Set([...changed].filter(isNew)), isForwarded);
       }
       this.checkMinInsyncReplicas(image, resource, values, changed);
     } else {
       validateConfigs(resource, values, this.brokerConfig(image), old);
     }
     // As in Kafka, creating a topic without configs does not invoke the alter-config policy.
-    if (alterations.length > 0 || !isNewTopic(resource.name)) {
+    if (alterations.length > 0 || !isNewTopic) {
       this.policies.checkAlterConfig(resource, askedOf(resource, alterations, values, old));
     }
     const records: MetadataRecord[] = [];
@@ -142,16 +149,22 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
   }
 
   /**
-   * Whether a change for `brokerName` ('' for all brokers) affects an Odradek broker. An Apache Kafka broker validates
+   * Whether a change for `brokerName` ('' for all brokers) affects an Odradek node. An Apache Kafka broker validates
    * its own changes before it forwards the request, and Kafka's controllers do not check them again.
    */
-  private concernsOwnBroker({ cluster }: MetadataImage, brokerName: string): boolean {
-    const { staticConfig, nodeId } = this;
-    if (staticConfig.processRoles.has('broker') && (brokerName === '' || Number(brokerName) === nodeId)) {
-      return true;
-    }
-    const targets = brokerName === '' ? cluster.brokers.values() : [cluster.broker(Number(brokerName))];
-    return [...targets].some(broker => broker?.supportedFeatures.has(OWN_NODE_FEATURE) === true);
+  private concernsOwnNode({ cluster }: MetadataImage, brokerName: string): boolean {
+    if (this.isLocal(brokerName)) return true;
+    const id = Number(brokerName);
+    const targets =
+      brokerName === '' ? cluster.brokers.values() : [cluster.broker(id) ?? cluster.controllers.get(id)];
+    return [...targets].some(node => node?.supportedFeatures.has(OWN_NODE_FEATURE) === true);
+  }
+
+  /** Whether a change for `brokerName` is one for this node, or one for all brokers while this node is a broker. */
+  private isLocal(brokerName: string): boolean {
+    return brokerName === ''
+      ? this.staticConfig.processRoles.has('broker')
+      : Number(brokerName) === this.nodeId;
   }
 
   private validateBroker(
@@ -159,12 +172,12 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
     brokerName: string,
     values: ReadonlyMap<string, string>,
     changed: ReadonlySet<string>,
+    isForwarded: boolean,
   ): void {
     const { staticConfig, nodeId } = this;
     const isForAll = brokerName === '';
     const ofThis = configs.broker(isForAll ? nodeId : Number(brokerName));
-    const isLocalBroker =
-      staticConfig.processRoles.has('broker') && (isForAll || Number(brokerName) === nodeId);
+    const isLocalBroker = this.isLocal(brokerName);
     // The listeners of another broker make sense only with its own file. That broker checks them.
     const configWith = (forAll: ReadonlyMap<string, string>, forThis: ReadonlyMap<string, string>) =>
       staticConfig.withDynamic(
@@ -178,14 +191,17 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
       before: configWith(configs.defaultBroker(), ofThis),
       after: isForAll ? configWith(values, ofThis) : configWith(configs.defaultBroker(), values),
       isLocalBroker,
+      isForwarded,
     });
+    if (!isLocalBroker && !isForwarded) checkNothingCordoned(brokerName, ofThis, values);
   }
 
   incrementalAlterConfigs(
     image: MetadataImage,
     request: IncrementalAlterConfigsRequest,
+    isForwarded = false,
   ): ControllerResult<ResourceResult[]> {
-    return this.alterAll(image, request.validateOnly, request.resources, resource =>
+    return this.alterAll(image, request, isForwarded, resource =>
       resource.configs.map(config => ({
         name: config.name,
         operation: config.configOperation,
@@ -195,8 +211,12 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
   }
 
   /** Legacy AlterConfigs: keys that the request omits are removed. */
-  legacyAlterConfigs(image: MetadataImage, request: AlterConfigsRequest): ControllerResult<ResourceResult[]> {
-    return this.alterAll(image, request.validateOnly, request.resources, resource => {
+  legacyAlterConfigs(
+    image: MetadataImage,
+    request: AlterConfigsRequest,
+    isForwarded = false,
+  ): ControllerResult<ResourceResult[]> {
+    return this.alterAll(image, request, isForwarded, resource => {
       const named = new Set(resource.configs.map(config => config.name));
       const sets = resource.configs.map(({ name, value }) => ({
         name,
@@ -214,8 +234,8 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
   /** Each resource succeeds or fails by itself. */
   private alterAll<R extends { readonly resourceType: number; readonly resourceName: string }>(
     image: MetadataImage,
-    validateOnly: boolean,
-    resources: readonly R[],
+    { validateOnly, resources }: { readonly validateOnly: boolean; readonly resources: readonly R[] },
+    isForwarded: boolean,
     alterationsOf: (resource: R) => ConfigAlteration[],
   ): ControllerResult<ResourceResult[]> {
     const counts = new Map<string, number>();
@@ -231,7 +251,9 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
           throw new KafkaError(Errors.INVALID_REQUEST, 'a resource may be in a request only once');
         }
         records.push(
-          ...this.alter(image, { type: resourceType, name: resourceName }, alterationsOf(resource)),
+          ...this.alter(image, { type: resourceType, name: resourceName }, alterationsOf(resource), {
+            isForwarded,
+          }),
         );
         return { resourceType, resourceName, errorCode: Errors.NONE, errorMessage: null };
       } catch (error) {
@@ -323,6 +345,23 @@ function askedOf(
     if (changes || resource.type === ConfigResourceType.BROKER) asked.set(name, value);
   }
   return asked;
+}
+
+/**
+ * Throws INVALID_CONFIG if `values` cordon a further directory of another broker: only that broker knows its
+ * directories. Any node takes a request that frees directories, so that it works while the broker is down.
+ */
+function checkNothingCordoned(
+  brokerName: string,
+  old: ReadonlyMap<string, string>,
+  values: ReadonlyMap<string, string>,
+): void {
+  const key = 'cordoned.log.dirs';
+  if (brokerName === '') return;
+  const cordoned = elements(old.get(key) ?? null);
+  if (elements(values.get(key) ?? null).every(directory => cordoned.includes(directory))) return;
+  const text = `${key}: only broker ${brokerName} knows its log directories: send the request to that broker`;
+  throw new KafkaError(Errors.INVALID_CONFIG, text);
 }
 
 function checkAlterations(alterations: readonly ConfigAlteration[]): void {

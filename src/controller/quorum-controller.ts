@@ -225,14 +225,20 @@ export class QuorumController implements MetadataPublisher {
     );
   }
 
-  incrementalAlterConfigs(request: IncrementalAlterConfigsRequest): Promise<ResourceResult[]> {
+  /** `isForwarded`: a broker has checked the request against its file. */
+  incrementalAlterConfigs(
+    request: IncrementalAlterConfigsRequest,
+    isForwarded = false,
+  ): Promise<ResourceResult[]> {
     return this.alterConfigs('incrementalAlterConfigs', image =>
-      this.configs.incrementalAlterConfigs(image, request),
+      this.configs.incrementalAlterConfigs(image, request, isForwarded),
     );
   }
 
-  legacyAlterConfigs(request: AlterConfigsRequest): Promise<ResourceResult[]> {
-    return this.alterConfigs('legacyAlterConfigs', image => this.configs.legacyAlterConfigs(image, request));
+  legacyAlterConfigs(request: AlterConfigsRequest, isForwarded = false): Promise<ResourceResult[]> {
+    return this.alterConfigs('legacyAlterConfigs', image =>
+      this.configs.legacyAlterConfigs(image, request, isForwarded),
+    );
   }
 
   alterClientQuotas(request: AlterClientQuotasRequest): Promise<AlterQuotasResult[]> {

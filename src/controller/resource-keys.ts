@@ -1,4 +1,5 @@
-import { boolean, int, type KeyDefinition, list, string } from '../config/key-definition.ts';
+import { boolean, int, type KeyDefinition, list, long, string } from '../config/key-definition.ts';
+import { offloadKey } from '../config/keys/group-keys.ts';
 import { atLeast, between, distinct, oneOf, type Validator } from '../config/validators.ts';
 
 /** A key of a group's configuration, with the broker's key that gives its default. */
@@ -26,6 +27,11 @@ const OFFSET_RESET: Validator = {
     (typeof value === 'string' &&
       value.startsWith('by_duration:') &&
       DURATION.test(value.slice('by_duration:'.length))),
+};
+
+const DEAD_LETTER_TOPIC: Validator = {
+  allowed: 'a name that does not begin with __',
+  accepts: value => typeof value === 'string' && !value.startsWith('__'),
 };
 
 /** The configuration of a consumer, share or streams group, by key. */
@@ -135,11 +141,24 @@ export const GROUP_RESOURCE_KEYS: ReadonlyMap<string, GroupKeyDefinition> = new 
   ),
   group(
     'group.streams.acceptable.recovery.lag',
-    count(
+    long(
       'streams.acceptable.recovery.lag',
       10000,
+      'MEDIUM',
       'Records that a warm-up task may be behind to become active.',
+      { check: atLeast(0) },
     ),
+  ),
+  group('group.streams.task.offset.interval.ms', {
+    ...ms(
+      'streams.task.offset.interval.ms',
+      60000,
+      'Time in ms between two reports of the offsets of tasks.',
+    ),
+    internal: true,
+  }),
+  ...['consumer', 'share', 'streams'].map(kind =>
+    group(`group.${kind}.assignor.offload.enable`, offloadKey(`${kind}.assignor.offload.enable`)),
   ),
   group(
     'group.streams.initial.rebalance.delay.ms',
@@ -171,6 +190,7 @@ export const GROUP_RESOURCE_KEYS: ReadonlyMap<string, GroupKeyDefinition> = new 
       '',
       'MEDIUM',
       'The dead-letter topic of a share group. Empty: it has none.',
+      { check: DEAD_LETTER_TOPIC },
     ),
   ),
   group(

@@ -210,7 +210,7 @@ export class TopicControlManager {
       image,
       { type: ConfigResourceType.TOPIC, name },
       [...given].map(([key, value]) => ({ name: key, value, operation: ConfigOperation.SET })),
-      () => true,
+      { isNewTopic: true },
     );
     const assignments =
       topic.assignments.length > 0 ? manualAssignments(image, topic) : this.place(image, topic);

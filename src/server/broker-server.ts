@@ -54,7 +54,7 @@ import { BootstrapListeners } from './network/bootstrap-listeners.ts';
 import { connectionRateLimits, listenerLimits } from './network/listener-limits.ts';
 import { supportedFeatures } from './quorum/node-endpoints.ts';
 import { BrokerListeners } from './broker/broker-listeners.ts';
-import { ListenerConfigCheck } from './broker/listener-config-check.ts';
+import { BrokerConfigCheck } from './broker/broker-config-check.ts';
 import { ReplicaPartitionWriter } from './broker/partition-writer.ts';
 import { type RequestInterceptor, RequestRouter } from './network/request-router.ts';
 import type { RuntimeLoggerManager } from './runtime-logger-manager.ts';
@@ -438,7 +438,7 @@ export class BrokerServer {
     }, this.limitedLogger);
     const handlers = new HandlerTable([...brokerHandlers, ...ownHandlers]);
     const quotas = new QuotaManagers(runtime.clock, logger, staticConfig, connectionRateLimits(staticConfig));
-    const listenerCheck = new ListenerConfigCheck(nodeId, this.options.tls, dynamicConfig, metadata);
+    const configCheck = new BrokerConfigCheck(nodeId, this.options.tls, dynamicConfig, metadata);
     const tier = () => this.tier;
     const services: BrokerServices = {
       runtime,
@@ -463,7 +463,7 @@ export class BrokerServer {
       controllerChannel,
       forwarding: new ForwardingManager(forwardingChannel, controllerServer?.services, {
         defaultTimeoutMs: requestTimeoutMs,
-        checkOf: (apiKey, request) => listenerCheck.of(apiKey, request),
+        checkOf: (apiKey, request) => configCheck.of(apiKey, request),
         onAnswer: (...answered) => noteChanges(this.options.causes, ...answered),
       }),
       causes: this.options.causes,

@@ -1,5 +1,15 @@
 import { atLeast, between, distinct, oneOf, oneOfIgnoringCase, someOf } from '../validators.ts';
-import { className, INT_MAX, int, type KeyDefinition, list, long, short, string } from '../key-definition.ts';
+import {
+  boolean,
+  className,
+  INT_MAX,
+  int,
+  type KeyDefinition,
+  list,
+  long,
+  short,
+  string,
+} from '../key-definition.ts';
 import { INTERNAL, THREADS } from './statuses.ts';
 
 /** The only topology description plugin that this broker has. It keeps descriptions in memory. */
@@ -219,7 +229,30 @@ export const GROUP_KEYS: readonly KeyDefinition[] = [
     'Records that a warm-up task may be behind to become active.',
     { check: atLeast(0) },
   ),
+  int(
+    'group.streams.task.offset.interval.ms',
+    60000,
+    'MEDIUM',
+    'Time in ms between two reports of the offsets of tasks.',
+    { check: atLeast(1), internal: true },
+  ),
+  int(
+    'group.streams.min.task.offset.interval.ms',
+    15000,
+    'MEDIUM',
+    'Shortest time in ms between those reports that a group may ask for.',
+    { check: atLeast(1), internal: true },
+  ),
+  ...['consumer', 'share', 'streams'].map(kind => offloadKey(`group.${kind}.assignor.offload.enable`)),
 ];
+
+/** A key that lets Apache Kafka compute assignments in another thread. Each group protocol has one. */
+export function offloadKey(name: string): KeyDefinition {
+  return boolean(name, true, 'MEDIUM', 'Whether assignments are computed in the background.', {
+    ...INTERNAL,
+    internal: true,
+  });
+}
 
 /** The timing keys that consumer, streams and share groups have alike. */
 export function timings(

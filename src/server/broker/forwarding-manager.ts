@@ -1,4 +1,6 @@
 import { addressBytes } from '../../base/ip-address.ts';
+import type { ResourceResult } from '../../controller/configuration-control-manager.ts';
+import { configResourceKey } from '../../metadata/config-resource.ts';
 import { Errors, errorName, KafkaError } from '../../protocol/errors.ts';
 import { EnvelopeRequest, EnvelopeResponse } from '../../protocol/messages/58-envelope.ts';
 import type { BrokerToControllerChannel } from './broker-to-controller-channel.ts';
@@ -11,11 +13,16 @@ import { isForAnotherController } from '../not-controller.ts';
 
 const ENVELOPE = { request: EnvelopeRequest, response: EnvelopeResponse };
 
+/** Checks one resource of a request that changes configurations. Rejects with `KafkaError` to refuse it. */
+export type ResourceCheck = (resource: ResourceName) => Promise<void>;
+
+type ResourceName = Pick<ResourceResult, 'resourceType' | 'resourceName'>;
+
 export interface ForwardingOptions {
   /** The timeout for requests that have none of their own, in ms. */
   readonly defaultTimeoutMs: number;
   /** Returns the check that this broker must run before the controller executes a request, if there is one. */
-  readonly checkOf?: (apiKey: number, request: unknown) => (() => Promise<void>) | undefined;
+  readonly checkOf?: (apiKey: number, request: unknown) => ResourceCheck | undefined;
   /** Called with each answer of the controller that is not an error as a whole. */
   readonly onAnswer?: (context: RequestContext, apiName: string, request: unknown, answer: unknown) => void;
 }
@@ -66,17 +73,41 @@ export class ForwardingManager {
     frame: () => Buffer,
   ): Promise<unknown> {
     const check = this.options.checkOf?.(handler.apiKey, request);
-    if (check !== undefined) {
-      // Let the controller refuse the request first: the check must not tell an unauthorized client about files.
-      const trial = { ...(request as object), validateOnly: true };
-      const answer = await this.send(context, trial, handler, () => encodeRequest(handler, context, trial));
-      const { responses } = answer as { readonly responses: readonly { readonly errorCode: number }[] };
-      if (responses.some(({ errorCode }) => errorCode !== Errors.NONE)) return answer;
-      await check();
-    }
-    const answer = await this.send(context, request, handler, frame);
+    const answer = await (check === undefined
+      ? this.send(context, request, handler, frame)
+      : this.sendChecked(context, request as { resources: readonly ResourceName[] }, handler, check));
     this.options.onAnswer?.(context, handler.name, request, answer);
     return answer;
+  }
+
+  /** Sends the resources that pass `check`, and adds the refusals of the others to the answer. */
+  private async sendChecked(
+    context: RequestContext,
+    request: { readonly resources: readonly ResourceName[] },
+    handler: Handler<ControllerServices>,
+    check: ResourceCheck,
+  ): Promise<{ responses: ResourceResult[] }> {
+    const ask = async (changes: object): Promise<readonly ResourceResult[]> => {
+      const part = { ...request, ...changes };
+      const answer = await this.send(context, part, handler, () => encodeRequest(handler, context, part));
+      return (answer as { readonly responses: readonly ResourceResult[] }).responses;
+    };
+    const keyOf = (each: ResourceName): string => configResourceKey(each.resourceType, each.resourceName);
+    // Let the controller refuse resources first: the check must not tell an unauthorized client about files.
+    const refusals = (await ask({ validateOnly: true })).filter(({ errorCode }) => errorCode !== Errors.NONE);
+    const refused = new Set(refusals.map(keyOf));
+    const resources: ResourceName[] = [];
+    for (const resource of request.resources.filter(each => !refused.has(keyOf(each)))) {
+      try {
+        await check(resource);
+        resources.push(resource);
+      } catch (error) {
+        if (!(error instanceof KafkaError)) throw error;
+        const { resourceType, resourceName } = resource;
+        refusals.push({ resourceType, resourceName, errorCode: error.code, errorMessage: error.message });
+      }
+    }
+    return { responses: [...(resources.length === 0 ? [] : await ask({ resources })), ...refusals] };
   }
 
   private async send(

@@ -1,4 +1,5 @@
 import { AlterConfigsRequest, AlterConfigsResponse } from '../../protocol/messages/33-alter-configs.ts';
+import { isForwarded } from '../network/request-context.ts';
 import { failedResources } from './failed-resources.ts';
 import { alterableResources } from './config-resource-rights.ts';
 import { defineControllerHandler } from './handler.ts';
@@ -10,9 +11,12 @@ export const alterConfigs = defineControllerHandler({
   request: AlterConfigsRequest,
   response: AlterConfigsResponse,
   authorize: ['AlterConfigs Cluster', 'AlterConfigs Topic', 'AlterConfigs Group'],
-  async handle(_context, request, { controller }, rights) {
+  async handle(context, request, { controller }, rights) {
     const { allowed, refusals } = alterableResources(request.resources, rights);
-    const responses = await controller.legacyAlterConfigs({ ...request, resources: allowed });
+    const responses = await controller.legacyAlterConfigs(
+      { ...request, resources: allowed },
+      isForwarded(context),
+    );
     return { responses: [...responses, ...refusals] };
   },
   failure: ({ resources }, errorCode, errorMessage) => ({

@@ -11,6 +11,7 @@ import { changesOf } from '../broker/administrative-changes.ts';
 import { alterableResources } from './config-resource-rights.ts';
 import { defineControllerHandler, forwarded } from './handler.ts';
 import { rightsOf } from './rights.ts';
+import { isForwarded } from '../network/request-context.ts';
 import type { Handler } from '../network/served-api.ts';
 import type { NodeServices } from '../node-services.ts';
 
@@ -23,12 +24,15 @@ export const incrementalAlterConfigs = defineControllerHandler({
   request: IncrementalAlterConfigsRequest,
   response: IncrementalAlterConfigsResponse,
   authorize: ['AlterConfigs Cluster', 'AlterConfigs Topic', 'AlterConfigs Group', 'ClusterAction Cluster'],
-  async handle(_context, request, services, rights) {
+  async handle(context, request, services, rights) {
     const { controller } = services;
     const checkLoggers = () => rights.require('ClusterAction Cluster');
     const responses = await alterLoggersFirst(services, request, checkLoggers, async rest => {
       const { allowed, refusals } = alterableResources(rest.resources, rights);
-      const altered = await controller.incrementalAlterConfigs({ ...rest, resources: allowed });
+      const altered = await controller.incrementalAlterConfigs(
+        { ...rest, resources: allowed },
+        isForwarded(context),
+      );
       return [...altered, ...refusals];
     });
     return { responses };

@@ -47,6 +47,7 @@ export function envelopeHandler(forwardable: HandlerTable<ControllerServices>): 
         localAddress: context.localAddress,
         listenerName: context.listenerName,
         listenerKind: context.listenerKind,
+        isEnveloped: true,
         connectionId: context.connectionId,
         receivedMs: context.receivedMs,
         frame: requestData,

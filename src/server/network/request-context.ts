@@ -22,6 +22,8 @@ export interface RequestContext {
   readonly isTokenAuthenticated?: boolean | undefined;
   readonly listenerName: string;
   readonly listenerKind: ListenerKind;
+  /** Whether the request came from a broker in an Envelope. */
+  readonly isEnveloped?: boolean | undefined;
   /** The client's IP address. */
   readonly clientAddress: string;
   readonly clientPort?: number | undefined;
@@ -66,6 +68,11 @@ export interface RequestContext {
    * answer with a throttle time does so by itself.
    */
   throttle(forMs: number): void;
+}
+
+/** Whether a request for the controller has passed a broker: the one of this process, or another. */
+export function isForwarded({ listenerKind, isEnveloped }: RequestContext): boolean {
+  return listenerKind === 'broker' || isEnveloped === true;
 }
 
 /**

@@ -9,6 +9,7 @@ import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { Timers } from '../../runtime/runtime.ts';
 import type { DeadLetterTopic, DeadLetterTopics } from '../../share-delivery/dead-letter-queue.ts';
 import type { BrokerToControllerChannel } from '../broker/broker-to-controller-channel.ts';
+import { onDemandCounts } from '../controller-requests.ts';
 import { whileLeader } from '../broker/while-leader.ts';
 
 const PRODUCE = { request: ProduceRequest, response: ProduceResponse };
@@ -68,7 +69,7 @@ export class DeadLetterChannel implements DeadLetterTopics {
       { name: ENABLED, value: 'true' },
       { name: 'message.timestamp.type', value: 'CreateTime' },
     ];
-    const topics = [{ name, numPartitions: -1, replicationFactor: -1, configs }];
+    const topics = [{ name, ...onDemandCounts(this.options.config()), configs }];
     const answer = await this.options.controllerChannel.send(
       CREATE_TOPICS,
       { topics, timeoutMs },

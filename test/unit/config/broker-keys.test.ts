@@ -7,8 +7,10 @@ import {
   recognizeBrokerKey,
 } from '../../../src/config/broker-keys.ts';
 import { parseConfigValue } from '../../../src/config/config-value.ts';
+import { DYNAMIC_BROKER_KEYS } from '../../../src/config/dynamic-broker-keys.ts';
 import type { KeyDefinition } from '../../../src/config/key-definition.ts';
 import { TOPIC_KEYS } from '../../../src/config/topic-keys.ts';
+import { GROUP_RESOURCE_KEYS } from '../../../src/controller/resource-keys.ts';
 import { AUTHORIZER_KEYS, OWN_KEYS } from '../../support/own-keys.ts';
 
 /** Rows of a table printed from the definitions of Apache Kafka 4.4.0. */
@@ -33,6 +35,16 @@ function cells(type: string, defaultText: string): string[] {
   return [type, defaultText.startsWith('java.lang.Object@') ? '(none)' : defaultText];
 }
 
+const OWN_DYNAMIC_KEYS = ['log.dirs.min.free.bytes', 'backup.restored.from'];
+
+test('the keys of groups are those of Apache Kafka, with its types, and one more', () => {
+  const ours = [...GROUP_RESOURCE_KEYS.values()].map(({ name, type }) => [name, [type]]);
+  expect(Object.fromEntries(ours)).toEqual({
+    ...Object.fromEntries(reference('group-configs.tsv')),
+    'share.key.order.enable': ['BOOLEAN'],
+  });
+});
+
 describe('the keys of the broker', () => {
   const expected = reference('broker-configs.tsv');
 
@@ -46,6 +58,13 @@ describe('the keys of the broker', () => {
       [...expected].map(([name, [type, text, importance]]) => [name, [...cells(type!, text!), importance]]),
     );
     expect(Object.fromEntries(ours)).toEqual(Object.fromEntries(theirs));
+  });
+
+  test('can be changed in a running broker if Apache Kafka can change them', () => {
+    const ours = [...BROKER_KEYS.values(), ...DYNAMIC_BROKER_KEYS.values()]
+      .filter(({ name, updateMode }) => updateMode !== 'read-only' && !OWN_DYNAMIC_KEYS.includes(name))
+      .map(({ name, updateMode }) => [name, [updateMode]]);
+    expect(Object.fromEntries(ours)).toEqual(Object.fromEntries(reference('dynamic-configs.tsv')));
   });
 
   test('have each a default that is valid', () => {

@@ -4,11 +4,13 @@ import {
   ConfigOperation,
   ConfigurationControlManager,
 } from '../../../src/controller/configuration-control-manager.ts';
+import { validateConfigs } from '../../../src/controller/config-validation.ts';
 import { PolicyChecks } from '../../../src/controller/policies.ts';
 import { OWN_NODE_FEATURE } from '../../../src/metadata/features.ts';
 import { metadataRecord } from '../../../src/metadata/metadata-record.ts';
 import { encodeMetadataRecord } from '../../../src/metadata/metadata-record-serde.ts';
 import { errorName } from '../../../src/protocol/errors.ts';
+import { brokerConfig } from '../../support/broker-config.ts';
 import { ControllerHarness } from './support/controller-harness.ts';
 
 const { SET, DELETE, APPEND, SUBTRACT } = ConfigOperation;
@@ -208,11 +210,52 @@ describe('ConfigurationControlManager', () => {
       [['consumer.session.timeout.ms', SET, '60001']],
       'INVALID_CONFIG',
     ],
+    ['an unknown assignor', GROUP, 'g', [['streams.assignor.name', SET, 'nope']], 'INVALID_CONFIG'],
+    [
+      'too many reports of offsets',
+      GROUP,
+      'g',
+      [['streams.task.offset.interval.ms', SET, '14999']],
+      'INVALID_CONFIG',
+    ],
+    [
+      'an internal topic for dead letters',
+      GROUP,
+      'g',
+      [['errors.deadletterqueue.topic.name', SET, '__d']],
+      'INVALID_CONFIG',
+    ],
+    [
+      'a copy after the retention',
+      BROKER,
+      '',
+      [['log.remote.copy.lag.ms', SET, '604800001']],
+      'INVALID_REQUEST',
+    ],
     ['no group', GROUP, '', [['consumer.session.timeout.ms', SET, '46000']], 'INVALID_REQUEST'],
   ])('refuses %s and writes nothing', async (_what, type, name, changes, expected) => {
     const before = harness.quorum.logEndOffset();
     expect(await alter(type, name, changes)).toBe(expected);
     expect(harness.quorum.logEndOffset()).toBe(before);
+  });
+
+  it('refuses a session that is not longer than the time between heartbeats', () => {
+    const config = brokerConfig('group.share.min.session.timeout.ms=1000');
+    const check = (value: string) => () =>
+      validateConfigs(
+        { type: GROUP, name: 'g' },
+        new Map([['share.session.timeout.ms', value]]),
+        config,
+        new Map(),
+      );
+    expect(check('5000')).toThrow('must be more than share.heartbeat.interval.ms, 5000');
+    expect(check('5001')).not.toThrow();
+  });
+
+  it('changes a key of a group beside a stored value that it would refuse', () => {
+    const stored = new Map([['streams.assignor.name', 'custom']]);
+    const values = new Map([...stored, ['streams.task.offset.interval.ms', '15000']]);
+    expect(() => validateConfigs({ type: GROUP, name: 'g' }, values, brokerConfig(), stored)).not.toThrow();
   });
 
   it('does the good resources of a request and refuses one that is in it twice', async () => {

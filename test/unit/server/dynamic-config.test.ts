@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { MemoryLogger } from '../../../src/base/logger.ts';
+import { CompressionType } from '../../../src/compression/compression-type.ts';
 import { LogManager } from '../../../src/log/directories/log-manager.ts';
 import { ConfigResourceType } from '../../../src/metadata/config-resource.ts';
 import { Errors } from '../../../src/protocol/errors.ts';
@@ -67,10 +68,14 @@ function logOf(topic: string) {
 async function produce(topic: string, bytes: number): Promise<number> {
   const builder = new RecordBatchBuilder({});
   builder.append({ timestamp: 1_700_000_000_000, key: null, value: Buffer.alloc(bytes), headers: [] });
+  return produceBatch(topic, builder.build());
+}
+
+async function produceBatch(topic: string, records: Buffer): Promise<number> {
   const answer = await client.ask([ProduceRequest, ProduceResponse], 9, {
     acks: 1,
     timeoutMs: 5000,
-    topicData: [{ name: topic, partitionData: [{ index: 0, records: builder.build() }] }],
+    topicData: [{ name: topic, partitionData: [{ index: 0, records }] }],
   });
   return answer!.responses[0]!.partitionResponses[0]!.errorCode;
 }
@@ -210,4 +215,23 @@ test('a start loads each log with the configuration that its topic has in the me
     [77, 3],
   ]);
   expect(logOf('plain').config.retentionMs).toBe(5000);
+});
+
+test('the limit of a decompressed record and the delay of copies to the tier change for open logs', async () => {
+  const compressed = async (): Promise<number> => {
+    const builder = new RecordBatchBuilder({ compression: CompressionType.GZIP });
+    builder.append({ timestamp: 1_700_000_000_000, key: null, value: Buffer.alloc(5000), headers: [] });
+    return produceBatch('plain', builder.build());
+  };
+  expect(await compressed()).toBe(Errors.NONE);
+  const values = {
+    'max.decompressed.message.bytes': '1000',
+    'log.remote.copy.lag.ms': '60',
+    'log.remote.copy.lag.bytes': '70',
+  };
+  expect(await alter('', values)).toBe(Errors.NONE);
+  expect(await compressed()).toBe(Errors.INVALID_RECORD);
+  expect(logOf('plain').config).toMatchObject({ remoteCopyLagMs: 60, remoteCopyLagBytes: 70 });
+  expect(await alter('', Object.fromEntries(Object.keys(values).map(key => [key, null])))).toBe(Errors.NONE);
+  expect(await compressed()).toBe(Errors.NONE);
 });

@@ -18,6 +18,8 @@ export interface StreamsGroupConfig extends ModernGroupConfig {
   readonly warmupReplicas: GroupTiming;
   /** How many records a warm-up task may be behind its changelogs to become active. */
   readonly acceptableRecoveryLag: GroupTiming;
+  /** How often members report the offsets of their state. A warm-up task that has caught up is reported at once. */
+  readonly taskOffsetIntervalMs: GroupTiming;
   /** Keys of client tags that members should have. */
   readonly rackAwareTags: readonly string[];
   /** Whether members are asked for topology descriptions, which are then kept in memory. */
@@ -34,6 +36,7 @@ export const DEFAULT_STREAMS_GROUP_CONFIG: StreamsGroupConfig = {
   standbyReplicas: { value: 0, min: 0, max: 2 },
   warmupReplicas: { value: 0, min: 0, max: 20 },
   acceptableRecoveryLag: { value: 10_000, min: 0, max: INT_MAX },
+  taskOffsetIntervalMs: { value: 60_000, min: 15_000, max: INT_MAX },
   rackAwareTags: [],
   keepsDescriptions: false,
 };
@@ -83,6 +86,11 @@ export function currentStreamsGroupConfig(current: () => ConfigReader): () => St
         min: 0,
         max: INT_MAX,
       },
+      taskOffsetIntervalMs: {
+        value: config.int('group.streams.task.offset.interval.ms'),
+        min: config.int('group.streams.min.task.offset.interval.ms'),
+        max: INT_MAX,
+      },
       rackAwareTags: config.list('group.streams.rack.aware.assignment.tags'),
       keepsDescriptions: config.optionalString('group.streams.topology.description.plugin.class') !== null,
     };
@@ -95,6 +103,7 @@ const GROUP_KEYS = {
   standbyReplicas: 'streams.num.standby.replicas',
   warmupReplicas: 'streams.num.warmup.replicas',
   acceptableRecoveryLag: 'streams.acceptable.recovery.lag',
+  taskOffsetIntervalMs: 'streams.task.offset.interval.ms',
 } as const;
 
 /** Returns a value for a group whose own configuration is `own`. */

@@ -71,8 +71,6 @@ export interface StreamsGroupSurroundings {
   streamsConfig(): StreamsGroupConfig;
 }
 
-/** How often members report the offsets of their state, ms. A warm-up task that has caught up is reported at once. */
-const TASK_OFFSET_INTERVAL_MS = 60_000;
 /** The first version whose clients report those offsets. */
 const OFFSETS_MIN_VERSION = 1;
 /** The first version that reports missing client tags. */
@@ -354,7 +352,7 @@ export class StreamsGroupManager {
       memberId: next.memberId,
       memberEpoch: next.memberEpoch,
       heartbeatIntervalMs: this.membership.timing(groupId, 'heartbeatIntervalMs'),
-      taskOffsetIntervalMs: TASK_OFFSET_INTERVAL_MS,
+      taskOffsetIntervalMs: this.valueOf(groupId, 'taskOffsetIntervalMs'),
       acceptableRecoveryLag,
       activeTasks: tellsTasks ? taskIdsOf(next.assigned.active) : null,
       standbyTasks: tellsTasks ? taskIdsOf(next.assigned.standby) : null,

@@ -36,6 +36,12 @@ describe('a member', () => {
     });
   });
 
+  test('is told the configured interval for reports of task offsets', async () => {
+    expect((await s.beat('a')).answer!.taskOffsetIntervalMs).toBe(60_000);
+    s.configure({ taskOffsetIntervalMs: { value: 20_000, min: 15_000, max: 60_000 } });
+    expect((await s.beat('a', { epoch: 2 })).answer!.taskOffsetIntervalMs).toBe(20_000);
+  });
+
   test('that joins later gets a task only when its owner has given it up', async () => {
     await s.beat('a');
     expect(await s.beat('b')).toMatchObject({ epoch: 3, tasks: { active: [] } });
