@@ -37,6 +37,12 @@ const FIRST_CLIENTS = ['kafkajs', 'kcat', 'java-client', 'franz-go'].map(
   name => `test/clients/${name}.check.ts`,
 );
 
+/** Checks of other steps that create topics on demand, change configurations, and use each kind of coordinator. */
+const WITH_SEPARATE_CONTROLLER = [
+  ...['kcat', 'kafkajs', 'java-admin', 'share-groups'].map(name => `test/clients/${name}.check.ts`),
+  'test/oracle/config-tools.check.ts',
+];
+
 const GATE_SIMULATION_SEEDS = 15;
 const FULL_SIMULATION_SEEDS = 35;
 const TIERED_SIMULATION_SEEDS = 100;
@@ -104,6 +110,14 @@ const FULL = [
     limitMinutes: 45,
     concerns: [...PRODUCT, ...DRIVERS],
     ...checks({ paths: ['test/oracle/'] }),
+  },
+  {
+    name: 'separate-controller',
+    summary:
+      "some of those checks again, with a controller in another process whose file lacks the broker's keys",
+    limitMinutes: 15,
+    concerns: [...BROKER, ...DRIVERS],
+    run: checks({ paths: WITH_SEPARATE_CONTROLLER, env: { CONTROLLER: 'separate' } }).run,
   },
   {
     name: 'stress',

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { KafkaToolDriver } from '../clients/kafka-tool-driver.ts';
-import { type StartedTarget, startTarget, targetName } from '../support/broker-target.ts';
+import { CONTROLLER_ID, type StartedTarget, startTarget, targetName } from '../support/broker-target.ts';
 import { untilPublishedAt } from './published.ts';
 import { AUTHORIZER_KEYS, OWN_GROUP_KEYS, OWN_KEYS } from '../support/own-keys.ts';
 
@@ -268,15 +268,26 @@ test('broker loggers: their levels, and what is refused', async () => {
   await same('--describe', '--entity-type', 'broker-loggers', '--entity-default');
 });
 
+function atController(...args: string[]) {
+  return sameAt(({ controllerPort }) => ['--bootstrap-controller', `127.0.0.1:${controllerPort}`], args);
+}
+
 test('broker loggers: through the listener of a controller, whose node has one set of levels', async () => {
-  const loggers = entity('broker-loggers', '1');
-  const atController = (...args: string[]) =>
-    sameAt(({ controllerPort }) => ['--bootstrap-controller', `127.0.0.1:${controllerPort}`], args);
+  const loggers = entity('broker-loggers', String(CONTROLLER_ID));
   await atController('--alter', ...loggers, '--add-config', 'root=ERROR');
   expect(await atController('--describe', ...loggers)).toContain('  root=ERROR ');
-  expect(await show(loggers)).toContain('  root=ERROR ');
+  expect((await show(entity('broker-loggers', '1'))).includes('  root=ERROR ')).toBe(CONTROLLER_ID === 1);
   expect(await atController('--alter', ...loggers, '--delete-config', 'root')).toContain('exit code 1');
-  await add(loggers, 'root=INFO');
+  await atController('--alter', ...loggers, '--add-config', 'root=INFO');
+});
+
+test("the controller's node: through the listener of the controller", async () => {
+  const node = entity('brokers', String(CONTROLLER_ID));
+  expect(await atController('--alter', ...node, '--add-config', 'max.connections=900')).toContain(
+    'exit code 0',
+  );
+  expect(await atController('--describe', ...node)).toContain('max.connections=900');
+  await atController('--alter', ...node, '--delete-config', 'max.connections');
 });
 
 test('users, clients, addresses', async () => {

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type ApacheKafkaVersion, apacheKafka } from './apache-kafka.ts';
 import { type BrokerLaunch, type BrokerOptions, BrokerProcess } from './broker-process.ts';
+import { freePort } from './free-ports.ts';
 import { odradek } from './odradek-process.ts';
 
 /** The broker that a suite is run against: `TARGET=apache-kafka-4.4.0` proves the suite itself on the oracle. */
@@ -65,7 +66,67 @@ export interface StartedTarget {
   dispose(): Promise<void>;
 }
 
-/** Starts the suite's target (or another) in a new folder. */
+/** The keys of a check that a separate controller gets too, because Apache Kafka reads them in that role. */
+const CONTROLLER_KEYS =
+  /^(broker\.session\.timeout\.ms|delete\.topic\.enable|group\.\w+\.(min|max)\..+|remote\.log\.storage\.system\.enable|unstable\..+)$/;
+const IS_CONTROLLER_SEPARATE = process.env['CONTROLLER'] === 'separate';
+/** The id of the node that is the controller of {@link startTarget}. The broker has the id 1. */
+export const CONTROLLER_ID = IS_CONTROLLER_SEPARATE ? 100 : 1;
+
+/** Starts a node that is only a controller, and whose file lacks the broker's keys. */
+async function startController(
+  launch: BrokerLaunch,
+  folder: string,
+  options: Partial<BrokerOptions>,
+): Promise<BrokerProcess> {
+  const given = Object.entries(options.properties ?? {});
+  const own = given.find(([key]) => /^(listeners|process\.roles|controller\.quorum\..+)$/.test(key));
+  if (own !== undefined) throw new Error(`CONTROLLER=separate is not for this check, which sets ${own[0]}`);
+  const port = options.controllerPort ?? (await freePort());
+  const controller = await BrokerProcess.create(launch, {
+    workDirectory: join(folder, 'controller'),
+    ...(options.clusterId === undefined ? {} : { clusterId: options.clusterId }),
+    formatArguments: options.formatArguments ?? [],
+    controllerPort: port,
+    properties: {
+      'process.roles': 'controller',
+      'node.id': String(CONTROLLER_ID),
+      'controller.quorum.voters': `${CONTROLLER_ID}@127.0.0.1:${port}`,
+      listeners: `CONTROLLER://127.0.0.1:${port}`,
+      'advertised.listeners': null,
+      'inter.broker.listener.name': null,
+      'offsets.topic.replication.factor': null,
+      'transaction.state.log.replication.factor': null,
+      'transaction.state.log.min.isr': null,
+      'group.initial.rebalance.delay.ms': null,
+      ...Object.fromEntries(given.filter(([key]) => CONTROLLER_KEYS.test(key))),
+    },
+    // The start of the broker waits for the controller.
+    ready: async () => true,
+  });
+  await controller.start();
+  return controller;
+}
+
+/** The options of a node that is only a broker, under `controller`. */
+async function brokerUnder(
+  { controllerPort }: BrokerProcess,
+  options: Partial<BrokerOptions>,
+): Promise<Partial<BrokerOptions>> {
+  const port = options.port ?? (await freePort());
+  const properties = {
+    'process.roles': 'broker',
+    'controller.quorum.voters': `${CONTROLLER_ID}@127.0.0.1:${controllerPort}`,
+    listeners: `PLAINTEXT://127.0.0.1:${port}`,
+    ...options.properties,
+  };
+  return { ...options, port, controllerPort, properties };
+}
+
+/**
+ * Starts the suite's target (or another) in a new folder. It is a combined node, or with `CONTROLLER=separate` in the
+ * environment a broker and a controller in two processes.
+ */
 export async function startTarget(
   label: string,
   options: Partial<BrokerOptions> = {},
@@ -73,10 +134,15 @@ export async function startTarget(
 ): Promise<StartedTarget> {
   const folder = temporaryFolder(label);
   let broker: BrokerProcess;
+  let controller: BrokerProcess | undefined;
   try {
-    broker = await BrokerProcess.create(await launchOf(name), { workDirectory: folder.path, ...options });
+    const launch = await launchOf(name);
+    if (IS_CONTROLLER_SEPARATE) controller = await startController(launch, folder.path, options);
+    const own = controller === undefined ? options : await brokerUnder(controller, options);
+    broker = await BrokerProcess.create(launch, { workDirectory: folder.path, ...own });
     await broker.start();
   } catch (error) {
+    await controller?.dispose();
     folder.remove();
     throw error;
   }
@@ -84,6 +150,7 @@ export async function startTarget(
     broker,
     async dispose() {
       await broker.dispose();
+      await controller?.dispose();
       folder.remove();
     },
   };
