@@ -39,6 +39,7 @@ export class Incarnation implements Runtime {
   readonly timers: Timers;
   readonly random: Random;
   readonly disk: Disk;
+  readonly pageCache: Runtime['pageCache'];
   readonly network: Network;
   readonly executor: Executor;
   readonly http: HttpClient | undefined;
@@ -58,6 +59,7 @@ export class Incarnation implements Runtime {
     this.runtime = runtime;
     this.clock = runtime.clock;
     this.random = runtime.random;
+    this.pageCache = runtime.pageCache;
     this.http = runtime.http;
     const { httpServer } = runtime;
     this.httpServer = httpServer && {

@@ -12,6 +12,7 @@ import { LogReader } from './read/log-reader.ts';
 import { CLEANED_SUFFIX, PARTITION_METADATA, SWAP_SUFFIX } from './log-file-names.ts';
 import type { LogSegment, SegmentFiles } from './segment/log-segment.ts';
 import { type LogSegments, openSegment } from './segment/log-segments.ts';
+import { SegmentCut } from './segment/segment-cut.ts';
 import type { PendingAppend } from './append/pending-append.ts';
 import type { TailCacheOfLog } from './read/tail-cache.ts';
 import type { TopicPartition } from './topic-partition.ts';
@@ -59,6 +60,10 @@ export class LocalLog implements AppendQueueOwner {
   /** `partition.metadata` may not be on disk yet. */
   owesTopicIdSync: boolean;
   private rewindCount = 0;
+  /** The last cut of a file. Cuts run one after the other. */
+  private cutting: Promise<void> | undefined;
+  /** Set when a clean stop begins. A truncation that waits for room then fails. */
+  isClosing = false;
   private closed = false;
 
   constructor(environment: LogEnvironment, dir: LogDirectoryState, loaded: LoadedLog, owner: LocalLogOwner) {
@@ -364,17 +369,36 @@ export class LocalLog implements AppendQueueOwner {
     // Appends that are staged meanwhile may begin a new segment.
     const { active } = this.segments;
     const finish = async (): Promise<void> => {
-      await before;
+      await Promise.all([before, this.cutting]);
       if (this.closed || this.dir.isOffline) return;
-      await active.cutFile();
+      await this.cutFile(active);
       await after();
     };
+    this.cutting = finish();
     this.queue.hold(
-      finish().catch(error => {
+      this.cutting.catch(error => {
         // Ignore errors of a closed log: its files may have been renamed or removed.
         if (!this.closed) throw error;
       }),
     );
+  }
+
+  private cutFile(segment: LogSegment): Promise<void> {
+    const { runtime, disk, logger } = this.environment;
+    const context = {
+      runtime,
+      disk,
+      logger,
+      logDirectory: this.dir.path,
+      isOver: () => this.closed || this.dir.isOffline,
+      isClosing: () => this.isClosing,
+      isShortOfSpace: () => this.dir.space?.isLow === true,
+      persistRename: () => {
+        this.names.onChanged();
+        return this.syncNames();
+      },
+    };
+    return new SegmentCut(context, segment).run();
   }
 
   /** Removes all batches. The log is then empty, also on disk, and continues at `offset`. */

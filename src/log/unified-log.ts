@@ -588,6 +588,7 @@ export class UnifiedLog implements LocalLogOwner {
   async close(): Promise<void> {
     const { local } = this;
     if (local.isClosed) return;
+    local.isClosing = true;
     if (!this.dir.isOffline) {
       await local.settled();
       this.dir.onDisk(() => local.finishIndexes());

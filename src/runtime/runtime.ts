@@ -8,6 +8,8 @@ export interface Runtime {
   readonly timers: Timers;
   readonly random: Random;
   readonly disk: Disk;
+  /** Absent if the runtime cannot tell whether a socket holds a page of a file. */
+  readonly pageCache?: PageCache | undefined;
   readonly network: Network;
   readonly executor: Executor;
   /** Absent if the runtime has no HTTP client. */
@@ -16,6 +18,14 @@ export interface Runtime {
   readonly httpServer?: HttpServer | undefined;
   /** Absent if the process is not dedicated to one node. */
   readonly process?: ProcessStats | undefined;
+}
+
+export interface PageCache {
+  /**
+   * Asks the kernel to drop the page with the byte at `position` of an fsynced file from its cache. Returns `true` only
+   * if no socket has that page, so that a truncation there changes nothing that `DiskFile.sendCached` has sent.
+   */
+  drop(path: string, position: number): boolean;
 }
 
 export interface Clock {

@@ -104,6 +104,8 @@ export class DiskReader {
     const isHinted = this.isHinted(segment, position, startOffset);
     const end = Math.min(segment.writtenBytes, position + maxBytes + (isHinted ? 0 : INDEX_SLACK_BYTES));
     if (end - position < RUN_BYTES_MIN || environment.verifyChecksumsOnRead) return undefined;
+    // A log with synchronous writes truncates its files at once, whatever a socket holds.
+    if (environment.writer.mode === 'synchronous') return undefined;
     if (segment.deleted || directory.isOffline) return undefined;
     const expected = isHinted ? startOffset : segment.baseOffset;
     let run: Run | undefined;

@@ -24,7 +24,7 @@ export interface FetchSlice {
   load(): Buffer | Promise<Buffer>;
   /**
    * In place of {@link load}: returns the batches as a range of their file, or `undefined` if they have to be loaded.
-   * Only for records below the high watermark, because a truncation changes bytes that a socket has already taken.
+   * Only for records below the high watermark, because a truncation of records that were sent is expensive.
    */
   readonly leaveInFile?: (() => FileRange | undefined) | undefined;
   /**

@@ -65,6 +65,7 @@ export class SegmentRange implements FileRange {
     this.segment = segment;
     this.position = position;
     this.truncations = segment.truncations;
+    segment.sentBytes = Math.max(segment.sentBytes, position + length);
   }
 
   send(socket: number, offset: number): number {

@@ -64,6 +64,8 @@ export class LogSegment {
   writtenBytes: number;
   /** The .log is known to be fsynced up to this position. */
   syncedBytes: number;
+  /** A socket may hold pages of the .log up to this position: see `SegmentCut`. */
+  sentBytes: number;
   /** The files have been renamed to `.deleted`, or removed. */
   deleted = false;
   /**
@@ -100,6 +102,8 @@ export class LogSegment {
     this.stagedBytes = files.logBytes;
     this.writtenBytes = files.logBytes;
     this.syncedBytes = files.logBytes;
+    // The answers of an earlier process may still be unread.
+    this.sentBytes = files.logBytes;
     this.indexes = new SegmentIndexes(environment, prefix, files, this);
   }
 
@@ -332,7 +336,7 @@ export class LogSegment {
 
   /**
    * Removes the batches that hold or follow `offset`. Returns the number of bytes removed. With `cutsFile` false the
-   * .log keeps its length until {@link cutFile}.
+   * .log keeps its length until a `SegmentCut`.
    */
   truncateTo(offset: Offset, cutsFile = true): number {
     invariant(this.stagedBytes === this.writtenBytes, 'truncate', () => `${this.log.path} has staged bytes`);
@@ -406,16 +410,9 @@ export class LogSegment {
     await Promise.all([this.needsSync ? this.syncLog(target) : undefined, this.indexes.sync()]);
   }
 
-  /** Cuts the .log to `writtenBytes`, and fsyncs it off the event loop. No append may be pending. */
-  async cutFile(): Promise<void> {
-    if (!this.log.exists) return;
-    const handle = this.log.pin();
-    try {
-      handle.truncateSync(this.writtenBytes);
-      await handle.sync();
-    } finally {
-      this.log.unpin();
-    }
+  /** Whether a cut of the .log at `writtenBytes` could change a page that a socket holds. */
+  get isSentBeyondEnd(): boolean {
+    return this.writtenBytes > 0 && this.sentBytes > this.writtenBytes;
   }
 
   /** As {@link flush}, on the event loop. */

@@ -17,6 +17,7 @@ import type { TaskLocation } from './worker-task.ts';
 import { NodeNetwork } from './node-network.ts';
 import { NodeProcessStats } from './node-process-stats.ts';
 import { NodeRandom } from './node-random.ts';
+import { pageCache } from './page-cache.ts';
 
 export interface NodeRuntimeOptions {
   /** The tasks that {@link Executor.run} knows. */
@@ -31,6 +32,7 @@ export class NodeRuntime implements Runtime {
   readonly timers: Timers = new NodeTimers();
   readonly random: Random = new NodeRandom();
   readonly disk: Disk = new NodeDisk();
+  readonly pageCache: Runtime['pageCache'] = pageCache;
   readonly network: Network;
   readonly executor: Executor;
   /** Loaded on first use: only nodes with an identity provider or a bucket need it. */

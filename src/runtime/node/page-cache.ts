@@ -1,3 +1,4 @@
+import { closeSync, openSync } from 'node:fs';
 import { createRequire } from 'node:module';
 
 /*
@@ -9,6 +10,9 @@ import { createRequire } from 'node:module';
 const PROT_READ = 1;
 const MAP_SHARED = 1;
 const MAP_FAILED = -1;
+const POSIX_FADV_DONTNEED = 4;
+/** Linux caches and drops files in aligned units of up to this size, if a page has 4 KiB. */
+const FOLIO_BYTES = 2 * 1024 * 1024;
 /** The most bytes of one call. Linux lets the send buffer of a socket grow to this size. */
 const STEP_BYTES = 4 * 1024 * 1024;
 
@@ -19,6 +23,7 @@ interface SystemCalls {
   readonly pageBytes: number;
   mmap(hint: 0, length: number, protection: number, flags: number, file: number, position: number): Address;
   mincore(address: Address, length: number, pages: Uint8Array): number;
+  fadvise(file: number, position: number, length: number, advice: number): number;
   munmap(address: Address, length: number): number;
   /** Returns the address of `target`. */
   memset(target: Uint8Array, value: 0, length: 0): Address;
@@ -38,6 +43,7 @@ function loadSystemCalls(): SystemCalls | null {
       pageBytes: library.func<() => number>('int getpagesize()')(),
       mmap: library.func('intptr_t mmap(intptr_t, size_t, int, int, int, int64_t)'),
       mincore: library.func('int mincore(intptr_t, size_t, void *)'),
+      fadvise: library.func('int posix_fadvise(int, int64_t, int64_t, int)'),
       munmap: library.func('int munmap(intptr_t, size_t)'),
       memset: library.func('uintptr_t memset(void *, int, size_t)'),
       sendfile: library.func('intptr_t sendfile(int, int, void *, size_t)'),
@@ -71,6 +77,23 @@ class PageCache {
     return Math.max(0, this.calls!.sendfile(socket, file, this.sendPosition, step));
   }
 
+  /** See `Runtime.pageCache`. */
+  drop(path: string, position: number): boolean {
+    const calls = this.load();
+    if (calls === null) return true;
+    try {
+      const file = openSync(path, 'r');
+      try {
+        calls.fadvise(file, position - (position % FOLIO_BYTES), FOLIO_BYTES, POSIX_FADV_DONTNEED);
+        return this.hasStep(file, position, 1) === false;
+      } finally {
+        closeSync(file);
+      }
+    } catch {
+      return false;
+    }
+  }
+
   /** Memory that starts at the border of a page, as a write past the cache needs it. Any memory without `koffi`. */
   alignedBuffer(size: number): Buffer {
     const calls = this.load();
@@ -85,7 +108,8 @@ class PageCache {
     return this.calls;
   }
 
-  private hasStep(file: number, position: number, length: number): boolean {
+  /** `undefined` if the kernel does not tell. */
+  private hasStep(file: number, position: number, length: number): boolean | undefined {
     const calls = this.load();
     const { pages } = this;
     if (calls === null) return false;
@@ -93,10 +117,10 @@ class PageCache {
     const mapped = before + length;
     // The mapping is never read: a disk error or a truncation would end the process with SIGBUS.
     const address = calls.mmap(0, mapped, PROT_READ, MAP_SHARED, file, position - before);
-    if (address === MAP_FAILED) return false;
+    if (address === MAP_FAILED) return undefined;
     const isKnown = calls.mincore(address, mapped, pages) === 0;
     calls.munmap(address, mapped);
-    if (!isKnown) return false;
+    if (!isKnown) return undefined;
     for (let page = 0; page * calls.pageBytes < mapped; page++) if ((pages[page]! & 1) === 0) return false;
     return true;
   }

@@ -10,7 +10,7 @@ import type { FileRange, Socket } from '../../../../src/runtime/runtime.ts';
 
 const MIB = 1024 * 1024;
 const IS_LINUX = process.platform === 'linux';
-const { disk, network } = new NodeRuntime();
+const { disk, network, pageCache } = new NodeRuntime();
 const folder = mkdtempSync(join(tmpdir(), 'odradek-send-'));
 /** Larger than the buffers of a connection. */
 const content = Buffer.alloc(16 * MIB, randomBytes(100_003));
@@ -73,6 +73,17 @@ async function connection() {
 }
 
 describe('a socket that sends files', () => {
+  test('keeps the pages that its peer has not read from being dropped', async () => {
+    const { socket, readAll } = await connection();
+    await file.sync();
+    readFileSync(file.path);
+    const range = rangeOf(0, 20_000);
+    socket.writeWithFiles!([range]);
+    socket.end();
+    if (range.sentBytes > 0) expect(pageCache!.drop(file.path, 100)).toBe(false);
+    expect((await readAll()).equals(content.subarray(0, 20_000))).toBe(true);
+  });
+
   test('keeps the order of chunks, ranges and callbacks for a peer that reads late, and ends behind them', async () => {
     const { socket, events, readAll } = await connection();
     const [a, b, c, d] = ['a', 'b', 'c', 'd'].map(text => Buffer.from(text)) as [
