@@ -10,7 +10,7 @@ import type { LogDirectoryState, LogEnvironment } from './log-environment.ts';
 import type { LoadedLog } from './log-loader.ts';
 import { LogReader } from './read/log-reader.ts';
 import { CLEANED_SUFFIX, PARTITION_METADATA, SWAP_SUFFIX } from './log-file-names.ts';
-import type { LogSegment, SegmentFiles } from './segment/log-segment.ts';
+import type { LogSegment, SegmentCutPoint, SegmentFiles } from './segment/log-segment.ts';
 import { type LogSegments, openSegment } from './segment/log-segments.ts';
 import { SegmentCut } from './segment/segment-cut.ts';
 import type { PendingAppend } from './append/pending-append.ts';
@@ -81,7 +81,7 @@ export class LocalLog implements AppendQueueOwner {
     this.lastFlushMs = environment.runtime.clock.monotonicMs();
     this.tail = environment.tailCache.forLog();
     this.queue = new AppendQueue(this, environment.writer);
-    this.reader = new LogReader(environment, dir, this.segments, this.tail);
+    this.reader = new LogReader(environment, dir, this.segments, this.tail, () => this.endOffset);
   }
 
   /** The absolute path of the partition's directory. */
@@ -342,17 +342,24 @@ export class LocalLog implements AppendQueueOwner {
     this.checkOnline();
   }
 
+  /** See {@link LogSegment.findCut}. `offset` must not be below the first segment. */
+  findCut(offset: Offset): SegmentCutPoint {
+    const segment = this.segments.floor(offset)!;
+    return segment.findCut(offset, this.segments.endOf(segment, this.stagedEnd));
+  }
+
   /**
-   * Removes the batches that hold or follow `offset`, which must not be below the first segment. Unless the write mode
-   * is `synchronous`, the .log of the last segment keeps its length until {@link finishTruncation}.
+   * Removes the batches from a result of {@link findCut} on. Unless the write mode is `synchronous`, the .log of the last
+   * segment keeps its length until {@link finishTruncation}.
    */
-  truncateTo(offset: Offset): void {
+  truncateTo(cut: SegmentCutPoint): void {
+    const { offset } = cut;
     this.beginRewind(offset);
     for (const segment of [...this.segments.all].reverse()) {
       if (segment.baseOffset <= offset) break;
       this.dropSegment(segment);
     }
-    this.segments.active.truncateTo(offset, this.truncatesNow);
+    this.segments.active.truncateTo(cut, this.truncatesNow);
     this.rewindTo(offset);
   }
 

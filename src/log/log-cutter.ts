@@ -57,26 +57,28 @@ export class LogCutter {
   // Truncation.
 
   /** See `UnifiedLog.truncateTo`. */
-  truncateTo(offset: Offset): boolean {
+  truncateTo(target: Offset): boolean {
     const { local, log } = this;
     const { leaderEpochCache } = log;
     local.prepareToTruncate();
-    if (offset >= local.stagedEndOffset) {
+    if (target >= local.stagedEndOffset) {
       // Also remove the epoch of a leader that has not written any record in it: its start offset is beyond the end.
       leaderEpochCache.truncateFromEnd(local.stagedEndOffset);
       return false;
     }
-    if (offset < local.segments.first!.baseOffset) {
+    if (target < local.segments.first!.baseOffset) {
       // The producer state inside the remote part is unknown, so a tiered log starts again at its log start.
-      const start = min64(offset, log.logStartOffset);
+      const start = min64(target, log.logStartOffset);
       this.truncateFullyAndStartAt(start, start);
       return true;
     }
     local.dir.onDisk(() => {
+      const cut = local.findCut(target);
+      const { offset } = cut;
       const lowered = this.lowerCheckpoints(offset);
       const dropped = local.segments.all.filter(segment => segment.baseOffset > offset);
       this.report(dropped, { reason: `the log is truncated to offset ${offset}` });
-      local.truncateTo(offset);
+      local.truncateTo(cut);
       this.offsets.lowerLogStartOffset(offset);
       if (log.highWatermark > offset) log.updateHighWatermark(offset);
       leaderEpochCache.truncateFromEnd(offset);

@@ -358,7 +358,8 @@ class LogLoader {
       producers.updateMapEndOffset(segment.baseOffset);
       if (segment !== first) producers.takeSnapshot();
       expected = segment.baseOffset;
-      const bytesCut = yield* segment.recover(config.indexIntervalBytes, batch => {
+      const end = this.segments.higher(segment.baseOffset)?.baseOffset;
+      const bytesCut = yield* segment.recover(config.indexIntervalBytes, end, batch => {
         if (batch.baseOffset !== expected) gaps = true;
         expected = batch.nextOffset;
         this.take(batch, segment);
@@ -392,10 +393,26 @@ class LogLoader {
   private *readEnd(): ReadSteps<{ nextOffset: Offset; lastEpoch: number | undefined }> {
     if (this.segments.size === 0)
       return { nextOffset: max64(this.options.logStartOffset, 0), lastEpoch: undefined };
+    const { hadCleanShutdown, recoveryPoint } = this.options;
+    // A clean stop leaves the recovery point at the log end offset.
+    const knownEnd = hadCleanShutdown ? recoveryPoint : undefined;
     for (let retry = false; ; retry = true) {
-      const { nextOffset, end, lastEpoch } = yield* this.segments.active.nextOffsetSteps();
-      if (end.outcome === 'end' || retry)
+      const { active } = this.segments;
+      const { nextOffset, end, lastEpoch, isOutOfOrder } = yield* active.nextOffsetSteps(undefined, knownEnd);
+      if ((end.outcome === 'end' && !isOutOfOrder) || retry)
         return { nextOffset, lastEpoch: lastEpoch ?? (yield* this.lastEpochBehindActive()) };
+      if (end.outcome === 'end' && knownEnd !== undefined && knownEnd >= nextOffset) {
+        this.warn(
+          'a base offset near the end of the log is damaged, and reads of it fail; replace the replica',
+          {
+            path: active.log.path,
+          },
+        );
+        yield* active.indexes.prepareSteps();
+        active.indexes.truncateTo(knownEnd);
+        active.indexes.endAt(active.writtenBytes, knownEnd);
+        return { nextOffset: knownEnd, lastEpoch };
+      }
       this.warn(
         'the last segment ends with an incomplete batch, although the shutdown was clean; recovering it',
         {

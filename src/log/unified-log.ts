@@ -381,8 +381,8 @@ export class UnifiedLog implements LocalLogOwner {
   }
 
   /**
-   * Removes the records at and above `offset`. Returns whether there were any. With pooled writes wait for
-   * {@link settled} first.
+   * Removes the records at and above `offset`. Returns whether there were any. The log ends lower if a base offset
+   * at the cut is damaged. With pooled writes wait for {@link settled} first.
    */
   truncateTo(offset: Offset): boolean {
     return this.cutter.truncateTo(offset);

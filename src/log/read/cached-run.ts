@@ -1,4 +1,5 @@
 import type { Offset } from '../../base/int64.ts';
+import { OffsetOrder } from '../../record/offset-order.ts';
 import { MAGIC_V2, RECORD_BATCH_OVERHEAD, RecordBatch } from '../../record/record-batch.ts';
 import type { DiskFile } from '../../runtime/runtime.ts';
 
@@ -40,7 +41,8 @@ const header = new RecordBatch(Buffer.allocUnsafeSlow(RECORD_BATCH_OVERHEAD));
 export function findCachedRun(file: DiskFile, search: RunSearch): Run | undefined {
   const { position, end, startOffset, maxBytes, maxOffset } = search;
   if (file.isCached?.(position, end - position) !== true) return undefined;
-  let { expected } = search;
+  const order = new OffsetOrder(search.expected);
+  let nextOffset = search.expected;
   let from: number | undefined;
   let at = position;
   // The last batch follows a gap, and no later header has shown yet that its base offset is right.
@@ -50,7 +52,7 @@ export function findCachedRun(file: DiskFile, search: RunSearch): Run | undefine
     if (file.readSync(header.buffer, 0, RECORD_BATCH_OVERHEAD, at) < RECORD_BATCH_OVERHEAD) return undefined;
     const { sizeInBytes, baseOffset } = header;
     const isFramed = header.magic === MAGIC_V2 && sizeInBytes >= RECORD_BATCH_OVERHEAD;
-    if (!isFramed || header.lastOffsetDelta < 0 || baseOffset < expected) return undefined;
+    if (!isFramed || !order.admit(header)) return undefined;
     isInDoubt = false;
     if (sizeInBytes > end - at) break;
     const { lastOffset } = header;
@@ -59,10 +61,10 @@ export function findCachedRun(file: DiskFile, search: RunSearch): Run | undefine
       from ??= at;
       if (lastOffset >= maxOffset || at + sizeInBytes - from > maxBytes) break;
     }
-    isInDoubt = baseOffset > expected && baseOffset > startOffset;
-    expected = header.nextOffset;
+    isInDoubt = order.followsGap;
+    nextOffset = order.expected;
     at += sizeInBytes;
   }
   if (from === undefined || isInDoubt || at - from < RUN_BYTES_MIN) return undefined;
-  return { position: from, length: at - from, nextOffset: expected };
+  return { position: from, length: at - from, nextOffset };
 }

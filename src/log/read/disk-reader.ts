@@ -2,6 +2,7 @@ import { MalformedError } from '../../base/byte-reader.ts';
 import { MemoryReference, memoryPool } from '../../base/counted-memory.ts';
 import type { Offset } from '../../base/int64.ts';
 import { KafkaError } from '../../protocol/errors.ts';
+import { OffsetOrder } from '../../record/offset-order.ts';
 import {
   BATCH_LENGTH_POSITION,
   HEADER_SIZE_UP_TO_MAGIC,
@@ -47,9 +48,16 @@ export class DiskReader {
   private readonly environment: LogEnvironment;
   private readonly directory: LogDirectoryState;
   private readonly segments: LogSegments;
+  private readonly logEndOffset: () => Offset;
   private readonly hints = new Map<Offset, ReadHint>();
 
-  constructor(environment: LogEnvironment, directory: LogDirectoryState, segments: LogSegments) {
+  constructor(
+    environment: LogEnvironment,
+    directory: LogDirectoryState,
+    segments: LogSegments,
+    logEndOffset: () => Offset,
+  ) {
+    this.logEndOffset = logEndOffset;
     this.environment = environment;
     this.directory = directory;
     this.segments = segments;
@@ -165,8 +173,7 @@ export class DiskReader {
     const isHinted = this.isHinted(segment, firstPosition, startOffset);
     // Without a hint the position comes from an index entry, and the batch starts up to one index interval later.
     let wanted = Math.max(maxBytes, minOneMessage ? 1 : 0) + (isHinted ? 0 : INDEX_SLACK_BYTES);
-    // The lowest base offset that the next batch may have.
-    let expected = isHinted ? startOffset : segment.baseOffset;
+    const order = new OffsetOrder(isHinted ? startOffset : segment.baseOffset);
     let skipped: RecordBatch | undefined;
     for (;;) {
       const end = segment.writtenBytes;
@@ -182,15 +189,14 @@ export class DiskReader {
       let at = 0;
       /** The last batch to return, and the lowest base offset that it may have. */
       let last: RecordBatch | undefined;
-      let lowest = expected;
+      let lowest = order.expected;
       /** The first batch that ends at `maxOffset` or above. */
       let beyond: RecordBatch | undefined;
       try {
         for (const batch of storedBatchesOf(bytes)) {
           at = batch.end;
           if (from === undefined && batch.lastOffset < startOffset) {
-            this.check(batch, segment, expected);
-            expected = batch.nextOffset;
+            this.check(batch, segment, order);
             skipped = batch;
             continue;
           }
@@ -202,29 +208,31 @@ export class DiskReader {
             break;
           }
           if (batch.end - from > maxBytes && !(isFirst && minOneMessage)) break;
-          this.check(batch, segment, expected);
+          const { expected } = order;
+          this.check(batch, segment, order);
           last = batch;
           lowest = expected;
-          expected = batch.nextOffset;
         }
       } catch (error) {
         // Good batches before the damage are returned. The next read starts at the damage and reports it.
-        if (last === undefined) return this.passDamagedEnd(error, segment, position + at, expected, skipped);
+        if (last === undefined)
+          return this.passDamagedEnd(error, segment, position + at, order.expected, skipped);
       }
       if (from !== undefined) {
         // If damage has moved the first batch beyond `maxOffset`, the reader would wait for it without end.
         if (last === undefined) this.checkPassed(beyond, segment);
         const final = last ?? beyond;
         if (final === undefined) return EMPTY;
-        const followsGap = final.baseOffset > lowest && final.baseOffset > startOffset;
-        const isMoved = followsGap && (await this.isMovedUp(segment, position, final, lowest));
+        if (last === undefined) this.check(final, segment, order);
+        const isMoved = order.followsGap && !order.confirms(await this.successorOf(segment, position, final));
         if (segment.truncations !== truncations) return EMPTY;
-        if (!isMoved) return last ? this.finish(segment, position, bytes, from, last.end, expected) : EMPTY;
+        if (!isMoved)
+          return last ? this.finish(segment, position, bytes, from, last.end, order.expected) : EMPTY;
         if (final.position > from) return this.finish(segment, position, bytes, from, final.position, lowest);
         throw this.corrupt(segment, position + from, `offset ${final.baseOffset} is out of order`);
       }
       if (bytes.length < size) throw this.corrupt(segment, position, SHORTER_FILE);
-      const more = this.sizeOfBatchAt(segment, bytes, at, position, expected);
+      const more = this.sizeOfBatchAt(segment, bytes, at, position, order.expected);
       if (more === undefined) {
         this.checkPassed(skipped, segment);
         return undefined;
@@ -250,25 +258,14 @@ export class DiskReader {
     return undefined;
   }
 
-  /**
-   * Whether the gap before `batch` comes from a damaged base offset, which no checksum covers. A consumer would skip
-   * the records up to that offset. The sign is a successor that starts inside the gap or the batch. `position` is that
-   * of the batch's buffer in the segment.
-   */
-  private async isMovedUp(
-    segment: LogSegment,
-    position: number,
-    batch: RecordBatch,
-    lowest: Offset,
-  ): Promise<boolean> {
+  /** The successor of `batch` for {@link OffsetOrder}. `position` is that of the batch's buffer in the segment. */
+  private async successorOf(segment: LogSegment, position: number, batch: RecordBatch): Promise<Offset> {
     let header = batch.buffer.subarray(batch.end);
     if (header.length < LOG_OVERHEAD && position + batch.end + LOG_OVERHEAD <= segment.writtenBytes)
       header = await readSegment(this.directory, segment, position + batch.end, Buffer.alloc(LOG_OVERHEAD));
-    const successor =
-      header.length < LOG_OVERHEAD
-        ? this.segments.higher(segment.baseOffset)?.baseOffset
-        : new RecordBatch(header).baseOffset;
-    return successor !== undefined && successor > lowest && successor <= batch.lastOffset;
+    return header.length < LOG_OVERHEAD
+      ? this.segments.endOf(segment, this.logEndOffset())
+      : new RecordBatch(header).baseOffset;
   }
 
   /**
@@ -348,10 +345,7 @@ export class DiskReader {
     if (hints.size > HINTS_MAX) hints.delete(hints.keys().next().value!);
   }
 
-  private check(batch: RecordBatch, segment: LogSegment, expected: Offset): void {
-    if (batch.lastOffsetDelta < 0 || batch.baseOffset < expected) {
-      throw this.corrupt(segment, batch.position, `offset ${batch.baseOffset} is out of order`);
-    }
+  private check(batch: RecordBatch, segment: LogSegment, order: OffsetOrder): void {
     if (this.environment.verifyChecksumsOnRead && !batch.isValid()) {
       throw this.corrupt(
         segment,
@@ -359,6 +353,8 @@ export class DiskReader {
         `the batch at offset ${batch.baseOffset} has a wrong checksum`,
       );
     }
+    if (!order.admit(batch))
+      throw this.corrupt(segment, batch.position, `offset ${batch.baseOffset} is out of order`);
   }
 
   /**

@@ -1,4 +1,6 @@
 import { max64, type Offset, type Timestamp } from '../../base/int64.ts';
+import { Errors, KafkaError } from '../../protocol/errors.ts';
+import { OffsetOrder } from '../../record/offset-order.ts';
 import type { RecordBatch } from '../../record/record-batch.ts';
 import type { LeaderEpochFileCache } from '../leader-epoch-file-cache.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
@@ -67,7 +69,7 @@ function* firstFrom(log: OffsetLookupLog, target: Timestamp): ReadSteps<Timestam
   for (const segment of [...log.segments.all]) {
     if (segment.writtenBytes === 0) continue;
     if ((yield* maxTimestampOf(segment)).timestamp < target) continue;
-    const found = yield* searchSegment(segment, target, log.logStartOffset);
+    const found = yield* searchSegment(log, segment, target, log.logStartOffset);
     if (found !== undefined) return found;
   }
   return undefined;
@@ -79,7 +81,9 @@ function* maxTimestampOf(segment: LogSegment): ReadSteps<TimestampOffset> {
   return segment.indexes.maxTimestampSoFar();
 }
 
+/** Throws CORRUPT_MESSAGE at a batch that may hold the record, if its offsets cannot be trusted. */
 function* searchSegment(
+  log: OffsetLookupLog,
   segment: LogSegment,
   target: Timestamp,
   startOffset: Offset,
@@ -89,11 +93,25 @@ function* searchSegment(
   // All records before that batch have lower timestamps than `target`.
   const from = max64(segment.indexes.times.lookup(target).offset, startOffset);
   let found: TimestampAndOffset | undefined;
-  yield* segment.scanSteps(segment.floorPosition(from), segment.writtenBytes, batch => {
-    if (batch.maxTimestamp < target || batch.lastOffset < startOffset) return true;
-    found = firstRecord(batch, target, startOffset);
-    return found === undefined;
-  });
+  const order = new OffsetOrder(segment.baseOffset);
+  const end = log.segments.endOf(segment, log.logEndOffset);
+  yield* segment.scanSteps(
+    segment.floorPosition(from),
+    segment.writtenBytes,
+    (batch, position, successor) => {
+      const isSound = order.accept(batch, successor ?? end);
+      if (batch.maxTimestamp < target) return true;
+      if (!isSound) {
+        throw new KafkaError(
+          Errors.CORRUPT_MESSAGE,
+          `${segment.log.path} is damaged at position ${position}: offset ${batch.baseOffset} is out of order`,
+        );
+      }
+      if (batch.lastOffset < startOffset) return true;
+      found = firstRecord(batch, target, startOffset);
+      return found === undefined;
+    },
+  );
   return found;
 }
 
@@ -120,17 +138,7 @@ function* offsetOfMaxTimestamp(log: OffsetLookupLog): ReadSteps<TimestampAndOffs
     segment = candidate;
     highest = latest;
   }
-  if (segment === undefined) return undefined;
-  if (segment.deleted) throw new SegmentGoneError();
-  yield* segment.indexes.prepareSteps();
-  const { timestamp, offset } = highest;
-  let found: TimestampAndOffset | undefined;
-  yield* segment.scanSteps(segment.floorPosition(offset), segment.writtenBytes, batch => {
-    if (batch.maxTimestamp !== timestamp) return true;
-    found = firstRecord(batch, timestamp, 0);
-    return false;
-  });
-  return found;
+  return segment && (yield* searchSegment(log, segment, highest.timestamp, 0));
 }
 
 /**

@@ -29,11 +29,12 @@ export class LogReader {
     directory: LogDirectoryState,
     segments: LogSegments,
     tail: TailCacheOfLog,
+    logEndOffset: () => Offset,
   ) {
     this.directory = directory;
     this.segments = segments;
     this.tail = tail;
-    this.disk = new DiskReader(environment, directory, segments);
+    this.disk = new DiskReader(environment, directory, segments, logEndOffset);
   }
 
   /** Forgets where earlier reads ended. To be called when the log was changed other than by an append. */

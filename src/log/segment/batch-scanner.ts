@@ -1,4 +1,5 @@
 import { MalformedError } from '../../base/byte-reader.ts';
+import { type Offset, readInt64 } from '../../base/int64.ts';
 import {
   BATCH_LENGTH_POSITION,
   HEADER_SIZE_UP_TO_MAGIC,
@@ -28,6 +29,9 @@ export interface ScanResult {
   readonly position: number;
 }
 
+/** Returns whether to go on. `successor` is the base offset of the next batch; `undefined` at the end of the range. */
+export type BatchVisitor = (batch: RecordBatch, position: number, successor: Offset | undefined) => boolean;
+
 /**
  * Reads the batches of a file between two positions in bytes, and passes each to `visit` until it returns `false`.
  * Checks only the framing. The buffer is used again, so the visitor must copy what it keeps. Reads `chunkBytes` at a
@@ -37,7 +41,7 @@ export function scanBatches(
   file: DiskFile,
   from: number,
   to: number,
-  visit: (batch: RecordBatch, position: number) => boolean,
+  visit: BatchVisitor,
   chunkBytes = CHUNK_BYTES,
 ): ScanResult {
   return runNow(scanSteps(file, from, to, visit, chunkBytes));
@@ -48,7 +52,7 @@ export function* scanSteps(
   file: DiskFile,
   from: number,
   to: number,
-  visit: (batch: RecordBatch, position: number) => boolean,
+  visit: BatchVisitor,
   chunkBytes = CHUNK_BYTES,
 ): ReadSteps<ScanResult> {
   let position = from;
@@ -78,12 +82,15 @@ export function* scanSteps(
     const isLegacy = isLegacyMagic(magic);
     if (isLegacy ? size < HEADER_SIZE_UP_TO_MAGIC : magic !== MAGIC_V2 || size < RECORD_BATCH_OVERHEAD)
       return { outcome: 'malformed', position };
-    if (size > to - position || (position + size > chunkEnd && !(yield* read(size))))
-      return { outcome: 'incomplete', position };
+    if (size > to - position) return { outcome: 'incomplete', position };
+    const withSuccessor = Math.min(size + LOG_OVERHEAD, to - position);
+    if (position + withSuccessor > chunkEnd) yield* read(withSuccessor);
+    if (position + size > chunkEnd) return { outcome: 'incomplete', position };
     const start = position - chunkStart;
     const batch = isLegacy ? legacyBatchAt(chunk, start) : new RecordBatch(chunk, start);
     if (batch === undefined) return { outcome: 'malformed', position };
-    if (!visit(batch, position)) return { outcome: 'stopped', position };
+    const successor = position + size + LOG_OVERHEAD <= chunkEnd ? readInt64(chunk, start + size) : undefined;
+    if (!visit(batch, position, successor)) return { outcome: 'stopped', position };
     position += size;
   }
   return { outcome: 'end', position };

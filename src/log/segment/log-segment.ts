@@ -1,12 +1,14 @@
 import { invariant } from '../../base/assert.ts';
-import { add64, diff64, type Offset, type Timestamp } from '../../base/int64.ts';
+import { add64, diff64, max64, min64, type Offset, type Timestamp } from '../../base/int64.ts';
 import type { LogConfig } from '../../config/log-config.ts';
+import { OffsetOrder } from '../../record/offset-order.ts';
 import { BATCH_LENGTH_POSITION, LOG_OVERHEAD, type RecordBatch } from '../../record/record-batch.ts';
 import { storedBatch } from '../../record/stored-batch.ts';
 import type { Disk } from '../../runtime/runtime.ts';
-import { isConsistent, type ScanResult, scanSteps } from './batch-scanner.ts';
+import { type BatchVisitor, isConsistent, type ScanResult, scanSteps } from './batch-scanner.ts';
 import { DELETED_SUFFIX, LOG_SUFFIX, offsetPrefix } from '../log-file-names.ts';
 import { LogFile } from './file-handle-cache.ts';
+import type { OffsetPosition } from './offset-index.ts';
 import { type ReadSteps, runInTurns, runNow } from './read-steps.ts';
 import { type IndexEnvironment, type IndexFilesOnDisk, SegmentIndexes } from './segment-indexes.ts';
 
@@ -40,6 +42,15 @@ export interface SegmentEnd {
   readonly end: ScanResult;
   /** The leader epoch of the last batch. */
   readonly lastEpoch: number | undefined;
+  /** A base offset near the end is damaged. `nextOffset` is then the lowest one that is possible. */
+  readonly isOutOfOrder: boolean;
+}
+
+/** Where a truncation ends a segment. */
+export interface SegmentCutPoint {
+  /** The new log end offset. */
+  readonly offset: Offset;
+  readonly position: number;
 }
 
 /**
@@ -211,16 +222,12 @@ export class LogSegment {
   // Reading.
 
   /** Passes the batches between two positions to `visit` until it returns `false`. */
-  scan(from: number, to: number, visit: (batch: RecordBatch, position: number) => boolean): ScanResult {
+  scan(from: number, to: number, visit: BatchVisitor): ScanResult {
     return runNow(this.scanSteps(from, to, visit));
   }
 
   /** As {@link scan}, with a pause at each read. The file stays open until the end, even if the segment is removed. */
-  *scanSteps(
-    from: number,
-    to: number,
-    visit: (batch: RecordBatch, position: number) => boolean,
-  ): ReadSteps<ScanResult> {
+  *scanSteps(from: number, to: number, visit: BatchVisitor): ReadSteps<ScanResult> {
     if (from >= to) return { outcome: 'end', position: from };
     const handle = this.log.pin();
     try {
@@ -231,39 +238,57 @@ export class LogSegment {
   }
 
   /**
-   * A position at or before the batch that holds `offset`, from the offset index. The start of the segment while the
-   * indexes are being rebuilt.
+   * The position of a batch that ends below `offset`, from the offset index, or else the start of the segment. The
+   * offsets of the first batch of a read cannot be checked, so it must not be the wanted one.
    */
   floorPosition(offset: Offset): number {
-    return this.indexes.prepare() ? (this.indexes.offsets.lookup(offset)?.position ?? 0) : 0;
+    return this.entryBelow(offset)?.position ?? 0;
+  }
+
+  /** `undefined` also while the indexes are being rebuilt. */
+  private entryBelow(offset: Offset): OffsetPosition | undefined {
+    return this.indexes.prepare() ? this.indexes.offsets.lookup(add64(offset, -1)) : undefined;
   }
 
   /**
-   * The position of the first batch whose last offset is >= `offset`; the end of the .log if there is none. No checksum
-   * covers a base offset. So a batch behind a gap is passed over if the next batch starts in that gap, up to `offset`.
+   * Finds the first batch that holds or follows `offset`. A batch with doubtful offsets stays only if a sound one shows
+   * that it lies below `offset`. Otherwise the log ends where that batch may begin, so that no gap hides a loss. `end` is
+   * the offset after the segment.
    */
-  private positionOf(offset: Offset): number {
-    let expected = this.baseOffset;
-    let doubted: number | undefined;
-    const { position } = this.scan(this.floorPosition(offset), this.writtenBytes, (batch, at) => {
-      if (doubted !== undefined && (batch.baseOffset <= expected || batch.baseOffset > offset)) return false;
-      if (doubted !== undefined) expected = batch.baseOffset;
-      doubted = undefined;
-      if (batch.lastOffset < offset) expected = batch.nextOffset;
-      else if (batch.baseOffset > expected) doubted = at;
-      else return false;
-      return true;
+  findCut(offset: Offset, end: Offset): SegmentCutPoint {
+    this.indexes.prepareNow();
+    const entry = this.entryBelow(offset);
+    const order = new OffsetOrder(this.baseOffset);
+    let doubted: SegmentCutPoint | undefined;
+    const { position } = this.scan(entry?.position ?? 0, this.writtenBytes, (batch, at, successor) => {
+      const lowest = entry === undefined ? order.expected : max64(order.expected, add64(entry.offset, 1));
+      const isSound = order.accept(batch, successor ?? end);
+      if (at === entry?.position) return true;
+      if (!isSound) {
+        doubted ??= { offset: min64(offset, lowest), position: at };
+        return true;
+      }
+      if (batch.baseOffset <= offset) doubted = undefined;
+      return batch.lastOffset < offset;
     });
-    return doubted ?? position;
+    return doubted ?? { offset, position };
   }
 
-  /** Reads the end of the segment, up to the first batch that `isSound` rejects, with a pause at each read. */
-  *nextOffsetSteps(isSound: (batch: RecordBatch) => boolean = isConsistent): ReadSteps<SegmentEnd> {
-    let nextOffset: Offset = this.baseOffset;
+  /**
+   * Reads the end of the segment, up to the first batch that `isSound` rejects, with a pause at each read. `knownEnd` may
+   * be out of date, so it counts against the last batch only if that batch would end exactly there without its gap.
+   */
+  *nextOffsetSteps(
+    isSound: (batch: RecordBatch) => boolean = isConsistent,
+    knownEnd?: Offset,
+  ): ReadSteps<SegmentEnd> {
+    const order = new OffsetOrder(this.baseOffset);
+    let isOutOfOrder = false;
     let lastEpoch: number | undefined;
-    const visit = (batch: RecordBatch): boolean => {
+    const visit: BatchVisitor = (batch, _, successor) => {
       if (!isSound(batch)) return false;
-      nextOffset = batch.nextOffset;
+      const fits = knownEnd === add64(order.expected, batch.lastOffsetDelta + 1);
+      if (!order.accept(batch, successor ?? (fits ? knownEnd : undefined))) isOutOfOrder = true;
       lastEpoch = batch.partitionLeaderEpoch;
       return true;
     };
@@ -271,10 +296,10 @@ export class LogSegment {
     let from = 0;
     if (this.writtenBytes > SHORT_SEGMENT_BYTES) {
       yield* this.indexes.prepareSteps();
-      from = this.floorPosition(MAX_OFFSET);
+      from = this.floorPosition(this.indexes.offsets.lastEntry()?.offset ?? this.baseOffset);
     }
     const end = yield* this.scanSteps(from, this.writtenBytes, visit);
-    return { end, nextOffset, lastEpoch };
+    return { end, nextOffset: order.expected, lastEpoch, isOutOfOrder };
   }
 
   /**
@@ -291,35 +316,37 @@ export class LogSegment {
 
   private *endOffsetSteps(): ReadSteps<void> {
     const { truncations, writtenBytes } = this;
-    let expected = this.baseOffset;
-    const { nextOffset, end } = yield* this.nextOffsetSteps(batch => {
-      if (batch.baseOffset < expected || !batch.isValid()) return false;
-      expected = batch.nextOffset;
-      return true;
-    });
+    const { nextOffset, end, isOutOfOrder } = yield* this.nextOffsetSteps(batch => batch.isValid());
     const isUnchanged = this.truncations === truncations && this.writtenBytes === writtenBytes;
-    if (end.outcome === 'end' && isUnchanged) this.knownEndOffset = nextOffset;
+    if (end.outcome === 'end' && !isOutOfOrder && isUnchanged) this.knownEndOffset = nextOffset;
   }
 
   // Changing.
 
   /**
    * Reads and checks all batches, rebuilds the indexes, and cuts the .log after the last valid batch. Each valid batch
-   * is passed to `take`. Returns the number of bytes cut. Only for a log that is still being opened.
+   * is passed to `take`. Returns the number of bytes cut. `end` is the base offset of the next segment. Only for a log
+   * that is still being opened.
    */
-  *recover(indexIntervalBytes: number, take: (batch: RecordBatch) => void): ReadSteps<number> {
+  *recover(
+    indexIntervalBytes: number,
+    end: Offset | undefined,
+    take: (batch: RecordBatch) => void,
+  ): ReadSteps<number> {
     this.indexes.reset();
     this.firstBatchTimestampMs = undefined;
-    let previous: Offset = add64(this.baseOffset, -1);
-    const { position: validBytes } = yield* this.scanSteps(0, this.writtenBytes, (batch, position) => {
-      const { baseOffset, lastOffset } = batch;
-      if (!isConsistent(batch) || baseOffset <= previous || !this.canHold(lastOffset) || !batch.isValid())
-        return false;
-      previous = lastOffset;
-      this.index(batch, position, batch.sizeInBytes, indexIntervalBytes);
-      take(batch);
-      return true;
-    });
+    const order = new OffsetOrder(this.baseOffset);
+    const { position: validBytes } = yield* this.scanSteps(
+      0,
+      this.writtenBytes,
+      (batch, position, successor) => {
+        if (!isConsistent(batch) || !order.accept(batch, successor ?? end)) return false;
+        if (!this.canHold(batch.lastOffset) || !batch.isValid()) return false;
+        this.index(batch, position, batch.sizeInBytes, indexIntervalBytes);
+        take(batch);
+        return true;
+      },
+    );
     const truncated = this.writtenBytes - validBytes;
     if (truncated > 0) {
       this.log.open().truncateSync(validBytes);
@@ -335,13 +362,12 @@ export class LogSegment {
   }
 
   /**
-   * Removes the batches that hold or follow `offset`. Returns the number of bytes removed. With `cutsFile` false the
+   * Removes the batches from a result of {@link findCut} on. Returns the number of bytes removed. With `cutsFile` false the
    * .log keeps its length until a `SegmentCut`.
    */
-  truncateTo(offset: Offset, cutsFile = true): number {
+  truncateTo({ offset, position }: SegmentCutPoint, cutsFile: boolean): number {
     invariant(this.stagedBytes === this.writtenBytes, 'truncate', () => `${this.log.path} has staged bytes`);
     this.indexes.prepareNow();
-    const position = this.positionOf(offset);
     const truncated = this.writtenBytes - position;
     if (truncated === 0) return 0;
     this.truncations++;
@@ -479,6 +505,5 @@ export function maxSegmentMs(config: LogConfig): number {
     : config.segmentMs;
 }
 
-const MAX_OFFSET: Offset = (1n << 63n) - 1n;
 /** To find the end of a segment up to this size, it is read from its start, without its indexes. */
 const SHORT_SEGMENT_BYTES = 64 * 1024;

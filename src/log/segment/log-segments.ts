@@ -68,6 +68,11 @@ export class LogSegments {
     return this.list[this.floorSlot(offset) + 1];
   }
 
+  /** An offset above all records of `segment`: the base offset of the next one, or else `logEndOffset`. */
+  endOf(segment: LogSegment, logEndOffset: Offset): Offset {
+    return this.higher(segment.baseOffset)?.baseOffset ?? logEndOffset;
+  }
+
   /** The segments that may hold offsets in [`from`, `to`), in order. */
   overlapping(from: Offset, to: Offset): LogSegment[] {
     const segments: LogSegment[] = [];

@@ -124,7 +124,9 @@ export class SegmentCut {
     for (let position = 0; position < size; position += chunk.length) {
       if (this.isOver) return;
       const length = Math.min(chunk.length, size - position);
-      const count = await DiskBytes.readUpToAsync(log.pin(), chunk, length, position).finally(() => log.unpin());
+      const count = await DiskBytes.readUpToAsync(log.pin(), chunk, length, position).finally(() =>
+        log.unpin(),
+      );
       if (count < length)
         throw Object.assign(new Error(`EIO: ${log.path} is shorter than it was`), { code: 'EIO' });
       await copy.write([chunk.subarray(0, length)], position);

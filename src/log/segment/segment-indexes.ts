@@ -1,8 +1,9 @@
 import { add64, min64, type Offset, type Timestamp } from '../../base/int64.ts';
+import { OffsetOrder } from '../../record/offset-order.ts';
 import type { RecordBatch } from '../../record/record-batch.ts';
 import { isNoRoom } from '../disk/log-dir-space.ts';
 import { OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX, TRANSACTION_INDEX_SUFFIX } from '../log-file-names.ts';
-import type { ScanResult } from './batch-scanner.ts';
+import type { BatchVisitor, ScanResult } from './batch-scanner.ts';
 import { type FileHandleCache, LogFile } from './file-handle-cache.ts';
 import { CorruptIndexError } from './index-file.ts';
 import type { IndexMemory } from './index-memory.ts';
@@ -41,22 +42,10 @@ export interface IndexedSegment {
   readonly stagedBytes: number;
   readonly writtenBytes: number;
   canHold(offset: Offset): boolean;
-  scanSteps(
-    from: number,
-    to: number,
-    visit: (batch: RecordBatch, position: number) => boolean,
-  ): ReadSteps<ScanResult>;
+  scanSteps(from: number, to: number, visit: BatchVisitor): ReadSteps<ScanResult>;
 }
 
 type IndexedBatch = Pick<RecordBatch, 'lastOffset' | 'maxTimestamp'>;
-
-/** A batch that a rebuild has read, until it has seen the next one. */
-interface HeldBatch extends IndexedBatch {
-  readonly position: number;
-  readonly size: number;
-  /** It ends behind the batch before it. */
-  readonly isInOrder: boolean;
-}
 
 /**
  * The offset, time and transaction index of one segment. They are read from disk when they are first needed, verified
@@ -226,26 +215,18 @@ export class SegmentIndexes {
     const rebuilt = new SegmentIndexes(this.environment, '', NO_INDEX_FILES, segment);
     rebuilt.reset();
     let highest: Offset | undefined;
-    const take = (batch: HeldBatch, isSound: boolean): void => {
+    const order = new OffsetOrder(segment.baseOffset);
+    yield* segment.scanSteps(0, segment.writtenBytes, (batch, position, successor) => {
       const { lastOffset, maxTimestamp } = batch;
-      if (isSound && segment.canHold(lastOffset) && (highest === undefined || lastOffset > highest)) {
+      // An entry with a damaged offset would lead look-ups past their records.
+      if (order.accept(batch, successor) && segment.canHold(lastOffset)) {
         highest = lastOffset;
-        rebuilt.add(batch, batch.position, batch.size, DEFAULT_INDEX_INTERVAL_BYTES);
+        rebuilt.add(batch, position, batch.sizeInBytes, DEFAULT_INDEX_INTERVAL_BYTES);
       } else if (maxTimestamp > rebuilt.maxTimestamp!.timestamp) {
         rebuilt.maxTimestamp = { timestamp: maxTimestamp, offset: highest ?? segment.baseOffset };
       }
-    };
-    // No checksum covers the base offset, and an entry with a damaged one would lead look-ups past their records. So a
-    // batch is indexed only if it is in order with both of its neighbours.
-    let held: HeldBatch | undefined;
-    yield* segment.scanSteps(0, segment.writtenBytes, (batch, position) => {
-      const { lastOffset, maxTimestamp, sizeInBytes: size } = batch;
-      const isInOrder = held === undefined || lastOffset > held.lastOffset;
-      if (held !== undefined) take(held, held.isInOrder && isInOrder);
-      held = { lastOffset, maxTimestamp, position, size, isInOrder };
       return true;
     });
-    if (held !== undefined) take(held, held.isInOrder);
     if (this.isVerified) return;
     this.offsets.index.takeFrom(rebuilt.offsets.index);
     this.times.index.takeFrom(rebuilt.times.index);

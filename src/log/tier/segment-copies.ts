@@ -1,5 +1,6 @@
 import { max64, type Offset } from '../../base/int64.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
+import { OffsetOrder } from '../../record/offset-order.ts';
 import { epochsBetween, formatEpochs, type LeaderEpochFileCache } from '../leader-epoch-file-cache.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { collectAbortedTxns, type TransactionalLog } from '../read/aborted-transactions.ts';
@@ -54,7 +55,7 @@ export async function openCopy(
   try {
     producerSnapshot = await snapshotAt(environment, log, nextOffset);
     const writtenMsAgo = environment.runtime.clock.wallMs() - (segment.lastStagedMs ?? 0);
-    if (!isGone() && writtenMsAgo > TRUSTED_MS) await checkBatches(segment);
+    if (!isGone() && writtenMsAgo > TRUSTED_MS) await checkBatches(segment, nextOffset);
     if (!isGone()) await runInTurns(segment.indexes.prepareSteps(), 0);
   } catch (error) {
     if (isGone()) return undefined;
@@ -72,9 +73,14 @@ export async function openCopy(
 }
 
 /** Throws CORRUPT_MESSAGE. A damaged copy in the tier would let the other replicas delete their sound ones. */
-async function checkBatches(segment: LogSegment): Promise<void> {
+async function checkBatches(segment: LogSegment, nextOffset: Offset): Promise<void> {
+  const order = new OffsetOrder(segment.baseOffset);
   const { outcome, position } = await runInTurns(
-    segment.scanSteps(0, segment.writtenBytes, batch => batch.isValid()),
+    segment.scanSteps(
+      0,
+      segment.writtenBytes,
+      (batch, _, successor) => batch.isValid() && order.accept(batch, successor ?? nextOffset),
+    ),
     0,
   );
   if (outcome === 'end') return;

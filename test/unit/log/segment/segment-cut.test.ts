@@ -117,7 +117,9 @@ describe('a truncation of records that were sent from their file', () => {
     const { runtime, log } = opened;
     const isUnchanged = holdPages(runtime);
     if (how === 'is known') runtime.disk.capacityBytes = runtime.disk.usedBytes + BATCH_BYTES;
-    else runtime.disk.fault = (operation, path) => (operation === 'write' && path.includes('.cut') ? { code: 'ENOSPC' } : undefined);
+    else
+      runtime.disk.fault = (operation, path) =>
+        operation === 'write' && path.includes('.cut') ? { code: 'ENOSPC' } : undefined;
     await diverge(opened);
     expect([log.isOffline, await textsOf(opened), copiesIn(runtime)]).toEqual([false, NEW.slice(0, 3), []]);
     expect(JSON.stringify(logger.entries)).toContain('free some space');

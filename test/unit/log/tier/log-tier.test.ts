@@ -289,17 +289,20 @@ describe('a copy of a segment', () => {
     expect(producerSnapshot).toEqual(expected);
   });
 
-  it('is refused if the disk has damaged a batch, until its records are deleted', async () => {
-    const before = await filled();
-    const { disk } = before.runtime;
-    await closeManager(before);
-    disk.damage(snapshotPath(0).replace('snapshot', 'log'), 70, Buffer.of(0xff));
-    const { log } = await open(before.tier, {}, disk);
-    await expect(log.openCopy(0)).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
-    log.maybeIncrementLogStartOffset(2, 'DeleteRecords');
-    await before.tier.copy(log);
-    expect(before.tier.segments.map(({ copy }) => copy.baseOffset)).toEqual([2, 4]);
-  });
+  it.each([70, 6])(
+    'is refused if the disk has damaged byte %i of a batch, until its records are deleted',
+    async at => {
+      const before = await filled();
+      const { disk } = before.runtime;
+      await closeManager(before);
+      disk.damage(snapshotPath(0).replace('snapshot', 'log'), at, Buffer.of(0xff));
+      const { log } = await open(before.tier, {}, disk);
+      await expect(log.openCopy(0)).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
+      log.maybeIncrementLogStartOffset(2, 'DeleteRecords');
+      await before.tier.copy(log);
+      expect(before.tier.segments.map(({ copy }) => copy.baseOffset)).toEqual([2, 4]);
+    },
+  );
 
   it('has epoch 0 for records without a leader epoch', async () => {
     const { log, runtime } = await open(new FakeTier());
