@@ -180,7 +180,7 @@ export class SharePartition {
     const config = () => services.config(groupId);
     const isWanted = () => !this.isUnwanted && this.closeError === undefined;
     const source = { runtime, logger, persister, groupId, partition, log, config, leaderEpoch, isWanted };
-    const { stateEpoch, startOffset: origin, batches, isStored } = await loadShareState(source);
+    const { stateEpoch, readEpoch, startOffset: origin, batches, isStored } = await loadShareState(source);
     if (this.closeError !== undefined) return;
     this.origin = origin;
     const records = new InFlightRecords(0, batches, () => {
@@ -198,6 +198,7 @@ export class SharePartition {
       persister,
       origin,
       stateEpoch,
+      readEpoch,
       leaderEpoch,
       records,
       loaded: isStored ? batches : [],

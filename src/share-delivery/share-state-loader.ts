@@ -33,6 +33,8 @@ export interface ShareStateSource {
 /** The state with which a share partition begins on its leader. */
 export interface LoadedState {
   readonly stateEpoch: number;
+  /** The leader epoch in which the state was read. */
+  readonly readEpoch: number;
   readonly startOffset: Offset;
   /** Relative to `startOffset`. */
   readonly batches: readonly StateBatch[];
@@ -46,6 +48,17 @@ interface StoredState {
   readonly stateBatches: readonly StoredBatch[];
 }
 
+/** A state as the last leader that has read it left it. */
+interface FormerState {
+  readonly stored: StoredState;
+  /** Where the epoch of that leader ends in this log. Later leaders wrote all records from there on. */
+  readonly epochEndOffset: Offset;
+  /** The stored leader epoch is 0, as it also is after a reset. */
+  readonly mayBeReset: boolean;
+}
+
+type FittedState = Omit<LoadedState, 'readEpoch'>;
+
 /** Reads the state of a share partition from the share coordinator, and fits it to the log. Rejects with KafkaError. */
 export async function loadShareState(source: ShareStateSource): Promise<LoadedState> {
   const { log } = source;
@@ -53,44 +66,56 @@ export async function loadShareState(source: ShareStateSource): Promise<LoadedSt
   const former = await readAsFormerLeader(source);
   const reusedFrom = former?.epochEndOffset ?? log.epochs.at(-1)?.startOffset ?? log.logEndOffset;
   const repaired =
-    former !== undefined && isAhead(former.stored, log)
+    former !== undefined && isAhead(former.stored, log, former)
       ? await rewind(source, former.stored, reusedFrom)
       : undefined;
+  const readEpoch = source.leaderEpoch();
   const stored = succeeded(await readState(source, source.leaderEpoch));
   const { stateEpoch, startOffset, stateBatches } = stored;
   // The start offset is stored at once. Otherwise a group that starts at the latest offset would skip records if it
   // were loaded again before its first acknowledgement.
   if (startOffset < 0)
-    return { stateEpoch, startOffset: await resetOffset(source), batches: [], isStored: false };
-  if (isAhead(stored, log)) return rewind(source, stored, reusedFrom);
-  if (repaired?.startOffset === startOffset) return repaired;
+    return { stateEpoch, readEpoch, startOffset: await resetOffset(source), batches: [], isStored: false };
+  if (isAhead(stored, log, former)) return { readEpoch, ...(await rewind(source, stored, reusedFrom)) };
+  if (repaired?.startOffset === startOffset) return { readEpoch, ...repaired };
   const batches = stateBatches.map(batch => relativeBatch(batch, startOffset));
-  return { stateEpoch, startOffset, batches, isStored: true };
-}
-
-/** Whether the state covers offsets that the log does not have. The log has then lost records. */
-function isAhead({ startOffset, stateBatches }: StoredState, { logEndOffset }: ShareLog): boolean {
-  return startOffset > logEndOffset || stateBatches.some(({ lastOffset }) => lastOffset >= logEndOffset);
+  return { stateEpoch, readEpoch, startOffset, batches, isStored: true };
 }
 
 /**
- * Reads the state in the epoch of the leader that read it last, and returns where that epoch ends in this log: later
- * leaders wrote all records from there on. Returns `undefined` if the current leader has read the state before.
+ * Whether the state covers records that the log has lost. A leader reads the state in each of its epochs before it
+ * writes it, so it cannot have delivered records behind the end of that epoch. A reset can name any offset of the log,
+ * and leaves no batches.
  */
-async function readAsFormerLeader(
-  source: ShareStateSource,
-): Promise<{ readonly stored: StoredState; readonly epochEndOffset: Offset } | undefined> {
+function isAhead(
+  { startOffset, stateBatches }: StoredState,
+  log: ShareLog,
+  former: FormerState | undefined,
+): boolean {
+  const isOfFormer = former !== undefined && (!former.mayBeReset || stateBatches.length > 0);
+  const end = isOfFormer ? former.epochEndOffset : log.logEndOffset;
+  return startOffset > end || stateBatches.some(({ lastOffset }) => lastOffset >= end);
+}
+
+/** Reads the state in the epoch of the leader that read it last; `undefined` if that is the current leader. */
+async function readAsFormerLeader(source: ShareStateSource): Promise<FormerState | undefined> {
   const { persister, log } = source;
-  if (log.epochs.length <= 1) return undefined;
+  if (source.leaderEpoch() === 0) return undefined;
   const summary = succeeded(await ask(source, source.leaderEpoch, request => persister.readSummary(request)));
   if (summary.startOffset < 0) return undefined;
   // A reset sets the summary's leader epoch to 0, but the coordinator still fences older leaders than the last one.
-  for (const next of log.epochs.filter(({ epoch }) => epoch > summary.leaderEpoch)) {
-    const result = await readState(source, () => next.epoch - 1);
+  // A read with a higher epoch than the last reader's would be stored, so the epochs are tried one by one.
+  for (let epoch = Math.max(0, summary.leaderEpoch); ; epoch++) {
+    const next = log.epochs.find(entry => entry.epoch > epoch);
+    if (next === undefined) return undefined;
+    const result = await readState(source, () => epoch);
     if (result?.errorCode !== Errors.FENCED_LEADER_EPOCH)
-      return { stored: succeeded(result), epochEndOffset: next.startOffset };
+      return {
+        stored: succeeded(result),
+        epochEndOffset: next.startOffset,
+        mayBeReset: summary.leaderEpoch <= 0,
+      };
   }
-  return undefined;
 }
 
 function readState(source: ShareStateSource, leaderEpoch: () => number) {
@@ -143,7 +168,7 @@ async function resetOffset({ runtime, log, config }: ShareStateSource): Promise<
 }
 
 /**
- * Repairs a state that reaches beyond the end of the log. The log has lost records, and new records reuse the offsets
+ * Repairs a state that covers lost records. New records reuse the offsets
  * from `reusedFrom` on, so the state of these offsets is dropped. The state is initialized again, because a write
  * cannot lower the stored start offset or a record's state.
  */
@@ -151,7 +176,7 @@ async function rewind(
   source: ShareStateSource,
   stored: StoredState,
   reusedFrom: Offset,
-): Promise<LoadedState> {
+): Promise<FittedState> {
   const { logger, persister, groupId } = source;
   const { topic, topicId, partition } = source.partition;
   const { stateEpoch } = stored;

@@ -25,6 +25,8 @@ export interface ShareStateWriterOptions {
   /** The offset to which the offsets of {@link StateBatch} are relative. */
   readonly origin: Offset;
   readonly stateEpoch: number;
+  /** The leader epoch in which the state was read. */
+  readonly readEpoch: number;
   readonly leaderEpoch: () => number;
   readonly records: InFlightRecords;
   /** The batches that the share coordinator has already. */
@@ -46,10 +48,10 @@ export class ShareStateWriter {
 
   constructor(options: ShareStateWriterOptions) {
     this.options = options;
-    const { origin, loaded, leaderEpoch } = options;
+    const { origin, loaded, readEpoch } = options;
     this.sentStart = origin;
     const end = add64(origin, (loaded.at(-1)?.last ?? -1) + 1);
-    this.confirmed = { start: origin, end, leaderEpoch: leaderEpoch() };
+    this.confirmed = { start: origin, end, leaderEpoch: readEpoch };
   }
 
   get isIdle(): boolean {
@@ -73,20 +75,25 @@ export class ShareStateWriter {
    * the same state epoch, so the offsets are compared, too. Returns false if the share coordinator does not answer.
    */
   async isReplaced(): Promise<boolean> {
-    const { groupId, persister, stateEpoch } = this.options;
-    const { topicId, partition } = this.options.partition;
+    const { stateEpoch } = this.options;
     // A read with a newer leader epoch would fence a write that is in flight.
     const { start, end, leaderEpoch } = this.confirmed;
-    const { results } = await persister.read({
-      groupId,
-      topics: [{ topicId, partitions: [{ partition, leaderEpoch }] }],
-    });
-    const stored = results[0]?.partitions[0];
+    const stored = await this.read(leaderEpoch);
     // INVALID_REQUEST: the coordinator has no state of the partition.
     if (stored?.errorCode !== Errors.NONE) return stored?.errorCode === Errors.INVALID_REQUEST;
     const { startOffset, stateBatches } = stored;
     const isOwnStart = startOffset >= start && startOffset <= this.sentStart;
     return stored.stateEpoch !== stateEpoch || !isOwnStart || endOf(startOffset, stateBatches) < end;
+  }
+
+  private async read(leaderEpoch: number) {
+    const { groupId, persister } = this.options;
+    const { topicId, partition } = this.options.partition;
+    const { results } = await persister.read({
+      groupId,
+      topics: [{ topicId, partitions: [{ partition, leaderEpoch }] }],
+    });
+    return results[0]?.partitions[0];
   }
 
   private writeNext(): void {
@@ -105,6 +112,12 @@ export class ShareStateWriter {
     const { groupId, partition, persister, origin, stateEpoch, records } = this.options;
     const leaderEpoch = this.options.leaderEpoch();
     const { startOffset, deliveryCompleteCount } = records;
+    if (leaderEpoch > this.confirmed.leaderEpoch) {
+      // Only a read stores the epoch. Without it, the next leader would take the records of this epoch for lost ones.
+      const refusal = persisterError(await this.read(leaderEpoch));
+      if (refusal !== undefined) return refusal;
+      this.confirmed = { ...this.confirmed, leaderEpoch };
+    }
     const start = (this.sentStart = add64(origin, startOffset));
     const stateBatches = changes
       .filter(({ last }) => last >= startOffset)

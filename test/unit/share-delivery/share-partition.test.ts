@@ -29,7 +29,7 @@ async function unload(member: TestMember): Promise<void> {
   expect(world.manager.partitionCount).toBe(0);
 }
 
-describe('a stored state beyond the end of the log', () => {
+describe('a stored state that covers lost records', () => {
   beforeEach(async () => {
     for (const value of 'abcdef') world.log.append([value]);
     await ann.fetch();
@@ -51,6 +51,38 @@ describe('a stored state beyond the end of the log', () => {
     world.log.loseFrom(2);
     world.log.append(['x']);
     expect(await ann.fetch()).toEqual(['2:x']);
+  });
+
+  it.each([0, 2])(
+    'does not skip records if the log has grown past the state after a loss from %i on',
+    async from => {
+      await ann.acknowledge(ACCEPT, 0, 5);
+      await unload(ann);
+      world.log.loseFrom(from);
+      for (const value of 'stuvwxyz') world.log.append([value]);
+      expect(await ann.fetch()).toEqual([...'stuvwxyz'].map((value, at) => `${from + at}:${value}`));
+    },
+  );
+
+  it('is not suspected when the same leader has delivered records of its next epoch', async () => {
+    await ann.acknowledge(ACCEPT, 0, 5);
+    world.log.epochs.push({ epoch: ++world.log.leaderEpoch!, startOffset: 6 });
+    world.log.tell('role');
+    world.log.append(['g']);
+    expect(await ann.fetch()).toEqual(['6:g']);
+    await ann.acknowledge(ACCEPT, 6);
+    await unload(ann);
+    world.log.elect();
+    world.log.append(['h']);
+    expect(await ann.fetch()).toEqual(['7:h']);
+  });
+
+  it('is not suspected after a reset to a record of a later leader', async () => {
+    await unload(ann);
+    world.log.elect();
+    for (const value of 'gh') world.log.append([value]);
+    await reset(7, 1);
+    expect(await ann.fetch()).toEqual(['7:h']);
   });
 
   describe('after two elections before the first load', () => {
