@@ -22,6 +22,8 @@ export class ShareSession {
   /** The fetches of the session that are not answered yet. */
   readonly fetches = new Set<{ finish(): void }>();
   private readonly partitions = new Map<string, SharePartitionId>();
+  /** The keys of the partitions that are new to the session, or whose last answer was an error. */
+  private readonly unconfirmed = new Set<string>();
 
   constructor(groupId: string, memberId: string, stopWatching: () => void) {
     this.groupId = groupId;
@@ -43,10 +45,28 @@ export class ShareSession {
       const id = { topicId, partition };
       if (this.partitions.has(keyOf(id))) continue;
       this.partitions.set(keyOf(id), id);
+      this.unconfirmed.add(keyOf(id));
       added.push(id);
     }
-    for (const each of forgotten) this.partitions.delete(keyOf(each));
+    for (const key of forgotten.map(keyOf)) {
+      this.partitions.delete(key);
+      this.unconfirmed.delete(key);
+    }
     return added;
+  }
+
+  /**
+   * Returns the partitions that an answer lists besides `results`, although they have neither records nor an error: the
+   * new ones, and the ones whose error is over.
+   */
+  alsoListed(results: readonly (SharePartitionId & { readonly error: unknown })[]): SharePartitionId[] {
+    const { partitions, unconfirmed } = this;
+    for (const result of results) unconfirmed.delete(keyOf(result));
+    const listed = Array.from(unconfirmed, key => partitions.get(key)!);
+    unconfirmed.clear();
+    for (const result of results)
+      if (result.error !== undefined && partitions.has(keyOf(result))) unconfirmed.add(keyOf(result));
+    return listed;
   }
 
   /** Answers the fetches that wait, so that they acquire nothing for a member that has gone. */

@@ -16,11 +16,6 @@ export const AUTHORIZATION_DIFFERENCES: readonly AuthorizationDifference[] = [
     reason: 'We name the users that the client has asked about; Apache Kafka leaves their names out.',
   },
   {
-    api: 'ShareFetch',
-    lines: NOTHING_TO_SAY,
-    reason: 'The first answer of a session of Apache Kafka names partitions without new records, too.',
-  },
-  {
     api: 'ShareAcknowledge',
     lines: NOTHING_TO_SAY,
     reason: 'Apache Kafka names partitions without acknowledgements only if others have some.',

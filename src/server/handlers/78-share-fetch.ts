@@ -36,24 +36,30 @@ export const shareFetch = defineHandler({
     const mayRead = rights.filter('Read Topic');
     const acknowledging = acknowledgeAll(context, member, request.topics, isRenewal, broker, mayRead);
     const isFinal = request.shareSessionEpoch === FINAL_EPOCH;
-    const fetching = isFinal || isRenewal ? [] : fetch(context, request, session, broker, mayRead);
+    const isFetch = !isFinal && !isRenewal;
+    const fetching = isFetch ? fetch(context, request, session, broker, mayRead) : [];
     const [acknowledged, fetched] = await Promise.all([acknowledging, fetching]);
     if (isFinal) void broker.sharePartitions.endSession(session);
     if (fetched === undefined) return undefined;
     const sizeInBytes = fetched.reduce((size, { records }) => size + bytesOf(records), 0);
+    const empty = isFetch ? session.alsoListed(fetched).map(id => ({ error: undefined, ...id })) : [];
     return {
       // The records are already acquired, so the client gets them and is throttled afterwards.
       throttleTimeMs: broker.quotas.fetch.isEnabled
         ? broker.quotas.fetch.recordAndGetThrottleMs(context, sizeInBytes)
         : 0,
       acquisitionLockTimeoutMs: broker.sharePartitions.recordLockDurationMs(member.groupId),
-      ...answerOf(context, withAcknowledgements(request, fetched, acknowledged), broker),
+      ...answerOf(context, withAcknowledgements(request, [...fetched, ...empty], acknowledged), broker),
     };
   },
 });
 
 function bytesOf(records: readonly Buffer[] | undefined): number {
   return (records ?? []).reduce((size, { length }) => size + length, 0);
+}
+
+function hasAcknowledgements({ topics }: ShareFetchRequest): boolean {
+  return topics.some(({ partitions }) => partitions.some(each => each.acknowledgementBatches.length > 0));
 }
 
 function checkRenewal({ maxBytes, minBytes, maxRecords, maxWaitMs }: ShareFetchRequest): void {
@@ -83,9 +89,7 @@ async function openSession(
       forgotten: request.forgottenTopicsData.flatMap(({ topicId, partitions }) =>
         partitions.map(partition => ({ topicId, partition })),
       ),
-      hasAcknowledgements: request.topics.some(({ partitions }) =>
-        partitions.some(({ acknowledgementBatches }) => acknowledgementBatches.length > 0),
-      ),
+      hasAcknowledgements: hasAcknowledgements(request),
       onDisconnect: callback => context.onDisconnect(callback),
       ...member,
     });
@@ -163,28 +167,20 @@ interface PartitionAnswer extends ShareFetchResult {
   readonly acknowledgeError?: KafkaError | undefined;
 }
 
-/** Merges the results of the fetch and of the acknowledgements. Partitions with neither are left out. */
+/** Merges the results of the fetch and of the acknowledgements. If a request has any, all its partitions are listed. */
 function withAcknowledgements(
-  { topics }: ShareFetchRequest,
+  request: ShareFetchRequest,
   fetched: Results,
   acknowledged: readonly AcknowledgeResult[],
 ): PartitionAnswer[] {
-  const hasAcknowledged = new Set(
-    topics.flatMap(({ topicId, partitions }) =>
-      partitions
-        .filter(({ acknowledgementBatches }) => acknowledgementBatches.length > 0)
-        .map(({ partitionIndex }) => `${topicId}:${partitionIndex}`),
-    ),
-  );
   const answers = new Map<string, PartitionAnswer>(
     fetched.map(result => [
       `${result.topicId}:${result.partition}`,
       { acknowledgeError: undefined, ...result },
     ]),
   );
-  for (const { topicId, partition, error } of acknowledged) {
+  for (const { topicId, partition, error } of hasAcknowledgements(request) ? acknowledged : []) {
     const key = `${topicId}:${partition}`;
-    if (!hasAcknowledged.has(key)) continue;
     const answer = answers.get(key) ?? { acknowledgeError: undefined, topicId, partition, error: undefined };
     answers.set(key, { ...answer, acknowledgeError: error });
   }
