@@ -11,12 +11,12 @@ export interface OffsetSpan {
  * neighbours: the end of the batch before, and the *successor*, which is the base offset of the next batch or segment,
  * or the log end offset.
  *
- * | the batch starts                  | its successor                                       | the batch is                |
- * |-----------------------------------|-----------------------------------------------------|-----------------------------|
- * | before the end of the one before  |                                                     | damaged                     |
- * | at that end                       |                                                     | sound                       |
- * | behind a gap                      | follows it, or is too low to leave the batch room   | sound                       |
- * | behind a gap                      | lies in the gap or in the batch                     | damaged, or the next one is |
+ * | the batch starts               | its successor                          | the batch is                |
+ * |--------------------------------|----------------------------------------|-----------------------------|
+ * | before the previous one's end  |                                        | damaged                     |
+ * | at that end                    |                                        | sound                       |
+ * | behind a gap                   | follows it, or leaves it no room below | sound                       |
+ * | behind a gap                   | lies in the gap or in the batch        | damaged, or the next one is |
  *
  * If one base offset is damaged, every accepted batch has its true offsets. The exception is a batch that has moved
  * within a gap of compaction, so that it overlaps no neighbour.

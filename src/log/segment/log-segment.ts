@@ -62,7 +62,7 @@ export interface SegmentCutPoint {
  */
 export class LogSegment {
   readonly baseOffset: Offset;
-  readonly log: LogFile;
+  log: LogFile;
   readonly indexes: SegmentIndexes;
   /** When this process created the segment; for an older one, when its .log was last modified. Wall clock, ms. */
   readonly createdMs: number;
@@ -434,6 +434,16 @@ export class LogSegment {
     this.indexes.persist();
     // Start all fsyncs at once, so that every file is open before the segment can be removed.
     await Promise.all([this.needsSync ? this.syncLog(target) : undefined, this.indexes.sync()]);
+  }
+
+  /** Renames the file at `copy` over the .log, which must not be pinned. */
+  replaceLog(copy: string): void {
+    const { disk, handles } = this.environment;
+    const { path } = this.log;
+    this.log.close();
+    disk.renameSync(copy, path);
+    this.log.retire();
+    this.log = new LogFile(handles, path, true);
   }
 
   /** Whether a cut of the .log at `writtenBytes` could change a page that a socket holds. */

@@ -29,8 +29,8 @@ export interface SegmentCutContext {
 /**
  * Cuts the .log of a segment to `writtenBytes`, and fsyncs it. No append may be written meanwhile.
  *
- * `sendfile` gives a socket the pages of the file, not copies, and they stay there until the peer reads them, even if
- * this process ends. A truncation zeroes the rest of the page in which the file then ends, and appends overwrite it. So:
+ * `sendfile` gives a socket the pages of the file, not copies, and they stay there until the peer reads them, even
+ * if this process ends. A truncation zeroes the rest of the page at the cut, and appends overwrite it.
  *
  * | the page at the cut                                   | the file is                               |
  * |-------------------------------------------------------|-------------------------------------------|
@@ -104,8 +104,7 @@ export class SegmentCut {
       // The file cannot be closed during a read, and appends must not get the old one.
       while (segment.log.pinned && !this.isOver) await this.pause(READERS_RETRY_MS);
       if (this.isOver) return true;
-      segment.log.close();
-      disk.renameSync(path, segment.log.path);
+      segment.replaceLog(path);
       isRenamed = true;
     } catch (error) {
       if (!isNoRoom(error)) throw error;
