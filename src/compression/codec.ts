@@ -11,6 +11,15 @@ export interface CodecImplementation {
   decompress(input: Buffer, maxOutputBytes: number, scratch?: Buffer): Buffer;
 }
 
+/** An implementation that the validator can use. */
+export interface CheckingCodec extends CodecImplementation {
+  /**
+   * Like `decompress`, but only for input in the common form: the form that clients write, and that the Java client and
+   * librdkafka both read. Returns `undefined` for other input, which `decompress` may still read.
+   */
+  decompressCommon(input: Buffer, maxOutputBytes: number, scratch?: Buffer): Buffer | undefined;
+}
+
 export function tooLarge(codec: string, maxOutputBytes: number): MalformedError {
   return new MalformedError(`${codec}: the decompressed bytes would pass the limit of ${maxOutputBytes}`);
 }

@@ -1,5 +1,5 @@
 import { MalformedError } from '../base/byte-reader.ts';
-import { type CodecImplementation, lazy } from './codec.ts';
+import { type CheckingCodec, lazy } from './codec.ts';
 import { CompressionType } from './compression-type.ts';
 import { nativeGzip } from './gzip.ts';
 import { loadNativeLz4, portableLz4 } from './lz4-frame.ts';
@@ -23,9 +23,10 @@ export const COMPRESSION_LEVELS: ReadonlyMap<CompressionType, CompressionLevels>
 /** Messages of the format v0 compute the LZ4 frame header checksum differently. */
 const MAGIC_V0 = 0;
 
-const NO_COMPRESSION: CodecImplementation = {
+const NO_COMPRESSION: CheckingCodec = {
   compress: input => input,
   decompress: input => input,
+  decompressCommon: input => input,
 };
 
 // Native codecs are loaded with the first batch that needs them. Most brokers see one codec or none, and loading all
@@ -35,7 +36,7 @@ const lz4 = lazy(() => loadNativeLz4() ?? portableLz4);
 const zstd = lazy(() => loadCompiledZstd() ?? nativeZstd);
 
 /** Set by {@link prepareCodecs} if there is no native zstd: WebAssembly does not load synchronously. */
-const portableZstd: { codec?: CodecImplementation } = {};
+const portableZstd: { codec?: CheckingCodec } = {};
 
 /**
  * Loads what cannot be loaded synchronously (zstd before Node 22.15, without `zstd-napi`). Await it once at start-up:
@@ -45,7 +46,7 @@ export async function prepareCodecs(): Promise<void> {
   if (nativeZstd === undefined && zstd() === undefined) portableZstd.codec ??= await loadPortableZstd();
 }
 
-function codec(type: CompressionType): CodecImplementation {
+function codec(type: CompressionType): CheckingCodec {
   switch (type) {
     case CompressionType.NONE:
       return NO_COMPRESSION;
@@ -88,14 +89,23 @@ export function decompress(type: CompressionType, input: Buffer, maxOutputBytes:
 
 /**
  * Like {@link decompress} for the message format v2, but into memory that the next call reuses. The bytes are valid
- * only until `use` returns: `use` must copy what it keeps, and must not call this function again.
+ * only until `use` returns: `use` must copy what it keeps, and must not call this function again. `isCommon` is false if
+ * some clients may be unable to read `input`: see {@link CheckingCodec}.
  */
 export function withDecompressed<T>(
   type: CompressionType,
   input: Buffer,
   maxOutputBytes: number,
-  use: (output: Buffer) => T,
+  use: (output: Buffer, isCommon: boolean) => T,
 ): T {
-  if (type === CompressionType.NONE) return use(input);
-  return withScratch(scratch => codec(type).decompress(input, maxOutputBytes, scratch), use);
+  if (type === CompressionType.NONE) return use(input, true);
+  let isCommon = true;
+  return withScratch(
+    scratch => {
+      const output = codec(type).decompressCommon(input, maxOutputBytes, scratch);
+      isCommon = output !== undefined;
+      return output ?? codec(type).decompress(input, maxOutputBytes, scratch);
+    },
+    output => use(output, isCommon),
+  );
 }

@@ -4,6 +4,8 @@ import { xxhash32 } from './xxhash32.ts';
 
 /** LZ4 blocks: the format without frame, size or checksum. */
 export interface Lz4BlockCodec {
+  /** Whether `decompress` refuses a match that starts in the last 12 bytes before `end`, as the format asks. */
+  readonly checksFullBlocks?: true;
   /** Writes the compressed block to `output` from `at` on and returns its size; 0 if it would not be smaller. */
   compress(block: Buffer, output: Buffer, at: number, level: number | undefined): number;
   /**
@@ -19,10 +21,10 @@ export interface Lz4BlockCodec {
 const DEFAULT_LEVEL = 9;
 
 const HASH_BITS = 13;
-const MIN_MATCH = 4;
+export const MIN_MATCH = 4;
 /** The format ends every block with 5 literals at least, and starts no match in the last 12 bytes. */
-const LAST_LITERALS = 5;
-const MATCH_START_LIMIT = 12;
+export const LAST_LITERALS = 5;
+export const MATCH_START_LIMIT = 12;
 const MAX_DISTANCE = 0xffff;
 
 function hash(word: number): number {
@@ -158,6 +160,7 @@ interface Lz4Napi {
 
 function fromBindings(bindings: Lz4Bindings): Lz4BlockCodec {
   return {
+    checksFullBlocks: true,
     compress(block, output, at, level) {
       const target = output.subarray(at);
       return level === undefined || level === DEFAULT_LEVEL

@@ -1,10 +1,11 @@
-import { corrupt, OutputBuffer, tooLarge } from './codec.ts';
+import { type CheckingCodec, corrupt, OutputBuffer, tooLarge } from './codec.ts';
 import {
   type Lz4BlockCodec,
   loadCompiledLz4Blocks,
   loadPrebuiltLz4Blocks,
   portableLz4Blocks,
 } from './lz4-block.ts';
+import { endsProperly } from './lz4-block-end.ts';
 import { xxhash32 } from './xxhash32.ts';
 
 const MAGIC = 0x184d2204;
@@ -28,7 +29,7 @@ const RESERVED_OR_DICTIONARY = 0x03;
  */
 export type HeaderChecksum = 'standard' | 'with-magic';
 
-export interface Lz4Codec {
+export interface Lz4Codec extends CheckingCodec {
   compress(input: Buffer, level?: number, checksum?: HeaderChecksum): Buffer;
   decompress(input: Buffer, maxOutputBytes: number, scratch?: Buffer, checksum?: HeaderChecksum): Buffer;
 }
@@ -119,13 +120,23 @@ function outputBound(input: Buffer, start: number, flags: number, blockBytesMax:
   return bound;
 }
 
+/** The content of a frame. */
+interface Decompressed {
+  readonly content: Buffer;
+  /**
+   * False if the frame has an empty block, at which the Java client stops; bytes after its end, which librdkafka
+   * refuses; or a block whose end only some decoders accept.
+   */
+  readonly isCommon: boolean;
+}
+
 function decompressFrame(
   blocks: Lz4BlockCodec,
   input: Buffer,
   maxOutputBytes: number,
   scratch?: Buffer,
   checksum?: HeaderChecksum,
-): Buffer {
+): Decompressed {
   const { flags, blockBytesMax, end } = readHeader(input, checksum);
   const output = new OutputBuffer(
     'lz4',
@@ -134,6 +145,7 @@ function decompressFrame(
     scratch,
   );
   let position = end;
+  let isCommon = true;
   for (;;) {
     if (position + 4 > input.length) throw corrupt('lz4', 'the frame has no end mark');
     const word = input.readUInt32LE(position);
@@ -150,8 +162,19 @@ function decompressFrame(
     if (nextBlock !== blockEnd && input.readUInt32LE(blockEnd) !== blocks.checksum(block)) {
       throw corrupt('lz4', 'a block has a wrong checksum');
     }
+    const start = output.size;
     if (stored) output.append(block);
     else decompressBlock(blocks, block, output, blockBytesMax, maxOutputBytes);
+    isCommon &&= output.size > start;
+    isCommon &&=
+      stored ||
+      endsProperly(
+        block,
+        output.buffer,
+        start,
+        output.size,
+        blocks.checksFullBlocks ? Infinity : blockBytesMax,
+      );
     position = nextBlock;
   }
   const content = output.result();
@@ -160,11 +183,12 @@ function decompressFrame(
     if (input.readUInt32LE(position) !== blocks.checksum(content)) {
       throw corrupt('lz4', 'the content has a wrong checksum');
     }
+    position += 4;
   }
   const declared = (flags & CONTENT_SIZE) === 0 ? output.size : Number(input.readBigUInt64LE(6));
   if (declared !== output.size)
     throw corrupt('lz4', `the frame declares ${declared} bytes and holds ${output.size}`);
-  return content;
+  return { content, isCommon: isCommon && position === input.length };
 }
 
 function decompressBlock(
@@ -189,7 +213,11 @@ export function lz4With(blocks: Lz4BlockCodec): Lz4Codec {
   return {
     compress: (input, level, checksum) => compressFrame(blocks, input, level, checksum),
     decompress: (input, maxOutputBytes, scratch, checksum) =>
-      decompressFrame(blocks, input, maxOutputBytes, scratch, checksum),
+      decompressFrame(blocks, input, maxOutputBytes, scratch, checksum).content,
+    decompressCommon(input, maxOutputBytes, scratch) {
+      const { content, isCommon } = decompressFrame(blocks, input, maxOutputBytes, scratch);
+      return isCommon ? content : undefined;
+    },
   };
 }
 

@@ -1,5 +1,5 @@
 import { optionalModule, requiredModule } from '../base/optional-module.ts';
-import { type CodecImplementation, corrupt, OutputBuffer } from './codec.ts';
+import { type CheckingCodec, corrupt, OutputBuffer } from './codec.ts';
 
 /** A raw block in and out. */
 interface BlockCodec {
@@ -50,8 +50,8 @@ interface Preamble {
   readonly end: number;
 }
 
-function readPreamble(block: Buffer): Preamble {
-  let position = 0;
+function readPreamble(block: Buffer, start = 0): Preamble {
+  let position = start;
   let size = 0;
   for (let shift = 0; ; shift += 7) {
     const byte = block[position++];
@@ -164,13 +164,37 @@ function uncompressXerial(
   return output.result();
 }
 
-function snappyWith(codec: BlockCodec): CodecImplementation {
+function isXerial(input: Buffer): boolean {
+  return input.length >= XERIAL_MAGIC.length && XERIAL_MAGIC.compare(input, 0, XERIAL_MAGIC.length) === 0;
+}
+
+/**
+ * Whether a valid stream has a version that the Java client knows, and neither a second header, which librdkafka takes
+ * for a length, nor an empty block.
+ */
+function isCommonXerial(input: Buffer): boolean {
+  if (input.readInt32BE(XERIAL_MAGIC.length) < 1) return false;
+  for (let position = XERIAL_HEADER.length; position < input.length; ) {
+    const length = input.readInt32BE(position);
+    position += 4;
+    if (length < 0 || readPreamble(input, position).size === 0) return false;
+    position += length;
+  }
+  return true;
+}
+
+function snappyWith(codec: BlockCodec): CheckingCodec {
+  const decompress: CheckingCodec['decompress'] = (input, maxOutputBytes, scratch) =>
+    isXerial(input)
+      ? uncompressXerial(codec, input, maxOutputBytes, scratch)
+      : uncompressBlock(codec, input, new OutputBuffer('snappy', 0, maxOutputBytes));
   return {
     compress: input => compressXerial(codec, input),
-    decompress: (input, maxOutputBytes, scratch) =>
-      input.length >= XERIAL_MAGIC.length && XERIAL_MAGIC.compare(input, 0, XERIAL_MAGIC.length) === 0
-        ? uncompressXerial(codec, input, maxOutputBytes, scratch)
-        : uncompressBlock(codec, input, new OutputBuffer('snappy', 0, maxOutputBytes)),
+    decompress,
+    decompressCommon(input, maxOutputBytes, scratch) {
+      const output = decompress(input, maxOutputBytes, scratch);
+      return !isXerial(input) || isCommonXerial(input) ? output : undefined;
+    },
   };
 }
 
@@ -178,10 +202,10 @@ function snappyWith(codec: BlockCodec): CodecImplementation {
  * Snappy writes the framing of xerial's snappy-java, which all Kafka clients read, and reads both that and one raw
  * block, which librdkafka writes. There are no levels.
  */
-export const portableSnappy: CodecImplementation = snappyWith(portableBlocks);
+export const portableSnappy: CheckingCodec = snappyWith(portableBlocks);
 
 /** `undefined` where there is no binary for this platform. */
-export function loadNativeSnappy(): CodecImplementation | undefined {
+export function loadNativeSnappy(): CheckingCodec | undefined {
   const native = optionalModule<NativeSnappy>('snappy');
   return native === undefined ? undefined : snappyWith(nativeBlocks(native));
 }

@@ -4,6 +4,8 @@ const MAGIC = 0xfd2fb528;
 const SKIPPABLE_MAGIC = 0x184d2a50;
 const BLOCK_BYTES_MAX = 128 * 1024;
 const WINDOW_LOG_MAX = 27;
+/** Decoders before zstd 1.5.4 refuse a compressed block of fewer bytes, and one of {@link BLOCK_BYTES_MAX}. */
+const COMPRESSED_BYTES_MIN = 3;
 
 /** One frame of zstd-compressed bytes, as its headers tell. */
 export interface ZstdFrame {
@@ -15,6 +17,14 @@ export interface ZstdFrame {
   readonly contentSize: number | undefined;
   /** An upper bound on the decompressed size of the frame's blocks. */
   readonly outputBytesMax: number;
+  /** How far back a match may reach. */
+  readonly windowBytes: number;
+  /** The most bytes that one block may hold, compressed or decompressed. */
+  readonly blockBytesMax: number;
+  /** The positions of the compressed blocks in the input, without their headers. */
+  readonly compressedBlocks: readonly { readonly start: number; readonly end: number }[];
+  /** Whether the headers of the frame and its blocks are within the limits of the clients' decoders. */
+  readonly hasCommonHeaders: boolean;
 }
 
 /**
@@ -62,8 +72,11 @@ function readFrame(input: Buffer, start: number): ZstdFrame {
   }
   const contentSize = readContentSize(input, position, sizeBytes);
   position += sizeBytes;
-  const blockBytesMax = Math.min(BLOCK_BYTES_MAX, singleSegment ? contentSize! : windowBytes);
+  if (singleSegment) windowBytes = contentSize!;
+  const blockBytesMax = Math.min(BLOCK_BYTES_MAX, windowBytes);
 
+  const compressedBlocks: { start: number; end: number }[] = [];
+  let hasCommonHeaders = windowBytes <= 2 ** WINDOW_LOG_MAX;
   let outputBytesMax = 0;
   for (let last = false; !last; ) {
     if (position + 3 > input.length) throw corrupt('zstd', 'a block is cut off');
@@ -73,6 +86,9 @@ function readFrame(input: Buffer, start: number): ZstdFrame {
     const type = (header >>> 1) & 3;
     const size = header >>> 3;
     if (type === 3 || size > BLOCK_BYTES_MAX) throw corrupt('zstd', 'a block has an unknown type or size');
+    if (type === 2) compressedBlocks.push({ start: position, end: position + size });
+    if (size > blockBytesMax || (type === 2 && (size < COMPRESSED_BYTES_MIN || size === BLOCK_BYTES_MAX)))
+      hasCommonHeaders = false;
     // a run of one byte is stored as that byte
     position += type === 1 ? 1 : size;
     outputBytesMax += type === 2 ? blockBytesMax : size;
@@ -82,7 +98,16 @@ function readFrame(input: Buffer, start: number): ZstdFrame {
   if (contentSize !== undefined && contentSize > outputBytesMax) {
     throw corrupt('zstd', `a frame declares ${contentSize} bytes, its blocks hold ${outputBytesMax} at most`);
   }
-  return { start, end: position, contentSize, outputBytesMax };
+  return {
+    start,
+    end: position,
+    contentSize,
+    outputBytesMax,
+    windowBytes,
+    blockBytesMax,
+    compressedBlocks,
+    hasCommonHeaders,
+  };
 }
 
 function readContentSize(input: Buffer, position: number, sizeBytes: number): number | undefined {

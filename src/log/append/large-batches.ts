@@ -55,7 +55,9 @@ export interface ScannedBatch {
   readonly plainBytes: number;
   /** Summary of the records; `undefined` if they may be invalid. The validator then finds out the reason. */
   readonly scan?: RecordScan;
-  /** The records, compressed as the input's `target` asks. */
+  /** Set if some clients may be unable to read the compressed bytes, so that they must not be stored as they are. */
+  readonly isUncommon?: true;
+  /** The records, compressed as the input's `target` asks, or again with their own codec if they are uncommon. */
   readonly recompressed?: Recompression & { readonly records: Uint8Array };
   /** The reason why the records cannot be decompressed. */
   readonly problem?: string;
@@ -125,14 +127,16 @@ export function scanBatch({
   try {
     const batch = RecordBatch.at(Buffer.from(records.buffer, records.byteOffset, records.byteLength), 0);
     if (batch === undefined || (checksCrc && !batch.isValid())) return undefined;
-    return withDecompressed(batch.compressionType, batch.payload, maxDecompressedBytes, plain => {
+    return withDecompressed(batch.compressionType, batch.payload, maxDecompressedBytes, (plain, isCommon) => {
       const plainBytes = plain.length;
       const scan: RecordScan = { maxTimestampDelta: 0, minTimestampDelta: 0, nullKeys: false };
       if (!scanRecords(new RecordCursor(plain), batch.count, scan)) return { plainBytes };
-      if (target === undefined) return { plainBytes, scan };
+      if (target === undefined && isCommon) return { plainBytes, scan };
+      const { type, level } = target ?? { type: batch.compressionType, level: undefined };
       // Copy the result: it may be a view of the scratch buffer, or of much more memory.
-      const compressed = new Uint8Array(compress(target.type, plain, target.level));
-      return { plainBytes, scan, recompressed: { ...target, records: compressed } };
+      const compressed = new Uint8Array(compress(type, plain, level));
+      const scanned = { plainBytes, scan, recompressed: { type, level, records: compressed } };
+      return isCommon ? scanned : { ...scanned, isUncommon: true };
     });
   } catch (error) {
     if (error instanceof MalformedError) return { plainBytes: 0, problem: error.message };

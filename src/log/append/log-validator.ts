@@ -199,10 +199,15 @@ function validateBatch(batch: RecordBatch, append: ValidatedAppend): Buffer | un
   if (scanned?.problem !== undefined) throw invalidRecord(scanned.problem);
   if (scanned?.scan !== undefined && scanned.plainBytes <= maxRecordBytes(batch, config)) {
     const look = lookAtScan(batch, scanned.scan, append);
-    if (look !== undefined && target === compressionType) return accept(batch, look, append, target);
+    const keepsCodec = target === compressionType;
+    if (look !== undefined && keepsCodec && !scanned.isUncommon) return accept(batch, look, append, target);
     // The topic's configuration may have changed since the worker compressed the records.
     const done = scanned.recompressed;
-    if (look !== undefined && done?.type === target && done.level === targetLevel(config, target))
+    if (
+      look !== undefined &&
+      done?.type === target &&
+      (keepsCodec || done.level === targetLevel(config, target))
+    )
       return accept(batch, look, append, target, done.records);
   }
   const maxBytes = Math.max(append.maxDecompressedBytes, scanned?.plainBytes ?? 0);
@@ -212,8 +217,8 @@ function validateBatch(batch: RecordBatch, append: ValidatedAppend): Buffer | un
       const look = lookAtRecords(batch, batch.cursor(), append);
       if (look.sequential) return accept(batch, look, append, target);
     }
-    return withDecompressed(compressionType, batch.payload, maxBytes, plainRecords =>
-      validateRecords(batch, plainRecords, append, target),
+    return withDecompressed(compressionType, batch.payload, maxBytes, (plainRecords, isCommon) =>
+      validateRecords(batch, plainRecords, append, target, isCommon),
     );
   } catch (error) {
     throw error instanceof MalformedError ? invalidRecord(error.message) : error;
@@ -224,12 +229,16 @@ function maxRecordBytes(batch: RecordBatch, config: ValidatorConfig): number {
   return batch.isCompressed ? config.maxDecompressedMessageBytes : Number.POSITIVE_INFINITY;
 }
 
-/** {@link validateBatch} with the decompressed records, which are valid only during this call. */
+/**
+ * {@link validateBatch} with the decompressed records, which are valid only during this call. Records that were not
+ * compressed in the common form are compressed again: a consumer that cannot read a batch never gets past it.
+ */
 function validateRecords(
   batch: RecordBatch,
   plainRecords: Buffer,
   append: ValidatedAppend,
   target: CompressionType,
+  isCommon: boolean,
 ): Buffer | undefined {
   const { config } = append.context;
   const maxBytes = maxRecordBytes(batch, config);
@@ -240,7 +249,7 @@ function validateRecords(
     append.add(batch.count, add64(append.nextOffset, batch.count - 1), storedMaxTimestamp(look, append));
     return replacement;
   }
-  if (target === batch.compressionType) return accept(batch, look, append, target);
+  if (target === batch.compressionType && isCommon) return accept(batch, look, append, target);
   return accept(batch, look, append, target, compress(target, plainRecords, targetLevel(config, target)));
 }
 

@@ -4,7 +4,8 @@ import fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { parseInt64 } from '../../../../src/base/int64.ts';
 import { compress, prepareCodecs } from '../../../../src/compression/codecs.ts';
-import type { CompressionType } from '../../../../src/compression/compression-type.ts';
+import { CompressionType } from '../../../../src/compression/compression-type.ts';
+import { keepScan, scanBatch } from '../../../../src/log/append/large-batches.ts';
 import {
   checkProducedRecords,
   type ValidationContext,
@@ -18,6 +19,7 @@ import { buildMessageSet } from '../../../../src/record/message-set-builder.ts';
 import type { RecordInput } from '../../../../src/record/record.ts';
 import { batchesOf, RECORD_BATCH_OVERHEAD, RecordBatch } from '../../../../src/record/record-batch.ts';
 import { RecordBatchBuilder, type RecordBatchOptions } from '../../../../src/record/record-batch-builder.ts';
+import { batchAround, recordOf, zstdHeader, zstdRaw } from '../../../support/odd-frames.ts';
 import { plain } from '../../record/golden-records.ts';
 
 const NOW = 1_700_000_000_500;
@@ -521,5 +523,33 @@ describe('records under compression that the codec accepts', () => {
     const plainRecords = batchOf().subarray(RECORD_BATCH_OVERHEAD);
     const more = withRecords(good, compress(2, Buffer.concat([plainRecords, plainRecords])));
     expect(codeOf(() => validateAndAssignOffsets(more, contextWith()))).toBe('INVALID_RECORD');
+  });
+});
+
+describe('a batch that some clients cannot decompress', () => {
+  const record = recordOf(Buffer.from('value'));
+  const odd = (): Buffer =>
+    batchAround(CompressionType.ZSTD, Buffer.concat([zstdHeader(27, 1), zstdRaw(record, true)]));
+
+  it.each([
+    ['on the event loop', undefined],
+    ['in a worker', {}],
+    [
+      'in a worker, before the topic stopped asking for gzip',
+      { target: { type: CompressionType.GZIP, level: -1 } },
+    ],
+  ])('is compressed again when it is checked %s', (_where, job) => {
+    const records = odd();
+    if (job !== undefined) keepScan(records, scanBatch({ records, maxDecompressedBytes: 1000, ...job })!);
+    const stored = RecordBatch.at(validateAndAssignOffsets(records, contextWith()).records, 0)!;
+    expect(stored.payload).toEqual(compress(CompressionType.ZSTD, record));
+    expect([stored.isValid(), stored.baseOffset]).toEqual([true, FIRST_OFFSET]);
+  });
+
+  it('is still replicated and read once it is stored', () => {
+    expect(codeOf(() => validateReplicated(odd(), 0))).toBe('NONE');
+    const cursor = RecordBatch.at(odd(), 0)!.cursor();
+    cursor.next();
+    expect(String(cursor.value())).toBe('value');
   });
 });

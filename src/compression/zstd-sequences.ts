@@ -1,0 +1,204 @@
+import { corrupt } from './codec.ts';
+import type { ZstdFrame } from './zstd-frames.ts';
+
+/*
+ * Reads the sequences of a frame's compressed blocks without producing output (RFC 8878, section 3.1.1.3.2). A decoder
+ * that writes the whole frame into one buffer does not check two limits that a streaming decoder depends on: how far
+ * back a match reaches, and how much one block holds.
+ *
+ *     block = literals header | literals | number of sequences | modes | up to three tables | bits, read backwards
+ */
+
+/** How often each code occurs among the 2^`log` states of a table; -1 for less than once. */
+interface Distribution {
+  readonly log: number;
+  readonly counts: readonly number[];
+}
+
+interface Sequences {
+  readonly literalBytes: number;
+  readonly count: number;
+  /** The position of the bits. */
+  readonly start: number;
+}
+
+const ones = (length: number): number[] => new Array<number>(length).fill(1);
+const rare = (length: number): number[] => new Array<number>(length).fill(-1);
+const zeros = (length: number): number[] => new Array<number>(length).fill(0);
+
+/** For literal lengths, offsets and match lengths, the order in which a block lists its tables. */
+const PREDEFINED: readonly Distribution[] = [
+  {
+    log: 6,
+    counts: [4, 3, ...ones(11).fill(2), ...ones(3), ...ones(9).fill(2), 3, 2, ...ones(5), ...rare(4)],
+  },
+  { log: 5, counts: [...ones(6), 2, 2, 2, ...ones(15), ...rare(5)] },
+  { log: 6, counts: [1, 4, 3, ...ones(6).fill(2), ...ones(37), ...rare(7)] },
+];
+const OFFSETS = 1;
+const CODES_MAX = 53;
+/** The extra bits that follow each code. */
+const LITERAL_BITS = [...zeros(16), 1, 1, 1, 1, 2, 2, 3, 3, 4, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16];
+const MATCH_BITS = [...zeros(32), 1, 1, 1, 1, 2, 2, 3, 3, 4, 4, 5, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16];
+/** The shortest match of each code. */
+const MATCH_BASES = MATCH_BITS.map((_, code) =>
+  MATCH_BITS.slice(0, code).reduce((base, bits) => base + 2 ** bits, 3),
+);
+/** The offset values 1 to 3 repeat an earlier distance; the others are the distance plus 3. */
+const REPEAT_VALUES = 3;
+
+/**
+ * Whether all matches of `frame` stay within its window, and with `checksBlockSizes` whether no block holds more than
+ * the frame allows. A decoder must have accepted the frame. The tables alone usually show that no match is too far.
+ */
+export function keepsLimits(input: Buffer, frame: ZstdFrame, checksBlockSizes: boolean): boolean {
+  const tables = [...PREDEFINED];
+  for (const { start, end } of frame.compressedBlocks) {
+    const sequences = readSequencesHeader(input, start, tables);
+    const distanceMax = 2 ** tables[OFFSETS]!.counts.length - 1 - REPEAT_VALUES;
+    if (!checksBlockSizes && distanceMax <= frame.windowBytes) continue;
+    const matchBytes = sumMatches(input, sequences, end, tables, frame.windowBytes);
+    if (sequences.literalBytes + matchBytes > frame.blockBytesMax) return false;
+  }
+  return true;
+}
+
+/** Skips the literals of the block at `start`, and puts the block's own tables into `tables`. */
+function readSequencesHeader(input: Buffer, start: number, tables: Distribution[]): Sequences {
+  const type = input[start]! & 3;
+  const format = (input[start]! >>> 2) & 3;
+  let literalBytes: number;
+  let position: number;
+  if (type < 2) {
+    // The literals are stored, or are one repeated byte.
+    const headerBytes = format === 3 ? 3 : 1 + (format & 1);
+    literalBytes = input.readUIntLE(start, headerBytes) >>> (headerBytes === 1 ? 3 : 4);
+    position = start + headerBytes + (type === 0 ? literalBytes : 1);
+  } else {
+    const headerBytes = Math.max(3, format + 2);
+    const sizeBits = headerBytes * 4 - 2;
+    literalBytes = bitsAt(input, start, 4, sizeBits);
+    position = start + headerBytes + bitsAt(input, start, 4 + sizeBits, sizeBits);
+  }
+  let count = input[position++]!;
+  if (count === 255) {
+    count = bitsAt(input, position, 0, 16) + 0x7f00;
+    position += 2;
+  } else if (count >= 128) count = ((count - 128) << 8) + input[position++]!;
+  if (count === 0) return { literalBytes, count, start: position };
+
+  const modes = input[position++]!;
+  for (let index = 0; index < tables.length; index++) {
+    // Mode 3 keeps the table of the block before.
+    const mode = (modes >>> (6 - 2 * index)) & 3;
+    if (mode === 0) tables[index] = PREDEFINED[index]!;
+    else if (mode === 1) tables[index] = { log: 0, counts: [...zeros(input[position++]!), 1] };
+    else if (mode === 2) [tables[index], position] = readDistribution(input, position);
+  }
+  return { literalBytes, count, start: position };
+}
+
+/** Up to 25 bits from the bit `bit` on, counted from the byte at `start`. Bytes outside the input count as zeros. */
+function bitsAt(input: Buffer, start: number, bit: number, bits: number): number {
+  const at = start + (bit >> 3);
+  const word = input[at]! | (input[at + 1]! << 8) | (input[at + 2]! << 16) | (input[at + 3]! << 24);
+  return (word >>> (bit & 7)) & ((1 << bits) - 1);
+}
+
+/** Returns the table description at `start`, and the position after it (RFC 8878, section 4.1.1). */
+function readDistribution(input: Buffer, start: number): [Distribution, number] {
+  const log = (input[start]! & 15) + 5;
+  const counts: number[] = [];
+  let bit = 4;
+  for (let left = 1 << log; left > 0; ) {
+    if (counts.length >= CODES_MAX) throw corrupt('zstd', 'a table has too many codes');
+    // The value is from 0 to left + 1. The smallest values take one bit less.
+    const bits = 32 - Math.clz32(left + 1);
+    const shortValues = (1 << bits) - 2 - left;
+    let value = bitsAt(input, start, bit, bits - 1);
+    if (value < shortValues) bit += bits - 1;
+    else {
+      value = bitsAt(input, start, bit, bits);
+      if (value >= 1 << (bits - 1)) value -= shortValues;
+      bit += bits;
+    }
+    counts.push(value - 1);
+    left -= Math.abs(value - 1);
+    for (let run = 3; value === 1 && run === 3; bit += 2) {
+      run = bitsAt(input, start, bit, 2);
+      for (let index = 0; index < run; index++) counts.push(0);
+    }
+  }
+  return [{ log, counts }, start + ((bit + 7) >> 3)];
+}
+
+/** For each state: its code in the lowest byte, then the number of bits to read, then the base of the next state. */
+function statesOf({ log, counts }: Distribution): Int32Array {
+  const size = 1 << log;
+  const states = new Int32Array(size);
+  let last = size - 1;
+  for (const [code, count] of counts.entries()) if (count < 0) states[last--] = code;
+  const step = (size >> 1) + (size >> 3) + 3;
+  let state = 0;
+  for (const [code, count] of counts.entries()) {
+    for (let index = 0; index < count; index++) {
+      states[state] = code;
+      do state = (state + step) & (size - 1);
+      while (state > last);
+    }
+  }
+  const next = counts.map(Math.abs);
+  for (state = 0; state < size; state++) {
+    const rank = next[states[state]!]!++;
+    const bits = log - (31 - Math.clz32(rank));
+    states[state]! |= (bits << 8) | (((rank << bits) - size) << 16);
+  }
+  return states;
+}
+
+/** The bytes of all matches of a block; infinite if a match is too far, or if bits are missing or left over. */
+function sumMatches(
+  input: Buffer,
+  { count, start }: Sequences,
+  end: number,
+  tables: readonly Distribution[],
+  windowBytes: number,
+): number {
+  if (count === 0) return 0;
+  const [literals, offsets, matches] = tables.map(statesOf) as [Int32Array, Int32Array, Int32Array];
+  // The highest set bit marks the end. `bit` is the number of bits that are left.
+  let bit = (end - 1 - start) * 8 + 31 - Math.clz32(input[end - 1]!);
+  bit -= tables[0]!.log;
+  let literal = literals[bitsAt(input, start, bit, tables[0]!.log)]!;
+  bit -= tables[1]!.log;
+  let offset = offsets[bitsAt(input, start, bit, tables[1]!.log)]!;
+  bit -= tables[2]!.log;
+  let match = matches[bitsAt(input, start, bit, tables[2]!.log)]!;
+  // Only a frame whose window is its whole content has a window below 1 KiB.
+  const nearCodes = Math.max(10, 31 - Math.clz32(windowBytes));
+  let bytes = 0;
+  for (let left = count; ; ) {
+    const code = offset & 0xff;
+    bit -= code;
+    if (code >= nearCodes) {
+      const value = 2 ** code + bitsAt(input, start, bit + 8, code - 8) * 256 + bitsAt(input, start, bit, 8);
+      if (value - REPEAT_VALUES > windowBytes) return Infinity;
+    }
+    const lengthBits = MATCH_BITS[match & 0xff]!;
+    bit -= lengthBits;
+    bytes += MATCH_BASES[match & 0xff]! + (lengthBits === 0 ? 0 : bitsAt(input, start, bit, lengthBits));
+    bit -= LITERAL_BITS[literal & 0xff]!;
+    if (--left === 0) return bit === 0 ? bytes : Infinity;
+
+    // The bits of the three next states, at most 9, 9 and 8.
+    const literalBits = (literal >> 8) & 0xff;
+    const matchBits = (match >> 8) & 0xff;
+    const offsetBits = (offset >> 8) & 0xff;
+    bit -= literalBits;
+    literal = literals[(literal >> 16) + bitsAt(input, start, bit, literalBits)]!;
+    bit -= matchBits + offsetBits;
+    const both = bitsAt(input, start, bit, matchBits + offsetBits);
+    match = matches[(match >> 16) + (both >> offsetBits)]!;
+    offset = offsets[(offset >> 16) + (both & ((1 << offsetBits) - 1))]!;
+  }
+}
