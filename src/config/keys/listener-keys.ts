@@ -10,7 +10,7 @@ export const LISTENER_KEYS: readonly KeyDefinition[] = [
     'listeners',
     'PLAINTEXT://:9092',
     'HIGH',
-    'Where to listen, each as NAME://host:port. No host stands for all interfaces; port 0 for any free one.',
+    'Where to listen, each as NAME://host:port. No host, or 0.0.0.0, stands for all interfaces, with IPv4 and IPv6; port 0 for any free one.',
     { check: distinct(false) },
   ),
   list(

@@ -16,7 +16,7 @@ export const deleteGroups = defineHandler({
     const errorCode = Errors.GROUP_AUTHORIZATION_FAILED;
     return { results: [...results, ...forbidden.map(groupId => ({ groupId, errorCode }))] };
   },
-  failure: (request, errorCode) => ({
-    results: request.groupsNames.map(groupId => ({ groupId, errorCode })),
+  failure: (request, errorCode, errorMessage) => ({
+    results: request.groupsNames.map(groupId => ({ groupId, errorCode, errorMessage })),
   }),
 });
