@@ -30,7 +30,7 @@ const BUFFER_BYTES_MAX = 8 * 1024 * 1024;
 /** The largest size of a typed array on all platforms. */
 const MAP_BYTES_MAX = 0x7fff_ffff;
 /** Error codes of a full disk or of a deleted log. They do not take the log directory offline. */
-const HARMLESS_CODES: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT', 'ENOENT']);
+const HARMLESS_CODES: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT', 'ENOENT', 'EMFILE', 'ENFILE']);
 
 /** The log was truncated, deleted or closed during the cleaning, or the disk is full. It can be tried again. */
 export class CleaningAbortedError extends Error {

@@ -7,6 +7,7 @@ export type NamedFiles = Pick<
   Disk,
   | 'openSync'
   | 'open'
+  | 'lacksDescriptors'
   | 'renameSync'
   | 'rename'
   | 'removeFileSync'
@@ -29,6 +30,8 @@ interface NameChange {
  *
  * A parked file follows renames. A file that is removed or replaced keeps its descriptor until it is closed, and so
  * does one whose path is in doubt. Only these and the files of running operations can exceed the budget.
+ *
+ * If the process has run out of descriptors all the same, idle files are parked until it has its spare ones back.
  */
 export class DescriptorBudget implements NamedFiles, Descriptors {
   readonly disk: NamedFiles;
@@ -62,7 +65,7 @@ export class DescriptorBudget implements NamedFiles, Descriptors {
 
   makeRoom(): void {
     for (const holder of this.holders) {
-      if (this.holders.size < this.maxDescriptors) break;
+      if (this.holders.size < this.maxDescriptors && this.disk.lacksDescriptors?.() !== true) break;
       holder.parkIfIdle();
     }
   }

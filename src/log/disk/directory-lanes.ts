@@ -45,13 +45,19 @@ export class DirectoryLanes implements Disk {
   private readonly listings = new Map<string, Set<string>>();
   private readonly spaces = new Map<string, KnownSpace>();
 
-  constructor({ disk, clock, timers }: Runtime, logDirs: readonly string[], maxDescriptors?: number) {
+  constructor(
+    { disk, clock, timers }: Runtime,
+    logDirs: readonly string[],
+    maxDescriptors = Number.POSITIVE_INFINITY,
+  ) {
     // Reserve one thread, if there are enough, for work that has nothing to do with log directories.
     const limit = Math.max(1, Math.floor((disk.parallelOperations - 1) / Math.max(1, logDirs.length)));
     this.disk = disk;
     const onCloseError = (path: string, error: Error) => this.laneOf(path).changes.fail(error);
     this.files =
-      maxDescriptors === undefined ? disk : new DescriptorBudget(disk, maxDescriptors, onCloseError);
+      maxDescriptors === Number.POSITIVE_INFINITY
+        ? disk
+        : new DescriptorBudget(disk, maxDescriptors, onCloseError);
     this.parallelOperations = disk.parallelOperations;
     this.lanes = logDirs.map(path => ({
       prefix: `${path}/`,

@@ -2,6 +2,7 @@ import * as fs from 'node:fs';
 import { promisify } from 'node:util';
 import type { DiskError, DiskFile } from '../runtime.ts';
 import { pageCache } from './page-cache.ts';
+import { spareDescriptors } from './spare-descriptors.ts';
 
 /** Chunks in one system call; Linux takes 1024 at most. */
 const GATHER_MAX = 1024;
@@ -154,12 +155,13 @@ export class NodeDiskFile implements DiskFile {
     try {
       fs.closeSync(this.fd);
     } finally {
+      spareDescriptors.refill();
       this.direct?.closeSync();
     }
   }
 
   close(): Promise<void> {
-    const closed = whenDone(callback => fs.close(this.fd, callback));
+    const closed = whenDone(callback => fs.close(this.fd, callback)).finally(() => spareDescriptors.refill());
     return this.direct ? closed.finally(() => this.closeDirect()) : closed;
   }
 }

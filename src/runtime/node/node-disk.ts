@@ -15,6 +15,7 @@ import { takeLock } from './node-disk-lock.ts';
 import { FileIdentities } from './file-identities.ts';
 import { NodeDiskFile } from './node-disk-file.ts';
 import { pageCache } from './page-cache.ts';
+import { spareDescriptors } from './spare-descriptors.ts';
 
 const { O_RDONLY, O_RDWR, O_CREAT, O_EXCL } = fs.constants;
 
@@ -36,7 +37,7 @@ export class NodeDisk implements Disk {
   private readonly identities = new FileIdentities();
 
   openSync(path: string, mode: OpenMode): DiskFile {
-    const fd = fs.openSync(path, OPEN_FLAGS[mode], permissionsOf(mode));
+    const fd = spareDescriptors.openSync(() => openNow(path, mode));
     return new NodeDiskFile(path, fd, this.identities.ofSync(fd));
   }
 
@@ -45,17 +46,21 @@ export class NodeDisk implements Disk {
     return new NodeDiskFile(path, fd, await this.identities.of(fd));
   }
 
+  lacksDescriptors(): boolean {
+    return !spareDescriptors.refill();
+  }
+
   alignedBuffer(size: number): Buffer {
     return pageCache.alignedBuffer(size);
   }
 
   readFileSync(path: string): Buffer {
-    return fs.readFileSync(path);
+    return spareDescriptors.during(() => fs.readFileSync(path));
   }
 
   replaceFileSync(path: string, content: Uint8Array): void {
     const temporary = `${path}.tmp`;
-    const fd = fs.openSync(temporary, 'w', 0o644);
+    const fd = spareDescriptors.openSync(() => fs.openSync(temporary, 'w', 0o644));
     try {
       let done = 0;
       while (done < content.length) done += fs.writeSync(fd, content, done, content.length - done, done);
@@ -80,7 +85,10 @@ export class NodeDisk implements Disk {
   }
 
   readDirectorySync(path: string): DiskEntry[] {
-    return this.entriesOf(path, fs.readdirSync(path, { withFileTypes: true }));
+    return this.entriesOf(
+      path,
+      spareDescriptors.during(() => fs.readdirSync(path, { withFileTypes: true })),
+    );
   }
 
   async readDirectory(path: string): Promise<DiskEntry[]> {
@@ -139,11 +147,12 @@ export class NodeDisk implements Disk {
   }
 
   removeTreeSync(path: string): void {
-    fs.rmSync(path, { force: true, recursive: true });
+    spareDescriptors.during(() => fs.rmSync(path, { force: true, recursive: true }));
   }
 
   removeTree(path: string): Promise<void> {
-    return fs.promises.rm(path, { force: true, recursive: true });
+    const remove = () => fs.promises.rm(path, { force: true, recursive: true });
+    return spareDescriptors.open(remove, () => this.removeTreeSync(path));
   }
 
   removeEmptyDirectory(path: string): Promise<void> {
@@ -153,11 +162,14 @@ export class NodeDisk implements Disk {
   syncDirectorySync(path: string): void {
     // Windows has no handle of a directory that could be synced.
     if (process.platform === 'win32') return;
-    const fd = fs.openSync(path, O_RDONLY);
+    const directory = new NodeDiskFile(
+      path,
+      spareDescriptors.openSync(() => openNow(path, 'read')),
+    );
     try {
-      fs.fsyncSync(fd);
+      directory.syncSync();
     } finally {
-      fs.closeSync(fd);
+      directory.closeSync();
     }
   }
 
@@ -185,7 +197,12 @@ export class NodeDisk implements Disk {
 }
 
 function openDescriptor(path: string, mode: OpenMode): Promise<number> {
-  return promisify(fs.open)(path, OPEN_FLAGS[mode], permissionsOf(mode));
+  const open = () => promisify(fs.open)(path, OPEN_FLAGS[mode], permissionsOf(mode));
+  return spareDescriptors.open(open, () => openNow(path, mode));
+}
+
+function openNow(path: string, mode: OpenMode): number {
+  return fs.openSync(path, OPEN_FLAGS[mode], permissionsOf(mode));
 }
 
 function permissionsOf(mode: OpenMode): number {

@@ -16,6 +16,7 @@ const TASKS_PER_URGENT_WORKER = 3;
  */
 export class NodeExecutor implements Executor {
   readonly parallelTasks: number;
+  readonly threadsMax: number;
   private readonly tasks: ReadonlyMap<string, TaskLocation>;
   private readonly background: WorkerPool;
   private readonly urgent: WorkerPool;
@@ -31,6 +32,7 @@ export class NodeExecutor implements Executor {
     this.background = new WorkerPool(workersMax, 'background');
     const urgentWorkers = Math.min(URGENT_WORKERS_MAX, availableParallelism() - 1);
     this.urgent = new WorkerPool(Math.max(1, urgentWorkers), 'urgent', TASKS_PER_URGENT_WORKER);
+    this.threadsMax = workersMax + Math.max(1, urgentWorkers);
     this.parallelTasks = urgentWorkers * TASKS_PER_URGENT_WORKER;
   }
 

@@ -1,27 +1,28 @@
 import { INT_MAX } from '../../config/key-definition.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
-import { descriptorLimit } from './descriptor-limit.ts';
+import { descriptorShares, type NodeRole } from './descriptor-limit.ts';
 import type { ConnectionRateLimits } from '../quotas/connection-rates.ts';
 import type { SocketServerOptions } from './socket-server.ts';
 
-/** File descriptors that are not for connections: 512 of the log manager, the metadata log, listeners, a reserve. */
-const RESERVED_DESCRIPTORS = 640;
-const MIN_CONNECTIONS = 64;
 /**
  * The default listen backlog. A client that finds the queue full tries again after a second, and after three. Kafka's
  * 50 would be full after a tenth of a second of other work, at 500 new connections a second.
  */
 const BACKLOG = 1_024;
 
-/** The connection limits of a node: from its configuration, and from the open files that the system allows. */
-export function listenerLimits({ disk }: Runtime, config: KafkaConfig): SocketServerOptions {
-  const limit = descriptorLimit(disk) ?? Number.POSITIVE_INFINITY;
-  const room = Math.max(MIN_CONNECTIONS, limit - RESERVED_DESCRIPTORS);
+/** The connection limits of one role of a node: from its configuration, and from its share of the descriptors. */
+export function listenerLimits(
+  runtime: Runtime,
+  config: KafkaConfig,
+  role: NodeRole = config.processRoles.has('broker') ? 'broker' : 'controller',
+): SocketServerOptions {
+  const { connections, surplus } = descriptorShares(runtime, config)[role];
   return {
     maxFrameBytes: config.int('socket.request.max.bytes'),
     maxIdleMs: config.long('connections.max.idle.ms'),
-    maxConnections: Math.min(config.int('max.connections'), room),
+    maxConnections: Math.min(config.int('max.connections'), connections),
+    surplusMax: surplus,
     perListener: ofListeners(config, 'max.connections'),
     maxConnectionsPerIp: config.int('max.connections.per.ip'),
     perIpOverrides: config.maxConnectionsPerIpOverrides,

@@ -6,6 +6,7 @@ import { Connection, type ConnectionOptions } from './connection.ts';
 import { ConnectionAcceptor } from './connection-acceptor.ts';
 import { type ConnectionLimitOptions, ConnectionLimits, type ExceededLimit } from './connection-limits.ts';
 import { ConnectionTurns } from './connection-turns.ts';
+import { SURPLUS_MAX } from './descriptor-limit.ts';
 import { type ListenerCounts, newListenerCounts } from './listener-counts.ts';
 import type { ListenerKind } from './request-context.ts';
 import { ConnectionRates, NO_RATE_LIMITS } from '../quotas/connection-rates.ts';
@@ -32,6 +33,8 @@ export interface Endpoint {
 export interface SocketServerOptions extends ConnectionOptions, ConnectionLimitOptions {
   /** `socket.listen.backlog.size`. */
   readonly backlog: number;
+  /** Default: {@link SURPLUS_MAX}. */
+  readonly surplusMax?: number;
   /** All listeners of the node, for {@link listeningHost}. */
   readonly listeners?: readonly HostAndPort[];
 }
@@ -46,8 +49,6 @@ interface Listener {
 /** The interval at which the deadlines of connections are checked. */
 const SWEEP_MS = 1_000;
 const LOG_PERIOD_MS = 10_000;
-/** The most connections above the limits that may be open until their first request shows whether they are nodes. */
-const SURPLUS_MAX = 64;
 
 /**
  * Accepts connections on its endpoints and enforces the connection limits.
@@ -246,7 +247,7 @@ export class SocketServer {
     const verdict = this.stopping ? 'stopping' : this.limits.admit(address, listenerName);
     if (verdict !== 'admitted' && verdict !== 'stopping' && this.limits.isNodeListener(listenerName)) {
       this.surplus.set(socket, listenerName);
-      if (this.surplus.size > SURPLUS_MAX) this.closeOldestSurplus();
+      if (this.surplus.size > (this.options.surplusMax ?? SURPLUS_MAX)) this.closeOldestSurplus();
     } else if (verdict !== 'admitted') {
       socket.setHandlers({ onData() {}, onDrain() {}, onClose() {} });
       socket.destroy();

@@ -8,8 +8,10 @@ import { MetaPropertiesError, readMetaProperties } from '../../../log/directorie
 import { KafkaError } from '../../../protocol/errors.ts';
 import { NodeRuntime, type NodeRuntimeOptions } from '../../../runtime/node/node-runtime.ts';
 import { createPinoLogger } from '../../../runtime/node/pino-logger.ts';
+import { spareDescriptors } from '../../../runtime/node/spare-descriptors.ts';
 import { LockedError } from '../../../runtime/runtime.ts';
 import type { KafkaRaftServer } from '../../../server/kafka-raft-server.ts';
+import { SPARE_DESCRIPTORS } from '../../../server/network/descriptor-limit.ts';
 import type { Exit } from '../../frame/command.ts';
 import { LOG_LEVELS } from './log-options.ts';
 import { type LogFormat, SUPERVISED_VARIABLE, type SupervisedNode } from '../../../nodes/supervised-node.ts';
@@ -79,6 +81,7 @@ const ACCEPT_LOG_PERIOD_MS = 10_000;
 
 /** The server's runtime. It logs connections that cannot be accepted, as when no descriptors are left. */
 function serverRuntime(logger: Logger, tasks: NonNullable<NodeRuntimeOptions['tasks']>): NodeRuntime {
+  spareDescriptors.keep(SPARE_DESCRIPTORS);
   const runtime: NodeRuntime = new NodeRuntime({
     tasks,
     onAcceptError: error =>

@@ -349,13 +349,13 @@ describe('LogCleaner', () => {
     expect(opened.log.isOffline).toBe(false);
   });
 
-  it('tries again when there was no room on the disk', async () => {
+  it.each(['ENOSPC', 'EMFILE'])('tries again when it lacked room or descriptors (%s)', async code => {
     const opened = await openCompacted();
     fill(opened, 40, 8);
     const before = await readKeyed(opened.log);
     const { disk } = opened.runtime;
     disk.fault = (operation, path) =>
-      operation === 'open' && path.endsWith('.cleaned') ? { code: 'ENOSPC' } : undefined;
+      operation === 'open' && path.endsWith('.cleaned') ? { code } : undefined;
     await clean(opened);
     expect(await readKeyed(opened.log)).toEqual(before);
     expect(opened.log.isOffline).toBe(false);

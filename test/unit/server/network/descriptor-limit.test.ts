@@ -2,11 +2,13 @@ import { describe, expect, test } from 'vitest';
 import { NodeRuntime } from '../../../../src/runtime/node/node-runtime.ts';
 import {
   descriptorLimit,
-  logDescriptorsMax,
+  descriptorShares,
   openLogFilesMax,
   parseDescriptorLimit,
 } from '../../../../src/server/network/descriptor-limit.ts';
-import { MemoryDisk } from '../../../support/memory-disk.ts';
+import { listenerLimits } from '../../../../src/server/network/listener-limits.ts';
+import { brokerConfig } from '../../../support/broker-config.ts';
+import { ManualRuntime } from '../../../support/manual-runtime.ts';
 
 const TEXT = `Limit                     Soft Limit           Hard Limit           Units
 Max processes             15337                15337                processes
@@ -24,26 +26,59 @@ describe('the limit of open files', () => {
     expect(parseDescriptorLimit('')).toBeUndefined();
   });
 
-  test('leaves half of the files to sockets', () => {
-    const disk = new MemoryDisk();
-    expect(openLogFilesMax(disk)).toBe(512);
-    disk.makeDirectorySync('/proc/self');
-    disk.replaceFileSync('/proc/self/limits', Buffer.from(TEXT.replace('1024  ', '256   ')));
-    expect(openLogFilesMax(disk)).toBe(128);
-  });
-
-  test.each([
-    [256, 144],
-    [1024, 528],
-    [524_288, undefined],
-  ])('of %i gives the logs a budget of %s', (limit, budget) => {
-    const disk = new MemoryDisk();
-    disk.makeDirectorySync('/proc/self');
-    disk.replaceFileSync('/proc/self/limits', Buffer.from(TEXT.replace('1024  ', `${limit}  `)));
-    expect(logDescriptorsMax(disk)).toBe(budget);
-  });
-
   test.runIf(process.platform === 'linux')('is read from the system', () => {
     expect(descriptorLimit(new NodeRuntime().disk)).toBeGreaterThan(0);
+  });
+});
+
+describe('the shares of the descriptors', () => {
+  function runtimeWith(limit: number, threadsMax = 2): ManualRuntime {
+    const runtime = new ManualRuntime();
+    runtime.disk.setContent('/proc/self/limits', Buffer.from(TEXT.replace('1024  ', `${limit}  `)));
+    Object.assign(runtime.executor, { threadsMax });
+    return runtime;
+  }
+
+  const CONTROLLER = 'process.roles=controller\nlisteners=C://:9093\n';
+  const BROKER = 'process.roles=broker\nlisteners=PLAINTEXT://:9092\ncontroller.quorum.voters=9@other:9093\n';
+  const TIER = 'remote.log.storage.system.enable=true\nmetrics.listener=9404\nlog.cleaner.threads=4\n';
+
+  test.each([
+    ['both roles', '', 256],
+    ['a broker', BROKER, 256],
+    ['a controller', CONTROLLER, 256],
+    ['a node with a tier and metrics', TIER, 512],
+  ])('of %s use the limit and do not exceed it', (_, lines, lowest) => {
+    const config = brokerConfig(lines);
+    for (let limit = lowest; limit < 2_000_000; limit = Math.ceil(limit * 1.3)) {
+      for (const threadsMax of [2, 130]) {
+        const runtime = runtimeWith(limit, threadsMax);
+        const { fixed, logs, peers } = descriptorShares(runtime, config);
+        let total = fixed + logs + peers;
+        for (const role of config.processRoles) {
+          const { maxConnections, surplusMax } = listenerLimits(runtime, config, role);
+          total += maxConnections + surplusMax!;
+        }
+        expect(total).toBe(limit);
+        if (logs > 0) expect(openLogFilesMax(runtime.disk)).toBeLessThan(logs);
+      }
+    }
+  });
+
+  test('leave most of a usual limit to the clients of a broker', () => {
+    const runtime = runtimeWith(100_000);
+    const { broker } = descriptorShares(runtime, brokerConfig());
+    expect([broker.connections > 75_000, openLogFilesMax(runtime.disk)]).toEqual([true, 512]);
+  });
+
+  test('let a node work with a limit that is too low', () => {
+    const { broker, controller, logs } = descriptorShares(runtimeWith(64), brokerConfig());
+    expect([broker.connections, controller.connections, logs]).toEqual([16, 16, 16]);
+  });
+
+  test('restrict only the open files of the logs if the limit is not known', () => {
+    const runtime = new ManualRuntime();
+    const { broker, logs } = descriptorShares(runtime, brokerConfig());
+    expect([broker.connections, logs, openLogFilesMax(runtime.disk)]).toEqual([Infinity, Infinity, 512]);
   });
 });
