@@ -304,11 +304,12 @@ export class LogSegment {
 
   /**
    * The offset after the last record, read from the .log once and then remembered. `undefined` if the end of the
-   * segment is damaged, while the indexes are being rebuilt, and until a slow disk has delivered the end.
+   * segment is damaged, while the indexes are being rebuilt, until a slow disk has delivered the end, and while appends
+   * are unwritten, which also happens after a roll.
    */
   endOffset(): Offset | undefined {
     if (this.knownEndOffset !== undefined) return this.knownEndOffset;
-    if (!this.indexes.prepare()) return undefined;
+    if (this.writtenBytes < this.stagedBytes || !this.indexes.prepare()) return undefined;
     if (this.log.isOnSlowDisk) this.readAside(this.endOffsetSteps());
     else runNow(this.endOffsetSteps());
     return this.knownEndOffset;
@@ -317,7 +318,7 @@ export class LogSegment {
   private *endOffsetSteps(): ReadSteps<void> {
     const { truncations, writtenBytes } = this;
     const { nextOffset, end, isOutOfOrder } = yield* this.nextOffsetSteps(batch => batch.isValid());
-    const isUnchanged = this.truncations === truncations && this.writtenBytes === writtenBytes;
+    const isUnchanged = this.truncations === truncations && this.stagedBytes === writtenBytes;
     if (end.outcome === 'end' && !isOutOfOrder && isUnchanged) this.knownEndOffset = nextOffset;
   }
 

@@ -128,3 +128,18 @@ describe('a read that was planned', () => {
     expect(manager.isOffline(LOG_DIR)).toBe(false);
   });
 });
+
+describe('a segment that is rolled while a write to it is in flight', () => {
+  it('gives the records of that write to later reads, though it was read meanwhile', async () => {
+    const segmentBytes = 2 * batchOf({ text: 'a' }).length;
+    const { runtime, log, disk, fill } = await smallSegments({ segmentBytes });
+    await fill(log, 'a');
+    disk.hangs = () => true;
+    await fill(log, 'b', 'c');
+    const meanwhile = readAll(log);
+    disk.release();
+    await runtime.settle();
+    await meanwhile;
+    expect((await readAll(log, 1)).map(({ text }) => text)).toEqual(['b', 'c']);
+  });
+});
