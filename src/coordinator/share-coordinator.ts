@@ -144,10 +144,10 @@ export class ShareCoordinator implements ShareStatePersister {
 
   /**
    * Adds changes to the state of partitions. Errors: `FENCED_LEADER_EPOCH`, `FENCED_STATE_EPOCH`, and `INVALID_REQUEST`
-   * for a partition that is not initialized.
+   * for a partition that is not initialized. For `readsFirst` see {@link ShareCoordinatorShard.write}.
    */
-  write(request: WriteShareGroupStateRequest) {
-    return this.each('write', request, (shard, key, data) => shard.write(key, data));
+  write(request: WriteShareGroupStateRequest, readsFirst = false) {
+    return this.each('write', request, (shard, key, data) => shard.write(key, data, readsFirst));
   }
 
   /** Deletes the state of partitions. A missing state is not an error. */

@@ -57,9 +57,10 @@ import { BrokerListeners } from './broker/broker-listeners.ts';
 import { BrokerConfigCheck } from './broker/broker-config-check.ts';
 import { ReplicaPartitionWriter } from './broker/partition-writer.ts';
 import { type RequestInterceptor, RequestRouter } from './network/request-router.ts';
+import { RequestFence } from './request-fence.ts';
 import type { RuntimeLoggerManager } from './runtime-logger-manager.ts';
 import { QuotaManagers } from './quotas/quota-managers.ts';
-import { DefaultStatePersister } from './share-channels/default-state-persister.ts';
+import { ShareStateChannel } from './share-channels/share-state-channel.ts';
 import { createSharePartitions } from './share-channels/share-partitions.ts';
 import type { NodeIdentity } from './node-identity.ts';
 import type { SharedServer } from './shared-server.ts';
@@ -125,7 +126,7 @@ interface BrokerParts {
   readonly bootstrapListeners: BootstrapListeners;
   readonly metrics: BrokerMetrics | undefined;
   readonly transactionChannels: TransactionChannels;
-  readonly shareStatePersister: DefaultStatePersister;
+  readonly shareState: ShareStateChannel;
   readonly endOffsets: EndOffsetReader;
   readonly channels: readonly BrokerToControllerChannel[];
 }
@@ -263,7 +264,7 @@ export class BrokerServer {
     const { parts } = this;
     if (parts === undefined) return;
     const { services, lifecycle, assignments, socketServer, transactionChannels, channels } = parts;
-    const { shareStatePersister, endOffsets } = parts;
+    const { shareState, endOffsets } = parts;
     // From now on, clients that bootstrap reach the other brokers of the machine.
     await parts.bootstrapListeners.close();
     if (this.staticConfig.boolean('controlled.shutdown.enable')) {
@@ -283,7 +284,7 @@ export class BrokerServer {
     services.transactionCoordinator.shutdown();
     transactionChannels.close();
     services.sharePartitions.shutdown();
-    shareStatePersister.close();
+    shareState.close();
     endOffsets.close();
     services.shareCoordinator.shutdown();
     services.groupCoordinator.shutdown();
@@ -383,7 +384,8 @@ export class BrokerServer {
         assignments.assign(topicId, partition, directoryId),
     });
     const writer = new ReplicaPartitionWriter(replicaManager, transactionChannels.verifier);
-    const shareStatePersister = this.createShareStatePersister(() => services);
+    const shareStateClient = this.interBrokerClient('share-state-persister', SHARE_STATE_FRAME_MAX_BYTES);
+    const shareState = new ShareStateChannel(runtime, logger, staticConfig, shareStateClient, () => services);
     const endOffsets = new EndOffsetReader({
       nodeId,
       metadata,
@@ -396,7 +398,7 @@ export class BrokerServer {
       config: groupCoordinatorConfigOf(staticConfig),
       consumerConfig: currentConsumerGroupConfig(() => dynamicConfig.current),
       shareConfig: currentShareGroupConfig(() => dynamicConfig.current),
-      sharePersister: shareStatePersister,
+      sharePersister: shareState.ofGroupCoordinator,
       endOffsets: partitions => endOffsets.read(partitions),
       streamsConfig: currentStreamsGroupConfig(() => dynamicConfig.current),
       metadata,
@@ -427,7 +429,7 @@ export class BrokerServer {
       dynamicConfig,
       metadata,
       replicaManager,
-      persister: shareStatePersister,
+      persister: shareState.ofPartitionLeader,
       controllerChannel,
       interBrokerListenerName: staticConfig.interBrokerListenerName,
       client: this.interBrokerClient('dead-letters', SHARE_STATE_FRAME_MAX_BYTES),
@@ -476,7 +478,7 @@ export class BrokerServer {
       groupCoordinator,
       transactionCoordinator,
       shareCoordinator,
-      shareStatePersister,
+      shareStatePersister: shareState.ofPartitionLeader,
       clientTelemetry: new ClientTelemetry(runtime, {
         configs: () => metadata().configs,
         maxBytes: () => dynamicConfig.current.int('telemetry.max.bytes'),
@@ -501,6 +503,7 @@ export class BrokerServer {
       quotas.connections,
     );
     const router = new RequestRouter(handlers, services, this.limitedLogger, {
+      fence: new RequestFence(services),
       entriesMax: staticConfig.int('socket.request.max.entries'),
       timers: runtime.timers,
       intercept: this.options.interceptRequest,
@@ -537,7 +540,7 @@ export class BrokerServer {
       bootstrapListeners: new BootstrapListeners(runtime, logger, socketServer),
       metrics,
       transactionChannels,
-      shareStatePersister,
+      shareState,
       endOffsets,
       channels,
     };
@@ -583,22 +586,6 @@ export class BrokerServer {
   }
 
   /** `broker` returns the services of the broker. It is not called before they exist. */
-  private createShareStatePersister(broker: () => BrokerServices): DefaultStatePersister {
-    const { runtime, logger, staticConfig, identity } = this;
-    const metadata = () => broker().metadata();
-    return new DefaultStatePersister(runtime, logger, {
-      nodeId: identity.nodeId,
-      coordinatorOf: key => {
-        const topic = metadata().topics.topic(InternalTopic.SHARE_GROUP_STATE);
-        if (topic === undefined) broker().autoCreateTopics([InternalTopic.SHARE_GROUP_STATE]);
-        return topic?.partitions[broker().shareCoordinator.partitionFor(key)]?.leader;
-      },
-      addressOf: id => brokerEndPoint(metadata(), id, staticConfig.interBrokerListenerName),
-      hasPartition: (topicId, partition) => metadata().topics.partitionById(topicId, partition) !== undefined,
-      client: this.interBrokerClient('share-state-persister', SHARE_STATE_FRAME_MAX_BYTES),
-      coordinator: () => broker().shareCoordinator,
-    });
-  }
 
   private interBrokerClient(purpose: string, maxFrameBytes: number): NetworkClient {
     const options = { purpose, maxFrameBytes, tls: this.interBrokerTls() };

@@ -25,6 +25,7 @@ import { FIRST_SNAPSHOT_FILE } from './quorum/snapshot-files.ts';
 import { QuotaManagers } from './quotas/quota-managers.ts';
 import { type RequestInterceptor, RequestRouter } from './network/request-router.ts';
 import type { RuntimeLoggerManager } from './runtime-logger-manager.ts';
+import { RequestFence } from './request-fence.ts';
 import type { SharedServer } from './shared-server.ts';
 import { SaslListener } from './network/sasl-listener.ts';
 import { SocketServer } from './network/socket-server.ts';
@@ -125,6 +126,7 @@ export class ControllerServer {
       LOG_PERIOD_MS,
     );
     this.router = new RequestRouter(handlers, this.services, limitedLogger, {
+      fence: new RequestFence(this.services),
       entriesMax: config.int('socket.request.max.entries'),
       timers: runtime.timers,
       intercept: interceptRequest,

@@ -76,7 +76,12 @@ export async function loadShareState(source: ShareStateSource): Promise<LoadedSt
   // were loaded again before its first acknowledgement.
   if (startOffset < 0)
     return { stateEpoch, readEpoch, startOffset: await resetOffset(source), batches: [], isStored: false };
-  if (isAhead(stored, log, former)) return { readEpoch, ...(await rewind(source, stored, reusedFrom)) };
+  if (isAhead(stored, log, former)) {
+    const rewound = await rewind(source, stored, reusedFrom);
+    // The coordinator takes no write to a new state before a leader has read it.
+    succeeded(await readState(source, () => readEpoch));
+    return { readEpoch, ...rewound };
+  }
   if (repaired?.startOffset === startOffset) return { readEpoch, ...repaired };
   const batches = stateBatches.map(batch => relativeBatch(batch, startOffset));
   return { stateEpoch, readEpoch, startOffset, batches, isStored: true };

@@ -23,6 +23,8 @@ export interface TestClusterOptions {
   readonly brokerProperties?: Readonly<Record<string, string>>;
   /** Keys for the nodes that are only controllers, over `properties`. */
   readonly controllerProperties?: Readonly<Record<string, string>>;
+  /** Keys for one node, over all others. */
+  readonly propertiesOf?: (id: number) => Readonly<Record<string, string>>;
   /** The `metadata.version` that the storage is formatted with, such as `3.3-IV3`; the newest if left out. */
   readonly releaseVersion?: string;
   /** Users that can log in from the start, as arguments of `--add-scram`. */
@@ -114,6 +116,7 @@ export class TestCluster {
     properties,
     brokerProperties,
     controllerProperties,
+    propertiesOf,
     releaseVersion,
     scramUsers,
     logDirs,
@@ -144,6 +147,7 @@ export class TestCluster {
           'metadata.log.dir': logDirs === undefined ? nodeDirectory : join(nodeDirectory, 'metadata'),
           ...properties,
           ...(role.includes('broker') ? brokerProperties : controllerProperties),
+          ...propertiesOf?.(i + 1),
         }),
         workingDirectory: directory,
         hostName: HOST,

@@ -9,7 +9,7 @@ import { codecOf } from '../../protocol/codec.ts';
 import { errorName, Errors, KafkaError } from '../../protocol/errors.ts';
 import { FrameDecoder } from '../../protocol/frame-decoder.ts';
 import { ApiVersionsRequest, ApiVersionsResponse } from '../../protocol/messages/18-api-versions.ts';
-import { RequestHeader } from '../../protocol/records/data.ts';
+import { STAMPS_LEVEL, StampedRequestHeader } from '../../protocol/request-stamp.ts';
 import { inVersions, type Message } from '../../protocol/schema.ts';
 import { isConnectionRefused } from '../../runtime/connection-refused.ts';
 import type { Runtime, Socket, Timer, TlsSettings } from '../../runtime/runtime.ts';
@@ -55,6 +55,8 @@ export interface PendingRequest {
   readonly deadlineMs: number;
   /** See `SendOptions.onFrame`. */
   readonly onFrame?: ((frame: MemoryReference) => void) | undefined;
+  /** The encoded `RequestStamp`. It is sent only to a peer that checks stamps. */
+  readonly stamp?: Buffer | undefined;
   resolve(answer: unknown): void;
   reject(error: unknown): void;
 }
@@ -100,6 +102,8 @@ const RENEWAL_SHARE = 0.85;
  */
 export class ClientConnection {
   readonly to: HostAndPort;
+  /** The place of this connection among those of its `NetworkClient`, in the order in which they were opened. */
+  readonly number: number;
   private readonly runtime: Runtime;
   private readonly logger: Logger;
   private readonly options: ClientConnectionOptions;
@@ -111,6 +115,7 @@ export class ClientConnection {
   private renewAtMs = Number.POSITIVE_INFINITY;
   private socket: Socket | undefined;
   private versions: ReadonlyMap<number, VersionRange> = new Map();
+  private checksStamps = false;
   private versionsAsked = ApiVersionsRequest.maxVersion;
   private nextCorrelationId = 0;
   /** Requests queued until the connection is ready. */
@@ -127,12 +132,14 @@ export class ClientConnection {
     runtime: Runtime,
     logger: Logger,
     to: HostAndPort,
+    number: number,
     options: ClientConnectionOptions,
     onClosed: (connection: ClientConnection) => void,
   ) {
     this.runtime = runtime;
     this.logger = logger;
     this.to = to;
+    this.number = number;
     this.options = options;
     this.onClosed = onClosed;
     this.decoder = new FrameDecoder(options.maxFrameBytes);
@@ -156,6 +163,11 @@ export class ClientConnection {
   /** The versions that the peer serves, by API key; `undefined` until the connection is ready. */
   get peerVersions(): ReadonlyMap<number, VersionRange> | undefined {
     return this.state === 'ready' || this.state === 'renewing' ? this.versions : undefined;
+  }
+
+  /** Whether requests may have been sent to a peer that does not check their stamps. */
+  get ignoresStamps(): boolean {
+    return this.peerVersions !== undefined && !this.checksStamps;
   }
 
   send(pending: PendingRequest): void {
@@ -233,7 +245,7 @@ export class ClientConnection {
     );
   }
 
-  private gotVersions({ errorCode, apiKeys }: ApiVersionsResponse): void {
+  private gotVersions({ errorCode, apiKeys, supportedFeatures }: ApiVersionsResponse): void {
     const ranges = new Map<number, VersionRange>();
     for (const { apiKey, minVersion, maxVersion } of apiKeys) ranges.set(apiKey, { minVersion, maxVersion });
     if (errorCode === Errors.UNSUPPORTED_VERSION && this.versionsAsked > 0) {
@@ -248,6 +260,9 @@ export class ClientConnection {
       return;
     }
     this.versions = ranges;
+    this.checksStamps = supportedFeatures.some(
+      ({ name, maxVersion }) => name === SOFTWARE_NAME && maxVersion >= STAMPS_LEVEL,
+    );
     if (this.options.sasl === undefined) this.becomeReady();
     else this.logIn(this.readyByMs);
   }
@@ -312,11 +327,12 @@ export class ClientConnection {
     const writer = new ByteWriter();
     try {
       writer.int32(0);
-      codecOf(RequestHeader, inVersions(request.flexible, version) ? 2 : 1).encode(writer, {
+      codecOf(StampedRequestHeader, inVersions(request.flexible, version) ? 2 : 1).encode(writer, {
         requestApiKey: request.apiKey!,
         requestApiVersion: version,
         correlationId,
         clientId: this.options.clientId,
+        stamp: this.checksStamps ? (pending.stamp ?? null) : null,
       });
       codecOf(request, version).encode(writer, pending.body(version) as never);
     } catch (error) {

@@ -1,7 +1,9 @@
 import type { MemoryReference } from '../../base/counted-memory.ts';
 import type { Logger } from '../../base/logger.ts';
+import { randomUuid, type Uuid } from '../../base/uuid.ts';
 import type { HostAndPort } from '../../config/listeners.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
+import { encodeStamp, type Leadership } from '../../protocol/request-stamp.ts';
 import type { Infer, Input, Message } from '../../protocol/schema.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { ClientConnection, type ClientConnectionOptions, type VersionRange } from './client-connection.ts';
@@ -24,6 +26,11 @@ export interface SendOptions {
   readonly maxVersion?: number;
   /** Gets the frame of the answer before the answer resolves. The caller releases it when it has read the answer. */
   readonly onFrame?: (frame: MemoryReference) => void;
+  /**
+   * Stamps a request of a node. The peer serves it only in these leader epochs, and never after a stamped request from
+   * a later connection of this client.
+   */
+  readonly leaderships?: readonly Leadership[] | undefined;
 }
 
 export type NetworkClientOptions = ClientConnectionOptions;
@@ -40,6 +47,9 @@ export class NetworkClient {
   private readonly logger: Logger;
   private readonly options: NetworkClientOptions;
   private readonly connections = new Map<string, ClientConnection>();
+  private connectionsOpened = 0;
+  /** The id of this client in its stamps. */
+  private sender: Uuid | undefined;
   private closed = false;
 
   constructor(runtime: Runtime, logger: Logger, options: NetworkClientOptions) {
@@ -63,7 +73,7 @@ export class NetworkClient {
     to: HostAndPort,
     api: Api<Req, Res>,
     body: Input<Req> | ((version: number) => Input<Req>),
-    { timeoutMs, minVersion, maxVersion, onFrame }: SendOptions,
+    { timeoutMs, minVersion, maxVersion, onFrame, leaderships }: SendOptions,
   ): Promise<Infer<Res>> {
     return new Promise<Infer<Res>>((resolve, reject) => {
       if (this.closed) {
@@ -72,7 +82,8 @@ export class NetworkClient {
       }
       const { request, response } = api;
       const lastStable = request.latestVersionUnstable ? request.maxVersion - 1 : request.maxVersion;
-      this.connection(to).send({
+      const connection = this.connection(to);
+      connection.send({
         request,
         response,
         minVersion: Math.max(minVersion ?? 0, request.minVersion),
@@ -80,6 +91,7 @@ export class NetworkClient {
         body: typeof body === 'function' ? body : () => body,
         deadlineMs: this.runtime.clock.monotonicMs() + timeoutMs,
         onFrame,
+        stamp: leaderships && this.stampOf(connection, leaderships),
         resolve: resolve as (answer: unknown) => void,
         reject,
       });
@@ -89,6 +101,11 @@ export class NetworkClient {
   /** The versions that a node serves, by API key; `undefined` until a connection to the node is ready. */
   versionsOf(to: HostAndPort): ReadonlyMap<number, VersionRange> | undefined {
     return this.connections.get(addressKey(to))?.peerVersions;
+  }
+
+  /** Whether the node at an address is connected and does not check stamps: Apache Kafka, or an earlier release. */
+  ignoresStamps(to: HostAndPort): boolean {
+    return this.connections.get(addressKey(to))?.ignoresStamps ?? false;
   }
 
   /** Closes the connection to an address, if there is one. Its requests are rejected with NETWORK_EXCEPTION. */
@@ -104,11 +121,17 @@ export class NetworkClient {
     }
   }
 
+  private stampOf({ number }: ClientConnection, leaderships: readonly Leadership[]): Buffer {
+    this.sender ??= randomUuid(size => this.runtime.random.bytes(size));
+    return encodeStamp({ sender: this.sender, connection: number, leaderships });
+  }
+
   private connection(to: HostAndPort): ClientConnection {
     const key = addressKey(to);
     let connection = this.connections.get(key);
     if (connection === undefined) {
-      connection = new ClientConnection(this.runtime, this.logger, to, this.options, gone => {
+      const number = this.connectionsOpened++;
+      connection = new ClientConnection(this.runtime, this.logger, to, number, this.options, gone => {
         if (this.connections.get(key) === gone) this.connections.delete(key);
       });
       this.connections.set(key, connection);

@@ -61,6 +61,8 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareRecord> {
   private readonly options: ShareShardOptions;
   private readonly states: TimelineMap<string, SharePartitionState>;
   private readonly upkeep: ShareStateUpkeep;
+  /** The states that this coordinator has initialized, and that no leader has read since. */
+  private readonly unread = new Set<string>();
 
   constructor(context: CoordinatorShardContext<ShareRecord>, options: ShareShardOptions) {
     this.context = context;
@@ -88,6 +90,7 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareRecord> {
       writeTimestamp: nowMs,
       stateBatches: [],
     };
+    this.unread.add(nameOf(key));
     return { records: [{ type: 'snapshot', key, value }], response: {} };
   }
 
@@ -100,19 +103,25 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareRecord> {
     if (!this.isKnown(key)) return refuse(Errors.UNKNOWN_TOPIC_OR_PARTITION);
     const { stateEpoch, startOffset, stateBatches, deliveryCompleteCount } = state.value;
     const response = { stateEpoch, startOffset, stateBatches };
+    this.unread.delete(nameOf(key));
     if (leaderEpoch === state.highestLeaderEpoch) return { records: [], response };
     const change = { leaderEpoch, startOffset, deliveryCompleteCount, stateBatches: [] };
     return { records: [this.recordOf(state, change)], response };
   }
 
-  write(key: ShareSnapshotKey, data: PartitionOf<WriteShareGroupStateRequest>): Result {
+  /**
+   * `readsFirst` says that the sender reads a new state before it writes. Its write to an unread state is then from
+   * before the initialization, which the state epoch does not show: a reset keeps it, and a new group begins it anew.
+   */
+  write(key: ShareSnapshotKey, data: PartitionOf<WriteShareGroupStateRequest>, readsFirst = false): Result {
     const { leaderEpoch, stateEpoch, startOffset, stateBatches } = data;
     if (key.partition < 0) return NEGATIVE_PARTITION;
     if (leaderEpoch < 0 || stateEpoch < 0) return NEGATIVE_EPOCH;
     const state = this.stateOf(key);
     if (state === undefined) return NOT_INITIALIZED;
     if (leaderEpoch < state.highestLeaderEpoch) return refuse(Errors.FENCED_LEADER_EPOCH);
-    if (stateEpoch < state.highestStateEpoch) return refuse(Errors.FENCED_STATE_EPOCH);
+    const isStale = stateEpoch < state.highestStateEpoch || (readsFirst && this.unread.has(nameOf(key)));
+    if (isStale) return refuse(Errors.FENCED_STATE_EPOCH);
     if (!this.isKnown(key)) return refuse(Errors.UNKNOWN_TOPIC_OR_PARTITION);
     if (stateBatches.length > STATE_BATCHES_MAX || !stateBatches.every(isSound)) return UNSOUND_BATCHES;
     const deliveryCompleteCount = data.deliveryCompleteCount ?? NO_COUNT;
@@ -186,8 +195,8 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareRecord> {
     return starts;
   }
 
-  private stateOf({ groupId, topicId, partition }: ShareSnapshotKey): SharePartitionState | undefined {
-    return this.states.get(sharePartitionKey(groupId, topicId, partition));
+  private stateOf(key: ShareSnapshotKey): SharePartitionState | undefined {
+    return this.states.get(nameOf(key));
   }
 
   private isKnown({ topicId, partition }: ShareSnapshotKey): boolean {
@@ -197,14 +206,15 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareRecord> {
   // CoordinatorShard
 
   replay(record: ShareRecord, { offset }: RecordPosition): void {
-    const { groupId, topicId, partition } = record.key;
-    const name = sharePartitionKey(groupId, topicId, partition);
+    const name = nameOf(record.key);
     const { updatesPerSnapshot } = this.options.config;
     const state = this.states.get(name);
     if (record.type === 'update')
       this.states.set(name, replayUpdate(state, record.key, record.value, offset));
-    else if (record.value === null) this.states.delete(name);
-    else this.states.set(name, replaySnapshot(state, record.key, record.value, offset, updatesPerSnapshot));
+    else if (record.value === null) {
+      this.states.delete(name);
+      this.unread.delete(name);
+    } else this.states.set(name, replaySnapshot(state, record.key, record.value, offset, updatesPerSnapshot));
   }
 
   /** `__share_group_state` has no transactional records. */
@@ -237,6 +247,10 @@ const UNSOUND_BATCHES = refuse(
   Errors.INVALID_REQUEST,
   'a state batch ends before it begins, or they are too many',
 );
+
+function nameOf({ groupId, topicId, partition }: ShareSnapshotKey): string {
+  return sharePartitionKey(groupId, topicId, partition);
+}
 
 function isSound({ firstOffset, lastOffset }: StateBatch): boolean {
   return firstOffset >= 0 && firstOffset <= lastOffset && lastOffset < INT64_MAX;

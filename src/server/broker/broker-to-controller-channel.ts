@@ -1,11 +1,14 @@
 import type { Logger } from '../../base/logger.ts';
+import { METADATA_TOPIC_ID } from '../../base/uuid.ts';
 import type {
   Api,
   HostAndPort,
   NetworkClient,
   VersionRange,
 } from '../../client/connection/network-client.ts';
+import { ApiKeys } from '../../protocol/api-keys.ts';
 import { Errors, errorName, KafkaError } from '../../protocol/errors.ts';
+import type { Leadership } from '../../protocol/request-stamp.ts';
 import type { Infer, Input, Message } from '../../protocol/schema.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { QuorumAccess } from '../quorum/quorum-access.ts';
@@ -44,7 +47,7 @@ const RETRIABLE: ReadonlySet<number> = new Set([
  * Sends requests of this node to the active controller. It looks up the controller before each attempt, and tries again
  * after NOT_CONTROLLER, a lost connection or a timeout. As with Kafka's own channel, a request can take effect more
  * than once, so callers must only send requests that may be repeated. For forwarded requests of clients see
- * {@link ChannelSendOptions.isTimedByController}.
+ * {@link ChannelSendOptions.isTimedByController}. Attempts are stamped, so none takes effect after a later one.
  */
 export class BrokerToControllerChannel {
   private readonly runtime: Runtime;
@@ -103,6 +106,7 @@ export class BrokerToControllerChannel {
         const attempt = this.client.send(address, api, body, {
           timeoutMs: isTimedByController ? timeoutMs + attemptTimeoutMs : Math.min(leftMs, attemptTimeoutMs),
           ...(maxVersion === undefined ? {} : { maxVersion }),
+          leaderships: this.leadershipsFor(api.request),
         });
         try {
           const answer = await (isTimedByController ? this.within(leftMs, attempt) : attempt);
@@ -130,6 +134,15 @@ export class BrokerToControllerChannel {
     this.unsubscribe();
     this.client.close();
     this.wake();
+  }
+
+  /**
+   * Heartbeats have no stamp: one that is refused would not renew the session, and the next heartbeat corrects a late
+   * one.
+   */
+  private leadershipsFor({ apiKey }: Message): Leadership[] | undefined {
+    if (apiKey === ApiKeys.BROKER_HEARTBEAT) return undefined;
+    return [{ topicId: METADATA_TOPIC_ID, partition: 0, leaderEpoch: this.quorum.leaderAndEpoch().epoch }];
   }
 
   /**

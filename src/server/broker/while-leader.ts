@@ -7,7 +7,7 @@ const LEADER_CHECK_MS = 500;
 /**
  * Waits for `answer` as long as its broker leads what it was asked about; then rejects with `errorCode`. A broker that
  * is frozen or cut off never answers, and the caller would wait for the whole request timeout although another
- * broker leads by then. As after a timeout, the request may have taken effect.
+ * broker leads by then. The request may still take effect, at any time: use `sendToLeader` if that would do harm.
  */
 export function whileLeader<T>(
   timers: Timers,

@@ -2,6 +2,7 @@ import { SOFTWARE_NAME } from '../../client/connection/client-connection.ts';
 import { ApiKeys } from '../../protocol/api-keys.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { ApiVersionsRequest, ApiVersionsResponse } from '../../protocol/messages/18-api-versions.ts';
+import { STAMPS_LEVEL } from '../../protocol/request-stamp.ts';
 import { FeatureName, OWN_NODE_FEATURE, SUPPORTED_FEATURES } from '../../metadata/features.ts';
 import { defineNodeHandler } from './handler.ts';
 import type { ServedApi } from '../network/served-api.ts';
@@ -63,7 +64,8 @@ export const apiVersions = defineNodeHandler({
       if (apiVersion >= 4 || min > 0) supportedFeatures.push({ name, minVersion: min, maxVersion: max });
     }
     // A controller has no API of our own, so `odradek migrate status` recognizes it by this feature.
-    if (isOwnClient) supportedFeatures.push({ name: OWN_NODE_FEATURE, minVersion: 0, maxVersion: 0 });
+    if (isOwnClient)
+      supportedFeatures.push({ name: OWN_NODE_FEATURE, minVersion: 0, maxVersion: STAMPS_LEVEL });
     const { features, highestOffset } = node.metadata();
     const finalizedFeatures = [];
     for (const [name, level] of features.finalizedVersions.entries()) {

@@ -1,5 +1,6 @@
 import type { ProducerId } from '../../base/int64.ts';
 import type { TopicPartition } from '../../log/topic-partition.ts';
+import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, errorCodeOf, KafkaError } from '../../protocol/errors.ts';
 import {
@@ -28,7 +29,7 @@ const NOT_READY: ReadonlySet<number> = new Set([
  * (KIP-98). Admin tools use it to abort hanging transactions (KIP-664). v1 is flexible. v2 adds the transaction
  * version, which decides how the producer epoch is checked (KIP-890).
  *
- * Each partition has its own result. A repeated marker is written again and changes nothing. Markers for
+ * Each partition has its own result. A repeated marker is written again. Markers for
  * `__consumer_offsets` go through the group coordinator, because they change its state.
  */
 export const writeTxnMarkers = defineHandler({
@@ -68,8 +69,9 @@ export async function writeTransactionMarkers(
 ): Promise<WriteTxnMarkersResponse> {
   const results = new MarkerResults();
   const writes: Promise<void>[] = [];
+  const atStart = broker.metadata();
   const begin = (marker: TransactionMarker, partitions: readonly TopicPartition[]): void => {
-    const written = write(marker, partitions, results, broker);
+    const written = write(marker, partitions, results, broker, atStart);
     // A partition may fail before all partitions have started. Its result is read later.
     written.catch(() => {});
     writes.push(written);
@@ -111,12 +113,13 @@ function* partitionsOf({ topics }: RequestedMarker): Iterable<TopicPartition> {
   }
 }
 
-/** The synchronous half is done when this returns. */
+/** The synchronous half is done when this returns. `atStart` is the metadata from when the request began. */
 async function write(
   marker: TransactionMarker,
   partitions: readonly TopicPartition[],
   results: MarkerResults,
   broker: BrokerServices,
+  atStart: MetadataImage,
 ): Promise<void> {
   const { replicaManager, runtime, config } = broker;
   const appends: { topicPartition: TopicPartition; records: Buffer }[] = [];
@@ -127,6 +130,9 @@ async function write(
     const replica = replicaManager.partition(topic, partition);
     if (replica === undefined || replica.isOffline) {
       results.add(marker.producerId, topicPartition, Errors.UNKNOWN_TOPIC_OR_PARTITION);
+    } else if (epochIn(atStart, topicPartition) !== epochIn(broker.metadata(), topicPartition)) {
+      // A long request takes several turns. Another leader may have written this marker meanwhile.
+      results.add(marker.producerId, topicPartition, Errors.NOT_LEADER_OR_FOLLOWER);
     } else if (topic === InternalTopic.CONSUMER_OFFSETS) {
       completions.push(completeInGroups(marker, topicPartition, results, broker));
     } else {
@@ -150,6 +156,10 @@ async function write(
     );
   });
   await Promise.all(completions);
+}
+
+function epochIn({ topics }: MetadataImage, { topic, partition }: TopicPartition): number | undefined {
+  return topics.partition(topic, partition)?.leaderEpoch;
 }
 
 async function completeInGroups(

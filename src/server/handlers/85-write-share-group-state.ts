@@ -1,3 +1,4 @@
+import { SOFTWARE_NAME } from '../../client/connection/client-connection.ts';
 import { PARTITIONS_PER_TURN } from '../../coordinator/share-coordinator.ts';
 import { failedAnswer } from '../../coordinator/share-state/share-state-apis.ts';
 import {
@@ -21,6 +22,7 @@ export const writeShareGroupState = defineHandler({
     allows: ({ topics }) =>
       topics.reduce((sum, { partitions }) => sum + partitions.length, 0) < PARTITIONS_PER_TURN,
   },
-  handle: (_context, request, broker) => broker.shareCoordinator.write(request),
+  handle: ({ software }, request, broker) =>
+    broker.shareCoordinator.write(request, software?.name === SOFTWARE_NAME),
   failure: (request, errorCode, message) => failedAnswer('write', request, errorCode, message),
 });

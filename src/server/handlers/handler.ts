@@ -169,8 +169,8 @@ function makeHandler<
   };
 }
 
-/** False also until the ACLs have been read. */
-function mayActForCluster(context: RequestContext, authorizer: Authorizer | undefined): boolean {
+/** Whether the client has ClusterAction. False also until the ACLs have been read. */
+export function mayActForCluster(context: RequestContext, authorizer: Authorizer | undefined): boolean {
   try {
     return rightsOf(context, authorizer).allowsQuietly('ClusterAction Cluster');
   } catch (error) {

@@ -5,6 +5,7 @@ import { ApiKeys } from '../../protocol/api-keys.ts';
 import { codecOf } from '../../protocol/codec.ts';
 import { ENTRY_WEIGHT, TooManyEntriesError } from '../../protocol/codec-support.ts';
 import { RequestHeader } from '../../protocol/records/data.ts';
+import { StampedRequestHeader } from '../../protocol/request-stamp.ts';
 import { inVersions } from '../../protocol/schema.ts';
 import type { FileRange } from '../../runtime/runtime.ts';
 import type { Handler } from './served-api.ts';
@@ -21,6 +22,8 @@ export interface DecodedRequest {
   readonly apiVersion: number;
   readonly correlationId: number;
   readonly clientId: string | null;
+  /** The encoded `RequestStamp` of a node's request; null for other requests. */
+  readonly stamp: Buffer | null;
   readonly body: unknown;
   /** The request has too many entries, and `body` has only its first ones. */
   readonly isCut?: true;
@@ -65,20 +68,20 @@ export function decodeRequest(handler: Handler<never>, frame: Buffer, entriesMax
   const apiVersion = apiVersionOf(frame);
   try {
     const reader = new ByteReader(frame);
-    const { correlationId, clientId } = codecOf(
-      RequestHeader,
+    const { correlationId, clientId, stamp } = codecOf(
+      StampedRequestHeader,
       requestHeaderVersion(handler, apiVersion),
     ).decode(reader);
     const codec = codecOf(handler.request, apiVersion);
     const bodyStart = reader.position;
     try {
       if (entriesMax !== undefined) reader.weightLeft = Math.min(entriesMax * ENTRY_WEIGHT, UNLIMITED_WEIGHT);
-      return { apiVersion, correlationId, clientId, body: codec.decode(reader) };
+      return { apiVersion, correlationId, clientId, stamp, body: codec.decode(reader) };
     } catch (error) {
       if (!(error instanceof TooManyEntriesError) || entriesMax === undefined) throw error;
       reader.position = bodyStart;
       reader.weightLeft = CUT_ENTRIES * ENTRY_WEIGHT;
-      return { apiVersion, correlationId, clientId, body: codec.decodeStart(reader), isCut: true };
+      return { apiVersion, correlationId, clientId, stamp, body: codec.decodeStart(reader), isCut: true };
     }
   } catch (error) {
     if (!(error instanceof MalformedError)) throw error;
@@ -89,7 +92,7 @@ export function decodeRequest(handler: Handler<never>, frame: Buffer, entriesMax
 /** Encodes header and body without a length prefix, as {@link decodeRequest} reads them. */
 export function encodeRequest(
   handler: Handler<never>,
-  { apiVersion, correlationId, clientId }: Omit<DecodedRequest, 'body'>,
+  { apiVersion, correlationId, clientId }: Omit<DecodedRequest, 'stamp' | 'body'>,
   body: unknown,
 ): Buffer {
   const { request, apiKey } = handler;

@@ -44,6 +44,8 @@ export interface RoutedRequest {
   readonly handler: Handler<unknown>;
   readonly context: RoutedContext;
   readonly body: unknown;
+  /** The encoded `RequestStamp`, if the request has one. */
+  readonly stamp: Buffer | null;
   /** Defined if the request is answered with this error, and its handler is not called. */
   readonly refusal?: KafkaError | undefined;
   /** Defined if the request is answered without its handler. */
@@ -59,7 +61,20 @@ export type Outcome = readonly (Buffer | FileRange)[] | 'none' | 'close';
  */
 export type RequestInterceptor = (context: RequestContext, api: string) => number | undefined;
 
+/** The decision on a stamped request. `onEnded` is called when the request has its outcome. */
+export type Admission =
+  | { readonly type: 'admitted'; readonly onEnded: () => void }
+  | { readonly type: 'refused'; readonly error: KafkaError }
+  | { readonly type: 'dropped' };
+
+/** Decides on the stamped requests of other nodes, just before they start. */
+export interface StampCheck {
+  admit(context: RequestContext, stamp: Buffer): Admission;
+}
+
 export interface RouterOptions {
+  /** If left out, stamps are ignored. */
+  readonly fence?: StampCheck;
   /** `socket.request.max.entries`; no limit if left out. */
   readonly entriesMax?: number;
   /** Gives each part of a long request a turn of its own. If left out, every request is served whole. */
@@ -79,6 +94,7 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
   private readonly handlers: HandlerTable<Services>;
   private readonly services: Services;
   private readonly logger: LimitedLogger;
+  private readonly fence: StampCheck | undefined;
   private readonly entriesMax: number | undefined;
   private readonly timers: Timers | undefined;
   private readonly intercept: RequestInterceptor | undefined;
@@ -90,11 +106,12 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
     handlers: HandlerTable<Services>,
     services: Services,
     logger: LimitedLogger,
-    { entriesMax, timers, intercept, requestQuota, metrics }: RouterOptions = {},
+    { fence, entriesMax, timers, intercept, requestQuota, metrics }: RouterOptions = {},
   ) {
     this.handlers = handlers;
     this.services = services;
     this.logger = logger;
+    this.fence = fence;
     this.entriesMax = entriesMax;
     this.timers = timers;
     this.intercept = intercept;
@@ -119,7 +136,7 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
       throw new UnanswerableRequestError(`version ${version} of ${handler.name} is not served`);
     }
     const decoded = decodeRequest(handler, frame, this.entriesMax);
-    const { apiVersion, correlationId, clientId } = decoded;
+    const { apiVersion, correlationId, clientId, stamp } = decoded;
     const context = new RoutedContext(apiKey, apiVersion, correlationId, clientId, peer, receivedMs, frame);
     context.metrics = this.metrics;
     // The requests of nodes grow with the cluster, which would stop working if they were refused.
@@ -130,7 +147,7 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
       context.isMeasured = true;
       context.busyMs = quota.nowMs() - begunMs;
     }
-    return { handler, context, body, refusal, outcome: undefined };
+    return { handler, context, body, stamp, refusal, outcome: undefined };
   }
 
   private tooManyEntries({ name: api }: Handler<unknown>, context: RequestContext): KafkaError {
@@ -167,8 +184,19 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
    */
   dispatch(request: RoutedRequest): Outcome | Promise<Outcome> {
     if (request.outcome !== undefined) return request.outcome;
-    const { handler, context, body } = request;
     if (request.refusal !== undefined) return this.failed(request, request.refusal);
+    if (request.stamp === null || this.fence === undefined) return this.serve(request);
+    const admission = this.fence.admit(request.context, request.stamp);
+    if (admission.type === 'dropped') return 'close';
+    if (admission.type === 'refused') return this.failed(request, admission.error);
+    const outcome = this.serve(request);
+    if (outcome instanceof Promise) void outcome.then(admission.onEnded);
+    else admission.onEnded();
+    return outcome;
+  }
+
+  private serve(request: RoutedRequest): Outcome | Promise<Outcome> {
+    const { handler, context, body } = request;
     const intercepted = this.intercept?.(context, handler.name);
     if (intercepted !== undefined) return this.failed(request, new KafkaError(intercepted));
     const quota = context.isMeasured ? this.requestQuota : undefined;
@@ -319,6 +347,7 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
       handler,
       context,
       body: undefined,
+      stamp: null,
       outcome: encodeResponse(handler, 0, correlationId, answer),
     };
   }

@@ -15,13 +15,9 @@ import {
 import type { ShareStatePersister } from '../../coordinator/share-state/share-state-persister.ts';
 import { NO_LEADER } from '../../metadata/partition-registration.ts';
 import { Errors, errorCodeOf, KafkaError } from '../../protocol/errors.ts';
-import type { InitializeShareGroupStateRequest } from '../../protocol/messages/83-initialize-share-group-state.ts';
-import type { ReadShareGroupStateRequest } from '../../protocol/messages/84-read-share-group-state.ts';
-import type { WriteShareGroupStateRequest } from '../../protocol/messages/85-write-share-group-state.ts';
-import type { DeleteShareGroupStateRequest } from '../../protocol/messages/86-delete-share-group-state.ts';
-import type { ReadShareGroupStateSummaryRequest } from '../../protocol/messages/87-read-share-group-state-summary.ts';
+import type { Leadership } from '../../protocol/request-stamp.ts';
 import type { Runtime, Timer } from '../../runtime/runtime.ts';
-import { whileLeader } from '../broker/while-leader.ts';
+import { sendToLeader } from '../broker/leader-requests.ts';
 
 /** The longest time from a call to its last attempt, ms. Clients that depend on the call wait 30 s. */
 const ATTEMPTS_MS = 15_000;
@@ -55,6 +51,8 @@ export interface DefaultStatePersisterOptions {
    * does not exist, whose creation is then requested.
    */
   readonly coordinatorOf: (key: string) => number | undefined;
+  /** Returns the leadership of a share partition's coordinator; `undefined` if `brokerId` is not the coordinator. */
+  readonly leadershipOf: (key: string, brokerId: number) => Leadership | undefined;
   /** Returns the address of another broker's inter-broker listener; `undefined` if it is unknown. */
   readonly addressOf: (brokerId: number) => HostAndPort | undefined;
   /** Whether this broker knows the partition. If so, a coordinator that does not know it is only behind. */
@@ -65,6 +63,9 @@ export interface DefaultStatePersisterOptions {
   readonly coordinator: () => ShareStatePersister;
 }
 
+/** Returns the leadership that entitles this broker to replace a share partition's state; `undefined` if it has none. */
+export type StateOwner = (groupId: string, topicId: Uuid, partition: number) => Leadership | undefined;
+
 /** A call for one partition. */
 interface PartitionCall {
   readonly api: ShareStateApi;
@@ -73,6 +74,8 @@ interface PartitionCall {
   /** The partition's entry in the request. */
   readonly data: { readonly partition: number };
   readonly key: string;
+  /** For a call that replaces the state: the leadership in which it was decided. */
+  readonly decision: { readonly owner: StateOwner; readonly leadership: Leadership | undefined } | undefined;
   /** Monotonic, ms. */
   readonly lastAttemptMs: number;
   /** The pause before the next attempt. */
@@ -92,15 +95,20 @@ interface Destination {
 /**
  * Sends requests about share group state to the right share coordinators, local or remote. Calls to the same
  * coordinator in one turn of the event loop share a request for each API and group. A call is retried while its
- * coordinator is being elected, is loading or cannot be reached. All calls are idempotent.
+ * coordinator is being elected, is loading or cannot be reached.
+ *
+ * An initialization or a deletion that takes effect late would undo what the group has done since. So requests are
+ * stamped, and such a call ends when its leadership does, or when a later one replaces the same state.
  */
-export class DefaultStatePersister implements ShareStatePersister {
+export class DefaultStatePersister {
   private readonly runtime: Runtime;
   private readonly logger: Logger;
   private readonly options: DefaultStatePersisterOptions;
   private readonly destinations = new Map<number, Destination>();
   /** The calls that wait for their next attempt. */
   private readonly pausing = new Map<PartitionCall, Timer>();
+  /** The latest call that replaces a state, by the key of its share partition. */
+  private readonly replacing = new Map<string, PartitionCall>();
   private readonly asking: TurnBudget;
   private readonly answering: TurnBudget;
   private closed = false;
@@ -113,24 +121,15 @@ export class DefaultStatePersister implements ShareStatePersister {
     this.answering = new TurnBudget(runtime, PARTITIONS_PER_TURN);
   }
 
-  initialize(request: InitializeShareGroupStateRequest) {
-    return this.ask('initialize', request);
-  }
-
-  read(request: ReadShareGroupStateRequest) {
-    return this.ask('read', request);
-  }
-
-  write(request: WriteShareGroupStateRequest) {
-    return this.ask('write', request);
-  }
-
-  delete(request: DeleteShareGroupStateRequest) {
-    return this.ask('delete', request);
-  }
-
-  readSummary(request: ReadShareGroupStateSummaryRequest) {
-    return this.ask('readSummary', request);
+  /** Returns the persister of the group coordinator, or that of the partitions' leader. */
+  onBehalfOf(owner: StateOwner): ShareStatePersister {
+    return {
+      initialize: request => this.ask('initialize', request, owner),
+      delete: request => this.ask('delete', request, owner),
+      read: request => this.ask('read', request),
+      write: request => this.ask('write', request),
+      readSummary: request => this.ask('readSummary', request),
+    };
   }
 
   /** Closes the connections. Calls in progress end with COORDINATOR_NOT_AVAILABLE. */
@@ -147,13 +146,25 @@ export class DefaultStatePersister implements ShareStatePersister {
   private async ask<Api extends ShareStateApi>(
     api: Api,
     { groupId, topics }: ShareStateRequest,
+    owner?: StateOwner,
   ): Promise<ShareStateAnswer<Api>> {
     const lastAttemptMs = this.runtime.clock.monotonicMs() + ATTEMPTS_MS;
     const askOne = async (topicId: Uuid, data: PartitionCall['data']): Promise<SharePartitionResult> => {
+      const decision = owner && { owner, leadership: owner(groupId, topicId, data.partition) };
       await this.asking.admit(1);
       const key = sharePartitionKey(groupId, topicId, data.partition);
       const result = await new Promise<SharePartitionResult>(resolve =>
-        this.send({ api, groupId, topicId, data, key, lastAttemptMs, pauseMs: RETRY_MIN_MS, resolve }),
+        this.begin({
+          api,
+          groupId,
+          topicId,
+          data,
+          key,
+          decision,
+          lastAttemptMs,
+          pauseMs: RETRY_MIN_MS,
+          resolve,
+        }),
       );
       await this.answering.admit(1);
       return result;
@@ -166,6 +177,28 @@ export class DefaultStatePersister implements ShareStatePersister {
     for (const { topicId, partitions } of asked)
       results.push({ topicId, partitions: await Promise.all(partitions) });
     return { results } as ShareStateAnswer<Api>;
+  }
+
+  private begin(call: PartitionCall): void {
+    if (call.decision !== undefined) {
+      // The earlier call must not succeed either: its caller would use a state that this call then replaces.
+      const earlier = this.replacing.get(call.key);
+      if (earlier !== undefined)
+        this.fail(earlier, Errors.NOT_COORDINATOR, 'a later request has replaced this one');
+      this.replacing.set(call.key, call);
+    }
+    this.send(call);
+  }
+
+  /** Ends a call whose decision no longer holds. Returns whether the call goes on. */
+  private goesOn(call: PartitionCall): boolean {
+    const { decision, groupId, topicId, data, key } = call;
+    if (decision === undefined) return true;
+    if (this.replacing.get(key) !== call) return false;
+    const now = decision.owner(groupId, topicId, data.partition);
+    if (now !== undefined && now.leaderEpoch === decision.leadership?.leaderEpoch) return true;
+    this.fail(call, Errors.NOT_COORDINATOR, 'the leader epoch has ended in which the change was decided');
+    return false;
   }
 
   private send(call: PartitionCall): void {
@@ -181,8 +214,13 @@ export class DefaultStatePersister implements ShareStatePersister {
     else this.enqueue(brokerId, call);
   }
 
-  private fail({ api, data, resolve }: PartitionCall, code: number, message: string | null): void {
-    resolve(failedPartition(api, data.partition, code, message));
+  private finish(call: PartitionCall, result: SharePartitionResult): void {
+    if (this.replacing.get(call.key) === call) this.replacing.delete(call.key);
+    call.resolve(result);
+  }
+
+  private fail(call: PartitionCall, code: number, message: string | null): void {
+    this.finish(call, failedPartition(call.api, call.data.partition, code, message));
   }
 
   private retry(call: PartitionCall, code: number, message: string | null): void {
@@ -233,7 +271,9 @@ export class DefaultStatePersister implements ShareStatePersister {
   }
 
   /** Sends calls of one API and one group, then completes or retries each. Never rejects. */
-  private async request(brokerId: number, calls: readonly PartitionCall[]): Promise<void> {
+  private async request(brokerId: number, queued: readonly PartitionCall[]): Promise<void> {
+    const calls = queued.filter(call => this.goesOn(call));
+    if (calls.length === 0) return;
     let results: ReadonlyMap<string, SharePartitionResult>;
     try {
       results = resultsOf(calls[0]!.groupId, await this.exchange(brokerId, calls));
@@ -252,16 +292,25 @@ export class DefaultStatePersister implements ShareStatePersister {
   }
 
   private exchange(brokerId: number, calls: readonly PartitionCall[]): Promise<ShareStateResponse> {
-    const { nodeId, addressOf, client, coordinator, coordinatorOf } = this.options;
+    const { nodeId, addressOf, client, coordinator, leadershipOf } = this.options;
     const { api, groupId } = calls[0]!;
     // Each call's `data` has the type that its API expects.
     const request = { groupId, topics: topicsOf(calls) } as never;
     if (brokerId === nodeId) return coordinator()[api](request);
     const address = addressOf(brokerId);
     if (address === undefined) return Promise.reject(new KafkaError(Errors.BROKER_NOT_AVAILABLE));
-    const answer = client.send(address, SHARE_STATE_APIS[api], request, { timeoutMs: REQUEST_TIMEOUT_MS });
-    const coordinatesAny = () => calls.some(({ key }) => coordinatorOf(key) === brokerId);
-    return whileLeader(this.runtime.timers, answer, coordinatesAny, Errors.NOT_COORDINATOR);
+    const leaderships: Leadership[] = [];
+    for (const { key, decision } of calls) {
+      const coordination = leadershipOf(key, brokerId);
+      if (coordination === undefined) return Promise.reject(new KafkaError(Errors.NOT_COORDINATOR));
+      leaderships.push(coordination);
+      if (decision?.leadership !== undefined) leaderships.push(decision.leadership);
+    }
+    return sendToLeader(this.runtime.timers, client, address, SHARE_STATE_APIS[api], request, {
+      timeoutMs: REQUEST_TIMEOUT_MS,
+      leaderships,
+      isLeader: () => calls.some(({ key }) => leadershipOf(key, brokerId) !== undefined),
+    });
   }
 
   private end(call: PartitionCall, result: SharePartitionResult): void {
@@ -269,8 +318,10 @@ export class DefaultStatePersister implements ShareStatePersister {
     const isNew =
       errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION &&
       this.options.hasPartition(call.topicId, call.data.partition);
-    if (PASSING.has(errorCode) || isNew) this.retry(call, errorCode, errorMessage);
-    else if (errorCode === Errors.NONE) call.resolve(result);
+    // Callers know the errors of a coordinator, not those of a partition's leader.
+    if (errorCode === Errors.NOT_LEADER_OR_FOLLOWER) this.retry(call, Errors.NOT_COORDINATOR, errorMessage);
+    else if (PASSING.has(errorCode) || isNew) this.retry(call, errorCode, errorMessage);
+    else if (errorCode === Errors.NONE) this.finish(call, result);
     else this.fail(call, errorCode, errorMessage);
   }
 }

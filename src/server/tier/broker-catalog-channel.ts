@@ -6,6 +6,7 @@ import { Errors, errorCodeOf, KafkaError } from '../../protocol/errors.ts';
 import { ProduceRequest, ProduceResponse } from '../../protocol/messages/00-produce.ts';
 import { FetchRequest, FetchResponse } from '../../protocol/messages/01-fetch.ts';
 import { ListOffsetsRequest, ListOffsetsResponse } from '../../protocol/messages/02-list-offsets.ts';
+import type { Leadership } from '../../protocol/request-stamp.ts';
 import { CONSUMER, type FetchParams } from '../../replication/fetch-params.ts';
 import { FINAL_EPOCH, NO_SESSION } from '../../replication/fetch-session.ts';
 import { releaseRead, type TargetRead } from '../../replication/fetch-target.ts';
@@ -17,6 +18,7 @@ import type {
   LedPartition,
   ListedOffset,
 } from '../../tiered/catalog/catalog-channel.ts';
+import { leadershipOf, sendToLeader } from '../broker/leader-requests.ts';
 import { whileLeader } from '../broker/while-leader.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import { createTopicsOnDemand } from '../controller-requests.ts';
@@ -115,7 +117,9 @@ export class BrokerCatalogChannel implements CatalogChannel {
       { replicaId: CONSUMER, topics: [{ name: TOPIC, partitions }] },
       { timeoutMs: this.timeoutMs, minVersion: LIST_OFFSETS_MIN_VERSION },
     );
-    const { topics } = await this.whileLeader(leader, wanted, answer);
+    const { topics } = await whileLeader(this.broker.runtime.timers, answer, () =>
+      wanted.some(({ index }) => this.leadershipOf(index, leader) !== undefined),
+    );
     const answers = topics.flatMap(topic => topic.partitions);
     return answers.map(({ partitionIndex, errorCode, offset }) => ({
       index: partitionIndex,
@@ -124,10 +128,16 @@ export class BrokerCatalogChannel implements CatalogChannel {
     }));
   }
 
-  async append(leader: number, topicId: Uuid, index: number, batch: Buffer): Promise<Offset> {
+  async append(
+    leader: number,
+    topicId: Uuid,
+    index: number,
+    batch: Buffer,
+    decidedIn?: Leadership,
+  ): Promise<Offset> {
     const result = await (leader === this.broker.nodeId
       ? this.appendHere(index, batch)
-      : this.appendThere(leader, topicId, index, batch));
+      : this.appendThere(leader, topicId, index, batch, decidedIn));
     if (result?.errorCode === Errors.NONE) return result.baseOffset;
     throw new KafkaError(result?.errorCode ?? Errors.UNKNOWN_SERVER_ERROR, result?.errorMessage ?? undefined);
   }
@@ -144,15 +154,8 @@ export class BrokerCatalogChannel implements CatalogChannel {
     throw new KafkaError(Errors.LEADER_NOT_AVAILABLE, `it has no listener ${config.interBrokerListenerName}`);
   }
 
-  private whileLeader<T>(
-    leader: number,
-    asked: readonly { index: number }[],
-    answer: Promise<T>,
-  ): Promise<T> {
-    const { runtime, metadata } = this.broker;
-    const leadsAny = () =>
-      asked.some(({ index }) => metadata().topics.partition(TOPIC, index)?.leader === leader);
-    return whileLeader(runtime.timers, answer, leadsAny);
+  private leadershipOf(partition: number, brokerId: number): Leadership | undefined {
+    return leadershipOf(this.broker.metadata(), { topic: TOPIC, partition }, brokerId);
   }
 
   private fetchHere(request: CatalogFetch): Promise<FetchedRecords[]> {
@@ -233,12 +236,19 @@ export class BrokerCatalogChannel implements CatalogChannel {
     topicId: Uuid,
     index: number,
     batch: Buffer,
+    decidedIn: Leadership | undefined,
   ): Promise<AppendResult | undefined> {
-    const { timeoutMs } = this;
+    const { timeoutMs, requests, broker } = this;
+    const leadership = this.leadershipOf(index, leader);
+    if (leadership === undefined) throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER);
     const topicData = [{ name: TOPIC, topicId, partitionData: [{ index, records: [batch] }] }];
     const request = { acks: ALL_REPLICAS, timeoutMs, topicData };
-    const answer = this.requests.send(this.addressOf(leader), PRODUCE, request, { timeoutMs });
-    const { responses } = await this.whileLeader(leader, [{ index }], answer);
+    const address = this.addressOf(leader);
+    const { responses } = await sendToLeader(broker.runtime.timers, requests, address, PRODUCE, request, {
+      timeoutMs,
+      leaderships: decidedIn === undefined ? [leadership] : [leadership, decidedIn],
+      isLeader: () => this.leadershipOf(index, leader) !== undefined,
+    });
     return responses[0]?.partitionResponses[0];
   }
 }

@@ -41,15 +41,14 @@ export class TransactionChannels {
     const metadata = () => broker().metadata();
     const addressOf = (id: number) => brokerEndPoint(metadata(), id, config.interBrokerListenerName);
     const requestTimeoutMs = () => config.int('request.timeout.ms');
+    const partitionFor = (id: string) => broker().transactionCoordinator.partitionFor(id);
     const client = (purpose: string) =>
       interBrokerClient(runtime, logger, config, { purpose, maxFrameBytes: FRAME_MAX_BYTES, tls });
     this.verifier = new AddPartitionsToTxnManager(logger, {
       nodeId,
       timers: runtime.timers,
-      coordinatorOf: transactionalId => {
-        const partition = broker().transactionCoordinator.partitionFor(transactionalId);
-        return metadata().topics.partition(InternalTopic.TRANSACTION_STATE, partition)?.leader ?? -1;
-      },
+      coordinatorOf: id =>
+        metadata().topics.partition(InternalTopic.TRANSACTION_STATE, partitionFor(id))?.leader ?? -1,
       addressOf,
       client: client('transaction-verifier'),
       requestTimeoutMs,
@@ -61,6 +60,7 @@ export class TransactionChannels {
     this.markers = new TransactionMarkerChannel(runtime, logger, {
       nodeId,
       metadata,
+      partitionFor,
       addressOf,
       client: client('transaction-markers'),
       requestTimeoutMs,

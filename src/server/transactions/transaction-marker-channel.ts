@@ -9,14 +9,16 @@ import type {
 import { type TopicPartition, topicPartitionKey } from '../../log/topic-partition.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { NO_LEADER } from '../../metadata/partition-registration.ts';
+import { InternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, errorName, KafkaError } from '../../protocol/errors.ts';
 import {
   WriteTxnMarkersRequest,
   WriteTxnMarkersResponse,
 } from '../../protocol/messages/27-write-txn-markers.ts';
+import type { Leadership } from '../../protocol/request-stamp.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
+import { leadershipOf, sendToLeader } from '../broker/leader-requests.ts';
 import { partitionsByTopic } from '../broker/partitions-by-topic.ts';
-import { whileLeader } from '../broker/while-leader.ts';
 
 const WRITE_TXN_MARKERS = { request: WriteTxnMarkersRequest, response: WriteTxnMarkersResponse };
 
@@ -54,6 +56,8 @@ type WritableTxnMarker = WriteTxnMarkersRequest['markers'][number];
 export interface TransactionMarkerChannelOptions {
   readonly nodeId: number;
   readonly metadata: () => MetadataImage;
+  /** Returns the partition of `__transaction_state` that holds a transactional id. */
+  readonly partitionFor: (transactionalId: string) => number;
   /** Returns the address of another broker's inter-broker listener; `undefined` if it is unknown. */
   readonly addressOf: (brokerId: number) => HostAndPort | undefined;
   /** The connections to other brokers. They must not be used for anything else. */
@@ -82,7 +86,8 @@ interface Destination {
 
 /**
  * Sends transaction markers to the leaders of their partitions, with many transactions in one request. Repeats them
- * until every partition has its marker, which is safe because a repeated marker has no effect.
+ * until every partition has its marker. Before transaction version 2, a marker does not say which transaction of its
+ * producer it ends. So the requests are stamped: an attempt that was given up is not served after a later one.
  */
 export class TransactionMarkerChannel implements TransactionMarkerWriter {
   private readonly runtime: Runtime;
@@ -219,11 +224,38 @@ export class TransactionMarkerChannel implements TransactionMarkerWriter {
     if (brokerId === nodeId) return codesIn(await writeHere(body));
     const address = addressOf(brokerId);
     if (address === undefined) throw new KafkaError(Errors.BROKER_NOT_AVAILABLE);
-    const answer = client.send(address, WRITE_TXN_MARKERS, body, { timeoutMs: requestTimeoutMs() });
-    const isLed = ({ topic, partition }: TopicPartition) =>
-      metadata().topics.partition(topic, partition)?.leader === brokerId;
-    const leadsAny = () => jobs.some(([, partitions]) => partitions.some(isLed));
-    return codesIn(await whileLeader(this.runtime.timers, answer, leadsAny));
+    const isLed = (each: TopicPartition) => leadershipOf(metadata(), each, brokerId) !== undefined;
+    const answer = await sendToLeader(this.runtime.timers, client, address, WRITE_TXN_MARKERS, body, {
+      timeoutMs: requestTimeoutMs(),
+      leaderships: this.leadershipsOf(brokerId, jobs),
+      isLeader: () => jobs.some(([, partitions]) => partitions.some(isLed)),
+    });
+    return codesIn(answer);
+  }
+
+  /**
+   * Returns the leaderships of this broker as the coordinator, and of `brokerId` over the partitions. Throws
+   * NOT_LEADER_OR_FOLLOWER if one has ended while the jobs were queued.
+   */
+  private leadershipsOf(
+    brokerId: number,
+    jobs: readonly (readonly [Job, readonly TopicPartition[]])[],
+  ): Leadership[] {
+    const { nodeId, metadata, partitionFor } = this.options;
+    const leaderships = new Map<string, Leadership>();
+    const add = (partition: TopicPartition, leader: number): void => {
+      const leadership = leadershipOf(metadata(), partition, leader);
+      if (leadership === undefined) throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER);
+      leaderships.set(topicPartitionKey(partition), leadership);
+    };
+    for (const [{ markers }, partitions] of jobs) {
+      add(
+        { topic: InternalTopic.TRANSACTION_STATE, partition: partitionFor(markers.transactionalId) },
+        nodeId,
+      );
+      for (const partition of partitions) add(partition, brokerId);
+    }
+    return [...leaderships.values()];
   }
 
   private take(

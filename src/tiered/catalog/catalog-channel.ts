@@ -1,5 +1,6 @@
 import type { LeaderEpoch, Offset } from '../../base/int64.ts';
 import type { Uuid } from '../../base/uuid.ts';
+import type { Leadership } from '../../protocol/request-stamp.ts';
 
 /** A partition of `__remote_log_metadata`, and the leader epoch in which the asked broker must lead it. */
 export interface LedPartition {
@@ -50,7 +51,16 @@ export interface CatalogChannel {
     partitions: readonly LedPartition[],
     end: 'earliest' | 'latest',
   ): Promise<ListedOffset[]>;
-  /** Appends a batch with `acks=all`, and returns its base offset. */
-  append(leader: number, topicId: Uuid, index: number, batch: Buffer): Promise<Offset>;
+  /**
+   * Appends a batch with `acks=all`, and returns its base offset. If the batch is on its way for long, it is not
+   * appended after a later batch of this broker, nor after the end of `decidedIn`.
+   */
+  append(
+    leader: number,
+    topicId: Uuid,
+    index: number,
+    batch: Buffer,
+    decidedIn?: Leadership,
+  ): Promise<Offset>;
   close(): void;
 }

@@ -8,6 +8,7 @@ import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import { MetadataImage } from '../../metadata/metadata-image.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, errorCodeOf, isRetriable, KafkaError } from '../../protocol/errors.ts';
+import type { Leadership } from '../../protocol/request-stamp.ts';
 import { RecordBatch } from '../../record/record-batch.ts';
 import type { Runtime, Timer } from '../../runtime/runtime.ts';
 import { type RemoteSegment, SegmentState, type TopicIdPartition } from '../remote-segment.ts';
@@ -136,7 +137,10 @@ export class TopicCatalog implements SegmentCatalog {
   }
 
   update(partition: TopicIdPartition, ids: readonly Uuid[], state: SegmentState): Promise<void> {
-    return this.write(partition, (entry, nowMs) => entry.updates(ids, state, this.options.brokerId, nowMs));
+    // The partition's next leader relies on the segments that it finds, so a deletion must not begin in its epoch.
+    const decidedIn = state === SegmentState.DELETE_STARTED ? this.leadershipOf(partition) : undefined;
+    const { brokerId } = this.options;
+    return this.write(partition, (entry, nowMs) => entry.updates(ids, state, brokerId, nowMs), decidedIn);
   }
 
   updateDeletion(partition: TopicIdPartition, state: PartitionDeletion): Promise<void> {
@@ -150,6 +154,12 @@ export class TopicCatalog implements SegmentCatalog {
     return this.creationFailure && `${TOPIC} cannot be created: ${this.creationFailure}`;
   }
 
+  /** Returns `undefined` for a partition of a deleted topic. */
+  private leadershipOf({ topicId, partition }: Omit<Leadership, 'leaderEpoch'>): Leadership | undefined {
+    const leaderEpoch = this.image.topics.partitionById(topicId, partition)?.leaderEpoch;
+    return leaderEpoch === undefined ? undefined : { topicId, partition, leaderEpoch };
+  }
+
   private isKnown(entry: PartitionEntry): boolean {
     const cursor = this.reader.cursorOf(entry);
     return cursor?.isLoaded === true && !cursor.isStopped(entry);
@@ -158,25 +168,38 @@ export class TopicCatalog implements SegmentCatalog {
   private write(
     partition: TopicIdPartition,
     recordsOf: (entry: PartitionEntry, nowMs: number) => readonly CatalogRecord[],
+    decidedIn?: Leadership,
   ): Promise<void> {
     return this.retry(partition, 'written', async (cursor, leftMs, entry) => {
       // An update repeats the custom metadata of its segment, which must be known by then.
       await cursor.reach(0, leftMs());
       if (cursor.isStopped(entry)) return;
       const groups = recordsOf(entry, this.runtime.clock.wallMs()).map(record => [record]);
-      await cursor.reach(await this.append(cursor, groups), leftMs());
+      await cursor.reach(await this.append(cursor, groups, decidedIn), leftMs());
     });
   }
 
   /** Returns the offset after the last record. */
-  private async append(cursor: CatalogCursor, groups: Iterable<readonly CatalogRecord[]>): Promise<Offset> {
+  private async append(
+    cursor: CatalogCursor,
+    groups: Iterable<readonly CatalogRecord[]>,
+    decidedIn?: Leadership,
+  ): Promise<Offset> {
     let end: Offset = 0;
     for (const batch of catalogBatches(groups, this.runtime.clock.wallMs())) {
       const { topicId, cursors } = this.reader;
       if (topicId === undefined || cursors[cursor.index] !== cursor || cursor.leader < 0)
         throw new KafkaError(Errors.LEADER_NOT_AVAILABLE);
+      if (decidedIn !== undefined && this.leadershipOf(decidedIn)?.leaderEpoch !== decidedIn.leaderEpoch)
+        throw new KafkaError(
+          Errors.INVALID_REQUEST,
+          'the leader epoch has ended in which the change was decided',
+        );
       const { count } = new RecordBatch(batch);
-      end = add64(await this.options.channel.append(cursor.leader, topicId, cursor.index, batch), count);
+      end = add64(
+        await this.options.channel.append(cursor.leader, topicId, cursor.index, batch, decidedIn),
+        count,
+      );
     }
     return end;
   }

@@ -47,6 +47,7 @@ beforeEach(() => {
   } as unknown as NetworkClient;
   const quorum = {
     leaderEndpoint: () => leader,
+    leaderAndEpoch: () => ({ leaderId: leader?.id, epoch: 3 }),
     onLeaderChange: (listener: () => void) => {
       tellLeader = listener;
       return () => {};

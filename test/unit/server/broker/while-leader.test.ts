@@ -14,7 +14,10 @@ function besideSilentLeader() {
     topics: { topic: () => ({ id: 'id', partitions: [partition] }), partition: () => partition },
     cluster: { brokers: new Map([[2, registration]]), broker: () => registration },
   };
-  const client = { send: () => new Promise(() => {}) } as unknown as NetworkClient;
+  const client = {
+    send: () => new Promise(() => {}),
+    ignoresStamps: () => false,
+  } as unknown as NetworkClient;
   const config = { int: () => 30_000, interBrokerListenerName: 'INTERNAL' };
   const broker = { nodeId: 1, runtime, timers: runtime.timers, metadata: () => image, client };
   return {

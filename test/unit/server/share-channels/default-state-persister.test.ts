@@ -23,6 +23,10 @@ class Harness {
   coordinatorOf: (key: string) => number | undefined = () => 2;
   /** The broker that never answers. */
   silent: number | undefined;
+  /** The leader epoch in which this broker is the group's coordinator. */
+  ownEpoch: number | undefined = 5;
+  /** The leader epochs in the stamp of each request. */
+  readonly stamps: number[][] = [];
   readonly persister: DefaultStatePersister;
 
   constructor() {
@@ -30,17 +34,21 @@ class Harness {
       send: async (
         { port }: { port: number },
         api: { request: { name: string } },
-        body: ShareStateRequest,
-      ) =>
-        port === this.silent
-          ? new Promise(() => {})
-          : this.answer(port, api.request.name.replace(/ShareGroupStateRequest$/, ''), body),
+        body: () => ShareStateRequest,
+        { leaderships }: { leaderships: { leaderEpoch: number }[] },
+      ) => {
+        this.stamps.push(leaderships.map(({ leaderEpoch }) => leaderEpoch));
+        if (port === this.silent) return new Promise(() => {});
+        return this.answer(port, api.request.name.replace(/ShareGroupStateRequest$/, ''), body());
+      },
+      ignoresStamps: () => false,
       close: () => {},
     };
     const coordinator = { delete: async (body: ShareStateRequest) => this.answer(HERE, 'Delete', body) };
     this.persister = new DefaultStatePersister(this.clock, new MemoryLogger(), {
       nodeId: HERE,
       coordinatorOf: key => this.coordinatorOf(key),
+      leadershipOf: (key, id) => (this.coordinatorOf(key) === id ? leadershipIn(10 * id) : undefined),
       addressOf: id => ({ host: 'h', port: id }),
       hasPartition: (topicId, partition) => topicId === TOPIC_ID && partition < 10,
       client: client as unknown as NetworkClient,
@@ -68,9 +76,14 @@ class Harness {
       groupId,
       topics: [{ topicId: TOPIC_ID, partitions: partitions.map(partition => ({ partition })) }],
     };
-    const { results } = await this.persister.delete(request);
+    const owner = () => (this.ownEpoch === undefined ? undefined : leadershipIn(this.ownEpoch));
+    const { results } = await this.persister.onBehalfOf(owner).delete(request);
     return results.flatMap(each => each.partitions.map(print));
   }
+}
+
+function leadershipIn(leaderEpoch: number) {
+  return { topicId: TOPIC_ID, partition: 0, leaderEpoch };
 }
 
 function print({ partition, errorCode }: SharePartitionResult): string {
@@ -81,18 +94,52 @@ test('the calls of a turn to one coordinator share a request for each API and gr
   const h = new Harness();
   h.coordinatorOf = key => (key.endsWith(':3') ? HERE : key.endsWith(':2') ? 4 : 2);
   const first = h.delete([0, 1, 2, 3]);
-  const again = h.delete([1, 5]);
+  const again = h.delete([4, 5]);
   const other = h.delete([0], 'other');
   await h.clock.settle();
-  expect(h.asked.sort()).toEqual([
-    '1 Delete g 3',
-    '2 Delete g 0,1,5',
-    '2 Delete g 1',
-    '2 Delete other 0',
-    '4 Delete g 2',
-  ]);
+  expect(h.asked.sort()).toEqual(['1 Delete g 3', '2 Delete g 0,1,4,5', '2 Delete other 0', '4 Delete g 2']);
   expect(await first).toEqual(['0 NONE', '1 NONE', '2 NONE', '3 NONE']);
-  expect([await again, await other]).toEqual([['1 NONE', '5 NONE'], ['0 NONE']]);
+  expect([await again, await other]).toEqual([['4 NONE', '5 NONE'], ['0 NONE']]);
+});
+
+test('two reads of one partition go into two requests', async () => {
+  const h = new Harness();
+  const request = {
+    groupId: 'g',
+    topics: [{ topicId: TOPIC_ID, partitions: [{ partition: 1, leaderEpoch: 0 }] }],
+  };
+  const persister = h.persister.onBehalfOf(() => undefined);
+  const reads = Promise.all([persister.read(request), persister.read(request)]);
+  await h.clock.settle();
+  await reads;
+  expect(h.asked).toEqual(['2 Read g 1', '2 Read g 1']);
+});
+
+test('a deletion is stamped with the epochs of both coordinators, and is not repeated in a later epoch', async () => {
+  const h = new Harness();
+  h.codes.push(Errors.NOT_LEADER_OR_FOLLOWER, Errors.NETWORK_EXCEPTION);
+  const answer = h.delete([0]);
+  await h.clock.settle();
+  await h.clock.pass(25);
+  h.ownEpoch = 7;
+  await h.clock.pass(1_000);
+  expect(await answer).toEqual(['0 NOT_COORDINATOR']);
+  expect(h.stamps).toEqual([
+    [20, 5],
+    [20, 5],
+  ]);
+});
+
+test('a call that replaces a state ends an earlier one, which is not repeated after it', async () => {
+  const h = new Harness();
+  h.codes.push(Errors.NETWORK_EXCEPTION);
+  const first = h.delete([0]);
+  await h.clock.settle();
+  const second = h.delete([0]);
+  await h.clock.settle();
+  await h.clock.pass(1_000);
+  expect([await first, await second]).toEqual([['0 NOT_COORDINATOR'], ['0 NONE']]);
+  expect(h.asked).toHaveLength(2);
 });
 
 test('a call follows its coordinator to another broker', async () => {

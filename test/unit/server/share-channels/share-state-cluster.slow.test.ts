@@ -26,8 +26,13 @@ test('a broker finds the state of share groups wherever it is, also after a coor
       topics: [{ topicId, partitions: PARTITIONS.map(partition => ({ partition, ...data })) }],
     });
     const done = PARTITIONS.map(partition => ({ partition, errorCode: 0, errorMessage: null }));
-    const begun = await persisterOf(first).initialize(request({ stateEpoch: 1, startOffset: 5 }));
-    expect(begun.results).toEqual([{ topicId, partitions: done }]);
+    for (const partition of PARTITIONS) {
+      const leader = cluster.node(first.server.metadata()!.topics.partition('t', partition)!.leader);
+      const partitions = [{ partition, stateEpoch: 1, startOffset: 5 }];
+      const begun = await persisterOf(leader).initialize({ groupId: 'g', topics: [{ topicId, partitions }] });
+      expect(begun.results).toEqual([{ topicId, partitions: [done[partition]] }]);
+    }
+    await persisterOf(second).read(request({ leaderEpoch: 0 }));
     const leadersOf = (node: TestNode) =>
       new Set(
         node.server

@@ -4,6 +4,7 @@ import type { HostAndPort, NetworkClient } from '../../../../src/client/connecti
 import type { TransactionMarkers } from '../../../../src/coordinator/transaction/transaction-marker-writer.ts';
 import type { MetadataImage } from '../../../../src/metadata/metadata-image.ts';
 import { Errors, KafkaError } from '../../../../src/protocol/errors.ts';
+import type { Leadership } from '../../../../src/protocol/request-stamp.ts';
 import { TransactionMarkerChannel } from '../../../../src/server/transactions/transaction-marker-channel.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
 
@@ -23,6 +24,8 @@ interface SentMarker {
 interface Sent {
   readonly to: number;
   readonly markers: SentMarker[];
+  /** `topic-partition@epoch` for each leadership of the stamp. */
+  readonly stamp: string[];
   /** Answers every partition with a code: the same for all, or by `topic-partition`. */
   answer(code: number | ((partition: string) => number)): void;
   reject(error: unknown): void;
@@ -32,6 +35,7 @@ let runtime: ManualRuntime;
 let leaders: Map<string, number>;
 let addresses: Map<number, HostAndPort>;
 let sent: Sent[];
+let ignoresStamps: boolean;
 let channel: TransactionMarkerChannel;
 
 async function settle(): Promise<void> {
@@ -46,11 +50,18 @@ async function pass(ms: number): Promise<void> {
   await settle();
 }
 
-function requestTo(to: number, { markers }: { markers: SentMarker[] }): Promise<unknown> {
+function requestTo(
+  to: number,
+  { markers }: { markers: SentMarker[] },
+  leaderships: Leadership[] = [],
+): Promise<unknown> {
   return new Promise((resolve, reject) => {
     sent.push({
       to,
       markers,
+      stamp: leaderships.map(
+        ({ topicId, partition, leaderEpoch }) => `${topicId}-${partition}@${leaderEpoch}`,
+      ),
       reject,
       answer: code =>
         resolve({
@@ -96,7 +107,9 @@ function outcomeOf(markers: TransactionMarkers, isWanted = () => true): () => st
 beforeEach(() => {
   runtime = new ManualRuntime();
   sent = [];
+  ignoresStamps = false;
   leaders = new Map([
+    ['__transaction_state-0', NODE],
     ['a-0', 1],
     ['a-1', 2],
     ['b-0', 2],
@@ -105,15 +118,25 @@ beforeEach(() => {
   addresses = new Map([1, 2, 3].map(id => [id, { host: `b${id}`, port: 9092 }]));
   const partition = (topic: string, index: number) => {
     const leader = leaders.get(`${topic}-${index}`);
-    return leader === undefined ? undefined : { leader };
+    return leader === undefined ? undefined : { leader, leaderEpoch: 10 * leader };
   };
+  const topic = (id: string) => ({
+    id,
+    partitions: new Proxy([], { get: (_, at) => partition(id, Number(at)) }),
+  });
   channel = new TransactionMarkerChannel(runtime, silentLogger, {
     nodeId: NODE,
-    metadata: () => ({ topics: { partition } }) as unknown as MetadataImage,
+    metadata: () => ({ topics: { partition, topic } }) as unknown as MetadataImage,
+    partitionFor: () => 0,
     addressOf: id => addresses.get(id),
     client: {
-      send: (to: HostAndPort, _api: unknown, body: { markers: SentMarker[] }) =>
-        requestTo(Number(to.host.slice(1)), body),
+      send: (
+        to: HostAndPort,
+        _api: unknown,
+        body: () => { markers: SentMarker[] },
+        { leaderships }: { leaderships: Leadership[] },
+      ) => requestTo(Number(to.host.slice(1)), body(), leaderships),
+      ignoresStamps: () => ignoresStamps,
       close() {},
     } as unknown as NetworkClient,
     requestTimeoutMs: () => 30_000,
@@ -138,6 +161,34 @@ describe('TransactionMarkerChannel', () => {
     expect(outcome()).toBe('written');
     await pass(RETRY_MS);
     expect(sent).toHaveLength(2);
+  });
+
+  test('waits for the answer of a former leader that would write a late marker', async () => {
+    ignoresStamps = true;
+    outcomeOf(markersOf(10, 'b-0'));
+    await settle();
+    leaders.set('b-0', 3);
+    for (let second = 0; second < 20; second++) await pass(1_000);
+    expect(sent.map(({ to }) => to)).toEqual([2]);
+    sent[0]!.answer(Errors.NOT_LEADER_OR_FOLLOWER);
+    await settle();
+    await pass(RETRY_MS);
+    expect(sent.map(({ to }) => to)).toEqual([2, 3]);
+  });
+
+  test('stamps a request with the leader epochs of the coordinator and of the partitions', async () => {
+    outcomeOf(markersOf(10, 'a-1', 'b-0'));
+    outcomeOf(markersOf(11, 'b-0'));
+    await settle();
+    expect(sent.map(({ stamp }) => stamp)).toEqual([['__transaction_state-0@10', 'a-1@20', 'b-0@20']]);
+  });
+
+  test('sends no marker while the metadata names another coordinator', async () => {
+    leaders.set('__transaction_state-0', 3);
+    outcomeOf(markersOf(10, 'b-0'));
+    await settle();
+    await pass(RETRY_MS);
+    expect(sent).toEqual([]);
   });
 
   test('sends the leader of each partition its markers, and has written when all have answered', async () => {

@@ -5,7 +5,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { MemoryLogger } from '../../../../src/base/logger.ts';
 import { interBrokerClient } from '../../../../src/client/connection/inter-broker-client.ts';
 import { MetadataDelta } from '../../../../src/metadata/metadata-delta.ts';
-import { Errors } from '../../../../src/protocol/errors.ts';
+import { Errors, KafkaError } from '../../../../src/protocol/errors.ts';
 import { RecordBatchBuilder } from '../../../../src/record/record-batch-builder.ts';
 import type { BrokerServices } from '../../../../src/server/broker-services.ts';
 import { BrokerCatalogChannel } from '../../../../src/server/tier/broker-catalog-channel.ts';
@@ -173,6 +173,23 @@ describe('on one broker', () => {
     expect(own.catalog.partitions()).toEqual([partition]);
     await own.catalog.update(partition, [segmentOf(partition, 0).id], DELETE_FINISHED);
     expect(own.catalog.partitions()).toEqual([]);
+  });
+
+  test('a deletion is written only in the leader epoch in which it was decided', async () => {
+    const partition = await newPartition();
+    const own = new OpenCatalog(broker.services);
+    await own.copy(partition, 0);
+    const stamps: unknown[] = [];
+    own.channel.append = async (...args) => {
+      stamps.push(args[4]);
+      throw new KafkaError(Errors.NETWORK_EXCEPTION);
+    };
+    const deletion = own.catalog.update(partition, [segmentOf(partition, 0).id], DELETE_STARTED);
+    const refused = expect(deletion).rejects.toThrow('the leader epoch has ended');
+    await until('an attempt', () => stamps.length > 0);
+    await tool(broker.bootstrap, 'kafka-topics', '--delete', '--topic', partition.topic);
+    await refused;
+    expect(stamps.at(-1)).toEqual({ topicId: partition.topicId, partition: 0, leaderEpoch: 0 });
   });
 
   test('keys are accepted, and null values and the text of other producers are skipped', async () => {
