@@ -136,7 +136,7 @@ export class ControllerServer {
     this.socketServer = new SocketServer(
       runtime,
       logger,
-      listenerLimits(runtime, config),
+      listenerLimits(runtime, config, 'controller'),
       quotas.connections,
     );
     metrics?.addSocketServer(this.socketServer);
@@ -156,7 +156,7 @@ export class ControllerServer {
     const { runtime, logger, shared, socketServer } = this;
     const { nodeId } = shared.identity;
     dynamicConfig.subscribe(config => {
-      socketServer.setConnectionLimits(listenerLimits(runtime, config));
+      socketServer.setConnectionLimits(listenerLimits(runtime, config, 'controller'));
       connections.setLimits(connectionRateLimits(config));
       shared.tls.update(config);
     });

@@ -15,7 +15,7 @@ const BACKLOG = 1_024;
 export function listenerLimits(
   runtime: Runtime,
   config: KafkaConfig,
-  role: NodeRole = config.processRoles.has('broker') ? 'broker' : 'controller',
+  role: NodeRole = 'broker',
 ): SocketServerOptions {
   const { connections, surplus } = descriptorShares(runtime, config)[role];
   return {
