@@ -153,7 +153,8 @@ export class ReplicaAlterLogDirsManager {
         await this.pause(RETRY_MS);
       }
     }
-    this.end(move.partition);
+    // If the move has ended, its partition may have a new one.
+    if (!move.isEnded) this.end(move.partition);
   }
 
   /** Runs one step of a move. Returns whether the move is done. */

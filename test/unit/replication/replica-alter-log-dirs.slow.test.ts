@@ -41,6 +41,17 @@ function directoriesOf({ disk }: TestBroker): string[] {
 }
 
 describe('AlterReplicaLogDirs', () => {
+  it('finishes a move that has replaced one in the middle of a step', async () => {
+    const cluster = await clusterOf([1], 20, { segmentBytes: 1_000 });
+    const broker = cluster.broker(1);
+    cluster.rates.set(RATE, '500');
+    alter(broker, '/b');
+    await cluster.run(100);
+    alter(broker, '/c');
+    await cluster.run(30_000);
+    expect(broker.log.logDirectory).toBe('/c');
+  });
+
   it('moves a leader while it is written and read, shows how far it is, and tells the controller', async () => {
     const cluster = await clusterOf([1, 2], 20, { segmentBytes: 1_000 });
     const broker = cluster.broker(1);
