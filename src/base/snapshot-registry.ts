@@ -26,6 +26,8 @@ export class Snapshot {
 export class SnapshotRegistry {
   /** Ascending by epoch. */
   private list: Snapshot[] = [];
+  /** Counts the reads at an epoch that met a value which has changed since that epoch. */
+  outdatedReads = 0;
 
   /** Ascending by epoch. */
   get snapshots(): readonly Snapshot[] {

@@ -30,7 +30,9 @@ export class TimelineMap<K, V extends NonNullable<unknown> | null> implements Re
       const { snapshots } = this.registry;
       for (let i = this.snapshotIndex(epoch); i < snapshots.length; i++) {
         const delta = this.deltaOf(snapshots[i]!);
-        if (delta?.has(key) === true) return delta.get(key);
+        if (delta?.has(key) !== true) continue;
+        this.registry.outdatedReads++;
+        return delta.get(key);
       }
     }
     return this.current.get(key);
@@ -59,6 +61,7 @@ export class TimelineMap<K, V extends NonNullable<unknown> | null> implements Re
       yield* this.current;
       return;
     }
+    this.registry.outdatedReads++;
     for (const entry of this.current) if (!past.has(entry[0])) yield entry;
     for (const [key, value] of past) if (value !== undefined) yield [key, value];
   }

@@ -13,6 +13,14 @@ import type { BrokerWatch } from './broker-watch.ts';
  */
 const WAITING_APIS: readonly number[] = [
   ApiKeys.DESCRIBE_SHARE_GROUP_OFFSETS,
+  ApiKeys.OFFSET_FETCH,
+  ApiKeys.LIST_GROUPS,
+  ApiKeys.DESCRIBE_GROUPS,
+  ApiKeys.CONSUMER_GROUP_DESCRIBE,
+  ApiKeys.SHARE_GROUP_DESCRIBE,
+  ApiKeys.STREAMS_GROUP_DESCRIBE,
+  ApiKeys.LIST_TRANSACTIONS,
+  ApiKeys.DESCRIBE_TRANSACTIONS,
   ApiKeys.DESCRIBE_QUORUM,
   ApiKeys.LIST_PARTITION_REASSIGNMENTS,
   ApiKeys.FETCH,

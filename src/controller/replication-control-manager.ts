@@ -2,7 +2,7 @@ import type { Uuid } from '../base/uuid.ts';
 import { type BrokerRegistration, isDirectoryOnline } from '../metadata/broker-registration.ts';
 import { isReservedDirectory } from '../metadata/directory-id.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
-import type { MetadataRecord } from '../metadata/metadata-record.ts';
+import { type MetadataRecord, metadataRecord } from '../metadata/metadata-record.ts';
 import {
   LeaderRecoveryState,
   NO_LEADER,
@@ -11,6 +11,7 @@ import {
 } from '../metadata/partition-registration.ts';
 import type { TopicImage } from '../metadata/topics-image.ts';
 import { Errors } from '../protocol/errors.ts';
+import { NO_PARTITION_EPOCH } from '../protocol/messages/56-alter-partition.ts';
 import type {
   AlterPartitionRequest,
   AlterPartitionResponse,
@@ -182,7 +183,9 @@ export class ReplicationControlManager {
         const wanted = { ...alteration, newIsrWithEpochs: newIsr };
         partitions.push(alterOne(changes, topic, brokerId, wanted, byId));
       }
-      return changes.records;
+      // A leader asks whether it still leads. The commit of a record proves that this controller has not been replaced.
+      const isAsked = part.some(({ alteration }) => alteration.partitionEpoch === NO_PARTITION_EPOCH);
+      return isAsked ? [...changes.records, metadataRecord('NoOpRecord', {})] : changes.records;
     };
     return inSteps(image, alterations, alter, { topics });
   }

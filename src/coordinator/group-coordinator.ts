@@ -337,6 +337,19 @@ export class GroupCoordinator {
     );
   }
 
+  /**
+   * Confirms that this broker still coordinates the groups, before they are described to a client. Returns the error of
+   * each group for which that fails.
+   */
+  confirm(groupIds: readonly string[]): Promise<ReadonlyMap<string, KafkaError>> {
+    return this.shards.confirmEach(groupIds, groupId => this.activePartition(groupId));
+  }
+
+  /** As {@link confirm}, before all groups are listed. Rejects with `COORDINATOR_NOT_AVAILABLE`. */
+  confirmAll(): Promise<void> {
+    return this.shards.confirmAll();
+  }
+
   private describe<T>(
     groupIds: readonly string[],
     operation: (groupId: string, shard: GroupCoordinatorShard, committedOffset: Offset) => T,
@@ -471,12 +484,14 @@ export class GroupCoordinator {
    * partition with an offset in an open transaction gets `UNSTABLE_OFFSET_COMMIT`.
    */
   async fetchOffsets(request: OffsetFetchGroup, requireStable: boolean): Promise<OffsetFetchGroupAnswer> {
+    const partition = this.activePartition(request.groupId);
+    const confirmation = this.shards.confirm(partition);
+    if (confirmation !== undefined) await confirmation;
     if (!requireStable) {
-      return this.shards.read(this.activePartition(request.groupId), (shard, committedOffset) =>
+      return this.shards.read(partition, (shard, committedOffset) =>
         shard.fetchOffsets(request, false, committedOffset),
       );
     }
-    const partition = this.activePartition(request.groupId);
     if (this.shards.lacksReplicas(partition)) {
       return this.shards.readAtHighWatermark(partition, (shard, committedOffset) =>
         shard.fetchSettledOffsets(request, committedOffset),

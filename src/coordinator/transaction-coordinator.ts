@@ -203,6 +203,20 @@ export class TransactionCoordinator {
 
   // Transactional ids
 
+  /**
+   * Confirms that this broker still coordinates the ids, before they are described to a client. Returns the error of
+   * each id for which that fails.
+   */
+  confirm(transactionalIds: readonly string[]): Promise<ReadonlyMap<string, KafkaError>> {
+    const valid = transactionalIds.filter(id => id !== '');
+    return this.shards.confirmEach(valid, id => this.activePartition(id));
+  }
+
+  /** As {@link confirm}, before all ids are listed. Rejects with `COORDINATOR_NOT_AVAILABLE`. */
+  confirmAll(): Promise<void> {
+    return this.shards.confirmAll();
+  }
+
   /** Errors: `INVALID_REQUEST` for an empty id, `TRANSACTIONAL_ID_NOT_FOUND`. */
   describeTransactions(transactionalIds: readonly string[]): DescribedTransaction[] {
     return transactionalIds.map(transactionalId => {

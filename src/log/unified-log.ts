@@ -68,6 +68,12 @@ export class UnifiedLog implements LocalLogOwner {
   readonly leaderEpochCache: LeaderEpochFileCache;
   readonly producerState: ProducerStateManager;
   listener: LogOffsetsListener | undefined;
+  /**
+   * Whether no leader can have committed a record at or above the high watermark. True from when this replica, as the
+   * leader, has committed all records of earlier epochs, until it follows another leader. Another leader cannot commit
+   * without this replica, unless it makes the replica ineligible. It lasts over a clean shutdown.
+   */
+  isHighWatermarkExact = false;
   /** The offset up to which the log is compacted; `undefined` if it never was. */
   cleanerCheckpoint: Offset | undefined;
   /** The highest value that the checkpoint file of the log directory may have for {@link recoveryPoint}. */

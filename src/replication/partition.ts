@@ -204,7 +204,13 @@ export class Partition implements LogOffsetsListener {
       }
     }
     this.maybeIncrementHighWatermark();
+    this.noteExactHighWatermark(log);
     this.checkLowWatermark();
+  }
+
+  private noteExactHighWatermark(log: UnifiedLog): void {
+    const start = this.epochStartOffset;
+    if (start !== undefined && log.highWatermark >= start) log.isHighWatermarkExact = true;
   }
 
   /**
@@ -221,6 +227,7 @@ export class Partition implements LogOffsetsListener {
     this.isr.adopt(registration);
     this.epochStartOffset = undefined;
     this.replicas.clear();
+    if (registration.leader >= 0) log.isHighWatermarkExact = false;
     this.attach(log);
     if (isNewEpoch) this.failWaits(() => this.movedError());
     return isNewEpoch;
@@ -425,8 +432,9 @@ export class Partition implements LogOffsetsListener {
     this.waits.onRemoteRead();
   }
 
-  onHighWatermarkUpdated({ highWatermark }: UnifiedLog): void {
-    this.waits.onHighWatermark(highWatermark, () => this.tooFewReplicas());
+  onHighWatermarkUpdated(log: UnifiedLog): void {
+    this.noteExactHighWatermark(log);
+    this.waits.onHighWatermark(log.highWatermark, () => this.tooFewReplicas());
   }
 
   // Followers.

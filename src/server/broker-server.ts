@@ -55,6 +55,7 @@ import { connectionRateLimits, listenerLimits } from './network/listener-limits.
 import { supportedFeatures } from './quorum/node-endpoints.ts';
 import { BrokerListeners } from './broker/broker-listeners.ts';
 import { BrokerConfigCheck } from './broker/broker-config-check.ts';
+import { LeadershipConfirmer } from './broker/leadership-confirmer.ts';
 import { ReplicaPartitionWriter } from './broker/partition-writer.ts';
 import { type RequestInterceptor, RequestRouter } from './network/request-router.ts';
 import { RequestFence } from './request-fence.ts';
@@ -128,6 +129,7 @@ interface BrokerParts {
   readonly transactionChannels: TransactionChannels;
   readonly shareState: ShareStateChannel;
   readonly endOffsets: EndOffsetReader;
+  readonly leadership: LeadershipConfirmer;
   readonly channels: readonly BrokerToControllerChannel[];
 }
 
@@ -286,6 +288,7 @@ export class BrokerServer {
     services.sharePartitions.shutdown();
     shareState.close();
     endOffsets.close();
+    parts.leadership.close();
     services.shareCoordinator.shutdown();
     services.groupCoordinator.shutdown();
     await services.replicaManager.shutdown();
@@ -383,7 +386,14 @@ export class BrokerServer {
       onDirectoryAssigned: (topicId, partition, directoryId) =>
         assignments.assign(topicId, partition, directoryId),
     });
-    const writer = new ReplicaPartitionWriter(replicaManager, transactionChannels.verifier);
+    const leadership = new LeadershipConfirmer(runtime.timers, {
+      nodeId,
+      brokerEpoch: () => lifecycle.brokerEpoch,
+      addressOf: id => brokerEndPoint(metadata(), id, staticConfig.interBrokerListenerName),
+      client: this.interBrokerClient('leadership', END_OFFSETS_FRAME_MAX_BYTES),
+      controller: shared.controllerChannel(`broker-${nodeId}-leadership`),
+    });
+    const writer = new ReplicaPartitionWriter(replicaManager, transactionChannels.verifier, leadership);
     const shareStateClient = this.interBrokerClient('share-state-persister', SHARE_STATE_FRAME_MAX_BYTES);
     const shareState = new ShareStateChannel(runtime, logger, staticConfig, shareStateClient, () => services);
     const endOffsets = new EndOffsetReader({
@@ -542,6 +552,7 @@ export class BrokerServer {
       transactionChannels,
       shareState,
       endOffsets,
+      leadership,
       channels,
     };
     const internalTopicGrowth = new InternalTopicGrowth(

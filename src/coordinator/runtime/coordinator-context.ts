@@ -131,9 +131,10 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
   }
 
   private maybeServe(): void {
-    if (this.state !== 'LOADING' || !this.isLoaded || this.highWatermark < this.log.written) return;
-    this.state = 'ACTIVE';
+    if (!this.isLoaded) return;
     this.advance();
+    if (this.highWatermark < this.log.written) return;
+    this.state = 'ACTIVE';
     try {
       this.shard.onLoaded();
     } catch (error) {
@@ -263,17 +264,25 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
     else this.log.append({ result, serialized, transaction, done });
   }
 
-  /** The state is committed up to this offset, as far as this broker knows. */
-  get committedOffset(): Offset {
-    return this.committed;
+  /** Reads the state that is committed as far as this broker knows. */
+  read<T>(operation: (shard: S, committedOffset: Offset) => T): T {
+    return operation(this.shard, this.committed);
   }
 
   /**
-   * Reads the state that holds every acknowledged write (G4). A shard that is not active yet is read at its end: the
-   * former leader may have acknowledged any of the records behind the high watermark.
+   * As {@link read}, but throws `COORDINATOR_LOAD_IN_PROGRESS` if the operation has read a value that a record above the
+   * high watermark changes. A former leader may have acknowledged that record, or may have refused it (G4).
    */
-  read<T>(operation: (shard: S, readOffset: Offset) => T): T {
-    return operation(this.shard, this.state === 'LOADING' ? this.log.written : this.committed);
+  readUndisputed<T>(operation: (shard: S, committedOffset: Offset) => T): T {
+    const before = this.registry.outdatedReads;
+    const isDisputed = (): boolean => this.registry.outdatedReads !== before;
+    try {
+      const result = this.read(operation);
+      if (!isDisputed()) return result;
+    } catch (error) {
+      if (!isDisputed()) throw error;
+    }
+    throw new KafkaError(Errors.COORDINATOR_LOAD_IN_PROGRESS);
   }
 
   /** For an operation that wrote nothing: waits until the state that it may have read is committed. */
@@ -327,7 +336,7 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
   }
 
   private advance(): void {
-    if (this.state !== 'ACTIVE') return;
+    if (this.state !== 'ACTIVE' && this.state !== 'LOADING') return;
     const reached = min64(this.highWatermark, this.log.written);
     // The high watermark can lie inside a batch. Use the last snapshot at or below it.
     let committed = this.committed;

@@ -209,18 +209,70 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
   }
 
   /**
-   * Runs a read operation on the state as of `readOffset` (G4). Throws `KafkaError`: the operation's own, or
-   * `NOT_COORDINATOR`, `COORDINATOR_LOAD_IN_PROGRESS`. A loaded shard with too few replicas in sync is read at its log
-   * end although it is not active, because the replicas may be away for hours.
+   * Runs a read operation on the committed state (G4). Throws `KafkaError`: the operation's own, or `NOT_COORDINATOR`,
+   * `COORDINATOR_LOAD_IN_PROGRESS`. A result for a client needs {@link confirm} first.
+   *
+   * A loaded shard with too few replicas in sync is read although it is not active, because the replicas may be away
+   * for hours. Unless its high watermark is exact, only values that no later record changes can be read.
    */
-  read<T>(partition: number, operation: (shard: S, readOffset: Offset) => T): T {
+  read<T>(partition: number, operation: (shard: S, committedOffset: Offset) => T): T {
+    const context = this.readable(partition);
+    const isExact =
+      context.state === 'ACTIVE' ||
+      this.options.reader.bounds(context.partition)?.isHighWatermarkExact === true;
+    return isExact ? context.read(operation) : context.readUndisputed(operation);
+  }
+
+  /** As {@link read}, for an operation that itself leaves out the values that uncommitted records change. */
+  readAtHighWatermark<T>(partition: number, operation: (shard: S, committedOffset: Offset) => T): T {
     return this.readable(partition).read(operation);
   }
 
-  /** As {@link read}, but without the records of a former leader that are not known to be committed. */
-  readAtHighWatermark<T>(partition: number, operation: (shard: S, committedOffset: Offset) => T): T {
-    const { shard, committedOffset } = this.readable(partition);
-    return operation(shard, committedOffset);
+  /**
+   * Confirms that no other broker has replaced this one as the coordinator of `partition`. A later read then sees all
+   * writes that were acknowledged before this call. Returns `undefined` if there is nothing to wait for. Throws or
+   * rejects with `NOT_COORDINATOR`, or with `COORDINATOR_NOT_AVAILABLE` if no other node can tell.
+   */
+  confirm(partition: number): Promise<void> | undefined {
+    const context = this.contexts.get(partition);
+    if (context === undefined) throw new KafkaError(Errors.NOT_COORDINATOR);
+    const refuse = (error: unknown): never => {
+      throw new KafkaError(coordinatorErrorOf(error));
+    };
+    try {
+      return this.options.reader.confirmLeadership(context.partition, context.epoch)?.catch(refuse);
+    } catch (error) {
+      return refuse(error);
+    }
+  }
+
+  /** Runs {@link confirm} for the shards of `keys`. Returns the error of each key whose shard is not confirmed. */
+  async confirmEach<K>(keys: readonly K[], partitionOf: (key: K) => number): Promise<Map<K, KafkaError>> {
+    const confirmations = new Map<number, Promise<void> | undefined>();
+    const refusals = new Map<K, KafkaError>();
+    const confirmOne = async (key: K): Promise<void> => {
+      try {
+        const partition = partitionOf(key);
+        if (!confirmations.has(partition)) confirmations.set(partition, this.confirm(partition));
+        await confirmations.get(partition);
+      } catch (error) {
+        if (!(error instanceof KafkaError)) throw error;
+        refusals.set(key, error);
+      }
+    };
+    await Promise.all(keys.map(confirmOne));
+    return refusals;
+  }
+
+  /** Runs {@link confirm} for all shards that serve or load. Rejects with `COORDINATOR_NOT_AVAILABLE`. */
+  async confirmAll(): Promise<void> {
+    const isKept = (partition: number): boolean => {
+      const state = this.contexts.get(partition)?.state;
+      return state === 'ACTIVE' || state === 'LOADING';
+    };
+    const refusals = await this.confirmEach(this.partitions().filter(isKept), partition => partition);
+    // A shard that was unloaded meanwhile is listed by its new leader.
+    if ([...refusals.keys()].some(isKept)) throw new KafkaError(Errors.COORDINATOR_NOT_AVAILABLE);
   }
 
   /** Whether the shard has records that cannot be committed before more replicas of its partition are in sync. */

@@ -99,12 +99,20 @@ export interface PartitionBounds {
   readonly highWatermark: Offset;
   /** Whether fewer replicas are in sync than `min.insync.replicas` requires. The high watermark then cannot advance. */
   readonly isUnderMinIsr: boolean;
+  /** Whether it is certain that no leader has committed a record at or above `highWatermark`. */
+  readonly isHighWatermarkExact: boolean;
 }
 
-/** Reads a coordinator's partitions for loading. The server implements it on the log. */
+/** Reads a coordinator's partitions. The server implements it on the log. */
 export interface PartitionReader {
   /** Returns `undefined` if this broker does not have the partition. */
   bounds(partition: CoordinatorPartition): PartitionBounds | undefined;
+  /**
+   * Asks other nodes whether `leaderEpoch` is still the latest epoch of the partition. Returns `undefined` if the
+   * partition has no other replica. Throws or rejects with `KafkaError`: `NOT_LEADER_OR_FOLLOWER`, or
+   * `REQUEST_TIMED_OUT` if nobody can tell.
+   */
+  confirmLeadership(partition: CoordinatorPartition, leaderEpoch: LeaderEpoch): Promise<void> | undefined;
   /**
    * Reads about `maxBytes` of whole batches, starting with the batch that holds `offset`, and also above the high
    * watermark. Returns at least one batch, or an empty buffer at the end of the log. Rejects with `KafkaError`.

@@ -76,6 +76,8 @@ export async function loadLogDirectory(
     log.checkpointedRecoveryPoint = options.recoveryPoint;
     log.checkpointedStartOffset = logStartOffsets.get(key);
     log.updateHighWatermark(highWatermarks.get(key) ?? 0);
+    log.isHighWatermarkExact =
+      kind === 'current' && directory.exactHighWatermarks.get(key) === log.highWatermark;
     const cleanedUpTo = cleanerOffsets.get(key);
     // Records at the end of the log are not compacted, even if the checkpoint is higher than the log's end.
     if (kind === 'current' && cleanedUpTo !== undefined)

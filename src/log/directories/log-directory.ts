@@ -35,6 +35,8 @@ export class LogDirectory {
   hadCleanShutdown = false;
   /** The broker epoch in the clean-shutdown marker; -1 if there was no marker. */
   cleanShutdownBrokerEpoch: BrokerEpoch = -1;
+  /** The exact high watermarks in the clean-shutdown marker, by partition: see `UnifiedLog.isHighWatermarkExact`. */
+  readonly exactHighWatermarks = new Map<string, Offset | undefined>();
   /** The number of partitions in the directory. New ones go where it is lowest. */
   partitions = 0;
   checkpointsAreStale = false;
@@ -91,6 +93,9 @@ export class LogDirectory {
     // Kafka before 3.8 wrote an empty file.
     const epoch = /"brokerEpoch"\s*:\s*(-?\d+)/.exec(text)?.[1];
     this.cleanShutdownBrokerEpoch = (epoch === undefined ? undefined : parseInt64(epoch)) ?? -1;
+    const exact = /"exactHighWatermarks":\{([^}]*)\}/.exec(text)?.[1] ?? '';
+    for (const [, key, offset] of exact.matchAll(/"([^"]+)":(\d+)/g))
+      this.exactHighWatermarks.set(key!, parseInt64(offset!));
   }
 
   /**
@@ -207,10 +212,18 @@ export class LogDirectory {
     );
   }
 
-  /** Writes nothing if a log still needs recovery: see {@link preserve}. */
-  writeCleanShutdownMarker(brokerEpoch: BrokerEpoch): Promise<void> {
+  /**
+   * Writes nothing if a log still needs recovery: see {@link preserve}. The marker lists the exact high watermarks that
+   * are below the end of their log. Every broker removes the marker at its start, so the list cannot become outdated.
+   * Apache Kafka ignores the list.
+   */
+  writeCleanShutdownMarker(brokerEpoch: BrokerEpoch, logs: readonly UnifiedLog[]): Promise<void> {
     if (this.hasUnrecoveredLog) return Promise.resolve();
-    const content = Buffer.from(`{"version":0,"brokerEpoch":${brokerEpoch}}`);
+    const exact = logs
+      .filter(log => log.isHighWatermarkExact && log.highWatermark < log.logEndOffset)
+      .map(log => `"${topicPartitionKey(log.topicPartition)}":${log.highWatermark}`);
+    const list = exact.length === 0 ? '' : `,"exactHighWatermarks":{${exact.join()}}`;
+    const content = Buffer.from(`{"version":0,"brokerEpoch":${brokerEpoch}${list}}`);
     const marker = new ReplacedFile(this.disk, `${this.path}/${CLEAN_SHUTDOWN_FILE}`);
     return marker.replace(() => ({ content, onReplaced() {} }));
   }

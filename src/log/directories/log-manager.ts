@@ -642,7 +642,7 @@ export class LogManager {
     await this.directories.guardedAside(directory, async () => {
       await directory.state.names.sync(this.environment.disk);
       await directory.writeCheckpoints(() => this.registry.checkpointedIn(directory.path));
-      await directory.writeCleanShutdownMarker(brokerEpoch);
+      await directory.writeCleanShutdownMarker(brokerEpoch, this.registry.checkpointedIn(directory.path));
     });
   }
 }

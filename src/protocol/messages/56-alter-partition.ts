@@ -72,3 +72,6 @@ export const AlterPartitionResponse = message(
   },
 );
 export type AlterPartitionResponse = Infer<typeof AlterPartitionResponse>;
+
+/** A partition epoch that is always too old. A leader sends it to learn whether its leader epoch is the latest. */
+export const NO_PARTITION_EPOCH = -1;

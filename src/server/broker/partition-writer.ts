@@ -11,10 +11,11 @@ import type {
 import { topicPartitionKey } from '../../log/topic-partition.ts';
 import type { VerificationGuard } from '../../log/producers/verification-guard.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
-import { requiredOffset } from '../../replication/partition.ts';
+import { type Partition, requiredOffset } from '../../replication/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import { NO_SEQUENCE } from '../../record/record.ts';
 import type { TransactionVerifier } from '../../replication/transaction-verifier.ts';
+import type { LeadershipConfirmer } from './leadership-confirmer.ts';
 
 const ALL_REPLICAS = -1;
 
@@ -26,10 +27,19 @@ interface Registration {
 export class ReplicaPartitionWriter implements PartitionWriter, PartitionReader {
   private readonly replicaManager: ReplicaManager;
   private readonly transactionVerifier: TransactionVerifier | undefined;
+  private readonly confirmer: LeadershipConfirmer | undefined;
   private readonly listeners = new Map<string, Map<PartitionListener, Registration>>();
 
-  /** Without a `transactionVerifier` all appends that need a verification fail. */
-  constructor(replicaManager: ReplicaManager, transactionVerifier?: TransactionVerifier) {
+  /**
+   * Without a `transactionVerifier` all appends that need a verification fail. Without a `confirmer` all confirmations
+   * that need another node fail.
+   */
+  constructor(
+    replicaManager: ReplicaManager,
+    transactionVerifier?: TransactionVerifier,
+    confirmer?: LeadershipConfirmer,
+  ) {
+    this.confirmer = confirmer;
     this.replicaManager = replicaManager;
     this.transactionVerifier = transactionVerifier;
   }
@@ -98,13 +108,7 @@ export class ReplicaPartitionWriter implements PartitionWriter, PartitionReader 
     batch: Buffer,
     options?: CoordinatorAppendOptions,
   ): Offset {
-    const replica = this.replicaManager.partitionOrThrow(partition);
-    if (!replica.isLeader || replica.leaderEpoch !== leaderEpoch) {
-      throw new KafkaError(
-        Errors.NOT_LEADER_OR_FOLLOWER,
-        `${topicPartitionKey(partition)} is in leader epoch ${replica.leaderEpoch}, not ${leaderEpoch}`,
-      );
-    }
+    const replica = this.ledIn(partition, leaderEpoch);
     const info = replica.appendAsLeader(batch, ALL_REPLICAS, { ...options, origin: 'coordinator' });
     info.onWritten(error => {
       if (error === undefined) return;
@@ -112,6 +116,22 @@ export class ReplicaPartitionWriter implements PartitionWriter, PartitionReader 
       for (const listener of [...(listeners?.keys() ?? [])]) listener.onWriteFailed(error.code);
     });
     return requiredOffset(info);
+  }
+
+  confirmLeadership(partition: CoordinatorPartition, leaderEpoch: LeaderEpoch): Promise<void> | undefined {
+    const replica = this.ledIn(partition, leaderEpoch);
+    if (replica.registration.replicas.length === 1) return undefined;
+    if (this.confirmer === undefined) throw new KafkaError(Errors.REQUEST_TIMED_OUT);
+    return this.confirmer.confirm(replica);
+  }
+
+  private ledIn(partition: CoordinatorPartition, leaderEpoch: LeaderEpoch): Partition {
+    const replica = this.replicaManager.partitionOrThrow(partition);
+    if (replica.isLeader && replica.leaderEpoch === leaderEpoch) return replica;
+    throw new KafkaError(
+      Errors.NOT_LEADER_OR_FOLLOWER,
+      `${topicPartitionKey(partition)} is in leader epoch ${replica.leaderEpoch}, not ${leaderEpoch}`,
+    );
   }
 
   deleteRecords(partition: CoordinatorPartition, offset: Offset): void {
@@ -122,8 +142,14 @@ export class ReplicaPartitionWriter implements PartitionWriter, PartitionReader 
     const replica = this.replicaManager.partition(partition.topic, partition.partition);
     const log = replica?.log;
     if (log === undefined || !replica?.isLeader) return undefined;
-    const { logStartOffset, logEndOffset, highWatermark } = log;
-    return { logStartOffset, logEndOffset, highWatermark, isUnderMinIsr: replica.isUnderMinIsr };
+    const { logStartOffset, logEndOffset, highWatermark, isHighWatermarkExact } = log;
+    return {
+      logStartOffset,
+      logEndOffset,
+      highWatermark,
+      isHighWatermarkExact,
+      isUnderMinIsr: replica.isUnderMinIsr,
+    };
   }
 
   async read(partition: CoordinatorPartition, offset: Offset, maxBytes: number): Promise<Buffer> {

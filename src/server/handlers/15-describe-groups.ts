@@ -10,12 +10,17 @@ export const describeGroups = defineHandler({
   request: DescribeGroupsRequest,
   response: DescribeGroupsResponse,
   authorize: ['Describe Group'],
-  handle({ apiVersion }, request, broker, rights) {
+  async handle({ apiVersion }, request, broker, rights) {
     const mayDescribe = rights.filter('Describe Group');
     const visible = request.groups.filter(groupId => mayDescribe?.(groupId) !== false);
     const hidden = request.groups.filter(groupId => mayDescribe?.(groupId) === false);
-    const groups = broker.groupCoordinator
-      .describeGroups(visible, apiVersion)
+    const refusals = await broker.groupCoordinator.confirm(visible);
+    const groups = visible
+      .map(groupId => {
+        const errorCode = refusals.get(groupId)?.code;
+        if (errorCode !== undefined) return { groupId, errorCode };
+        return broker.groupCoordinator.describeGroups([groupId], apiVersion)[0]!;
+      })
       .map((group, index) =>
         request.includeAuthorizedOperations && (group.errorCode ?? Errors.NONE) === Errors.NONE
           ? { ...group, authorizedOperations: rights.operationsOn('Group', visible[index]) }

@@ -6,7 +6,8 @@ export const listGroups = defineHandler({
   request: ListGroupsRequest,
   response: ListGroupsResponse,
   authorize: ['Describe Cluster', 'Describe Group'],
-  handle(_context, request, broker, rights) {
+  async handle(_context, request, broker, rights) {
+    await broker.groupCoordinator.confirmAll();
     const answer = broker.groupCoordinator.listGroups(request.statesFilter, request.typesFilter);
     if (rights.allowsQuietly('Describe Cluster')) return answer;
     const groups = answer.groups?.filter(({ groupId }) => rights.allowsQuietly('Describe Group', groupId));

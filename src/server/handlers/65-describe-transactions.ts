@@ -13,12 +13,17 @@ export const describeTransactions = defineHandler({
   request: DescribeTransactionsRequest,
   response: DescribeTransactionsResponse,
   authorize: ['Describe TransactionalId', 'Describe Topic'],
-  handle(_context, { transactionalIds }, broker, rights) {
+  async handle(_context, { transactionalIds }, broker, rights) {
     const mayDescribe = rights.filter('Describe TransactionalId');
     const mayDescribeTopic = rights.filter('Describe Topic');
     const allowed = transactionalIds.filter(id => mayDescribe?.(id) !== false);
-    const described = broker.transactionCoordinator
-      .describeTransactions(allowed)
+    const refusals = await broker.transactionCoordinator.confirm(allowed);
+    const described = allowed
+      .map(transactionalId => {
+        const errorCode = refusals.get(transactionalId)?.code;
+        if (errorCode !== undefined) return { transactionalId, errorCode };
+        return broker.transactionCoordinator.describeTransactions([transactionalId])[0]!;
+      })
       .map(state =>
         mayDescribeTopic === undefined
           ? state

@@ -13,6 +13,7 @@ export const listTransactions = defineHandler({
   response: ListTransactionsResponse,
   authorize: ['Describe TransactionalId'],
   async handle(_context, request, broker, rights) {
+    await broker.transactionCoordinator.confirmAll();
     const answer = await broker.transactionCoordinator.listTransactions(request);
     const transactionStates = answer.transactionStates?.filter(({ transactionalId }) =>
       rights.allowsQuietly('Describe TransactionalId', transactionalId),

@@ -21,6 +21,7 @@ export const consumerGroupDescribe = defineHandler({
     requireGroupProtocol('consumer', broker);
     return describeAuthorizedGroups<DescribedConsumerGroup>(broker.runtime, apiVersion, request, rights, {
       member: MEMBER,
+      confirm: groupIds => broker.groupCoordinator.confirm(groupIds),
       describe: groupId => broker.groupCoordinator.describeConsumerGroups([groupId])[0]!,
       topicsOf,
       withoutTopics: topicsRefused,

@@ -18,6 +18,7 @@ export const shareGroupDescribe = defineHandler({
     requireShareGroups(broker);
     return describeAuthorizedGroups<DescribedShareGroup>(broker.runtime, apiVersion, request, rights, {
       member: MEMBER,
+      confirm: groupIds => broker.groupCoordinator.confirm(groupIds),
       describe: groupId => broker.groupCoordinator.describeShareGroups([groupId])[0]!,
       topicsOf,
       withoutTopics: topicsRefused,

@@ -22,6 +22,7 @@ export const streamsGroupDescribe = defineHandler({
     requireGroupProtocol('streams', broker);
     return describeAuthorizedGroups<DescribedStreamsGroup>(broker.runtime, apiVersion, request, rights, {
       member: MEMBER,
+      confirm: groupIds => broker.groupCoordinator.confirm(groupIds),
       describe: groupId =>
         broker.groupCoordinator.describeStreamsGroups([groupId], request.includeTopologyDescription)[0]!,
       topicsOf,

@@ -1,7 +1,7 @@
 import { ByteWriter } from '../../base/byte-writer.ts';
 import { codecOf } from '../../protocol/codec.ts';
 import { EncodedList } from '../../protocol/codec-support.ts';
-import { Errors } from '../../protocol/errors.ts';
+import { Errors, type KafkaError } from '../../protocol/errors.ts';
 import type { ArrayType, Message, StructType } from '../../protocol/schema.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { Rights } from './rights.ts';
@@ -19,11 +19,19 @@ interface DescribedGroup {
 export interface GroupDescriber<Group> {
   /** An entry of `groups.members` of the response, from {@link memberMessageOf}. */
   readonly member: Message;
+  /** See `GroupCoordinator.confirm`. */
+  readonly confirm: (groupIds: readonly string[]) => Promise<ReadonlyMap<string, KafkaError>>;
   readonly describe: (groupId: string) => Group;
   /** The topics that the description names. */
   readonly topicsOf: (group: Group) => readonly string[];
   /** The answer for a client that may not describe one of these topics. */
   readonly withoutTopics: (group: Group) => Group;
+}
+
+interface RefusedGroup {
+  readonly groupId: string;
+  readonly errorCode: number;
+  readonly errorMessage?: string;
 }
 
 /** One entry of `groups.members` of a response, as a message of its own. */
@@ -56,7 +64,7 @@ export async function describeAuthorizedGroups<Group extends DescribedGroup>(
   request: { readonly groupIds: readonly string[]; readonly includeAuthorizedOperations: boolean },
   rights: Rights<'Describe Group' | 'Describe Topic'>,
   describer: GroupDescriber<Group>,
-): Promise<{ groups: (Group | { groupId: string; errorCode: number })[] }> {
+): Promise<{ groups: (Group | RefusedGroup)[] }> {
   const mayDescribe = rights.filter('Describe Group');
   const maySee = rights.filter('Describe Topic');
   const authorized = (groupId: string): Group => {
@@ -68,6 +76,9 @@ export async function describeAuthorizedGroups<Group extends DescribedGroup>(
     const isVisible = maySee === undefined || [...new Set(describer.topicsOf(group))].every(maySee);
     return isVisible ? whole : describer.withoutTopics(whole);
   };
+  const allowed = request.groupIds.filter(groupId => mayDescribe?.(groupId) !== false);
+  // The empty id is invalid at any coordinator.
+  const refusals = await describer.confirm(allowed.filter(groupId => groupId !== ''));
   let turnEndMs = clock.monotonicMs() + TURN_MS;
   const pauseIfDue = async (): Promise<void> => {
     if (clock.monotonicMs() < turnEndMs) return;
@@ -75,11 +86,15 @@ export async function describeAuthorizedGroups<Group extends DescribedGroup>(
     turnEndMs = clock.monotonicMs() + TURN_MS;
   };
   const codec = codecOf(describer.member, apiVersion);
-  const refused = [];
-  const described: Group[] = [];
-  for (const groupId of request.groupIds) {
-    if (mayDescribe?.(groupId) === false) {
-      refused.push({ groupId, errorCode: Errors.GROUP_AUTHORIZATION_FAILED });
+  const isAllowed = new Set(allowed);
+  const refused = request.groupIds
+    .filter(groupId => !isAllowed.has(groupId))
+    .map(groupId => ({ groupId, errorCode: Errors.GROUP_AUTHORIZATION_FAILED }));
+  const described: (Group | RefusedGroup)[] = [];
+  for (const groupId of allowed) {
+    const refusal = refusals.get(groupId);
+    if (refusal !== undefined) {
+      described.push({ groupId, errorCode: refusal.code, errorMessage: refusal.message });
       continue;
     }
     const group = authorized(groupId);

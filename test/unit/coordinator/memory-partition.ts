@@ -26,6 +26,9 @@ export class MemoryPartitions implements PartitionWriter, PartitionReader {
   /** While false, what is appended waits for {@link commit}. */
   autoCommit = true;
   isUnderMinIsr = false;
+  isHighWatermarkExact = false;
+  /** Set: the partitions have other replicas, and it says whether this broker still leads. */
+  confirm: (() => Promise<void>) | undefined;
   /** While set, every append fails with this code. */
   failWith: number | undefined;
   /** Set: transactions are verified by it. */
@@ -102,7 +105,12 @@ export class MemoryPartitions implements PartitionWriter, PartitionReader {
 
   bounds({ partition }: CoordinatorPartition): PartitionBounds {
     const { startOffset: logStartOffset, endOffset, highWatermark } = this.log(partition);
-    return { logStartOffset, logEndOffset: endOffset, highWatermark, isUnderMinIsr: this.isUnderMinIsr };
+    const { isUnderMinIsr, isHighWatermarkExact } = this;
+    return { logStartOffset, logEndOffset: endOffset, highWatermark, isUnderMinIsr, isHighWatermarkExact };
+  }
+
+  confirmLeadership(): Promise<void> | undefined {
+    return this.confirm?.();
   }
 
   async read({ partition }: CoordinatorPartition, offset: Offset, maxBytes: number): Promise<Buffer> {

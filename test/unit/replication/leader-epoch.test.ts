@@ -87,3 +87,24 @@ describe('a fetch of a follower', () => {
     expect(append.result).toMatchObject({ errorCode: Errors.NONE });
   });
 });
+
+describe('the high watermark of a replica', () => {
+  it('is exact once it has committed the records of earlier leaders, until it follows another leader', async () => {
+    const cluster = new TestCluster([1, 2]);
+    await cluster.start({ replicas: [1, 2] });
+    const exact = () => [1, 2].map(id => cluster.broker(id).log.isHighWatermarkExact);
+    expect(exact()).toEqual([true, false]);
+    cluster.isLinked = () => false;
+    cluster.broker(1).append(batch());
+    await cluster.clock.settle();
+    await cluster.elect(-1);
+    await cluster.elect(1);
+    expect(exact()).toEqual([true, false]);
+    await cluster.elect(2);
+    await cluster.elect(1);
+    expect(exact()).toEqual([false, false]);
+    cluster.isLinked = () => true;
+    await cluster.run(2000);
+    expect(exact()).toEqual([true, false]);
+  });
+});

@@ -268,6 +268,13 @@ export class OffsetManager {
   fetchSettled(request: OffsetFetchGroup, committedOffset: Offset): OffsetFetchGroupAnswer {
     const { groupId } = request;
     const { topics } = this.fetch(request, true, committedOffset);
+    // A list of all offsets would leave out an offset that an uncommitted record deletes.
+    for (const { topic, partition } of request.topics === null
+      ? this.committed(groupId, committedOffset)
+      : []) {
+      if (this.offsets.get(groupId, topic, partition) === undefined)
+        throw new KafkaError(Errors.COORDINATOR_LOAD_IN_PROGRESS);
+    }
     return {
       groupId,
       topics: (topics ?? []).map(({ name, topicId, partitions }) => ({

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { StateBatch } from '../../../../src/coordinator/share-state/state-batches.ts';
+import { Errors, KafkaError } from '../../../../src/protocol/errors.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
 import { imageWith, ShareHarness } from './share-state-harness.ts';
 
@@ -194,4 +195,12 @@ test('old records are deleted, and a state that does not change does not hold th
   await h.failOver();
   for (const partition of [0, 1])
     expect(await h.ask('read', { partition, leaderEpoch: 0 })).toMatchObject({ stateBatches: [BATCH] });
+});
+
+test.each(['read', 'readSummary'] as const)('a coordinator that has been replaced refuses %s', async api => {
+  const h = await ShareHarness.started();
+  await h.ask('initialize', { stateEpoch: 1, startOffset: 5 });
+  expect(await h.ask(api, { leaderEpoch: 0 })).toMatchObject({ startOffset: 5 });
+  h.partitions.confirm = () => Promise.reject(new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER));
+  expect(await h.ask(api, { leaderEpoch: 0 })).toEqual({ error: 'NOT_COORDINATOR' });
 });

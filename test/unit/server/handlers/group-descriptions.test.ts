@@ -43,6 +43,7 @@ test.each<Message>([ConsumerGroupDescribeResponse, ShareGroupDescribeResponse, S
         rights as never,
         {
           member: memberMessageOf(response),
+          confirm: async () => new Map(),
           describe: groupId => ({ groupId, members }),
           // Each group reads the topic of its own name.
           topicsOf: ({ groupId }) => [groupId],

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { ZERO_UUID } from '../../../../../src/base/uuid.ts';
 import { METADATA_VERSION_LATEST } from '../../../../../src/metadata/metadata-version.ts';
 import {
   deserializeGroupRecord,
@@ -306,7 +307,7 @@ describe('expiry of offsets', () => {
 });
 
 describe('a coordinator that lacks replicas', () => {
-  it('gives every offset that the former leader may have acknowledged, and says which are not settled', async () => {
+  it('gives no offset that the former leader may have acknowledged or refused, unless it knows which', async () => {
     const h = await GroupHarness.started();
     await h.commit(5);
     await h.commit(7, { partition: 1 });
@@ -317,7 +318,16 @@ describe('a coordinator that lacks replicas', () => {
     // Its followers are about to say how far the offsets are committed.
     await expect(h.fetchAll()).rejects.toThrow('COORDINATOR_LOAD_IN_PROGRESS');
     h.partitions.isUnderMinIsr = true;
-    expect(await h.fetchAll()).toEqual({ 't-0': 6, 't-1': 7 });
+    await expect(h.fetchAll()).rejects.toThrow('COORDINATOR_LOAD_IN_PROGRESS');
+    const topics = [{ name: 't', topicId: ZERO_UUID, partitionIndexes: [1] }];
+    const untouched = await h.coordinator.fetchOffsets(
+      { groupId: 'g', memberId: null, memberEpoch: -1, topics },
+      false,
+    );
+    expect(untouched.topics![0]!.partitions).toMatchObject([{ committedOffset: 7 }]);
+    h.partitions.isHighWatermarkExact = true;
+    expect(await h.fetchAll()).toEqual({ 't-0': 5, 't-1': 7 });
+    h.partitions.isHighWatermarkExact = false;
     expect(await h.fetchAll('g', true)).toEqual({ 't-0': 'UNSTABLE_OFFSET_COMMIT', 't-1': 7 });
     expect(h.coordinator.listGroups([], []).groups).toHaveLength(1);
     expect(h.state()).toBe('Empty');
@@ -327,6 +337,23 @@ describe('a coordinator that lacks replicas', () => {
     h.partitions.commit();
     expect(await h.fetchAll('g', true)).toEqual({ 't-0': 6, 't-1': 7 });
     expect(await h.commit(8)).toBe('NONE');
+  });
+
+  it('shows the commits that its high watermark has passed since the load', async () => {
+    const h = await GroupHarness.started();
+    await h.commit(5);
+    h.partitions.autoCommit = false;
+    const ends = [];
+    for (const offset of [6, 7]) {
+      h.coordinator.commitOffsets(h.commitRequest(offset), 9).catch(() => {});
+      await h.clock.settle();
+      ends.push(h.partitions.log().endOffset);
+    }
+    await h.failOver();
+    h.partitions.commit(0, ends[0]);
+    h.partitions.isUnderMinIsr = true;
+    h.partitions.isHighWatermarkExact = true;
+    expect(await h.fetchAll()).toEqual({ 't-0': 6 });
   });
 
   it('does not show a commit of its own that waits for replicas', async () => {
