@@ -29,7 +29,11 @@ export const describeGroups = defineHandler({
     const errorCode = Errors.GROUP_AUTHORIZATION_FAILED;
     return { groups: [...groups, ...hidden.map(groupId => ({ groupId, errorCode }))] };
   },
-  failure: (request, errorCode) => ({
-    groups: request.groups.map(groupId => ({ groupId, errorCode })),
+  failure: (request, errorCode, message, { apiVersion }) => ({
+    groups: request.groups.map(groupId => ({
+      groupId,
+      errorCode,
+      errorMessage: apiVersion >= 6 ? message : null,
+    })),
   }),
 });
