@@ -23,6 +23,7 @@ export interface CutLog extends RetainedLog {
   readonly checkpointedRecoveryPoint: Offset;
   cleanerCheckpoint: Offset | undefined;
   updateHighWatermark(offset: Offset): Offset;
+  retentionAllowedUpTo(due: Offset): Offset;
   persistBesideSegments(): Promise<void>;
   onLogStartOffsetIncremented(): void;
 }
@@ -211,7 +212,7 @@ export class LogCutter {
           { log: log.directory, segment: segment.baseOffset, nowMs, ...segment.indexes.maxTimestampSoFar() },
         ),
       );
-      const deletable = [...limits.keys()];
+      const deletable = this.withoutHeld([...limits.keys()]);
       for (const limit of new Set(limits.values())) {
         const beyond = deletable.filter(segment => limits.get(segment) === limit);
         this.report(beyond, this.causeOf(limit));
@@ -229,6 +230,15 @@ export class LogCutter {
       this.takeSnapshotIfThereIsRoom();
       return deletable.length + 1;
     });
+  }
+
+  /** The first of the segments `due`, up to one with records that are still needed. */
+  private withoutHeld(due: LogSegment[]): LogSegment[] {
+    if (due.length === 0) return due;
+    const { log } = this;
+    const endOf = (segment: LogSegment): Offset => log.segments.endOf(segment, log.stagedEndOffset);
+    const allowed = log.retentionAllowedUpTo(endOf(due.at(-1)!));
+    return due.filter(segment => endOf(segment) <= allowed);
   }
 
   /** Deletes the segments below the base offset `upTo`, which are in the tier. Returns their number. */

@@ -10,6 +10,7 @@ import type { LogWriter } from './append/log-writer.ts';
 import type { SegmentEnvironment } from './segment/log-segment.ts';
 import type { TailCache } from './read/tail-cache.ts';
 import type { RemoteLog } from './remote-log.ts';
+import type { RetentionHolds } from './retention-holds.ts';
 import type { RemoteReads } from './tier/remote-reads.ts';
 
 /** Shared by the logs of a broker with tiered storage. */
@@ -37,6 +38,7 @@ export interface LogEnvironment extends SegmentEnvironment {
   readonly writeCleanerCheckpoint?: (logDirectory: string) => Promise<void>;
   /** Writes the recovery points of a log directory. Resolves when they are on disk. */
   readonly writeRecoveryPoints?: (logDirectory: string) => Promise<void>;
+  readonly retentionHolds?: Pick<RetentionHolds, 'allowedUpTo'>;
   /** `undefined` if the broker has no tiered storage. */
   readonly tier?: TierEnvironment | undefined;
   /** Whether reads from disk verify the checksum of each batch. They always check the framing. */

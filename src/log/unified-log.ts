@@ -418,6 +418,11 @@ export class UnifiedLog implements LocalLogOwner {
     return this.cutter.deleteOldSegments();
   }
 
+  /** The offset below which retention may delete now, if the records below `due` are beyond it: see `RetentionHolds`. */
+  retentionAllowedUpTo(due: Offset): Offset {
+    return this.environment.retentionHolds?.allowedUpTo(this, due) ?? due;
+  }
+
   // Tiered storage.
 
   /** Whether the topic has `remote.storage.enable=true`, and the broker a tier. */

@@ -440,6 +440,7 @@ export class BrokerServer {
       metadata,
       replicaManager,
       persister: shareState.ofPartitionLeader,
+      retentionHolds: logManager.retentionHolds,
       controllerChannel,
       interBrokerListenerName: staticConfig.interBrokerListenerName,
       client: this.interBrokerClient('dead-letters', SHARE_STATE_FRAME_MAX_BYTES),

@@ -56,6 +56,7 @@ interface Pending extends StateBatch {
  * |-----------------------------------------------------|------------------------------------------------------|
  * | the topic or the source log cannot be used now      | all letters wait and are tried again                 |
  * | the topic refuses one letter, for its size or key   | that letter waits and is tried again; the others go  |
+ * | a record is beyond its retention                    | the log keeps it: see `DeadLetterHolds`              |
  * | the log deletes a record while its letter waits     | the letter is lost, logged and counted               |
  */
 export class DeadLetterWriter {
@@ -167,7 +168,7 @@ export class DeadLetterWriter {
     const count = countOf(lost);
     queue.countLoss(groupId, source.topic, count);
     queue.lossLogger.warn(
-      'dead letters are lost: the log deleted their records while they waited; remove the cause of the wait, or raise the retention of the topic',
+      'dead letters are lost: the log deleted their records while they waited; DeleteRecords and a disk that is short of space do not wait for letters, so remove the cause of the wait',
       {
         ...this.subject,
         count,

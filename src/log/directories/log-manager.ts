@@ -23,6 +23,7 @@ import { writeTopicId } from './partition-metadata-file.ts';
 import { reportDeletion } from '../segment/deletion-report.ts';
 import type { RemoteLog } from '../remote-log.ts';
 import { RemoteReads } from '../tier/remote-reads.ts';
+import { RetentionHolds } from '../retention-holds.ts';
 import { Scheduler } from '../scheduler.ts';
 import { TailCache } from '../read/tail-cache.ts';
 import { type TopicPartition, topicPartitionKey } from '../topic-partition.ts';
@@ -105,6 +106,7 @@ const SPACE_CHECK_MS = 1_000;
 
 /** All logs of a broker, in one or more log directories. */
 export class LogManager {
+  readonly retentionHolds = new RetentionHolds<UnifiedLog>(log => this.cleanupLog(log));
   readonly environment: LogEnvironment;
   /** The logs of replicas that are being moved between log directories. */
   readonly futures: FutureLogs;
@@ -145,6 +147,7 @@ export class LogManager {
       writeCleanerCheckpoint: logDir => this.checkpointOf('writeCleanerOffsets', logDir),
       writeRecoveryPoints: logDir => this.checkpointOf('writeRecoveryPoints', logDir),
       tier: options.hasTier === true ? this.createTier() : undefined,
+      retentionHolds: this.retentionHolds,
       verifyChecksumsOnRead: options.verifyChecksumsOnRead ?? false,
     };
     this.directories = new LogDirectories(

@@ -2,13 +2,16 @@ import type { Logger } from '../../base/logger.ts';
 import type { NetworkClient } from '../../client/connection/network-client.ts';
 import type { DynamicBrokerConfig } from '../../config/dynamic-broker-config.ts';
 import type { ShareStatePersister } from '../../coordinator/share-state/share-state-persister.ts';
+import type { LogManager } from '../../log/directories/log-manager.ts';
 import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import { FeatureName } from '../../metadata/features.ts';
+import { InternalTopic } from '../../metadata/topic-name.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { brokerEndPoint } from '../../replication/replication-options.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { DeadLetterQueue } from '../../share-delivery/dead-letter-queue.ts';
+import { DeadLetterHolds } from '../../share-delivery/dead-letter-holds.ts';
 import { type ShareDeliveryConfig, shareDeliveryConfig } from '../../share-delivery/delivery-config.ts';
 import { SharePartitionManager } from '../../share-delivery/share-partition-manager.ts';
 import type { BrokerToControllerChannel } from '../broker/broker-to-controller-channel.ts';
@@ -23,6 +26,7 @@ export interface SharePartitionsOptions {
   readonly dynamicConfig: DynamicBrokerConfig;
   readonly metadata: () => MetadataImage;
   readonly replicaManager: ReplicaManager;
+  readonly retentionHolds: LogManager['retentionHolds'];
   readonly persister: ShareStatePersister;
   readonly controllerChannel: BrokerToControllerChannel;
   /** The name of the listener on which brokers reach each other. */
@@ -40,6 +44,15 @@ export function createSharePartitions(
   const logger = parentLogger.child('share');
   const { nodeId, dynamicConfig, metadata, replicaManager, persister, client } = options;
   const secret = runtime.random.bytes(8);
+  const config = groupConfigs(dynamicConfig, metadata);
+  const groups = (): string[] => {
+    const { configs, topics } = metadata();
+    if (topics.topic(InternalTopic.SHARE_GROUP_STATE) === undefined) return [];
+    const configured = Array.from(configs.ofType(ConfigResourceType.GROUP), ({ resource }) => resource.name);
+    return configured.filter(groupId => config(groupId).deadLetterTopic !== '');
+  };
+  const holds = new DeadLetterHolds({ runtime, logger, persister, groups });
+  options.retentionHolds.firstHeld = (log, upTo) => holds.firstHeld(log, upTo);
   return new SharePartitionManager({
     runtime,
     logger,
@@ -60,7 +73,7 @@ export function createSharePartitions(
         client,
       }),
     ),
-    config: groupConfigs(dynamicConfig, metadata),
+    config,
     maxSessions: () => dynamicConfig.current.int('group.share.max.share.sessions'),
     keySecret: [secret.readInt32BE(0), secret.readInt32BE(4)],
   });

@@ -66,7 +66,9 @@ export class SegmentExpirer {
   }
 
   /** Needs neither the store nor a write to the catalog, so retention goes on while they are away. */
-  moveLogStart({ log, name }: ReplicaTerm, { offset, limit }: NewLogStart): void {
+  moveLogStart({ log, name }: ReplicaTerm, { offset: due, limit }: NewLogStart): void {
+    const offset = log.retentionAllowedUpTo(due);
+    if (offset < due && offset <= log.logStartOffset) return;
     const value = limit === 'retention.ms' ? log.config.retentionMs : log.config.retentionBytes;
     const fields = { partition: name, from: log.logStartOffset, to: offset, setting: `${limit}=${value}` };
     log.maybeIncrementLogStartOffset(offset, limit);

@@ -16,7 +16,7 @@ import {
   ShareAcknowledgeResponse,
 } from '../../../../src/protocol/messages/79-share-acknowledge.ts';
 import { RecordBatchBuilder } from '../../../../src/record/record-batch-builder.ts';
-import { AcknowledgeType } from '../../../../src/share-delivery/record-state.ts';
+import { AcknowledgeType, RecordState } from '../../../../src/share-delivery/record-state.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
 import { RawClient } from '../raw-client.ts';
 
@@ -188,4 +188,38 @@ it('a reset takes effect while an old session lasts, and a start beyond the end 
   });
   expect(results[0]?.partitions[0]?.startOffset).toBe(0);
   for (const { client } of members) client.close();
+});
+
+it('retention keeps a record whose dead letter waits, and no earlier one', async () => {
+  const { shareStatePersister, replicaManager } = broker.services;
+  const log = replicaManager.partition('jobs', 0)!.leaderLog();
+  log.roll();
+  const offset = Number(log.logEndOffset);
+  await produce('rejected');
+  const stateBatches = [
+    { firstOffset: offset, lastOffset: offset, deliveryState: RecordState.ARCHIVING, deliveryCount: 1 },
+  ];
+  const state = {
+    partition: 0,
+    stateEpoch: 1,
+    leaderEpoch: 0,
+    startOffset: offset,
+    deliveryCompleteCount: 0,
+  };
+  await shareStatePersister.write({
+    groupId: GROUP,
+    topics: [{ topicId, partitions: [{ ...state, stateBatches }] }],
+  });
+  for (const [resourceType, resourceName, name, value] of [
+    [ConfigResourceType.GROUP, GROUP, 'errors.deadletterqueue.topic.name', 'dlq.jobs'],
+    [ConfigResourceType.TOPIC, 'jobs', 'retention.bytes', '0'],
+  ] as const) {
+    const altered = await admin.ask([IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse], 1, {
+      resources: [{ resourceType, resourceName, configs: [{ name, value, configOperation: 0 }] }],
+    });
+    expect(altered?.responses[0]?.errorCode).toBe(Errors.NONE);
+  }
+  await vi.waitFor(() => expect(log.config.retentionBytes).toBe(0), 10_000);
+  log.deleteOldSegments();
+  await vi.waitFor(() => expect(log.logStartOffset).toBe(offset), 10_000);
 });
