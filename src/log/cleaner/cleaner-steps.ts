@@ -16,6 +16,8 @@ export interface StepSource {
   readonly end: number;
   /** The offset before the first batch. All batches from `position` on must have higher offsets. */
   readonly previousOffset: Offset;
+  /** The base offset of the next segment. All batches must have lower offsets. */
+  readonly nextSegmentOffset: Offset;
   /** The most bytes to read in one step, but at least one batch. */
   readonly maxBytes: number;
   /** The size of the read buffer and of the write buffer. */

@@ -91,7 +91,7 @@ function visitBatches(
   source: StepSource,
   visit: (batch: RecordBatch, position: number) => boolean,
 ): Gone {
-  const { path, position: from, end, maxBytes, bufferBytes } = source;
+  const { path, position: from, end, nextSegmentOffset, maxBytes, bufferBytes } = source;
   let { previousOffset } = source;
   const file = disk.openSync(path, 'read');
   try {
@@ -102,7 +102,7 @@ function visitBatches(
       (batch, at) => {
         if (at > from && at - from >= maxBytes) return false;
         const fault =
-          !isConsistent(batch) || batch.baseOffset <= previousOffset
+          !isConsistent(batch) || batch.baseOffset <= previousOffset || batch.lastOffset >= nextSegmentOffset
             ? `offset ${batch.baseOffset} is out of order`
             : batch.isValid()
               ? undefined

@@ -246,6 +246,7 @@ export class LogCleaning {
       position,
       end: segment.writtenBytes,
       previousOffset: sub64(segment.baseOffset, 1),
+      nextSegmentOffset: this.log.segments.endOf(segment, this.log.logEndOffset),
       maxBytes: Math.max(STEP_BYTES_MIN, Math.min(STEP_BYTES, throttled)),
       bufferBytes,
     };

@@ -349,6 +349,21 @@ describe('LogCleaner', () => {
     expect(opened.log.isOffline).toBe(false);
   });
 
+  it("does not compact a segment whose last batch has moved into the next segment's offsets", async () => {
+    const logger = new MemoryLogger();
+    const opened = await openCompacted({}, new ManualRuntime(), {}, logger);
+    fill(opened, 40, 2);
+    const segment = `${DIRECTORY}/00000000000000000000.log`;
+    const content = opened.runtime.disk.contentOf(segment);
+    let last = 0;
+    while (last + 12 + content.readInt32BE(last + 8) < content.length)
+      last += 12 + content.readInt32BE(last + 8);
+    opened.runtime.disk.damage(segment, last + 7, Buffer.of(content[last + 7]! + 1));
+    await clean(opened);
+    expect(opened.log.cleanerCheckpoint).toBe(0);
+    expect(JSON.stringify(logger.entries)).toMatch(/orders-0.*is damaged at .*out of order/);
+  });
+
   it.each(['ENOSPC', 'EMFILE'])('tries again when it lacked room or descriptors (%s)', async code => {
     const opened = await openCompacted();
     fill(opened, 40, 8);
