@@ -22,7 +22,7 @@ interface Sender {
 const UNCHECKED: Admission = { type: 'admitted', onEnded() {} };
 
 /**
- * Keeps a request of another node from taking effect after the request that has replaced it. A node gives a
+ * Keeps a request of another node from taking effect after the request that has replaced it (R13). A node gives a
  * request up when its connection fails or its leader changes, but the bytes may still arrive, after any delay.
  *
  * | the stamp of the request                                    | the request                                   |

@@ -87,7 +87,7 @@ interface Destination {
 /**
  * Sends transaction markers to the leaders of their partitions, with many transactions in one request. Repeats them
  * until every partition has its marker. Before transaction version 2, a marker does not say which transaction of its
- * producer it ends. So the requests are stamped: an attempt that was given up is not served after a later one.
+ * producer it ends. So the requests are stamped: an attempt that was given up is not served after a later one (R13).
  */
 export class TransactionMarkerChannel implements TransactionMarkerWriter {
   private readonly runtime: Runtime;
