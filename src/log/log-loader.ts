@@ -134,7 +134,7 @@ class LogLoader {
       });
     }
     const producers = this.openProducerState();
-    if (!options.hadCleanShutdown) yield* this.recover(this.recoveryStart());
+    if (!options.hadCleanShutdown) yield* this.recover(yield* this.recoveryStart());
     let end = yield* this.readEnd();
     if (end.nextOffset < options.logStartOffset) {
       // All remaining records are below the log start offset: they were deleted before.
@@ -319,9 +319,18 @@ class LogLoader {
     return this.producers;
   }
 
-  private recoveryStart(): Offset {
+  /**
+   * A segment can begin while a truncation has not cut the file before it yet. It stays empty until then. So the last
+   * segment with records is recovered if it reaches into the next one, even below the recovery point.
+   */
+  private *recoveryStart(): ReadSteps<Offset> {
     const { recoveryPoint, logStartOffset } = this.options;
-    return max64(recoveryPoint, logStartOffset);
+    const start = max64(recoveryPoint, logStartOffset);
+    const last = this.segments.all.findLast(({ writtenBytes }) => writtenBytes > 0);
+    const next = last && this.segments.higher(last.baseOffset);
+    if (last === undefined || next === undefined || next.baseOffset > start) return start;
+    const { nextOffset } = yield* last.nextOffsetSteps();
+    return nextOffset > next.baseOffset ? last.baseOffset : start;
   }
 
   /** Recovers the segments that contain `from` or follow it, and truncates the log after the last valid batch. */

@@ -111,6 +111,28 @@ describe('a truncation of records that were sent from their file', () => {
     }
   });
 
+  it.each([3, 5])('is undone as a whole by a crash after a segment has begun at %i', async rolledAt => {
+    const first = await sentLog();
+    await closeManager(first);
+    const { runtime, log } = await openLog({}, first.runtime, NO_TAIL);
+    const { disk } = runtime;
+    disk.capacityBytes = disk.usedBytes + BATCH_BYTES;
+    log.truncateTo(3);
+    for (let offset = 3; offset < 7; offset++) {
+      if (offset >= rolledAt) log.roll();
+      log.appendAsLeader(batchOf({ text: 'new' }), 1);
+    }
+    await runtime.settle();
+    disk.crash('keep');
+    disk.capacityBytes = Number.POSITIVE_INFINITY;
+    const again = await openLog({}, new ManualRuntime({ disk }), NO_TAIL);
+    expect(await textsOf(again)).toEqual(OLD);
+    expect(again.log.epochEntries).toEqual([{ epoch: 0, startOffset: 0 }]);
+    again.log.appendAsLeader(batchOf({ text: 'next' }), 2);
+    await again.runtime.settle();
+    expect(await textsOf(again)).toEqual([...OLD, 'next']);
+  });
+
   it.each(['is known', 'shows in a write'])('waits for room if a full disk %s', async how => {
     const logger = new MemoryLogger();
     const opened = await sentLog(OLD.length, logger);
