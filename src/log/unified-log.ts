@@ -45,6 +45,8 @@ export interface LogOffsetsListener {
   onRemoteReadEnded?(log: UnifiedLog): void;
 }
 
+const LOSS_EPOCHS_MAX = 16;
+
 /**
  * The log of one partition on this broker.
  *
@@ -74,6 +76,10 @@ export class UnifiedLog implements LocalLogOwner {
    * without this replica, unless it makes the replica ineligible. It lasts over a clean shutdown.
    */
   isHighWatermarkExact = false;
+  /** The latest leader epochs that may have begun without records that were committed before, ascending. */
+  lossEpochs: readonly LeaderEpoch[] = [];
+  /** The log was loaded shorter than its checkpointed high watermark, and has had no leader since. */
+  lacksCommittedRecords = false;
   /** The offset up to which the log is compacted; `undefined` if it never was. */
   cleanerCheckpoint: Offset | undefined;
   /** The highest value that the checkpoint file of the log directory may have for {@link recoveryPoint}. */
@@ -392,6 +398,12 @@ export class UnifiedLog implements LocalLogOwner {
    */
   truncateTo(offset: Offset): boolean {
     return this.cutter.truncateTo(offset);
+  }
+
+  /** Adds to {@link lossEpochs}. It reaches the disk with the next checkpoint of the high watermarks. */
+  noteLoss(epoch: LeaderEpoch): void {
+    if (this.lossEpochs.includes(epoch)) return;
+    this.lossEpochs = [...this.lossEpochs, epoch].sort((a, b) => a - b).slice(-LOSS_EPOCHS_MAX);
   }
 
   /** Removes all records. The log continues at `offset`. */

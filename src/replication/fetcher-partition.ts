@@ -140,6 +140,8 @@ export class FetcherPartition {
     };
     if (offset < log.highWatermark) {
       this.isUnclean = true;
+      // The election may be long past. Any epoch after those of this log has begun without the records.
+      log.noteLoss((log.latestEpoch ?? -1) + 1);
       logger.warn(
         'a log is cut below its high watermark, as after an unclean election: committed records are lost',
         fields,

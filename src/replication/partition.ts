@@ -6,7 +6,7 @@ import type { LogOffsetsListener } from '../log/unified-log.ts';
 import { type TopicPartition, topicPartitionKey } from '../log/topic-partition.ts';
 import type { AppendOptions, UnifiedLog } from '../log/unified-log.ts';
 import type { VerificationGuard } from '../log/producers/verification-guard.ts';
-import type { PartitionRegistration } from '../metadata/partition-registration.ts';
+import { LeaderRecoveryState, type PartitionRegistration } from '../metadata/partition-registration.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { PartitionContext } from './partition-context.ts';
 import { PartitionIsr } from './partition-isr.ts';
@@ -192,6 +192,7 @@ export class Partition implements LogOffsetsListener {
     this.updateReplicas(registration);
     if (isNewEpoch) {
       if (isNewLeader) {
+        this.noteLoss(log);
         this.firstLeaderEpoch = leaderEpoch;
         this.waits.onRole(() => this.movedError());
       } else this.waits.onLeaderEpoch();
@@ -206,6 +207,16 @@ export class Partition implements LogOffsetsListener {
     this.maybeIncrementHighWatermark();
     this.noteExactHighWatermark(log);
     this.checkLowWatermark();
+  }
+
+  /** Remembers a leader epoch that is new to the log, if its leader may lack committed records. */
+  private noteLoss(log: UnifiedLog): void {
+    const { leader, leaderEpoch, leaderRecoveryState } = this.current;
+    const mayLack =
+      leaderRecoveryState === LeaderRecoveryState.RECOVERING ||
+      (leader === this.context.localId && log.lacksCommittedRecords);
+    log.lacksCommittedRecords = false;
+    if (mayLack && leaderEpoch > (log.latestEpoch ?? -1)) log.noteLoss(leaderEpoch);
   }
 
   private noteExactHighWatermark(log: UnifiedLog): void {
@@ -227,7 +238,10 @@ export class Partition implements LogOffsetsListener {
     this.isr.adopt(registration);
     this.epochStartOffset = undefined;
     this.replicas.clear();
-    if (registration.leader >= 0) log.isHighWatermarkExact = false;
+    if (registration.leader >= 0) {
+      log.isHighWatermarkExact = false;
+      this.noteLoss(log);
+    }
     this.attach(log);
     if (isNewEpoch) this.failWaits(() => this.movedError());
     return isNewEpoch;

@@ -20,6 +20,8 @@ export interface ShareLog {
   readonly logEndOffset: Offset;
   /** The leader epochs of the log with their start offsets, ascending. The last one is the current epoch. */
   readonly epochs: readonly { readonly epoch: LeaderEpoch; readonly startOffset: Offset }[];
+  /** As `UnifiedLog.lossEpochs`. */
+  readonly lossEpochs: readonly LeaderEpoch[];
   /** The offset up to which consumers may read, exclusive. */
   endOffset(isolation: FetchIsolation): Offset;
   /** As `UnifiedLog.read`. Throws KafkaError if the broker does not lead the partition or its disk has failed. */

@@ -53,8 +53,8 @@ interface FormerState {
   readonly stored: StoredState;
   /** Where the epoch of that leader ends in this log. Later leaders wrote all records from there on. */
   readonly epochEndOffset: Offset;
-  /** The stored leader epoch is 0, as it also is after a reset. */
-  readonly mayBeReset: boolean;
+  /** Where the first later epoch begins that may have lost records; `undefined` if none is known. */
+  readonly lossOffset: Offset | undefined;
 }
 
 type FittedState = Omit<LoadedState, 'readEpoch'>;
@@ -64,7 +64,8 @@ export async function loadShareState(source: ShareStateSource): Promise<LoadedSt
   const { log } = source;
   // A read in the current epoch makes the coordinator forget the former leader's epoch, so a repair comes first.
   const former = await readAsFormerLeader(source);
-  const reusedFrom = former?.epochEndOffset ?? log.epochs.at(-1)?.startOffset ?? log.logEndOffset;
+  const reusedFrom =
+    former?.lossOffset ?? former?.epochEndOffset ?? log.epochs.at(-1)?.startOffset ?? log.logEndOffset;
   const repaired =
     former !== undefined && isAhead(former.stored, log, former)
       ? await rewind(source, former.stored, reusedFrom)
@@ -88,17 +89,15 @@ export async function loadShareState(source: ShareStateSource): Promise<LoadedSt
 }
 
 /**
- * Whether the state covers records that the log has lost. A leader reads the state in each of its epochs before it
- * writes it, so it cannot have delivered records behind the end of that epoch. A reset can name any offset of the log,
- * and leaves no batches.
+ * Whether the state covers records that the log has lost. Reaching beyond the end of the former leader's epoch proves
+ * nothing: Apache Kafka stores no epoch with a reset, nor when a leader stays and its epoch rises.
  */
 function isAhead(
   { startOffset, stateBatches }: StoredState,
   log: ShareLog,
   former: FormerState | undefined,
 ): boolean {
-  const isOfFormer = former !== undefined && (!former.mayBeReset || stateBatches.length > 0);
-  const end = isOfFormer ? former.epochEndOffset : log.logEndOffset;
+  const end = former?.lossOffset ?? log.logEndOffset;
   return startOffset > end || stateBatches.some(({ lastOffset }) => lastOffset >= end);
 }
 
@@ -108,7 +107,7 @@ async function readAsFormerLeader(source: ShareStateSource): Promise<FormerState
   if (source.leaderEpoch() === 0) return undefined;
   const summary = succeeded(await ask(source, source.leaderEpoch, request => persister.readSummary(request)));
   if (summary.startOffset < 0) return undefined;
-  // A reset sets the summary's leader epoch to 0, but the coordinator still fences older leaders than the last one.
+  // A reset may set the summary's leader epoch to 0, but the coordinator still fences older leaders than the last one.
   // A read with a higher epoch than the last reader's would be stored, so the epochs are tried one by one.
   for (let epoch = Math.max(0, summary.leaderEpoch); ; epoch++) {
     const next = log.epochs.find(entry => entry.epoch > epoch);
@@ -118,9 +117,14 @@ async function readAsFormerLeader(source: ShareStateSource): Promise<FormerState
       return {
         stored: succeeded(result),
         epochEndOffset: next.startOffset,
-        mayBeReset: summary.leaderEpoch <= 0,
+        lossOffset: lossOffsetAfter(epoch, log),
       };
   }
+}
+
+function lossOffsetAfter(formerEpoch: number, { lossEpochs, epochs }: ShareLog): Offset | undefined {
+  const lossEpoch = lossEpochs.find(epoch => epoch > formerEpoch);
+  return lossEpoch === undefined ? undefined : epochs.find(({ epoch }) => epoch >= lossEpoch)?.startOffset;
 }
 
 function readState(source: ShareStateSource, leaderEpoch: () => number) {

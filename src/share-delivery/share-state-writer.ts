@@ -79,6 +79,9 @@ export class ShareStateWriter {
     // A read with a newer leader epoch would fence a write that is in flight.
     const { start, end, leaderEpoch } = this.confirmed;
     const stored = await this.read(leaderEpoch);
+    // A reset stores the current leader epoch. So does the read that precedes this leader's first write in that epoch.
+    if (stored?.errorCode === Errors.FENCED_LEADER_EPOCH)
+      return !this.isWriting && leaderEpoch === this.confirmed.leaderEpoch;
     // INVALID_REQUEST: the coordinator has no state of the partition.
     if (stored?.errorCode !== Errors.NONE) return stored?.errorCode === Errors.INVALID_REQUEST;
     const { startOffset, stateBatches } = stored;

@@ -78,12 +78,14 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareRecord> {
     if (stateEpoch < 0) return NEGATIVE_EPOCH;
     const state = this.stateOf(key);
     if (state !== undefined && stateEpoch < state.highestStateEpoch) return refuse(Errors.FENCED_STATE_EPOCH);
-    if (!this.isKnown(key)) return refuse(Errors.UNKNOWN_TOPIC_OR_PARTITION);
+    const partition = this.options.metadata().topics.partitionById(key.topicId, key.partition);
+    if (partition === undefined) return refuse(Errors.UNKNOWN_TOPIC_OR_PARTITION);
     const nowMs = this.context.runtime.clock.wallMs();
     const value = {
       snapshotEpoch: state === undefined ? 0 : state.value.snapshotEpoch + 1,
       stateEpoch,
-      leaderEpoch: 0,
+      // The epoch tells a leader whether the offset was chosen before or after a loss of records.
+      leaderEpoch: startOffset === NO_START_OFFSET ? 0 : partition.leaderEpoch,
       startOffset,
       deliveryCompleteCount: startOffset === NO_START_OFFSET ? -1 : 0,
       createTimestamp: nowMs,

@@ -67,7 +67,12 @@ export class OffsetCheckpointFile {
    * {@link CorruptCheckpointError}.
    */
   read(): Map<string, Offset> {
-    const offsets = new Map<string, Offset>();
+    return new Map(this.readEntries());
+  }
+
+  /** As {@link read}, for a file that can have several entries for a partition. */
+  readEntries(): [key: string, offset: Offset][] {
+    const entries: [string, Offset][] = [];
     for (const line of CheckpointFile.read(this.disk, this.path) ?? []) {
       const [topic, partition, text, ...rest] = line.trim().split(/\s+/);
       const offset = text === undefined ? undefined : parseInt64(text);
@@ -79,15 +84,15 @@ export class OffsetCheckpointFile {
       ) {
         throw new CorruptCheckpointError(this.path, `'${line}' is not an entry`);
       }
-      offsets.set(topicPartitionKey({ topic, partition: Number(partition) }), offset);
+      entries.push([topicPartitionKey({ topic, partition: Number(partition) }), offset]);
     }
-    this.keys = new Set(offsets.keys());
-    return offsets;
+    this.keys = new Set(entries.map(([key]) => key));
+    return entries;
   }
 
   /** Adds this entry to every later write. For a partition whose log is not loaded. */
   keep(entry: PartitionOffset): void {
-    this.kept.set(topicPartitionKey(entry.topicPartition), entry);
+    this.kept.set(`${topicPartitionKey(entry.topicPartition)} ${entry.offset}`, entry);
   }
 
   /** Whether the file had any entry when it was last read or written. */

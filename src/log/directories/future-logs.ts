@@ -181,5 +181,6 @@ function takeOver(log: UnifiedLog, from: UnifiedLog): void {
   }
   log.producerState.takeOver(from.producerState);
   log.cleanerCheckpoint = from.cleanerCheckpoint;
+  log.lossEpochs = from.lossEpochs;
   log.updateHighWatermark(from.highWatermark);
 }

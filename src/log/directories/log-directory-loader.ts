@@ -34,6 +34,7 @@ export async function loadLogDirectory(
   await directory.removeCleanShutdownMarker();
   const offsets = directory.readOffsets();
   const { recoveryPoints, logStartOffsets, highWatermarks, cleanerOffsets } = offsets;
+  const lossEpochs = directory.readLossEpochs();
   const unsynced: UnifiedLog[] = [];
   let loaded = 0;
   for (const entry of disk.readDirectorySync(directory.path)) {
@@ -69,13 +70,15 @@ export async function loadLogDirectory(
     };
     const content = await loadIfSupported(environment, options, found);
     if (content === undefined) {
-      directory.preserve(topicPartition, offsets);
+      directory.preserve(topicPartition, offsets, lossEpochs.get(key) ?? []);
       continue;
     }
     const log = new UnifiedLog(environment, directory.state, content);
     log.checkpointedRecoveryPoint = options.recoveryPoint;
     log.checkpointedStartOffset = logStartOffsets.get(key);
     log.updateHighWatermark(highWatermarks.get(key) ?? 0);
+    log.lacksCommittedRecords = (highWatermarks.get(key) ?? 0) > log.logEndOffset;
+    for (const epoch of lossEpochs.get(key) ?? []) log.noteLoss(epoch);
     log.isHighWatermarkExact =
       kind === 'current' && directory.exactHighWatermarks.get(key) === log.highWatermark;
     const cleanedUpTo = cleanerOffsets.get(key);

@@ -11,13 +11,14 @@ import {
   HIGH_WATERMARK_CHECKPOINT,
   LOCK_FILE,
   LOG_START_OFFSET_CHECKPOINT,
+  LOSS_EPOCH_CHECKPOINT,
   RECOVERY_POINT_CHECKPOINT,
 } from '../log-file-names.ts';
 import { ReplacedFile } from '../disk/replaced-file.ts';
 import { type TopicPartition, topicPartitionKey } from '../topic-partition.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 
-/** The entries of the four checkpoints of a log directory, by {@link topicPartitionKey}. */
+/** The entries of the four offset checkpoints of a log directory, by {@link topicPartitionKey}. */
 export interface CheckpointedOffsets {
   readonly recoveryPoints: ReadonlyMap<string, Offset>;
   readonly logStartOffsets: ReadonlyMap<string, Offset>;
@@ -51,6 +52,7 @@ export class LogDirectory {
   private readonly logStartOffsets: OffsetCheckpointFile;
   private readonly highWatermarks: OffsetCheckpointFile;
   private readonly cleanerOffsets: OffsetCheckpointFile;
+  private readonly lossEpochs: OffsetCheckpointFile;
   private lock: DiskLock | undefined;
   private hasUnrecoveredLog = false;
 
@@ -71,6 +73,7 @@ export class LogDirectory {
     this.logStartOffsets = new OffsetCheckpointFile(disk, `${path}/${LOG_START_OFFSET_CHECKPOINT}`);
     this.highWatermarks = new OffsetCheckpointFile(disk, `${path}/${HIGH_WATERMARK_CHECKPOINT}`);
     this.cleanerOffsets = new OffsetCheckpointFile(disk, `${path}/${CLEANER_OFFSET_CHECKPOINT}`);
+    this.lossEpochs = new OffsetCheckpointFile(disk, `${path}/${LOSS_EPOCH_CHECKPOINT}`);
   }
 
   get isLocked(): boolean {
@@ -131,11 +134,28 @@ export class LogDirectory {
     };
   }
 
+  /** Returns `UnifiedLog.lossEpochs` by {@link topicPartitionKey}. A file that cannot be read counts as empty. */
+  readLossEpochs(): Map<string, number[]> {
+    const epochs = new Map<string, number[]>();
+    try {
+      for (const [key, epoch] of this.lossEpochs.readEntries())
+        epochs.set(key, [...(epochs.get(key) ?? []), Number(epoch)]);
+    } catch (error) {
+      this.logger.warn('a checkpoint is corrupt and is treated as empty', { reason: String(error) });
+    }
+    return epochs;
+  }
+
   /**
    * Preserves the state of a partition whose log is not loaded, for a later process that can load it: its entries in
-   * `offsets` stay in the checkpoints, and a recovery that it needs stays due.
+   * `offsets` and its `lossEpochs` stay in the checkpoints, and a recovery that it needs stays due.
    */
-  preserve(topicPartition: TopicPartition, offsets: CheckpointedOffsets): void {
+  preserve(
+    topicPartition: TopicPartition,
+    offsets: CheckpointedOffsets,
+    lossEpochs: readonly number[],
+  ): void {
+    for (const offset of lossEpochs) this.lossEpochs.keep({ topicPartition, offset });
     if (!this.hadCleanShutdown) this.hasUnrecoveredLog = true;
     for (const kind of Object.keys(offsets) as (keyof CheckpointedOffsets)[]) {
       const offset = offsets[kind].get(topicPartitionKey(topicPartition));
@@ -178,9 +198,19 @@ export class LogDirectory {
     });
   }
 
-  writeHighWatermarks(logsNow: () => readonly UnifiedLog[]): Promise<void> {
-    return this.highWatermarks.write(() =>
-      logsNow().map(log => ({ topicPartition: log.topicPartition, offset: log.highWatermark })),
+  /** Also writes the loss epochs, if there are any. */
+  async writeHighWatermarks(logsNow: () => readonly UnifiedLog[]): Promise<void> {
+    const offsetsNow = (): PartitionOffset[] =>
+      logsNow().map(log => ({ topicPartition: log.topicPartition, offset: log.highWatermark }));
+    await Promise.all([this.highWatermarks.write(offsetsNow), this.writeLossEpochs(logsNow)]);
+  }
+
+  private async writeLossEpochs(logsNow: () => readonly UnifiedLog[]): Promise<void> {
+    if (!this.lossEpochs.isWritten && logsNow().every(log => log.lossEpochs.length === 0)) return;
+    await this.lossEpochs.write(() =>
+      logsNow().flatMap(({ topicPartition, lossEpochs }) =>
+        lossEpochs.map((offset: number) => ({ topicPartition, offset })),
+      ),
     );
   }
 
@@ -207,9 +237,8 @@ export class LogDirectory {
 
   /** Whether any checkpoint file has an entry for the partition. */
   checkpointsName(topicPartition: TopicPartition): boolean {
-    return [this.recoveryPoints, this.logStartOffsets, this.highWatermarks, this.cleanerOffsets].some(file =>
-      file.names(topicPartition),
-    );
+    const files = [this.recoveryPoints, this.logStartOffsets, this.highWatermarks, this.cleanerOffsets];
+    return [...files, this.lossEpochs].some(file => file.names(topicPartition));
   }
 
   /**

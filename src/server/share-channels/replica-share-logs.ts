@@ -50,6 +50,10 @@ class ReplicaShareLog implements ShareLog, PartitionWatcher {
     return this.partition.leaderLog().epochEntries;
   }
 
+  get lossEpochs(): ShareLog['lossEpochs'] {
+    return this.partition.leaderLog().lossEpochs;
+  }
+
   endOffset(isolation: FetchIsolation): Offset {
     const log = this.partition.leaderLog();
     if (isolation === 'logEnd') return log.logEndOffset;

@@ -44,6 +44,7 @@ export class TestLog implements ShareLogs {
   endOffset = 0;
   /** The start offset of each leader epoch. */
   epochs = [{ epoch: 3, startOffset: 0 }];
+  readonly lossEpochs: number[] = [];
   /** The error of reads. */
   failure: KafkaError | undefined;
   /** The end for readers of committed transactions; `undefined`: all. */
@@ -88,6 +89,7 @@ export class TestLog implements ShareLogs {
   loseFrom(offset: number): void {
     this.batches.splice(this.batches.findIndex(batch => batch.lastOffset >= offset));
     this.endOffset = offset;
+    this.lossEpochs.push(this.leaderEpoch! + 2);
     this.elect();
   }
 
@@ -124,6 +126,7 @@ export class TestLog implements ShareLogs {
       get epochs() {
         return log.epochs;
       },
+      lossEpochs: log.lossEpochs,
       endOffset: isolation =>
         isolation === 'txnCommitted' ? (log.lastStableOffset ?? log.endOffset) : log.endOffset,
       read(offset, maxBytes, isolation) {

@@ -85,6 +85,43 @@ describe('a stored state that covers lost records', () => {
     expect(await ann.fetch()).toEqual(['7:h']);
   });
 
+  it('does not skip records after a reset that the loss has overtaken', async () => {
+    await unload(ann);
+    await reset(6, 1);
+    world.log.loseFrom(5);
+    for (const value of 'xy') world.log.append([value]);
+    expect(await ann.fetch()).toEqual(['5:x', '6:y']);
+  });
+
+  it('goes back to the first of two losses', async () => {
+    await ann.acknowledge(ACCEPT, 0, 5);
+    await unload(ann);
+    world.log.loseFrom(5);
+    for (const value of 'xyz') world.log.append([value]);
+    world.log.loseFrom(7);
+    expect(await ann.fetch()).toEqual(['5:x', '6:y']);
+  });
+
+  describe('whose leader did not read it again in its next epoch', () => {
+    beforeEach(async () => {
+      await ann.acknowledge(ACCEPT, 0, 5);
+      await unload(ann);
+      world.log.epochs.push({ epoch: ++world.log.leaderEpoch!, startOffset: 2 });
+    });
+
+    it('is not suspected after a clean election', async () => {
+      world.log.elect();
+      world.log.append(['g']);
+      expect(await ann.fetch()).toEqual(['6:g']);
+    });
+
+    it('goes back no further than the loss', async () => {
+      world.log.loseFrom(5);
+      for (const value of 'xy') world.log.append([value]);
+      expect(await ann.fetch()).toEqual(['5:x', '6:y']);
+    });
+  });
+
   describe('after two elections before the first load', () => {
     /** The first election loses the records from offset 2 on. Each new leader appends one record. */
     function electTwice(): void {
@@ -188,6 +225,14 @@ describe('a reset takes effect while a session keeps the partition in memory', (
     await reset(1, stateEpoch);
     expect(await ben.fetch()).toEqual(['1:b']);
     await ben.acknowledge(ACCEPT, 1);
+  });
+
+  it('when it has stored a later epoch of the same leader', async () => {
+    const partitions = [{ partition: 0, leaderEpoch: ++world.log.leaderEpoch! }];
+    world.log.tell('role');
+    await reset(1, 1);
+    await world.persister.read({ groupId: GROUP, topics: [{ topicId: TOPIC_ID, partitions }] });
+    expect(await ben.fetch()).toEqual(['1:b']);
   });
 
   it('back to the stored start offset, in the same state epoch', async () => {

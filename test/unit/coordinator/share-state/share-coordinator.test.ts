@@ -204,3 +204,12 @@ test.each(['read', 'readSummary'] as const)('a coordinator that has been replace
   h.partitions.confirm = () => Promise.reject(new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER));
   expect(await h.ask(api, { leaderEpoch: 0 })).toEqual({ error: 'NOT_COORDINATOR' });
 });
+
+test('a reset stores the current leader epoch of the partition, also for the next coordinator', async () => {
+  const h = await ShareHarness.started();
+  h.metadata = imageWith(1, 7);
+  await h.ask('initialize', { stateEpoch: 1, startOffset: 5 });
+  await h.clock.pass(h.config.pruneIntervalMs);
+  await h.failOver();
+  expect(await h.ask('readSummary')).toMatchObject({ leaderEpoch: 7, startOffset: 5 });
+});

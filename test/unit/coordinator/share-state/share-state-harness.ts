@@ -20,8 +20,8 @@ import { MemoryPartitions } from '../memory-partition.ts';
 export const TOPIC_ID = 'dHR0dHR0dHR0dHR0dHR0dA';
 
 /** A topic `t` with partitions from 0 on. */
-export function imageWith(partitions: number): MetadataImage {
-  const ids = Array.from({ length: partitions }, (_, id) => partition(TOPIC_ID, id));
+export function imageWith(partitions: number, leaderEpoch = 0): MetadataImage {
+  const ids = Array.from({ length: partitions }, (_, id) => partition(TOPIC_ID, id, { leaderEpoch }));
   return imageOf(broker(1), ...(partitions === 0 ? [] : [topic('t', TOPIC_ID), ...ids]));
 }
 

@@ -44,7 +44,13 @@ export function topic(name: string, topicId: Uuid): MetadataRecord {
 export function partition(
   topicId: Uuid,
   partitionId: number,
-  options: { replicas?: number[]; isr?: number[]; leader?: number; directories?: Uuid[] } = {},
+  options: {
+    replicas?: number[];
+    isr?: number[];
+    leader?: number;
+    leaderEpoch?: number;
+    directories?: Uuid[];
+  } = {},
 ): MetadataRecord {
   const replicas = options.replicas ?? [1];
   return metadataRecord('PartitionRecord', {
@@ -56,7 +62,7 @@ export function partition(
     addingReplicas: [],
     leader: options.leader ?? replicas[0]!,
     leaderRecoveryState: 0,
-    leaderEpoch: 5,
+    leaderEpoch: options.leaderEpoch ?? 5,
     partitionEpoch: 6,
     directories: options.directories ?? [],
     eligibleLeaderReplicas: null,
