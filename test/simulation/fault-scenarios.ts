@@ -6,9 +6,14 @@ import { batchesIn } from './disk-batches.ts';
 import type { SimConnection } from './sim-connection.ts';
 import type { ClusterNode } from './sim-node.ts';
 import type { SimRandom } from './sim-random.ts';
-import { beginLateMarker } from './late-marker.ts';
+import { beginBusyDisk } from './busy-disk.ts';
+import { beginCrowd } from './crowd.ts';
+import { beginAbandonedMarker, beginLateMarker } from './late-marker.ts';
+import { beginLateRequest } from './late-request.ts';
+import { beginRewrittenLog } from './rewritten-log.ts';
 import { PATIENCE_MS, ScenarioSteps } from './scenario-steps.ts';
 import { beginStartWithoutQuorum } from './start-without-quorum.ts';
+import { beginUnheardCoordinator } from './unheard-coordinator.ts';
 import type { World } from './world.ts';
 import type { ScenarioKind } from './world-options.ts';
 
@@ -412,6 +417,30 @@ export class FaultScenarios {
 
   private lateMarker(steps: ScenarioSteps): number | undefined {
     return beginLateMarker(this.world, this.random, steps);
+  }
+
+  private abandonedMarker(steps: ScenarioSteps): number | undefined {
+    return beginAbandonedMarker(this.world, this.random, steps);
+  }
+
+  private lateRequest(steps: ScenarioSteps): number | undefined {
+    return beginLateRequest(this.world, this.random, steps);
+  }
+
+  private busyDisk(steps: ScenarioSteps): number | undefined {
+    return beginBusyDisk(this.world, this.random, steps);
+  }
+
+  private crowd(steps: ScenarioSteps): number | undefined {
+    return beginCrowd(this.world, this.random, steps);
+  }
+
+  private unheardCoordinator(steps: ScenarioSteps): number | undefined {
+    return beginUnheardCoordinator(this.world, this.random, steps);
+  }
+
+  private rewrittenLog(steps: ScenarioSteps): number | undefined {
+    return beginRewrittenLog(this.world, this.random, steps);
   }
 
   private startWithoutQuorum(steps: ScenarioSteps): number | undefined {

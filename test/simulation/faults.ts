@@ -52,7 +52,9 @@ export class Faults {
     const delayMs = -Math.log(1 - random.next()) * world.options.faultIntervalMs;
     world.scheduler.after(delayMs, 'fault', () => {
       if (this.isOver) return;
-      if (this.active.size < world.options.faultsMax) this.begin(this.pickKind());
+      // That scenario is long, and needs processes that live through all of it.
+      const isAlone = [...this.active].some(({ kind }) => kind === 'rewrittenLog');
+      if (!isAlone && this.active.size < world.options.faultsMax) this.begin(this.pickKind());
       this.next();
     });
   }
@@ -60,6 +62,14 @@ export class Faults {
   /** Half the time a scenario, or what seldom can be done: they are fewer, and reach what other faults seldom do. */
   private pickKind(): FaultKind {
     const { random, kinds, favourites } = this;
+    const { theme } = this.world.options;
+    const isDue = theme !== undefined && ![...this.active].some(({ kind }) => kind === theme);
+    if (
+      isDue &&
+      kinds.includes(theme) &&
+      random.chance(this.world.reached.has(`fault ${theme}`) ? 0.35 : 0.7)
+    )
+      return theme;
     if (favourites.length > 0 && random.chance(0.4)) return random.pick(favourites);
     const isScenario = random.chance(0.5);
     const rare: readonly string[] = ['rot', ...SCENARIOS];

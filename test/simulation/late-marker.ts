@@ -1,11 +1,11 @@
-import { ByteReader } from '../../src/base/byte-reader.ts';
-import type { ProducerId } from '../../src/base/int64.ts';
+import type { Offset, ProducerId } from '../../src/base/int64.ts';
+import type { TopicPartition } from '../../src/log/topic-partition.ts';
 import { InternalTopic } from '../../src/metadata/topic-name.ts';
-import { codecOf } from '../../src/protocol/codec.ts';
 import { WriteTxnMarkersRequest } from '../../src/protocol/messages/27-write-txn-markers.ts';
-import { RequestHeader } from '../../src/protocol/records/data.ts';
-import { inVersions } from '../../src/protocol/schema.ts';
 import type { ProducerStateEntry } from '../../src/log/producers/producer-state-entry.ts';
+import { TRANSACTIONAL_TOPIC } from './checkers/transactions.ts';
+import { moveLeader, moveLeadersFrom, successorOf } from './move-leader.ts';
+import { bodyOf, requestsInFlight } from './requests-in-flight.ts';
 import { PATIENCE_MS, type ScenarioSteps } from './scenario-steps.ts';
 import type { SimConnection } from './sim-connection.ts';
 import type { ClusterNode } from './sim-node.ts';
@@ -16,16 +16,17 @@ import type { World } from './world.ts';
 const MOVE_MS = 9_000;
 /** From then on, until the producer's next transaction has begun there. */
 const NEXT_MS = 1_500;
+const MARKED_TOPICS: readonly string[] = [TRANSACTIONAL_TOPIC, InternalTopic.CONSUMER_OFFSETS];
 
 /** A marker on its way from a coordinator to the leader of a partition. */
 interface SentMarker {
   readonly connection: SimConnection;
   readonly coordinator: ClusterNode;
   readonly leader: ClusterNode;
-  readonly topic: string;
-  readonly index: number;
+  readonly where: TopicPartition;
   readonly producerId: ProducerId;
   readonly coordinatorEpoch: number;
+  readonly transactionVersion: number;
 }
 
 /**
@@ -35,7 +36,7 @@ interface SentMarker {
 export function beginLateMarker(world: World, random: SimRandom, steps: ScenarioSteps): number | undefined {
   if (!hasCoordinator(world)) return undefined;
   steps.soon(() => {
-    const marker = markerOnItsWay(world);
+    const [marker] = markersInFlight(world);
     if (marker === undefined) return false;
     holdMarker(world, random, steps, marker);
     return true;
@@ -53,48 +54,95 @@ function hasCoordinator({ nodes }: World): boolean {
   });
 }
 
-function markerOnItsWay(world: World): SentMarker | undefined {
-  for (const connection of world.network.connections) {
-    const { client, server } = connection;
-    if (client.state !== 'open' || server.state !== 'open' || client.outgoing.queuedBytes === 0) continue;
-    const coordinator = world.nodes.find(({ process }) => process === client.process);
-    const leader = world.nodes.find(({ process }) => process === server.process);
-    if (coordinator === undefined || leader === undefined) continue;
-    for (const piece of client.outgoing.pieces) {
-      const [marker] = requestIn(piece)?.markers ?? [];
-      const [topic] = marker?.topics ?? [];
-      if (marker === undefined || topic === undefined) continue;
-      const { producerId, coordinatorEpoch } = marker;
-      const where = { topic: topic.name, index: topic.partitionIndexes[0]! };
-      return { connection, coordinator, leader, ...where, producerId, coordinatorEpoch };
-    }
+/** The first marker of each request that is on its way. */
+function* markersInFlight(world: World): Generator<SentMarker, void, undefined> {
+  for (const request of requestsInFlight(world)) {
+    const [marker] = bodyOf(request, WriteTxnMarkersRequest)?.markers ?? [];
+    const [topic] = marker?.topics ?? [];
+    if (marker === undefined || topic === undefined) continue;
+    const { connection, sender: coordinator, receiver: leader } = request;
+    const { producerId, coordinatorEpoch, transactionVersion } = marker;
+    const where = { topic: topic.name, partition: topic.partitionIndexes[0]! };
+    yield { connection, coordinator, leader, where, producerId, coordinatorEpoch, transactionVersion };
   }
-  return undefined;
 }
 
-/** The request that `piece` is, if it is one, as a whole. */
-function requestIn(piece: Buffer): WriteTxnMarkersRequest | undefined {
-  const isWhole = piece.length > 8 && piece.readInt32BE(0) === piece.length - 4;
-  if (!isWhole || piece.readInt16BE(4) !== WriteTxnMarkersRequest.apiKey) return undefined;
-  const version = piece.readInt16BE(6);
-  const reader = new ByteReader(piece, 4);
-  codecOf(RequestHeader, inVersions(WriteTxnMarkersRequest.flexible, version) ? 2 : 1).decode(reader);
-  return codecOf(WriteTxnMarkersRequest, version).decode(reader);
+/** The state of the marker's producer on `node`; `undefined` unless `node` leads the marker's partition. */
+function producerOn(
+  { server }: ClusterNode,
+  { where, producerId }: SentMarker,
+): ProducerStateEntry | undefined {
+  const partition = server?.services?.replicaManager.partition(where.topic, where.partition);
+  return partition?.isLeader === true ? partition.log?.activeProducers.get(producerId) : undefined;
+}
+
+/**
+ * A marker of the old protocol is on its way for long, and its coordinator gives it up and sends it again. It arrives
+ * when a later transaction with the same producer epoch is open. Returns the time that this takes at most, in ms.
+ */
+export function beginAbandonedMarker(
+  world: World,
+  random: SimRandom,
+  steps: ScenarioSteps,
+): number | undefined {
+  if (!hasCoordinator(world)) return undefined;
+  steps.soon(() => {
+    for (const marker of markersInFlight(world)) {
+      const firstOffset = producerOn(marker.leader, marker)?.currentTxnFirstOffset;
+      if (marker.transactionVersion >= 2 || firstOffset === undefined) continue;
+      abandonMarker(world, random, steps, marker, firstOffset);
+      return true;
+    }
+    return false;
+  });
+  return PATIENCE_MS + MOVE_MS;
+}
+
+/** The coordinator gives up because the partition has another leader for a while, or because it sees a reset. */
+function abandonMarker(
+  world: World,
+  random: SimRandom,
+  steps: ScenarioSteps,
+  marker: SentMarker,
+  firstOffset: Offset,
+): void {
+  const { connection, coordinator, leader, where } = marker;
+  const successor = random.chance(0.6) ? successorOf(world, leader, where) : undefined;
+  const release = steps.holdAll([connection], successor === undefined ? 'late' : 'held')!;
+  const route = `from ${coordinator.process.name} to ${leader.process.name}`;
+  const why = successor === undefined ? 'a reset' : `a reign of ${successor.process.name}`;
+  world.note(`a marker for ${where.topic}-${where.partition} ${route} will arrive after ${why}`);
+  const whenNextIsOpen = (node: ClusterNode, then: () => void): void =>
+    steps.when(() => {
+      if ((producerOn(node, marker)?.currentTxnFirstOffset ?? -1) <= firstOffset) return false;
+      then();
+      return true;
+    });
+  whenNextIsOpen(leader, () => {
+    world.note('the marker arrives');
+    world.sometimes(
+      `an abandoned marker arrived in ${successor === undefined ? 'the same' : 'a later'} reign`,
+    );
+    release();
+    connection.client.outgoing.release();
+    steps.later(100, () => steps.finish());
+  });
+  if (successor === undefined) return;
+  // All markers for the leader wait behind the held one, and the producer with them.
+  moveLeadersFrom(world, steps, leader, ({ topic }) => MARKED_TOPICS.includes(topic));
+  whenNextIsOpen(successor, () => moveLeader(world, steps, where, leader));
 }
 
 function holdMarker(world: World, random: SimRandom, steps: ScenarioSteps, marker: SentMarker): void {
-  const { connection, coordinator, leader, topic, index, producerId, coordinatorEpoch } = marker;
+  const { connection, coordinator, leader, where, coordinatorEpoch } = marker;
   const release = steps.holdAll([connection], 'late');
   if (release === undefined) return;
   const how = replaceCoordinator(world, random, steps, marker);
   const names = [coordinator, leader].map(({ process }) => process.name);
   world.note(
-    `a marker for ${topic}-${index} from ${names[0]} to ${names[1]} will arrive late: ${names[0]} is to ${how}`,
+    `a marker for ${where.topic}-${where.partition} from ${names[0]} to ${names[1]} will arrive late: ${names[0]} is to ${how}`,
   );
-  const state = (): ProducerStateEntry | undefined => {
-    const partition = leader.server?.services?.replicaManager.partition(topic, index);
-    return partition?.isLeader === true ? partition.log?.activeProducers.get(producerId) : undefined;
-  };
+  const state = (): ProducerStateEntry | undefined => producerOn(leader, marker);
   const letGo = (): void => {
     world.sometimes('a marker of a replaced coordinator arrived');
     steps.unblock();

@@ -91,7 +91,8 @@ describe('the options of seeds', () => {
     }
     for (const fault of FAULTS) {
       expect(counts.get(fault) ?? 0).toBeGreaterThan(seeds / 2);
-      expect(counts.get(fault) ?? 0).toBeLessThan(seeds * 0.8);
+      // Two thirds of the seeds draw a kind, and 40% of the others have `lateMarker` as a favourite.
+      expect(counts.get(fault) ?? 0).toBeLessThan(seeds * 0.87);
     }
   });
 

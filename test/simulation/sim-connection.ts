@@ -1,4 +1,4 @@
-import type { Socket, SocketHandlers } from '../../src/runtime/runtime.ts';
+import type { FileRange, Socket, SocketHandlers } from '../../src/runtime/runtime.ts';
 import type { SimNetwork } from './sim-network.ts';
 import type { SimProcess } from './sim-process.ts';
 
@@ -25,6 +25,8 @@ interface Segment {
 const TURN_MS = 0.02;
 /** What memory that was read once must not be taken for. */
 const POISON = 0xdd;
+/** The bytes of a range that go through memory if the system takes no pages, as in `FileSendingSocket`. */
+const PIECE_BYTES = 64 * 1024;
 
 function resetError(): Error {
   return Object.assign(new Error('ECONNRESET: the connection was reset'), { code: 'ECONNRESET' });
@@ -229,6 +231,8 @@ export class SimSocket implements Socket {
   readonly localPort: number;
   state: 'open' | 'ended' | 'closed' | 'gone' = 'open';
   isPaused = false;
+  /** Of a server's end: its process has taken it from the system's queue. */
+  isAccepted = false;
   /** Something came while the machine was off. */
   isKnockedAt = false;
   outgoing!: Pipe;
@@ -238,6 +242,11 @@ export class SimSocket implements Socket {
   private needsDrain = false;
   private closeReported = false;
   private finSeen = false;
+  /** What waits behind a range of a file, with that range first. */
+  private readonly parts: (Buffer | FileRange | (() => void))[] = [];
+  private partBytes = 0;
+  private sentOfRange = 0;
+  private isReadingPiece = false;
 
   constructor(connection: SimConnection, { process, incarnation, port }: EndOptions) {
     this.connection = connection;
@@ -272,16 +281,94 @@ export class SimSocket implements Socket {
   }
 
   get bufferedBytes(): number {
-    return this.isClosed ? 0 : this.outgoing.bufferedBytes;
+    return this.isClosed ? 0 : this.outgoing.bufferedBytes + this.partBytes;
+  }
+
+  /** What the system would take now. */
+  get roomBytes(): number {
+    return Math.max(0, this.connection.network.options.systemBufferBytes - this.outgoing.queuedBytes);
   }
 
   write(chunks: readonly Uint8Array[], onWritten?: () => void): void {
     if (this.state !== 'open' || !this.isMine) return;
+    if (this.parts.length > 0) {
+      this.writeWithFiles(chunks, onWritten);
+      return;
+    }
     const bytes = Buffer.concat(chunks);
     onWritten?.();
     if (bytes.length === 0) return;
     this.outgoing.send(bytes);
     if (this.outgoing.bufferedBytes > 0) this.needsDrain = true;
+  }
+
+  writeWithFiles(chunks: readonly (Uint8Array | FileRange)[], onWritten?: () => void): void {
+    if (this.state !== 'open' || !this.isMine) return;
+    for (const chunk of chunks) {
+      this.parts.push(chunk instanceof Uint8Array ? Buffer.from(chunk) : chunk);
+      this.partBytes += chunk.length;
+    }
+    if (onWritten !== undefined) this.parts.push(onWritten);
+    this.sendParts();
+    if (this.bufferedBytes > 0) this.needsDrain = true;
+  }
+
+  /** Takes pages of a file without a copy: the peer gets the bytes that they have when it reads. Returns their count. */
+  sendPages(pages: readonly Buffer[]): number {
+    const bytes = pages.reduce((sum, page) => sum + page.length, 0);
+    for (const page of pages) this.outgoing.send(page);
+    this.connection.network.sentPageBytes += bytes;
+    return bytes;
+  }
+
+  private sendParts(): void {
+    const { parts, outgoing } = this;
+    const { network } = this.connection;
+    while (
+      parts.length > 0 &&
+      this.state === 'open' &&
+      !this.isReadingPiece &&
+      outgoing.bufferedBytes === 0
+    ) {
+      const part = parts[0]!;
+      if (typeof part === 'function') {
+        parts.shift();
+        part();
+      } else if (part instanceof Uint8Array) {
+        parts.shift();
+        this.partBytes -= part.length;
+        if (part.length > 0) outgoing.send(part);
+      } else {
+        network.sendingSocket = this;
+        const count = part.send(this.localPort, this.sentOfRange);
+        if (count > 0) this.advance(part, count);
+        else void this.sendPiece(part);
+      }
+    }
+  }
+
+  private async sendPiece(range: FileRange): Promise<void> {
+    const piece = Buffer.alloc(Math.min(PIECE_BYTES, range.length - this.sentOfRange));
+    this.isReadingPiece = true;
+    try {
+      await range.read(piece, this.sentOfRange);
+    } catch (error) {
+      if (!this.isClosed && this.isMine) this.close(error as Error);
+      return;
+    }
+    this.isReadingPiece = false;
+    if (this.state !== 'open') return;
+    this.advance(range, piece.length);
+    this.outgoing.send(piece);
+    this.readByPeer();
+  }
+
+  private advance(range: FileRange, count: number): void {
+    this.partBytes -= count;
+    this.sentOfRange += count;
+    if (this.sentOfRange < range.length) return;
+    this.sentOfRange = 0;
+    this.parts.shift();
   }
 
   pause(): void {
@@ -295,6 +382,13 @@ export class SimSocket implements Socket {
 
   end(): void {
     if (this.state !== 'open' || !this.isMine) return;
+    if (this.parts.length > 0) {
+      this.parts.push(() => {
+        this.parts.length = 0;
+        this.end();
+      });
+      return;
+    }
     this.state = 'ended';
     this.outgoing.finish('fin');
     this.closeIfFinished();
@@ -383,6 +477,14 @@ export class SimSocket implements Socket {
   /** The peer has read something. */
   readByPeer(): void {
     if (this.outgoing.bufferedBytes > 0) return;
+    if (this.parts.length > 0 && this.state === 'open') {
+      if (this.isReadingPiece) return;
+      this.process.schedule(this.incarnation, TURN_MS, `${this.connection.id} has room`, () => {
+        this.sendParts();
+        if (this.parts.length === 0) this.readByPeer();
+      });
+      return;
+    }
     if (this.needsDrain && this.state === 'open') {
       this.needsDrain = false;
       this.process.schedule(this.incarnation, TURN_MS, `${this.connection.id} drained`, () => {

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Disk } from '../../src/runtime/runtime.ts';
+import { descriptorLimit } from '../../src/server/network/descriptor-limit.ts';
 import { SimDisk } from './sim-disk.ts';
 import { SimNetwork } from './sim-network.ts';
 import { SimProcess } from './sim-process.ts';
@@ -207,5 +208,33 @@ describe('a bad disk', () => {
     expect(isSynced).toBe(true);
     fixture.losePower(true);
     expect(fixture.disk.contentOf('/d/file').toString()).toBe('first');
+  });
+});
+
+describe('pages that were given to a socket', () => {
+  test('change with the file, unless a truncation has taken them out of the cache', () => {
+    const file = new Fixture(1).disk.storage.openSync('/a', 'create');
+    file.writeSync([Buffer.alloc(8_192, 'o')], 0);
+    const pages = file.pages(4_094, 4);
+    const seen = (): string => Buffer.concat(pages).toString('latin1');
+    file.writeSync([Buffer.from('w')], 4_097);
+    expect(seen()).toBe('ooow');
+    file.truncateSync(4_095);
+    expect(seen()).toBe('o\0ow');
+    file.writeSync([Buffer.from('nnn')], 4_095);
+    expect(seen()).toBe('onow');
+  });
+});
+
+describe('a limit of descriptors', () => {
+  test('is told as Linux tells it, and counts files and sockets together', () => {
+    const { process, mounted } = new Fixture(1);
+    process.descriptorLimit = 22;
+    expect(descriptorLimit(mounted)).toBe(22);
+    const file = mounted.openSync('/a', 'create');
+    process.network.listen({ process, incarnation: process.incarnation, onConnection() {} }, 9092);
+    expect(() => mounted.openSync('/b', 'create')).toThrow('EMFILE');
+    file.closeSync();
+    expect(mounted.openSync('/b', 'create').path).toBe('/b');
   });
 });

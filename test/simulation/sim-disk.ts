@@ -22,6 +22,8 @@ const CHANGES: ReadonlySet<DiskOperation> = new Set<DiskOperation>([
   'replace',
 ]);
 
+const LIMITS_FILE = '/proc/self/limits';
+
 /** How the disk of a node misbehaves from now on. Everything is off at first. */
 export interface DiskFaults {
   /** So many more bytes can be written, then ENOSPC, in the middle of a write if it comes so. */
@@ -36,6 +38,8 @@ export interface DiskFaults {
   slowMs: number;
   /** Only what is under this path is slow; undefined: everything. */
   slowPath: string | undefined;
+  /** Each write to a file whose path matches takes `ms`, on the loop or off it. */
+  slowWrites: { readonly path: RegExp; readonly ms: number } | undefined;
   /** The process dies before the operation that changes something of this number from now on. */
   crashAfterChanges: number;
 }
@@ -50,10 +54,13 @@ export class SimDisk {
     failingSyncs: 0,
     slowMs: 0,
     slowPath: undefined,
+    slowWrites: undefined,
     crashAfterChanges: Number.POSITIVE_INFINITY,
   };
   /** Called when {@link DiskFaults.crashAfterChanges} has run down: the process dies in the middle of its turn. */
   onCrashPoint: (() => void) | undefined;
+  /** How many of {@link DiskFaults.slowWrites} have begun off the loop. */
+  slowWriteCount = 0;
   private readonly random: SimRandom;
 
   constructor(random: SimRandom, nowMs: () => number) {
@@ -74,6 +81,7 @@ export class SimDisk {
     this.faults.failingSyncs = 0;
     this.faults.slowMs = 0;
     this.faults.slowPath = undefined;
+    this.faults.slowWrites = undefined;
     this.faults.crashAfterChanges = Number.POSITIVE_INFINITY;
   }
 
@@ -170,16 +178,31 @@ export class MountedDisk implements Disk {
     return this.disk.storage;
   }
 
+  /** Throws EMFILE if the process cannot open one more file. */
+  private checkDescriptor(path: string): void {
+    const { process } = this;
+    if (!process.isCurrent(this.incarnation) || process.hasFreeDescriptor) return;
+    process.onNoDescriptor?.(path);
+    throw Object.assign(new Error(`EMFILE: too many open files, open ${path}`), { code: 'EMFILE' });
+  }
+
+  /** The content of `path` if it is Linux's list of the limits of a process that has one. */
+  private limitsAt(path: string): Buffer | undefined {
+    const limit = this.process.descriptorLimit;
+    if (path !== LIMITS_FILE || limit === undefined) return undefined;
+    return Buffer.from(`Max open files            ${limit}                 ${limit}                 files\n`);
+  }
+
   private slowMsOf(path: string): number {
     const { slowMs, slowPath } = this.disk.faults;
     return slowPath === undefined || path.startsWith(slowPath) ? slowMs : 0;
   }
 
   /** What runs off the loop: it takes effect, and `run`'s result is handed over, some time from now. */
-  later<Value>(label: string, path: string, run: () => Value): Promise<Value> {
+  later<Value>(label: string, path: string, run: () => Value, extraMs = 0): Promise<Value> {
     const { process, incarnation } = this;
     const slowMs = this.slowMsOf(path);
-    const delayMs = 0.03 + process.random.next() * (slowMs > 0 ? slowMs : 0.4);
+    const delayMs = extraMs + 0.03 + process.random.next() * (slowMs > 0 ? slowMs : 0.4);
     return new Promise((resolve, reject) => {
       process.scheduler.after(delayMs, `${process.name} disk ${label}`, () => {
         if (!process.isCurrent(incarnation)) return;
@@ -196,27 +219,35 @@ export class MountedDisk implements Disk {
   }
 
   openSync(path: string, mode: OpenMode): DiskFile {
+    this.checkDescriptor(path);
     return new MountedFile(this, this.use(path, true).openSync(path, mode));
   }
 
   open(path: string, mode: OpenMode): Promise<DiskFile> {
     const storage = this.use(path, false);
-    return this.later('open', path, () => new MountedFile(this, storage.openSync(path, mode)));
+    return this.later('open', path, () => {
+      this.checkDescriptor(path);
+      return new MountedFile(this, storage.openSync(path, mode));
+    });
   }
 
   readFileSync(path: string): Buffer {
-    return this.use(path, true).readFileSync(path);
+    this.checkDescriptor(path);
+    return this.limitsAt(path) ?? this.use(path, true).readFileSync(path);
   }
 
   replaceFileSync(path: string, content: Uint8Array): void {
+    this.checkDescriptor(path);
     this.use(path, true).replaceFileSync(path, content);
   }
 
   statSync(path: string): DiskStat | undefined {
+    if (this.limitsAt(path) !== undefined) return { isDirectory: false, size: 0, modifiedMs: 0 };
     return this.use(path, false).statSync(path);
   }
 
   readDirectorySync(path: string): DiskEntry[] {
+    this.checkDescriptor(path);
     return this.use(path, false).readDirectorySync(path);
   }
 
@@ -252,6 +283,7 @@ export class MountedDisk implements Disk {
   }
 
   syncDirectorySync(path: string): void {
+    this.checkDescriptor(path);
     this.use(path, true).syncDirectorySync(path);
   }
 
@@ -301,13 +333,37 @@ class MountedFile implements DiskFile {
     return this.mount.later('read', this.path, () => this.file.readSync(target, offset, length, position));
   }
 
+  /** The files of a slow disk count as not cached. */
+  isCached(): boolean {
+    return this.mount.disk.faults.slowMs === 0;
+  }
+
+  sendCached(socket: number, position: number, length: number): number {
+    const { network } = this.mount.process;
+    const { sendingSocket } = network;
+    if (sendingSocket?.localPort !== socket || !this.isCached()) return 0;
+    try {
+      return sendingSocket.sendPages(this.file.pages(position, Math.min(length, sendingSocket.roomBytes)));
+    } catch {
+      return 0;
+    }
+  }
+
   writeSync(chunks: readonly Uint8Array[], position: number): void {
     this.use().writeSync(chunks, position);
+    if (this.writeMs > 0) this.mount.process.stall(this.writeMs);
   }
 
   write(chunks: readonly Uint8Array[], position: number): Promise<void> {
     this.mount.use(this.path, false);
-    return this.mount.later('write', this.path, () => this.file.writeSync(chunks, position));
+    const { writeMs } = this;
+    if (writeMs > 0) this.mount.disk.slowWriteCount++;
+    return this.mount.later('write', this.path, () => this.file.writeSync(chunks, position), writeMs);
+  }
+
+  private get writeMs(): number {
+    const { slowWrites } = this.mount.disk.faults;
+    return slowWrites?.path.test(this.path) === true ? slowWrites.ms : 0;
   }
 
   truncateSync(size: number): void {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Runtime, Socket } from '../../src/runtime/runtime.ts';
+import type { FileRange, Runtime, Socket } from '../../src/runtime/runtime.ts';
 import { SimNetwork } from './sim-network.ts';
 import { SimProcess } from './sim-process.ts';
 import { SimRandom } from './sim-random.ts';
@@ -282,5 +282,35 @@ describe('connecting', () => {
     fixture.server.process.resume();
     await fixture.pass(100);
     expect(fixture.taken[0]!.bytes.toString()).toBe('hello');
+  });
+});
+
+describe('a range of a file', () => {
+  /** Sends a range between two chunks, changes its bytes at once, and gives what arrives. */
+  async function sendAndChange(systemBufferBytes: number): Promise<string> {
+    const fixture = new Fixture(1, systemBufferBytes);
+    await fixture.listen();
+    const socket = await fixture.open();
+    const bytes = Buffer.from('oooooo');
+    const range: FileRange = {
+      length: bytes.length,
+      send: (_, offset) => {
+        const sender = fixture.network.sendingSocket!;
+        return sender.sendPages([bytes.subarray(offset, offset + sender.roomBytes)]);
+      },
+      read: async (target, offset) => void bytes.copy(target, 0, offset),
+    };
+    socket.writeWithFiles!([Buffer.from('<'), range], undefined);
+    socket.write([Buffer.from('>')]);
+    socket.end();
+    bytes.fill('n');
+    await fixture.pass(1_000);
+    expect(fixture.taken[0]!.end).toBe('closed');
+    return fixture.taken[0]!.bytes.toString();
+  }
+
+  test('arrives as its pages are when the peer reads, except for what a full socket had to copy', async () => {
+    expect(await sendAndChange(100)).toBe('<nnnnnn>');
+    expect(await sendAndChange(4)).toBe('<nnnooo>');
   });
 });

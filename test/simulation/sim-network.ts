@@ -40,6 +40,10 @@ export class SimNetwork {
   sentBytes = 0;
   /** Processes that read from here: a read and its callback are one step. */
   readonly receiveBuffer = Buffer.alloc(256 * 1024);
+  /** The socket that is calling `FileRange.send`, with its port for a descriptor. */
+  sendingSocket: SimSocket | undefined;
+  /** Bytes that sockets have taken as pages of files. */
+  sentPageBytes = 0;
   private readonly processes = new Map<string, SimProcess>();
   private readonly listeners = new Map<string, Listener>();
   private readonly links = new Map<string, Link>();
@@ -136,6 +140,10 @@ export class SimNetwork {
           run();
         });
       };
+      if (!process.hasFreeDescriptor) {
+        settle(0, 'no descriptor', () => reject(networkError('EMFILE', where)));
+        return;
+      }
       const target = this.processes.get(host);
       if (target === undefined) {
         settle(1, 'lookup failed', () => reject(networkError('ENOTFOUND', host)));
@@ -189,9 +197,24 @@ export class SimNetwork {
     const { server } = connection;
     // The system takes connections for a process that is busy or paused.
     listener.process.schedule(listener.incarnation, 0, `accept ${connection.id}`, () => {
-      if (!server.isClosed) listener.onConnection(server);
+      if (server.isClosed) return;
+      // Node closes the connections that it has no descriptor for.
+      server.isAccepted = listener.process.hasFreeDescriptor;
+      if (server.isAccepted) listener.onConnection(server);
+      else server.destroy();
     });
     return connection;
+  }
+
+  /** The descriptors that the listeners and connections of a process take. */
+  socketsOf(process: SimProcess): number {
+    let count = 0;
+    for (const listener of this.listeners.values()) if (listener.process === process) count++;
+    for (const { client, server } of this.connections) {
+      if (client.process === process && !client.isClosed) count++;
+      if (server.process === process && !server.isClosed && server.isAccepted) count++;
+    }
+    return count;
   }
 
   /** The open connections between processes of which one is `host`, or all. */

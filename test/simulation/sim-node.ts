@@ -198,6 +198,10 @@ export class ClusterNode implements SimNode {
 
 function configOf(node: NodeOptions, world: WorldOptions): KafkaConfig {
   const properties = new Map(world.properties);
+  for (const [key, value] of world.nodeProperties?.get(node.id) ?? []) {
+    if (value === undefined) properties.delete(key);
+    else properties.set(key, value);
+  }
   const host = hostOfNode(node.id);
   const roles = [...(node.isBroker ? ['broker'] : []), ...(node.isController ? ['controller'] : [])];
   const listeners = [

@@ -8,6 +8,8 @@ import type { SimEvent, SimScheduler } from './sim-scheduler.ts';
 const WALL_START_MS = 1_700_000_000_000;
 /** A turn of the event loop takes this long at least, so that a loop of turns is not a loop without time. */
 const TURN_MS = 0.02;
+/** The descriptors of Node itself: the standard streams and the event loop. */
+const NODE_DESCRIPTORS = 20;
 
 export interface ProcessOptions {
   readonly name: string;
@@ -40,6 +42,10 @@ export class SimProcess {
   readonly random: SimRandom;
   /** Each callback keeps the loop busy for this long. */
   callbackMs = 0;
+  /** `ulimit -n`, for files and sockets together; undefined for no limit. */
+  descriptorLimit: number | undefined;
+  /** Called when a file cannot be opened for lack of a descriptor. */
+  onNoDescriptor: ((path: string) => void) | undefined;
   /** Counts the starts. */
   incarnation = 0;
   isAlive = false;
@@ -52,6 +58,7 @@ export class SimProcess {
   private wallOffsetMs: number;
   private readonly onUncaught: (process: SimProcess, error: unknown) => void;
   private busyUntilMs = 0;
+  private stalledUntilMs = 0;
   private inbox: (() => void)[] = [];
   private wake: SimEvent | undefined;
 
@@ -75,7 +82,7 @@ export class SimProcess {
     this.isAlive = true;
     this.isPowered = true;
     this.isPausedNow = false;
-    this.busyUntilMs = 0;
+    this.busyUntilMs = this.stalledUntilMs = 0;
     this.network.processStarted(this);
     const incarnation = ++this.incarnation;
     const random = this.random.fork(`incarnation ${incarnation}`);
@@ -116,6 +123,13 @@ export class SimProcess {
     return this.isAlive && incarnation === this.incarnation;
   }
 
+  /** Whether one more file or socket can be opened. */
+  get hasFreeDescriptor(): boolean {
+    if (this.descriptorLimit === undefined) return true;
+    const files = this.disk?.storage.openHandles ?? 0;
+    return NODE_DESCRIPTORS + files + this.network.socketsOf(this) < this.descriptorLimit;
+  }
+
   get isPaused(): boolean {
     return this.isPausedNow;
   }
@@ -132,9 +146,15 @@ export class SimProcess {
     this.arm();
   }
 
-  /** The loop does nothing else for this long from now on. */
+  /** The loop does nothing else for this long from now on. The rest of its turn sees that time on the monotonic clock. */
   stall(ms: number): void {
     this.busyUntilMs = Math.max(this.busyUntilMs, this.scheduler.nowMs) + ms;
+    this.stalledUntilMs = this.turnMs + ms;
+  }
+
+  /** The virtual time that the present turn has reached. */
+  private get turnMs(): number {
+    return Math.max(this.scheduler.nowMs, this.stalledUntilMs);
   }
 
   jumpWallClock(ms: number): void {
@@ -148,7 +168,7 @@ export class SimProcess {
 
   readonly clock: Clock = {
     wallMs: () => Math.floor(WALL_START_MS + this.wallOffsetMs + this.scheduler.nowMs * this.clockRate),
-    monotonicMs: () => this.clockBaseMs + this.scheduler.nowMs * this.clockRate,
+    monotonicMs: () => this.clockBaseMs + this.turnMs * this.clockRate,
   };
 
   /** `run` as an event of this incarnation. */
@@ -198,7 +218,7 @@ export class SimProcess {
       after: (delayMs, callback): Timer => {
         const { scheduler } = this;
         // Like Node's, timers fire at whole milliseconds of their loop: equal ones in the order they were made.
-        const dueMs = scheduler.nowMs + Math.max(delayMs, 0) / this.clockRate;
+        const dueMs = this.turnMs + Math.max(delayMs, 0) / this.clockRate;
         const atMs = Math.ceil(dueMs - this.phaseMs + 1e-6) + this.phaseMs;
         let cancelled = false;
         const event = this.schedule(incarnation, atMs - scheduler.nowMs, 'timer', () => {

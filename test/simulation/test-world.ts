@@ -39,6 +39,9 @@ export function testWorld(
     uncleanElection: false,
     lossAllowed: false,
     faults: new Set(),
+    theme: undefined,
+    descriptorLimit: undefined,
+    nodeProperties: undefined,
     safetyMs: 8_000,
     ...more,
     properties: new Map([

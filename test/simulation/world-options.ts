@@ -1,4 +1,6 @@
 import { SESSION_MS } from './checkers/consumer-groups.ts';
+import { ON_DEMAND_PARTITIONS } from './checkers/pipelined-reads.ts';
+import { drawNodeProperties, type OwnProperties } from './node-properties.ts';
 import type { SimRandom } from './sim-random.ts';
 
 /** Faults of several steps that wait for a moment: see `fault-scenarios.ts`. */
@@ -16,6 +18,12 @@ export const SCENARIOS = [
   'splitVote',
   'lateMarker',
   'startWithoutQuorum',
+  'lateRequest',
+  'abandonedMarker',
+  'busyDisk',
+  'rewrittenLog',
+  'crowd',
+  'unheardCoordinator',
 ] as const;
 
 export type ScenarioKind = (typeof SCENARIOS)[number];
@@ -49,6 +57,17 @@ export const FAULTS = [
 
 export type FaultKind = (typeof FAULTS)[number];
 
+/** A scenario that a seed begins first and repeats, and for which it has the clients. */
+export type Theme = Extract<
+  ScenarioKind,
+  'lateRequest' | 'abandonedMarker' | 'busyDisk' | 'rewrittenLog' | 'crowd' | 'unheardCoordinator'
+>;
+
+/** The shortest safety phase of a seed with a theme. */
+const THEME_SAFETY_MS = 8_000;
+/** `rewrittenLog` waits for an ISR to shrink and a session to expire, while a whole answer lies in a socket. */
+const FOR_REWRITTEN_LOG = { safetyMs: 15_000, systemBufferBytes: 256 * 1024 };
+
 export interface NodeOptions {
   readonly id: number;
   readonly isBroker: boolean;
@@ -81,6 +100,7 @@ export interface WorldOptions {
   readonly faults: ReadonlySet<FaultKind>;
   /** Those of them that the seed begins over and over, as they seldom find their moment. */
   readonly favourites: readonly FaultKind[];
+  readonly theme?: Theme | undefined;
   /** Mean time between two faults, ms. */
   readonly faultIntervalMs: number;
   /** Most faults that last at one time. */
@@ -94,12 +114,16 @@ export interface WorldOptions {
    * consumers read files, also those of a leader that has not restarted.
    */
   readonly tailCacheBytes: number | undefined;
+  /** `ulimit -n` of each node; undefined for no limit. */
+  readonly descriptorLimit?: number | undefined;
   /** The level of the feature `transaction.version`. */
   readonly transactionVersion: 0 | 1 | 2;
   /** The brokers have a tier, and the topics of the workload use it: see `tier/`. */
   readonly isTiered?: boolean;
   /** Keys of server.properties that all nodes share. */
   readonly properties: ReadonlyMap<string, string>;
+  /** By node id: how its file differs from `properties`. */
+  readonly nodeProperties?: ReadonlyMap<number, OwnProperties> | undefined;
 }
 
 /** Draws the options of a seed. */
@@ -147,8 +171,52 @@ export function drawOptions(random: SimRandom): WorldOptions {
   // Such a seed has a topic whose retention changes: see `sim-retention-admin.ts`.
   if (random.chance(1 / 3))
     properties.set('log.retention.check.interval.ms', String(Math.round(random.scaled(50, 1_000))));
+  if (random.chance(0.5))
+    properties.set('request.timeout.ms', String(Math.round(random.scaled(1_000, 5_000))));
+  const theme = drawTheme(random, drawn);
   const faults = new Set([...drawn.faults, ...favourites]);
-  return { ...drawn, properties, favourites, transactionVersion, faults };
+  if (theme !== undefined) faults.add(theme);
+  // A reader could not tell a damaged batch from one that was rewritten on its way.
+  const isRewritten = theme === 'rewrittenLog';
+  if (isRewritten) faults.delete('rot');
+  const nodeProperties = drawNodeProperties(random, nodes, properties);
+  const descriptorLimit = theme === 'crowd' || random.chance(0.1) ? random.between(320, 512) : undefined;
+  return {
+    ...drawn,
+    descriptorLimit,
+    properties,
+    nodeProperties,
+    favourites,
+    theme,
+    transactionVersion,
+    faults,
+    safetyMs: Math.max(drawn.safetyMs, theme === undefined ? 0 : THEME_SAFETY_MS),
+    ...(isRewritten && FOR_REWRITTEN_LOG),
+  };
+}
+
+function drawTheme(
+  random: SimRandom,
+  {
+    nodes,
+    replicationFactor,
+    uncleanElection,
+  }: Pick<WorldOptions, 'nodes' | 'replicationFactor' | 'uncleanElection'>,
+): Theme | undefined {
+  // A broker that is the only voter cannot be deposed.
+  const voters = nodes.filter(node => node.isController);
+  const canDepose = voters.length > 1 || !voters[0]!.isBroker;
+  if (uncleanElection && replicationFactor > 1 && canDepose) return 'rewrittenLog';
+  if (random.chance(0.4)) return undefined;
+  const themes: Theme[] = ['crowd', 'busyDisk'];
+  if (nodes.filter(node => node.isBroker).length > 1) themes.push('lateRequest', 'abandonedMarker');
+  if (replicationFactor > 1) themes.push('abandonedMarker', 'unheardCoordinator');
+  return random.pick(themes);
+}
+
+/** Whether the seed has this theme, and its scenario can happen. */
+export function hasTheme({ theme, faults }: Pick<WorldOptions, 'theme' | 'faults'>, wanted: Theme): boolean {
+  return theme === wanted && faults.has(wanted);
 }
 
 /** Kinds that seldom find their moment, where the cluster is large enough for them. */
@@ -230,7 +298,9 @@ function drawProperties(random: SimRandom, sizes: Sizes): ReadonlyMap<string, st
   set('default.replication.factor', sizes.replicationFactor);
   set('unclean.leader.election.enable', sizes.uncleanElection);
   set('log.durability', sizes.durability);
-  set('auto.create.topics.enable', false);
+  // Only the topic of the pipelining client is asked for in a way that creates it.
+  set('auto.create.topics.enable', true);
+  set('num.partitions', ON_DEMAND_PARTITIONS);
   const lagMs = random.scaled(500, 5_000);
   set('replica.lag.time.max.ms', lagMs);
   set('replica.fetch.wait.max.ms', Math.min(lagMs / 2, random.scaled(20, 500)));
@@ -296,6 +366,6 @@ export function describeOptions(options: WorldOptions): string {
     `nodes ${nodes}, ${options.quorum} quorum, RF ${options.replicationFactor}, min ISR ` +
     `${options.minInsyncReplicas}, ${options.durability}${options.uncleanElection ? ', unclean elections' : ''}` +
     `${options.lossAllowed ? ', loss allowed' : ''}${options.isTiered ? ', tiered' : ''}, ` +
-    `transaction.version ${options.transactionVersion}, faults ${[...options.faults].join(' ')}`
+    `${options.theme === undefined ? '' : `theme ${options.theme}, `}transaction.version ${options.transactionVersion}, faults ${[...options.faults].join(' ')}`
   );
 }

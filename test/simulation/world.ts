@@ -80,6 +80,9 @@ export class World implements WorldView {
       options.clockRate,
       options.wallOffsetMs,
     );
+    process.descriptorLimit = this.options.descriptorLimit;
+    process.onNoDescriptor = path =>
+      this.violation({ invariant: 'descriptors', message: `${name} has no descriptor left to open ${path}` });
     return new ClusterNode(process, disk, options, this.options, identity, {
       onUp: node => {
         this.note(`${name} is up after start ${node.process.incarnation}`);
@@ -256,13 +259,19 @@ export class World implements WorldView {
 
   /** The metadata as the active controller has it, if there is one. */
   metadata(): MetadataImage | undefined {
-    let newest: { epoch: number; image: MetadataImage | undefined } | undefined;
-    for (const { id, isUp, server } of this.nodes) {
+    return this.activeController()?.server?.metadata();
+  }
+
+  /** The leader of the quorum's newest epoch, if it is up. */
+  activeController(): ClusterNode | undefined {
+    let newest: { epoch: number; node: ClusterNode } | undefined;
+    for (const node of this.nodes) {
+      const { id, isUp, server } = node;
       const { leaderId, epoch = -1 } = (isUp ? server?.quorum?.leaderAndEpoch() : undefined) ?? {};
       // One that was deposed may not know it yet.
-      if (leaderId === id && epoch > (newest?.epoch ?? -1)) newest = { epoch, image: server?.metadata() };
+      if (leaderId === id && epoch > (newest?.epoch ?? -1)) newest = { epoch, node };
     }
-    return newest?.image;
+    return newest?.node;
   }
 
   /** Whether all brokers are let in and all replicas are in sync; if not, what lacks. */

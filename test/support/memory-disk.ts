@@ -11,6 +11,7 @@ import type {
 import { LockedError } from '../../src/runtime/runtime.ts';
 
 const SECTOR_BYTES = 512;
+const PAGE_BYTES = 4096;
 
 /** One file's bytes: what the page cache says, and what is on the platter. */
 class Inode {
@@ -24,6 +25,8 @@ class Inode {
   private writes = 0;
   /** The writes that the last sync brought to the platter. */
   private syncedWrites = 0;
+  /** The pages of the cache that sockets may hold, by their position in the file. */
+  private readonly lent = new Map<number, Buffer>();
 
   get content(): Buffer {
     return this.bytes.subarray(0, this.size);
@@ -44,6 +47,31 @@ class Inode {
     this.bytes.set(chunk, position);
     this.size = Math.max(this.size, end);
     this.touch(position, end);
+    this.updateLent(position, end);
+  }
+
+  /** See {@link MemoryFile.pages}. */
+  lend(position: number, length: number): Buffer[] {
+    const end = Math.min(position + length, this.size);
+    const parts: Buffer[] = [];
+    for (let start = position - (position % PAGE_BYTES); start < end && position < end; start += PAGE_BYTES) {
+      if (!this.lent.has(start)) {
+        this.lent.set(start, Buffer.alloc(PAGE_BYTES));
+        this.updateLent(start, start + 1);
+      }
+      parts.push(this.lent.get(start)!.subarray(Math.max(0, position - start), end - start));
+    }
+    return parts;
+  }
+
+  private updateLent(from: number, end: number): void {
+    if (this.lent.size === 0) return;
+    for (let start = from - (from % PAGE_BYTES); start < end; start += PAGE_BYTES) {
+      // As in Linux, a page behind the end of the file leaves the cache as it is, and the rest of the last one is zeroed.
+      if (start >= this.size) this.lent.delete(start);
+      const page = this.lent.get(start);
+      page?.fill(0, this.content.copy(page, 0, start));
+    }
   }
 
   damage(position: number, chunk: Uint8Array): void {
@@ -53,9 +81,11 @@ class Inode {
   }
 
   truncate(size: number): void {
-    if (size > this.size) this.write(Buffer.alloc(size - this.size), this.size);
-    else this.touch(size, this.size);
+    const before = this.size;
+    if (size > before) this.write(Buffer.alloc(size - before), before);
+    else this.touch(size, before);
     this.size = size;
+    this.updateLent(size, before);
   }
 
   private touch(from: number, end: number): void {
@@ -133,6 +163,7 @@ class Inode {
     this.durable = Buffer.from(content);
     this.durableSize = content.length;
     this.dirty.clear();
+    this.lent.clear();
   }
 }
 
@@ -600,6 +631,13 @@ export class MemoryFile implements DiskFile {
   async read(target: Buffer, offset: number, length: number, position: number): Promise<number> {
     await this.disk.nextStep(this.path);
     return this.readSync(target, offset, length, position);
+  }
+
+  /** These bytes as sendfile gives them to a socket: parts of pages, which change if the file is written there. */
+  pages(position: number, length: number): Buffer[] {
+    this.checkOpen();
+    this.disk.check('read', this.path, length);
+    return this.inode.lend(position, length);
   }
 
   isCached(): boolean {

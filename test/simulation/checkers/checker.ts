@@ -24,6 +24,8 @@ export interface CheckOptions {
    * to the controller fails, so the first one may still be carried out after the second one was answered.
    */
   readonly lateBytes: boolean;
+  /** `default.replication.factor` in the files of the brokers; not checked where this is left out. */
+  readonly replicationFactor?: number;
   /** Whether a replica was ever out of the ISR of its partition; nobody was where this is left out. */
   readonly hasLagged?: (partition: PartitionKey, node: number) => boolean;
 }

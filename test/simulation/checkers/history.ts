@@ -168,8 +168,10 @@ export interface TransactionBeginEvent {
   readonly producerEpoch: number;
   /** The protocol that the producer speaks. */
   readonly transactionVersion: 1 | 2;
-  /** A late request of an earlier transaction may touch it, in the old protocol: anything may become of it. */
+  /** The producer's late EndTxn of an earlier transaction may end it, in the old protocol: anything may become of it. */
   readonly isExposed: boolean;
+  /** A late TxnOffsetCommit of an earlier transaction may become a part of it, in the old protocol. */
+  readonly isOffsetExposed?: boolean;
 }
 
 /** A batch is sent in it. `values` are unique in the whole run. */
@@ -331,6 +333,22 @@ export interface ShareEndedEvent {
   readonly isLocked: boolean;
 }
 
+/** A request of a burst, with its answer. */
+export interface BurstStep {
+  readonly api: 'Produce' | 'ListOffsets' | 'Fetch' | 'OffsetCommit' | 'OffsetFetch';
+  /** Whether it was answered without an error. */
+  readonly isOk: boolean;
+  /** Produce: the offset behind its record. ListOffsets, Fetch: the high watermark. Else the group's offset. */
+  readonly offset: Offset;
+}
+
+/** Requests were sent on one connection without waiting for answers. A client's bursts follow each other. */
+export interface BurstEvent {
+  readonly kind: 'burst';
+  readonly broker: number;
+  readonly steps: readonly BurstStep[];
+}
+
 /** Anything else that belongs into a timeline: faults, phases. */
 export interface NoteEvent {
   readonly kind: 'note';
@@ -369,6 +387,7 @@ export type Observation =
   | ShareDamagedEvent
   | ShareEndingEvent
   | ShareEndedEvent
+  | BurstEvent
   | ProtocolErrorEvent
   | NoteEvent;
 

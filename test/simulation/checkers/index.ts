@@ -6,6 +6,7 @@ import type { FinalState } from './final-state.ts';
 import type { History } from './history.ts';
 import { checkMetadataLinearizable } from './metadata-linearizability.ts';
 import { checkMetadataLogs } from './metadata-logs.ts';
+import { checkOnDemandTopic, checkPipelinedReads } from './pipelined-reads.ts';
 import { checkReplicaLogs } from './replica-logs.ts';
 import { checkShareGroups } from './share-groups.ts';
 import { checkTransactions } from './transactions.ts';
@@ -18,6 +19,8 @@ export const checkers: readonly Checker[] = [
   checkTransactions,
   checkConsumerGroups,
   checkShareGroups,
+  checkPipelinedReads,
+  checkOnDemandTopic,
   checkMetadataLogs,
   checkMetadataLinearizable,
 ];

@@ -248,8 +248,11 @@ function checkOffsets(
   const last = new Map<string, Set<Offset>>();
   const ever = new Map<string, Set<Offset>>();
   const groupOf = new Map([...history.of('txnOffset')].map(({ txn, group }) => [txn, group]));
+  // A late TxnOffsetCommit can also join a transaction that commits no offset itself.
+  const joinable = [...history.of('txnBegin')].filter(({ isOffsetExposed }) => isOffsetExposed === true);
+  const producers = new Set(joinable.map(({ process }) => process));
   const isExposed = ([txn]: readonly [txn: number, group: string]): boolean =>
-    transactions.get(txn)!.isExposed;
+    transactions.get(txn)!.isExposed || producers.has(transactions.get(txn)!.process);
   const exposed = new Set([...groupOf].filter(isExposed).map(([, group]) => group));
   for (const event of history.events) {
     if (event.kind === 'txnEnd') {

@@ -20,9 +20,12 @@ export interface Api<Req extends Message, Res extends Message> {
 export class Unanswered extends Error {
   /** Whether any byte of the request may have reached the broker. */
   readonly wasSent: boolean;
+  /** Whether the broker can still read the request: its end of the connection is open. No real client knows that. */
+  readonly mayArrive: () => boolean;
 
-  constructor(message: string, wasSent: boolean) {
+  constructor(message: string, wasSent: boolean, mayArrive = () => false) {
     super(message);
+    this.mayArrive = mayArrive;
     this.name = 'Unanswered';
     this.wasSent = wasSent;
   }
@@ -130,6 +133,22 @@ export class ProtocolConnection {
 
   get pending(): number {
     return this.inFlight.length;
+  }
+
+  /** Whether the broker has read all requests, and has sent nothing that is unread. No real client knows that. */
+  get isWaitingForBroker(): boolean {
+    const { socket } = this;
+    if (!(socket instanceof SimSocket) || socket.peer.state !== 'open' || this.pending === 0) return false;
+    return socket.outgoing.queuedBytes === 0 && socket.incoming.queuedBytes === 0;
+  }
+
+  /** Leaves answers unread until {@link resume}. */
+  pause(): void {
+    this.socket.pause();
+  }
+
+  resume(): void {
+    this.socket.resume();
   }
 
   /** The highest version of `api` that both sides know, `maxVersion` at most; undefined if there is none. */
@@ -242,9 +261,11 @@ export class ProtocolConnection {
   private onClosed(reason: string): void {
     if (this.closedBy !== undefined) return;
     this.closedBy = reason;
+    const { socket } = this;
+    const mayArrive = (): boolean => !(socket instanceof SimSocket && socket.peer.isClosed);
     for (const request of this.inFlight.splice(0)) {
       request.timer?.cancel();
-      request.fail(new Unanswered(reason, true));
+      request.fail(new Unanswered(reason, true, mayArrive));
     }
   }
 }

@@ -39,6 +39,8 @@ export interface TransactionalProducerSettings extends WorkerSettings {
   readonly isAlone: boolean;
   /** 1: it adds partitions itself, and keeps its epoch. 2: it knows the protocol of KIP-890, too. */
   readonly newestVersion: 1 | 2;
+  /** It uses the versions of requests that librdkafka does. `newestVersion` is 1 then. */
+  readonly isLibrdkafka: boolean;
   readonly transactionTimeoutMs: number;
   readonly valueBytes: number;
   readonly maxTransactions: number;
@@ -81,6 +83,14 @@ const VERSIONS = {
   1: { produce: 11, endTxn: 4, txnOffsetCommit: 4 },
   2: { produce: 12, endTxn: 5, txnOffsetCommit: 5 },
 } as const;
+const LIBRDKAFKA_VERSIONS: ReadonlyMap<Message, number> = new Map<Message, number>([
+  [ProduceRequest, 10],
+  [InitProducerIdRequest, 4],
+  [AddPartitionsToTxnRequest, 0],
+  [AddOffsetsToTxnRequest, 0],
+  [EndTxnRequest, 1],
+  [TxnOffsetCommitRequest, 3],
+]);
 const COORDINATOR_TYPES = { group: 0, transaction: 1 } as const;
 type CoordinatorKind = keyof typeof COORDINATOR_TYPES;
 
@@ -103,6 +113,8 @@ const RETRY_BACKOFF_MS = 20;
 const READS = 0.05;
 /** Of its transactions, before how many it has closed the connection to its coordinator: it was idle for long. */
 const RECONNECTS = 0.05;
+/** The shortest timeout of the last transaction. It writes to all partitions, and must fit in a slow network too. */
+const LAST_TIMEOUT_MS = 5_000;
 /** At the end, where what is waited for may have been lost. */
 const GIVE_UP_MS = 20_000;
 
@@ -155,8 +167,9 @@ type Step = 'done' | 'failed' | 'fenced' | 'crashed';
  *
  * In the old protocol a request of a transaction that comes late may touch the next one, which has the same epoch. A
  * careful producer raises the epoch before the next one where a request was not answered. Kafka's does so only where a part
- * has failed: else its next transactions are *exposed*, until the epoch changes for another reason. In the new protocol each
- * transaction has an epoch of its own, and nothing is done about late requests: the brokers promise that they do nothing.
+ * has failed, as librdkafka does: else its next transactions are *exposed* while an EndTxn can still arrive, and their offsets
+ * after an unanswered TxnOffsetCommit. A late Produce is a duplicate, and a late AddPartitionsToTxn only adds a marker. In
+ * the new protocol each transaction has an epoch of its own, and the brokers promise that late requests do nothing.
  *
  * Which protocol it speaks is what brokers say of the feature `transaction.version` when they are connected to, as known when
  * the producer is initialized or a transaction ends. The first transaction of the new one has another epoch than all before.
@@ -176,8 +189,10 @@ export class SimTransactionalProducer extends SimWorker<TransactionalProducerSet
   private hasFailed = false;
   /** A request of this transaction was not answered, and may arrive when it is over. */
   private isTainted = false;
-  /** One of an earlier transaction of this epoch may still arrive, in the old protocol. */
-  private isExposed = false;
+  /** The unanswered EndTxn requests of this epoch. */
+  private unansweredEnds: Unanswered[] = [];
+  /** A TxnOffsetCommit of this epoch was not answered. It may wait for its verification long after it has arrived. */
+  private hasUnansweredOffset = false;
   private giveUpAtMs = Number.POSITIVE_INFINITY;
 
   /** `sometimes` hears of states that are worth reaching. */
@@ -265,7 +280,8 @@ export class SimTransactionalProducer extends SimWorker<TransactionalProducerSet
         const coordinator = this.coordinators.get(kind) ?? (await this.findCoordinator(kind));
         if (coordinator !== undefined) {
           const cut = this.drawCut(api.request);
-          const answer = await cluster.ask(coordinator, api, () => body, { maxVersion, cut });
+          const options = { maxVersion: this.versionOf(api.request, maxVersion), cut };
+          const answer = await cluster.ask(coordinator, api, () => body, options);
           const code = codeOf(answer);
           if (!isRetriable(code)) return { answer, code, isRepeated };
           if (!REFUSED.has(code)) {
@@ -276,6 +292,9 @@ export class SimTransactionalProducer extends SimWorker<TransactionalProducerSet
       } catch (error) {
         if (!(error instanceof Unanswered)) throw error;
         if (error.wasSent) isRepeated = this.isTainted = true;
+        const request: Message = api.request;
+        if (error.wasSent && request === EndTxnRequest) this.unansweredEnds.push(error);
+        if (error.wasSent && request === TxnOffsetCommitRequest) this.hasUnansweredOffset = true;
         this.coordinators.delete(kind);
         cluster.forgetMetadata();
       }
@@ -283,6 +302,10 @@ export class SimTransactionalProducer extends SimWorker<TransactionalProducerSet
       await cluster.sleep(RETRY_BACKOFF_MS * (0.5 + 2 * cluster.random.next()));
       await cluster.freshMetadata();
     }
+  }
+
+  private versionOf(request: Message, newest: number): number {
+    return (this.settings.isLibrdkafka ? LIBRDKAFKA_VERSIONS.get(request) : undefined) ?? newest;
   }
 
   /** Of the requests of a transaction; not at the end, when all has to become whole. */
@@ -344,7 +367,11 @@ export class SimTransactionalProducer extends SimWorker<TransactionalProducerSet
   }
 
   private async initialize(): Promise<boolean> {
-    const { transactionalId, transactionTimeoutMs } = this.settings;
+    const { transactionalId } = this.settings;
+    const transactionTimeoutMs = Math.max(
+      this.settings.transactionTimeoutMs,
+      this.isStopping ? LAST_TIMEOUT_MS : 0,
+    );
     const before = this.producer;
     this.producer = undefined;
     const answered = await this.call(
@@ -375,7 +402,8 @@ export class SimTransactionalProducer extends SimWorker<TransactionalProducerSet
   private become(producer: Producer): void {
     if (this.producer?.id !== producer.id || this.producer.epoch !== producer.epoch) {
       this.sequences.clear();
-      this.isExposed = false;
+      this.unansweredEnds = [];
+      this.hasUnansweredOffset = false;
     }
     this.producer = producer;
   }
@@ -399,7 +427,8 @@ export class SimTransactionalProducer extends SimWorker<TransactionalProducerSet
       producerId,
       producerEpoch,
       transactionVersion,
-      isExposed: this.isExposed,
+      isExposed: transactionVersion === 1 && this.unansweredEnds.some(end => end.mayArrive()),
+      isOffsetExposed: transactionVersion === 1 && this.hasUnansweredOffset,
     });
     const outcome = await this.carryOut(txn, draft);
     history.record(name, { kind: 'txnEnd', txn, outcome });
@@ -408,7 +437,6 @@ export class SimTransactionalProducer extends SimWorker<TransactionalProducerSet
     if (isUpgraded) this.sometimes('a producer took up the new protocol');
     // What may come late is fenced.
     if (this.hasFailed || isUpgraded || (this.isTainted && settings.isCareful)) await this.initialize();
-    else if (this.isTainted) this.isExposed = true;
     return outcome;
   }
 
@@ -516,7 +544,10 @@ export class SimTransactionalProducer extends SimWorker<TransactionalProducerSet
           timeoutMs: PRODUCE_TIMEOUT_MS,
           topicData: [{ name: topic, partitionData: [{ index, records }] }],
         }),
-        { maxVersion: VERSIONS[this.version].produce, cut: this.drawCut(ProduceRequest) },
+        {
+          maxVersion: this.versionOf(ProduceRequest, VERSIONS[this.version].produce),
+          cut: this.drawCut(ProduceRequest),
+        },
       );
       const result = answer.responses[0]?.partitionResponses[0];
       return { code: result?.errorCode ?? Errors.UNKNOWN_SERVER_ERROR, offset: result?.baseOffset ?? -1 };

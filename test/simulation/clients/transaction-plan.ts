@@ -1,5 +1,5 @@
 import type { SimRandom } from '../sim-random.ts';
-import type { WorldOptions } from '../world-options.ts';
+import { hasTheme, type WorldOptions } from '../world-options.ts';
 import { FeatureName } from '../../../src/metadata/features.ts';
 import type { TopicPlan } from './sim-admin.ts';
 import type { FeatureAdminSettings } from './sim-feature-admin.ts';
@@ -14,24 +14,34 @@ export interface TransactionPlan {
   readonly featureAdmin: FeatureAdminSettings | undefined;
 }
 
-/** `undefined` in half of the seeds. */
-export function drawTransactions(
-  random: SimRandom,
-  options: Pick<
-    WorldOptions,
-    'minInsyncReplicas' | 'segmentBytes' | 'transactionVersion' | 'lossAllowed' | 'uncleanElection'
-  >,
-): TransactionPlan | undefined {
+/** A producer that keeps its epoch for many transactions, and sends no request late by itself. */
+const LIBRDKAFKA = {
+  isLibrdkafka: true,
+  newestVersion: 1,
+  isCareful: false,
+  transactionTimeoutMs: 10_000,
+  thinkMs: 30,
+  maxTransactions: 300,
+  aborts: 0.4,
+  abandons: 0,
+  oversleeps: 0,
+  crashes: 0,
+  cuts: 0,
+} as const satisfies Partial<TransactionalProducerSettings>;
+
+/** `undefined` in half of the seeds, but not with the theme `abandonedMarker`. */
+export function drawTransactions(random: SimRandom, options: WorldOptions): TransactionPlan | undefined {
   const { minInsyncReplicas, segmentBytes, transactionVersion, lossAllowed, uncleanElection } = options;
-  if (!random.chance(0.5)) return undefined;
+  const needsLibrdkafka = hasTheme(options, 'abandonedMarker');
+  if (!random.chance(0.5) && !needsLibrdkafka) return undefined;
   const count = random.between(1, 3);
   // A producer that came back, and the one that nobody has ended.
-  const sharesId = random.chance(0.4);
+  const sharesId = random.chance(0.4) && !needsLibrdkafka;
   const timeoutMs = random.pick([300, 1_000, 5_000]);
   return {
     topic: {
       topic: TRANSACTIONAL_TOPIC,
-      partitions: random.between(1, 3),
+      partitions: needsLibrdkafka ? 3 : random.between(1, 3),
       configs: [
         { name: 'min.insync.replicas', value: String(minInsyncReplicas) },
         { name: 'internal.segment.bytes', value: String(segmentBytes) },
@@ -43,6 +53,7 @@ export function drawTransactions(
       transactionalId: `id-${sharesId && index === 1 ? 0 : index}`,
       isAlone: !(sharesId && count > 1 && index < 2),
       newestVersion: random.chance(0.75) ? 2 : 1,
+      isLibrdkafka: false,
       transactionTimeoutMs: timeoutMs,
       thinkMs: random.pick([1, 10, 50]),
       valueBytes: random.pick([10, 100, 400]),
@@ -55,6 +66,7 @@ export function drawTransactions(
       isCareful: random.chance(0.5),
       offsets: random.pick([0, 0.3, 0.7]),
       mayLose: lossAllowed || uncleanElection,
+      ...((random.chance(0.15) || (needsLibrdkafka && index === 0)) && LIBRDKAFKA),
     })),
     // At 0 records have another format, which those of the other levels cannot go back to.
     featureAdmin:

@@ -4,6 +4,7 @@ import { GROUP_WRITER, GROUPED_TOPICS, groupStates } from '../checkers/consumer-
 import type { FinalState } from '../checkers/final-state.ts';
 import { History, type PartitionKey, partitionKey } from '../checkers/history.ts';
 import { checkAll } from '../checkers/index.ts';
+import { PIPELINED_TOPIC } from '../checkers/pipelined-reads.ts';
 import { Probe } from '../checkers/probe.ts';
 import { readFinalState } from '../checkers/read-final-state.ts';
 import { RetentionProbe } from '../checkers/retention-probe.ts';
@@ -20,11 +21,13 @@ import type {
 import { PASSING_TOPIC, SimTierAdmin, TierPlan } from '../tier/tier-plan.ts';
 import { TierProbe } from '../tier/tier-probe.ts';
 import type { World } from '../world.ts';
-import type { FaultKind } from '../world-options.ts';
+import { type FaultKind, hasTheme } from '../world-options.ts';
+import { BUSY_TOPIC, SimColdReader, SimFlooder } from './busy-clients.ts';
 import { ClusterClient } from './cluster-client.ts';
 import { drawConsumerGroup, type GroupPlan } from './group-plan.ts';
 import { drawShareGroup, type SharePlan } from './share-plan.ts';
 import { type AdminSettings, SimAdmin } from './sim-admin.ts';
+import { BULKY_TOPIC, SimBulkClient } from './sim-bulk-client.ts';
 import { SimConsumer } from './sim-consumer.ts';
 import { SimClassicMember } from './sim-classic-member.ts';
 import { SimConsumerMember } from './sim-consumer-member.ts';
@@ -33,6 +36,7 @@ import { SimGroupAdmin } from './sim-group-admin.ts';
 import { drawKeyedWriter, SimKeyedWriter } from './sim-keyed-writer.ts';
 import { drawLogAdmin, SimLogAdmin } from './sim-log-admin.ts';
 import { SimOperator } from './sim-operator.ts';
+import { SimPipeliner } from './sim-pipeliner.ts';
 import { SimProducer } from './sim-producer.ts';
 import { drawRetention, type RetentionPlan, SimRetentionAdmin } from './sim-retention-admin.ts';
 import { SimShareAdmin } from './sim-share-admin.ts';
@@ -43,7 +47,15 @@ import { drawSwarm, finalConsumer, type Swarm } from './swarm.ts';
 import { drawTransactions, type TransactionPlan } from './transaction-plan.ts';
 
 /** By these, bytes that a system has taken for sending arrive when their sender has long given up the connection. */
-const HOLDING_BYTES: readonly FaultKind[] = ['isolate', 'lateBytes', 'oneWay', 'pause', 'split', 'stall'];
+const HOLDING_BYTES: readonly FaultKind[] = [
+  'isolate',
+  'lateBytes',
+  'lateRequest',
+  'oneWay',
+  'pause',
+  'split',
+  'stall',
+];
 
 /** Whether a broker may serve what its disk has damaged. */
 const meetsDamage = ({ options }: WorldView): boolean => options.faults.has('rot');
@@ -92,6 +104,7 @@ export function createWorkload(world: World): Workload {
       lossAllowed,
       uncleanElections: uncleanElection,
       atRest: true,
+      replicationFactor: at.options.replicationFactor,
       lateBytes: HOLDING_BYTES.some(fault => faults.has(fault)),
       hasLagged: (partition, node) => probe.hasLagged(partition, node),
     });
@@ -103,7 +116,17 @@ export function createWorkload(world: World): Workload {
   const beforeLastRestart = (): void => {
     before = whole(takeRest(world));
   };
-  return { history, clients, checkers: [check], beforeLastRestart, lack: () => tierProbe?.lack() };
+  const lack = (): string | undefined => unfinishedMove(world) ?? tierProbe?.lack();
+  return { history, clients, checkers: [check], beforeLastRestart, lack };
+}
+
+/** A move between log directories must end. It may wait for a disk that was slow, and its end changes a log's files. */
+function unfinishedMove({ nodes }: WorldView): string | undefined {
+  for (const { disk, process } of nodes) {
+    const path = disk.paths().find(each => each.includes('-future/'));
+    if (path !== undefined) return `a replica of ${process.name} still moves to ${path}`;
+  }
+  return undefined;
 }
 
 const COMPACTION_LOOK_MS = 500;
@@ -141,7 +164,7 @@ function drawPlans(world: WorldView, tier: TierPlan | undefined) {
 }
 
 function makeClients(
-  world: WorldView,
+  world: World,
   swarm: Swarm,
   history: History,
   makeClient: ClientMaker,
@@ -198,7 +221,34 @@ function makeClients(
     transactions === undefined ? [] : transactionalClients(world, transactions, history, makeClient);
   const shared = sharing === undefined ? [] : shareClients(world, sharing, history, makeClient);
   const grouped = group === undefined ? [] : groupClients(group, history, makeClient);
-  return [...last.writers, ...transactional, ...shared, ...grouped, ...consumers, last, ...operators];
+  const special = tier === undefined ? specialClients(world, history, makeClient) : [];
+  return [
+    ...last.writers,
+    ...transactional,
+    ...shared,
+    ...grouped,
+    ...special,
+    ...consumers,
+    last,
+    ...operators,
+  ];
+}
+
+/** The client that pipelines, in about half of the seeds, and the clients of the seed's theme. They create their own topics. */
+function specialClients(world: World, history: History, makeClient: ClientMaker): SimClient[] {
+  const clients: SimClient[] = [];
+  if (world.randomFor('pipelining').chance(0.4) || hasTheme(world.options, 'unheardCoordinator'))
+    clients.push(new SimPipeliner(makeClient('pipeliner', [PIPELINED_TOPIC]), { thinkMs: 100 }, history));
+  if (hasTheme(world.options, 'busyDisk')) {
+    const settings = { thinkMs: 50, world };
+    clients.push(
+      new SimFlooder(makeClient('flooder', [BUSY_TOPIC]), settings, history),
+      new SimColdReader(makeClient('cold-reader', [BUSY_TOPIC]), settings, history),
+    );
+  }
+  if (hasTheme(world.options, 'rewrittenLog'))
+    clients.push(new SimBulkClient(makeClient('bulk', [BULKY_TOPIC]), { thinkMs: 30, world }, history));
+  return clients;
 }
 
 /** A writer, and an admin who changes the retention of its topic. A probe watches the logs of that topic. */

@@ -2,6 +2,7 @@ import { add64 } from '../../../src/base/int64.ts';
 import { ClassicGroup } from '../../../src/coordinator/group/classic/classic-group.ts';
 import { ConsumerGroup } from '../../../src/coordinator/group/consumer/consumer-group.ts';
 import { OffsetManager } from '../../../src/coordinator/group/offsets/offset-manager.ts';
+import { CoordinatorRuntime } from '../../../src/coordinator/runtime/coordinator-runtime.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';
 
 /** Changes the records that a commit writes. */
@@ -53,5 +54,11 @@ export const groupMutants: readonly Mutant[] = [
           value: { ...record.value, offset: add64(record.value.offset, 1) },
         })),
       ),
+  },
+  {
+    name: 'replaced-coordinator-answers',
+    description: 'A coordinator answers OffsetFetch without making sure that it still leads.',
+    caughtBy: ['stale-read'],
+    apply: () => patch(CoordinatorRuntime, 'confirm', () => () => undefined),
   },
 ];

@@ -4,6 +4,7 @@ import { logMutants } from './log-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { raftMutants } from './raft-mutants.ts';
 import { replicationMutants } from './replication-mutants.ts';
+import { serverMutants } from './server-mutants.ts';
 import { shareMutants } from './share-mutants.ts';
 import { tierMutants } from './tier-mutants.ts';
 import { transactionMutants } from './transaction-mutants.ts';
@@ -17,6 +18,7 @@ const list: readonly Mutant[] = [
   ...groupMutants,
   ...shareMutants,
   ...tierMutants,
+  ...serverMutants,
 ];
 
 /** All mutants by name. `canary` is the one that must be found in every run of the tests. */

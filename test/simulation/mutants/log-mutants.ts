@@ -7,6 +7,8 @@ import { LogSegment } from '../../../src/log/segment/log-segment.ts';
 import { OffsetIndex } from '../../../src/log/segment/offset-index.ts';
 import { ProducerStateEntry } from '../../../src/log/producers/producer-state-entry.ts';
 import { ProducerStateManager } from '../../../src/log/producers/producer-state-manager.ts';
+import { runNow } from '../../../src/log/segment/read-steps.ts';
+import { SegmentCut } from '../../../src/log/segment/segment-cut.ts';
 import { UnifiedLog } from '../../../src/log/unified-log.ts';
 import { MetadataLoader } from '../../../src/metadata/metadata-loader.ts';
 import { RecordBatch } from '../../../src/record/record-batch.ts';
@@ -203,5 +205,36 @@ export const logMutants: readonly Mutant[] = [
     description: 'An open log keeps its configuration when that of its topic changes.',
     caughtBy: ['S9', 'S10'],
     apply: () => patch(LogManager, 'updateTopicConfig', () => () => {}),
+  },
+  {
+    name: 'sent-pages-rewritten',
+    description: 'A segment is cut in place though a socket holds its pages.',
+    caughtBy: ['rewritten-answer'],
+    apply: () =>
+      patch(
+        SegmentCut,
+        'run',
+        original =>
+          function (this: Inner) {
+            this.segment.sentBytes = 0;
+            return original.call(this);
+          },
+      ),
+  },
+  {
+    name: 'end-of-unwritten-segment',
+    description: 'The end of a rolled segment is remembered before its last appends are written.',
+    caughtBy: ['R4', 'S1'],
+    apply: () =>
+      patch(
+        LogSegment,
+        'endOffset',
+        original =>
+          function (this: Inner) {
+            if (this.writtenBytes < this.stagedBytes && this.indexes.prepare())
+              this.knownEndOffset = runNow<Inner>(this.nextOffsetSteps()).nextOffset;
+            return original.call(this);
+          },
+      ),
   },
 ];

@@ -12,6 +12,9 @@ const INTERRUPTIONS: readonly FaultKind[] = [
   'diskFull',
 ];
 
+/** A broker sets about so many descriptors aside for its tier. */
+const TIER_DESCRIPTORS = 80;
+
 /**
  * Draws the options of a tiered seed: a small cluster, a short run, and rounds of copying and deleting that take a
  * fraction of a second. Only tiered topics allow unclean elections, since the tier relies on its catalog topic.
@@ -63,6 +66,8 @@ export function drawTieredOptions(random: SimRandom): WorldOptions {
     latencyMaxMs: Math.min(drawn.latencyMaxMs, 10),
     faults,
     favourites,
+    theme: undefined,
+    descriptorLimit: drawn.descriptorLimit && drawn.descriptorLimit + TIER_DESCRIPTORS,
     faultIntervalMs: random.scaled(150, 600),
     properties,
   };
