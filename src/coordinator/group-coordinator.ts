@@ -141,6 +141,7 @@ export class GroupCoordinator {
       persister: options.sharePersister,
       endOffsets: options.endOffsets,
       write: (groupId, operation) => this.write(groupId, operation),
+      writeUnconfirmed: (groupId, operation) => this.writeUnconfirmed(groupId, operation),
       read: groupId =>
         this.shards.read(this.activePartition(groupId), (shard, offset) => shard.shareGroup(groupId, offset)),
     });
@@ -186,7 +187,7 @@ export class GroupCoordinator {
     if (topics.length === 0) return;
     const writes = this.shards
       .activePartitions()
-      .map(partition => this.shards.write(partition, shard => shard.onTopicsDeleted(topics)));
+      .map(partition => this.shards.writeUnconfirmed(partition, shard => shard.onTopicsDeleted(topics)));
     // If a shard is unloaded meanwhile, the offsets stay until they expire.
     await Promise.allSettled(writes);
   }
@@ -211,7 +212,7 @@ export class GroupCoordinator {
       return { memberId, errorCode: Errors.INVALID_SESSION_TIMEOUT };
     }
     return new Promise(resolve => {
-      this.write(request.groupId, shard => shard.join(context, request, resolve)).catch(error =>
+      this.writeUnconfirmed(request.groupId, shard => shard.join(context, request, resolve)).catch(error =>
         resolve({ memberId, errorCode: errorCodeOf(error) }),
       );
     });
@@ -221,7 +222,7 @@ export class GroupCoordinator {
   async syncGroup(request: SyncGroupRequest): Promise<SyncGroupAnswer> {
     if (request.groupId === '') return { errorCode: Errors.INVALID_GROUP_ID };
     return new Promise(resolve => {
-      this.write(request.groupId, shard => shard.sync(request, resolve)).catch(error =>
+      this.writeUnconfirmed(request.groupId, shard => shard.sync(request, resolve)).catch(error =>
         resolve({ errorCode: errorCodeOf(error) }),
       );
     });
@@ -231,7 +232,7 @@ export class GroupCoordinator {
   async heartbeat(request: HeartbeatRequest): Promise<HeartbeatAnswer> {
     if (request.groupId === '') return { errorCode: Errors.INVALID_GROUP_ID };
     try {
-      return await this.write(request.groupId, shard => shard.heartbeat(request));
+      return await this.writeUnconfirmed(request.groupId, shard => shard.heartbeat(request));
     } catch (error) {
       const errorCode = errorCodeOf(error);
       // A loading coordinator has no session timers yet, so the member cannot expire.
@@ -281,7 +282,7 @@ export class GroupCoordinator {
     request: ConsumerGroupHeartbeatRequest,
   ): Promise<ConsumerGroupHeartbeatAnswer> {
     validateHeartbeat(request, context.apiVersion, this.consumerConfig().assignors);
-    return this.write(request.groupId, shard => shard.consumerHeartbeat(context, request));
+    return this.writeUnconfirmed(request.groupId, shard => shard.consumerHeartbeat(context, request));
   }
 
   /**
@@ -294,7 +295,9 @@ export class GroupCoordinator {
     request: StreamsGroupHeartbeatRequest,
   ): Promise<StreamsHeartbeatResult> {
     validateStreamsHeartbeat(request);
-    const result = await this.write(request.groupId, shard => shard.streamsHeartbeat(context, request));
+    const result = await this.writeUnconfirmed(request.groupId, shard =>
+      shard.streamsHeartbeat(context, request),
+    );
     const endpoints = result.answer.partitionsByUserEndpoint;
     if (endpoints) await this.largeAnswers.admit(entriesOf(endpoints));
     return result;
@@ -498,7 +501,7 @@ export class GroupCoordinator {
       );
     }
     // Run as a write operation, so that the answer waits until the state that it has read is committed.
-    return this.write(request.groupId, shard => ({
+    return this.writeUnconfirmed(request.groupId, shard => ({
       records: [],
       response: shard.fetchOffsets(request, true, 0),
     }));
@@ -533,6 +536,15 @@ export class GroupCoordinator {
   ): Promise<T> {
     if (this.stopped) return Promise.reject(new KafkaError(Errors.COORDINATOR_NOT_AVAILABLE));
     return this.shards.write(this.partitionFor(groupId), operation);
+  }
+
+  /** A member that a replaced coordinator keeps in its group cannot commit anything, so its requests need no proof. */
+  private writeUnconfirmed<T>(
+    groupId: string,
+    operation: (shard: GroupCoordinatorShard) => OperationOutcome<T, GroupRecord>,
+  ): Promise<T> {
+    if (this.stopped) return Promise.reject(new KafkaError(Errors.COORDINATOR_NOT_AVAILABLE));
+    return this.shards.writeUnconfirmed(this.partitionFor(groupId), operation);
   }
 
   private activePartition(groupId: string): number {

@@ -197,10 +197,6 @@ export class ShareCoordinator implements ShareStatePersister {
     try {
       if (this.stopped) throw new KafkaError(Errors.COORDINATOR_NOT_AVAILABLE);
       const statePartition = this.partitionFor(sharePartitionKey(groupId, topicId, partition));
-      // A read may write no record, so no commit shows that this broker is still the coordinator.
-      const confirmation =
-        api === 'read' || api === 'readSummary' ? this.shards.confirm(statePartition) : undefined;
-      if (confirmation !== undefined) await confirmation;
       const answer = await this.shards.write(statePartition, operation);
       return { ...failedPartition(api, partition, Errors.NONE, null), ...answer };
     } catch (error) {

@@ -165,7 +165,7 @@ export class TransactionCoordinator {
    */
   async addPartitions(request: AddPartitions): Promise<number> {
     try {
-      return await this.write(request.transactionalId, shard => shard.addPartitions(request));
+      return await this.write(request.transactionalId, shard => shard.addPartitions(request), isBusy);
     } catch (error) {
       return errorCodeOf(error);
     }
@@ -178,7 +178,12 @@ export class TransactionCoordinator {
   ): Promise<number[]> {
     try {
       const { transactionalId } = producer;
-      return await this.write(transactionalId, shard => shard.verifyPartitions({ ...producer, partitions }));
+      if (transactionalId === '') throw new KafkaError(Errors.INVALID_REQUEST);
+      // A leader that still asks this broker has taken no marker from its successor (R13). That marker will end the
+      // verified records too.
+      return await this.shards.writeUnconfirmed(this.activePartition(transactionalId), shard =>
+        shard.verifyPartitions({ ...producer, partitions }),
+      );
     } catch (error) {
       const code = errorCodeOf(error);
       return partitions.map(() => code);
@@ -276,17 +281,19 @@ export class TransactionCoordinator {
   }
 
   /** Runs an operation that may need a new producer id, which only the controller can give. */
-  private async withProducerId<T>(
+  private async withProducerId<T extends ProducerAnswer>(
     transactionalId: string,
     operation: (
       shard: TransactionCoordinatorShard,
       producerId: ProducerId | undefined,
     ) => CoordinatorResult<T | NeedsProducerId, TransactionRecord>,
   ): Promise<T> {
-    const answer = await this.write(transactionalId, shard => operation(shard, undefined));
+    const isRetried = (answer: T | NeedsProducerId) =>
+      answer === NEEDS_PRODUCER_ID || isBusy(answer.errorCode);
+    const answer = await this.write(transactionalId, shard => operation(shard, undefined), isRetried);
     if (answer !== NEEDS_PRODUCER_ID) return answer;
     const producerId = await this.producerIds.next();
-    const second = await this.write(transactionalId, shard => operation(shard, producerId));
+    const second = await this.write(transactionalId, shard => operation(shard, producerId), isRetried);
     if (second === NEEDS_PRODUCER_ID) throw new KafkaError(Errors.UNKNOWN_SERVER_ERROR);
     return second;
   }
@@ -294,13 +301,18 @@ export class TransactionCoordinator {
   private async write<T>(
     transactionalId: string,
     operation: (shard: TransactionCoordinatorShard) => CoordinatorResult<T, TransactionRecord>,
+    isRetried: (answer: T) => boolean,
   ): Promise<T> {
     if (transactionalId === '') throw new KafkaError(Errors.INVALID_REQUEST);
-    return this.shards.write(this.activePartition(transactionalId), operation);
+    return this.shards.write(this.activePartition(transactionalId), operation, isRetried);
   }
 
   private activePartition(transactionalId: string): number {
     if (this.stopped) throw new KafkaError(Errors.COORDINATOR_NOT_AVAILABLE);
     return this.partitionFor(transactionalId);
   }
+}
+
+function isBusy(errorCode: number): boolean {
+  return errorCode === Errors.CONCURRENT_TRANSACTIONS;
 }

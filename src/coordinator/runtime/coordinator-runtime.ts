@@ -6,6 +6,7 @@ import { Errors, KafkaError } from '../../protocol/errors.ts';
 import type { TransactionMarker } from '../../record/transaction-marker.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { coordinatorErrorOf, coordinatorReasonOf } from './coordinator-errors.ts';
+import type { VerifiedTransaction } from './coordinator-batch.ts';
 import { CoordinatorContext, type CoordinatorOptions } from './coordinator-context.ts';
 import { LoadTurns, loadShard } from './coordinator-loader.ts';
 import type { CoordinatorResult, CoordinatorShard, OperationOutcome } from './coordinator-shard.ts';
@@ -164,10 +165,50 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
   /**
    * Runs a write operation. Rejects with `KafkaError`: the operation's own, or `NOT_COORDINATOR`,
    * `COORDINATOR_LOAD_IN_PROGRESS`, `COORDINATOR_NOT_AVAILABLE`, `UNKNOWN_SERVER_ERROR` of the shard.
+   *
+   * The commit of its records proves that this broker is still the coordinator. An operation without records has no
+   * such proof, so its answer or error waits for {@link confirm}, unless the answer `isRetried` by its client anyway.
    */
-  write<T>(partition: number, operation: (shard: S) => OperationOutcome<T, R>): Promise<T> {
+  write<T>(
+    partition: number,
+    operation: (shard: S) => OperationOutcome<T, R>,
+    isRetried?: (response: T) => boolean,
+  ): Promise<T> {
+    return this.writeAs(undefined, partition, operation, isRetried);
+  }
+
+  /** As {@link write} without the confirmation: for heartbeats, and for callers that have other proof or need none. */
+  writeUnconfirmed<T>(partition: number, operation: (shard: S) => OperationOutcome<T, R>): Promise<T> {
     return new Promise((resolve, reject) => {
       this.active(partition).write(operation, completionOf(resolve, reject));
+    });
+  }
+
+  private writeAs<T>(
+    transaction: VerifiedTransaction | undefined,
+    partition: number,
+    operation: (shard: S) => OperationOutcome<T, R>,
+    isRetried?: (response: T) => boolean,
+  ): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const answer = completionOf(resolve, reject);
+      let needsProof = false;
+      const watched = (shard: S): OperationOutcome<T, R> => {
+        needsProof = true;
+        return observed(operation(shard), ({ records, response }) => {
+          needsProof = records.length === 0 && isRetried?.(response) !== true;
+        });
+      };
+      const complete: typeof answer = (...outcome) => {
+        try {
+          const confirmation = needsProof ? this.confirm(partition) : undefined;
+          if (confirmation === undefined) answer(...outcome);
+          else confirmation.then(() => answer(...outcome), reject);
+        } catch (error) {
+          reject(error);
+        }
+      };
+      this.active(partition).write(watched, complete, transaction);
     });
   }
 
@@ -189,10 +230,7 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
       const verificationGuard = verification && (await verification);
       // Checked after the verification, whose error is more precise if the producer id is wrong too.
       if (producerEpoch < 0) throw new KafkaError(Errors.INVALID_PRODUCER_EPOCH);
-      return await new Promise((resolve, reject) => {
-        const producer = { producerId, producerEpoch, verificationGuard };
-        this.active(partition).write(operation, completionOf(resolve, reject), producer);
-      });
+      return await this.writeAs({ producerId, producerEpoch, verificationGuard }, partition, operation);
     } catch (error) {
       throw new KafkaError(coordinatorErrorOf(error), coordinatorReasonOf(error));
     }
@@ -309,6 +347,22 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
       context?.state === 'LOADING' ? Errors.COORDINATOR_LOAD_IN_PROGRESS : Errors.NOT_COORDINATOR,
     );
   }
+}
+
+/** Returns `outcome`, and shows its result to `observe` as soon as there is one. */
+function observed<T, R>(
+  outcome: OperationOutcome<T, R>,
+  observe: (result: CoordinatorResult<T, R>) => void,
+): OperationOutcome<T, R> {
+  if ('records' in outcome) {
+    observe(outcome);
+    return outcome;
+  }
+  return (function* () {
+    const result = yield* outcome;
+    observe(result);
+    return result;
+  })();
 }
 
 function completionOf<T>(resolve: (response: T) => void, reject: (error: KafkaError) => void) {

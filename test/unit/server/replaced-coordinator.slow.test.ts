@@ -17,6 +17,19 @@ import {
 } from '../../../src/protocol/messages/15-describe-groups.ts';
 import { ListGroupsRequest, ListGroupsResponse } from '../../../src/protocol/messages/16-list-groups.ts';
 import {
+  InitProducerIdRequest,
+  InitProducerIdResponse,
+} from '../../../src/protocol/messages/22-init-producer-id.ts';
+import {
+  AddOffsetsToTxnRequest,
+  AddOffsetsToTxnResponse,
+} from '../../../src/protocol/messages/25-add-offsets-to-txn.ts';
+import { EndTxnRequest, EndTxnResponse } from '../../../src/protocol/messages/26-end-txn.ts';
+import {
+  OffsetDeleteRequest,
+  OffsetDeleteResponse,
+} from '../../../src/protocol/messages/47-offset-delete.ts';
+import {
   DescribeTransactionsRequest,
   DescribeTransactionsResponse,
 } from '../../../src/protocol/messages/65-describe-transactions.ts';
@@ -134,6 +147,43 @@ describe('a coordinator that is cut off', () => {
     );
     cutOff(old);
     expect(await codes()).toEqual(['COORDINATOR_NOT_AVAILABLE', 'COORDINATOR_NOT_AVAILABLE']);
+  });
+
+  it('does not take the end of a later transaction for a repeated one, nor say that an offset is deleted', async () => {
+    await start();
+    await findCoordinator(1);
+    const [groups, transactions] = [
+      await cluster.leaderOf(OFFSETS),
+      await cluster.leaderOf('__transaction_state'),
+    ];
+    const { port } = transactions;
+    const transactionalId = 'x';
+    const { producerId, producerEpoch } = await vi.waitFor(async () => {
+      const body = { transactionalId, transactionTimeoutMs: 60_000 };
+      const answer = await askOnce(port, [InitProducerIdRequest, InitProducerIdResponse], 1, body);
+      expect(answer.errorCode).toBe(Errors.NONE);
+      return answer;
+    }, PATIENCE);
+    const producer = { transactionalId, producerId, producerEpoch };
+    await askOnce(port, [AddOffsetsToTxnRequest, AddOffsetsToTxnResponse], 1, { ...producer, groupId: 'g' });
+    const end = async () =>
+      errorName(
+        (await askOnce(port, [EndTxnRequest, EndTxnResponse], 1, { ...producer, committed: true })).errorCode,
+      );
+    const deleteOffset = async () => {
+      const body = { groupId: 'g', topics: [{ name: 't', partitions: [{ partitionIndex: 7 }] }] };
+      return errorName(
+        (await askOnce(groups.port, [OffsetDeleteRequest, OffsetDeleteResponse], 0, body)).errorCode,
+      );
+    };
+    expect(await end()).toBe('NONE');
+    await vi.waitFor(
+      async () => expect([await end(), await deleteOffset()]).toEqual(['NONE', 'NONE']),
+      PATIENCE,
+    );
+    for (const node of new Set([groups, transactions])) cutOff(node);
+    const answers = await Promise.all([end(), deleteOffset()]);
+    expect(answers).toEqual(['COORDINATOR_NOT_AVAILABLE', 'COORDINATOR_NOT_AVAILABLE']);
   });
 
   it('from the controller alone answers, because its followers confirm it', async () => {

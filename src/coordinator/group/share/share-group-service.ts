@@ -59,6 +59,8 @@ export interface ShareGroupServiceOptions {
     groupId: string,
     operation: (shard: ShareGroupShard) => OperationOutcome<T, GroupRecord>,
   ) => Promise<T>;
+  /** As {@link write}, without the proof that this broker is still the coordinator. */
+  readonly writeUnconfirmed: ShareGroupServiceOptions['write'];
   /** The group as of the last committed offset. */
   readonly read: (groupId: string) => ShareGroup | undefined;
 }
@@ -89,7 +91,7 @@ export class ShareGroupService {
     request: ShareGroupHeartbeatRequest,
   ): Promise<ShareGroupHeartbeatAnswer> {
     validateHeartbeat(request);
-    const { answer, initialization } = await this.options.write(request.groupId, shard =>
+    const { answer, initialization } = await this.options.writeUnconfirmed(request.groupId, shard =>
       shard.shareGroups.heartbeat(context, request),
     );
     // The member does not wait: it is assigned the partitions in a later heartbeat.
