@@ -99,6 +99,14 @@ describe('a lock in another container', () => {
     },
   );
 
+  test('of Apache Kafka, which names no process, is refused by a node that cannot lock', async () => {
+    const path = join(newFolder(), '.lock');
+    writeFileSync(path, '');
+    expect(await take(path, "() => 'unavailable'")).toMatch(/cannot be seen from here.*remove it/);
+    rmSync(path);
+    expect(await take(path, "() => 'unavailable'")).toBe('taken');
+  });
+
   test.each([
     { holder: 'a node that cannot lock', change: (claim: string) => claim },
     { holder: 'an earlier version', change: (claim: string) => claim.replace(/\w{16}/, 'a'.repeat(16)) },

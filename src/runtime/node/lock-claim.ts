@@ -80,6 +80,11 @@ export function holderOfClaim(claim: Claim): ClaimHolder {
   return isMarked || isFromElsewhere(claim) ? 'unknown' : 'ended';
 }
 
+/** Whether this process has a PID namespace that hides other processes of the machine. */
+export function isInContainer(): boolean {
+  return (namespaceOf('self') ?? ROOT_NAMESPACE) !== ROOT_NAMESPACE;
+}
+
 /** Finds the claim's process in a PID namespace below this one, where it has another id. */
 function nestedProcess(claim: Claim, namespace: string | undefined): number | undefined {
   return fs

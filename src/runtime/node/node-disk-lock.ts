@@ -2,7 +2,15 @@ import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { type DiskError, type DiskLock, LockedError } from '../runtime.ts';
 import { KERNEL_LOCKERS, type KernelLocker, listedLock } from './kernel-lock.ts';
-import { type Claim, formatClaim, hadKernelLock, holderOfClaim, ownClaim, readClaim } from './lock-claim.ts';
+import {
+  type Claim,
+  formatClaim,
+  hadKernelLock,
+  holderOfClaim,
+  isInContainer,
+  ownClaim,
+  readClaim,
+} from './lock-claim.ts';
 
 /*
  * The lock of a directory has two parts. The kernel's lock on the file keeps out Apache Kafka and the nodes of other
@@ -22,7 +30,11 @@ const NAME_WAIT_MS = 10;
 /** Takes the lock or throws {@link LockedError}. */
 export function takeLock(path: string, lockers: readonly KernelLocker[] = KERNEL_LOCKERS): DiskLock {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+    const mayBeOfApacheKafka = attempt === 0 && readClaim(path)?.pid === 0;
     const file = lockFile(path, lockers);
+    // Apache Kafka writes no claim, and only the kernel's lock shows that it runs in another container.
+    if (file === 'unavailable' && mayBeOfApacheKafka && isInContainer())
+      throw new LockedError(path, undefined, true);
     if (file === 'held') {
       const pid = visibleHolder(path);
       if (pid !== undefined || attempt >= NAME_WAITS_MAX) throw new LockedError(path, pid);
