@@ -426,7 +426,14 @@ export class ReplicaFetcher {
       this.takeOffsets(state, fetched);
       log.checkSpace();
     }
+    const { baseOffset: before } = log.segments.first!;
     const info = log.appendAsFollower(records);
+    // An empty log has taken a batch that begins below its start. From now on only the checkpoint keeps that start.
+    const { baseOffset } = log.segments.first!;
+    if (baseOffset < before) {
+      state.savedStartOffset ??= baseOffset;
+      this.unsavedStarts.add(state);
+    }
     round.begin();
     round.appending.add(state);
     log.writeStaged();

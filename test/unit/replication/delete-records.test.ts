@@ -150,6 +150,19 @@ describe('DeleteRecords', () => {
     for (const id of [1, 2]) expect(cluster.broker(id).log.logStartOffset).toBe(5);
   });
 
+  it('is not undone by kill -9 of a follower that was away, and has started again inside a batch (S6)', async () => {
+    const cluster = await clusterOf([1, 2], 0);
+    cluster.isLinked = () => false;
+    await cluster.elect(1, [1]);
+    for (let i = 0; i < 3; i++) cluster.broker(1).append(batch(10));
+    await cluster.clock.pass(1_000);
+    deleteRecords(cluster.broker(1), 15);
+    cluster.isLinked = () => true;
+    await cluster.run(5_000);
+    expect(cluster.broker(2).ends).toEqual([30, 30]);
+    expect(cluster.broker(2).disk.contentOf(START_OFFSETS).toString()).toContain(`${TOPIC} 0 15\n`);
+  });
+
   it('lets a fetch that has begun see the records as they were, and the next one none of them (S9)', async () => {
     const cluster = await clusterOf([1], 6, { logConfig: { segmentBytes: 200 } });
     const { log } = cluster.broker(1);
