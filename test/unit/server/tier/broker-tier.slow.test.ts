@@ -162,7 +162,12 @@ describe('a cluster with a tier', () => {
     bringBack();
     await cluster.untilRemote('again');
     await expect.poll(() => cluster.objectsOf('again').filter(path => old.includes(path))).toEqual([]);
+    const checks = () =>
+      cluster.logger.entries.filter(({ message }) => message === 'the store of the tier works').length;
+    const checksBefore = checks();
     await leader.restart();
+    // The next test takes the store away, which must not fail the check of this start.
+    await expect.poll(checks).toBeGreaterThan(checksBefore);
     expect(cluster.objectsOf('again')).toHaveLength(old.length);
     expect(await cluster.read('again')).toEqual(['new']);
   });
