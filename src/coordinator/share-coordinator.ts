@@ -129,9 +129,12 @@ export class ShareCoordinator implements ShareStatePersister {
 
   // Requests
 
-  /** Creates or resets the state of partitions. Errors: `FENCED_STATE_EPOCH`. */
-  initialize(request: InitializeShareGroupStateRequest) {
-    return this.each('initialize', request, (shard, key, data) => shard.initialize(key, data));
+  /**
+   * Creates or resets the state of partitions. Errors: `FENCED_STATE_EPOCH`. Without `storesEpoch` the state gets
+   * leader epoch 0, as a node of Apache Kafka expects.
+   */
+  initialize(request: InitializeShareGroupStateRequest, storesEpoch = true) {
+    return this.each('initialize', request, (shard, key, data) => shard.initialize(key, data, storesEpoch));
   }
 
   /**

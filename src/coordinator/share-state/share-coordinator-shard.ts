@@ -72,7 +72,11 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareRecord> {
     this.upkeep = new ShareStateUpkeep(context, this.states, { ...options, deleteRecords });
   }
 
-  initialize(key: ShareSnapshotKey, data: PartitionOf<InitializeShareGroupStateRequest>): Result {
+  initialize(
+    key: ShareSnapshotKey,
+    data: PartitionOf<InitializeShareGroupStateRequest>,
+    storesEpoch: boolean,
+  ): Result {
     const { stateEpoch, startOffset } = data;
     if (key.partition < 0) return NEGATIVE_PARTITION;
     if (stateEpoch < 0) return NEGATIVE_EPOCH;
@@ -85,7 +89,7 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareRecord> {
       snapshotEpoch: state === undefined ? 0 : state.value.snapshotEpoch + 1,
       stateEpoch,
       // The epoch tells a leader whether the offset was chosen before or after a loss of records.
-      leaderEpoch: startOffset === NO_START_OFFSET ? 0 : partition.leaderEpoch,
+      leaderEpoch: storesEpoch && startOffset !== NO_START_OFFSET ? partition.leaderEpoch : 0,
       startOffset,
       deliveryCompleteCount: startOffset === NO_START_OFFSET ? -1 : 0,
       createTimestamp: nowMs,

@@ -1,3 +1,4 @@
+import { SOFTWARE_NAME } from '../../client/connection/client-connection.ts';
 import { failedAnswer } from '../../coordinator/share-state/share-state-apis.ts';
 import {
   InitializeShareGroupStateRequest,
@@ -14,6 +15,7 @@ export const initializeShareGroupState = defineHandler({
   request: InitializeShareGroupStateRequest,
   response: InitializeShareGroupStateResponse,
   authorize: ['ClusterAction Cluster'],
-  handle: (_context, request, broker) => broker.shareCoordinator.initialize(request),
+  handle: ({ software }, request, broker) =>
+    broker.shareCoordinator.initialize(request, software?.name === SOFTWARE_NAME),
   failure: (request, errorCode, message) => failedAnswer('initialize', request, errorCode, message),
 });
