@@ -16,6 +16,12 @@ export const AUTHORIZATION_DIFFERENCES: readonly AuthorizationDifference[] = [
     reason: 'We name the users that the client has asked about; Apache Kafka leaves their names out.',
   },
   {
+    api: 'ShareFetch',
+    lines: NOTHING_TO_SAY,
+    reason:
+      'Apache Kafka leaves out a partition that it cannot load in time. share-fetch.check.ts compares the lists.',
+  },
+  {
     api: 'ShareAcknowledge',
     lines: NOTHING_TO_SAY,
     reason: 'Apache Kafka names partitions without acknowledgements only if others have some.',

@@ -204,7 +204,10 @@ export class ShareGroup {
     const { groupId } = this;
     // Apache Kafka 4.4.0 never answers if one of them does not exist.
     const topics = [{ topicName: 'u', partitions: [1] }];
-    said.push(await this.offsets([{ groupId, topics }]));
+    const afterReset = await this.offsets([{ groupId, topics }]);
+    // On purpose, our reset stores the partition's leader epoch, and that of Apache Kafka stores 0.
+    for (const partition of afterReset[0]!.topics[0]!.partitions) partition.leaderEpoch = 0;
+    said.push(afterReset);
     said.push(await this.offsets([{ groupId: 'none', topics: null }]));
     said.push(await this.deleteOffsets('t', 'none'), await this.deleteOffsets('t'));
     return said;
