@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { type DiskError, type DiskLock, LockedError } from '../runtime.ts';
+import { removeFileSync } from './remove-files.ts';
 import { KERNEL_LOCKERS, type KernelLocker, listedLock } from './kernel-lock.ts';
 import {
   type Claim,
@@ -71,7 +72,7 @@ class HeldLock implements DiskLock {
     this.fd = undefined;
     try {
       // The file goes first: after the close it may be the lock of another process.
-      if (readClaim(this.path)?.token === this.token) fs.rmSync(this.path, { force: true });
+      if (readClaim(this.path)?.token === this.token) removeFileSync(this.path);
     } finally {
       if (fd !== undefined) fs.closeSync(fd);
     }
@@ -107,7 +108,7 @@ function tryClaim(path: string, own: Claim, fd: number | undefined): boolean {
     fs.writeFileSync(draft, formatClaim(own), { flag: 'wx', mode: 0o644 });
     return (fd === undefined && tryLink(draft, path)) || trySucceed(path, draft, fd);
   } finally {
-    fs.rmSync(draft, { force: true });
+    removeFileSync(draft);
   }
 }
 
@@ -134,7 +135,7 @@ function trySucceed(path: string, draft: string, fd: number | undefined): boolea
   try {
     isTaken = readClaim(path)?.token === dead.token && replaceClaim(path, draft, fd);
   } finally {
-    for (const step of isTaken ? steps : [steps.at(-1)!]) fs.rmSync(step, { force: true });
+    for (const step of isTaken ? steps : [steps.at(-1)!]) removeFileSync(step);
   }
   return isTaken;
 }

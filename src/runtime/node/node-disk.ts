@@ -13,6 +13,7 @@ import type {
 } from '../runtime.ts';
 import { takeLock } from './node-disk-lock.ts';
 import { FileIdentities } from './file-identities.ts';
+import { removeFileSync, removeTreeSync } from './remove-files.ts';
 import { NodeDiskFile } from './node-disk-file.ts';
 import { pageCache } from './page-cache.ts';
 import { spareDescriptors } from './spare-descriptors.ts';
@@ -143,11 +144,11 @@ export class NodeDisk implements Disk {
   }
 
   removeFileSync(path: string): void {
-    fs.rmSync(path, { force: true });
+    removeFileSync(path);
   }
 
   removeTreeSync(path: string): void {
-    spareDescriptors.during(() => fs.rmSync(path, { force: true, recursive: true }));
+    spareDescriptors.during(() => removeTreeSync(path));
   }
 
   removeTree(path: string): Promise<void> {

@@ -115,4 +115,15 @@ describe('NodeDisk', () => {
     disk.syncDirectorySync(directory);
     expect(disk.readDirectorySync(directory)).toEqual([]);
   });
+
+  test('removes a link in a tree and not its target, and names that are not UTF-8', () => {
+    const [tree, target] = [join(directory, 'tree'), join(directory, 'target')];
+    disk.makeDirectorySync(tree);
+    disk.makeDirectorySync(join(target, 'kept'));
+    symlinkSync(target, join(tree, 'link'));
+    writeFileSync(Buffer.from(`${tree}/\xff`, 'latin1'), '');
+    disk.removeTreeSync(tree);
+    expect(disk.readDirectorySync(directory).map(({ name }) => name)).toEqual(['target']);
+    expect(statSync(join(target, 'kept')).isDirectory()).toBe(true);
+  });
 });
