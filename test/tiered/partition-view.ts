@@ -1,6 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
+import { Errors } from '../../src/protocol/errors.ts';
 import { FetchRequest, FetchResponse } from '../../src/protocol/messages/01-fetch.ts';
 import { ListOffsetsRequest, ListOffsetsResponse } from '../../src/protocol/messages/02-list-offsets.ts';
 import {
@@ -64,7 +65,12 @@ export function viewOf(
     const view: PartitionView = { batches: [], committed: {}, offsets: {}, producers: [] };
     for (const isolation of [0, COMMITTED]) {
       for (const timestamp of [-1, -2, -3, -4, -5, -6, 0, ...timestamps]) {
-        view.offsets[`${isolation} ${timestamp}`] = await listOffset(client, topic, timestamp, isolation);
+        const ask = () => listOffset(client, topic, timestamp, isolation);
+        const answer = await ask();
+        // Apache Kafka now and then ends a look-up in the tier with this error, long before its time limit.
+        const isEarlyTimeout =
+          broker.name.startsWith('apache') && answer.errorCode === Errors.REQUEST_TIMED_OUT;
+        view.offsets[`${isolation} ${timestamp}`] = isEarlyTimeout ? await ask() : answer;
       }
     }
     // Both kinds of broker name the end of the log with the epoch of the present leader, which each start raises.

@@ -6,6 +6,8 @@ const KIB = 1024;
 
 describe('memory that is used again', () => {
   beforeEach(() => {
+    // Servers of other test files have given the pool the times of their clocks.
+    memoryPool.trimSometimes(Number.NEGATIVE_INFINITY);
     memoryPool.trim();
     memoryPool.trim();
     expect(memoryPool.freeBytes).toBe(0);
