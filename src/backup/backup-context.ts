@@ -1,0 +1,34 @@
+import type { Logger } from '../base/logger.ts';
+import type { KafkaConfig } from '../config/kafka-config.ts';
+import type { UnifiedLog } from '../log/unified-log.ts';
+import type { MetadataImage } from '../metadata/metadata-image.ts';
+import type { Partition } from '../replication/partition.ts';
+import type { Runtime } from '../runtime/runtime.ts';
+import type { Lineage } from '../tiered/lineage.ts';
+import type { ObjectStore } from '../tiered/store/object-store.ts';
+import type { BackupFolder } from './backup-folder.ts';
+import type { BackupKey } from './backup-key.ts';
+
+export interface BackupWriterOptions {
+  readonly brokerId: number;
+  readonly clusterId: string;
+  readonly config: KafkaConfig;
+  readonly key: BackupKey;
+  readonly store: ObjectStore;
+  /** The prefix of the keys of all backups. */
+  readonly root: string;
+  metadata(): MetadataImage;
+  partitions(): Iterable<Partition>;
+  lineageOf(log: UnifiedLog): Lineage | undefined;
+}
+
+/** What the rounds, the inspection and the sweep of one backup share. */
+export interface BackupContext extends BackupWriterOptions {
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  readonly folder: BackupFolder;
+  /** Gives the event loop a turn if the backup has used it for long. */
+  pause(): Promise<void>;
+  /** False once the broker stops, the store is read-only, or the backup has another name. Ask before each write. */
+  mayWrite(): boolean;
+}

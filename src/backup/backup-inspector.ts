@@ -1,0 +1,74 @@
+import { durationText } from '../base/time-text.ts';
+import { InternalTopic } from '../metadata/topic-name.ts';
+import type { Timer } from '../runtime/runtime.ts';
+import type { BackupContext } from './backup-context.ts';
+import type { BackupSurvey } from './backup-folder.ts';
+import type { BackupRounds } from './backup-rounds.ts';
+import { RECENT_MS } from './copy-plan.ts';
+
+const PERIOD_MAX_MS = 300_000;
+const INSPECTIONS_PER_HISTORY = 12;
+
+/** Looks for objects that the store has lost, and for trouble of other brokers. No round waits for it. */
+export class BackupInspector {
+  private readonly context: BackupContext;
+  private readonly rounds: BackupRounds;
+  private readonly intervalMs: number;
+  private readonly periodMs: number;
+  private readonly startedMs: number;
+  private timer: Timer | undefined;
+  private isClosed = false;
+  /** What the last inspection has found, as a sentence for the operator. */
+  problem: string | undefined;
+
+  constructor(context: BackupContext, rounds: BackupRounds) {
+    const { config, runtime } = context;
+    this.context = context;
+    this.rounds = rounds;
+    this.intervalMs = config.int('backup.interval.ms');
+    const shareMs = config.long('backup.history.ms') / INSPECTIONS_PER_HISTORY;
+    this.periodMs = Math.max(this.intervalMs, Math.min(PERIOD_MAX_MS, shareMs));
+    this.startedMs = runtime.clock.monotonicMs();
+  }
+
+  start(): void {
+    this.runAfter(this.intervalMs);
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.timer?.cancel();
+  }
+
+  private runAfter(delayMs: number): void {
+    if (!this.isClosed) this.timer = this.context.runtime.timers.after(delayMs, () => void this.run());
+  }
+
+  private async run(): Promise<void> {
+    try {
+      this.problem = this.problemOf(await this.rounds.survey());
+    } catch (error) {
+      this.problem = `the backup cannot be inspected: ${(error as Error).message}`;
+    }
+    // While there is a problem, look again in every interval, so that its end shows soon.
+    this.runAfter(this.problem === undefined ? this.periodMs : this.intervalMs);
+  }
+
+  /** Names a damaged manifest, or the leaders that make no backup. They cannot report that themselves. */
+  private problemOf({ manifests, damaged }: BackupSurvey): string | undefined {
+    const { clock } = this.context.runtime;
+    if (damaged.length > 0) return `${damaged[0]}. No space is freed until it is removed or has a successor`;
+    if (clock.monotonicMs() - this.startedMs < RECENT_MS) return undefined;
+    const recent = manifests.filter(({ capturedMs }) => clock.wallMs() - capturedMs < RECENT_MS);
+    const covering = new Set(recent.map(({ object }) => object.brokerId)).add(this.context.brokerId);
+    const leaders = [...this.context.metadata().topics.topics()]
+      .filter(({ name }) => name !== InternalTopic.REMOTE_LOG_METADATA)
+      .flatMap(({ partitions }) => partitions.map(({ leader }) => leader))
+      .filter(leader => leader >= 0 && !covering.has(leader));
+    if (leaders.length === 0) return undefined;
+    return (
+      `${leaders.length} partitions are not covered: their leaders (${[...new Set(leaders)].sort((a, b) => a - b).join(', ')}) ` +
+      `have made no backup for ${durationText(RECENT_MS)}. Such a broker runs Apache Kafka, has no backup.key, or cannot reach the store`
+    );
+  }
+}
