@@ -4,7 +4,7 @@ import { BackupSweeper } from './backup-sweeper.ts';
 
 const SWEEPS_PER_HISTORY = 12;
 
-/** Removes unused objects of one backup. It goes on while rounds fail, as in a full store, and no round waits for it. */
+/** Removes unused objects of one backup. It goes on while rounds fail, and no round waits for it. */
 export class SweepLoop {
   private readonly context: BackupContext;
   private readonly sweeper: BackupSweeper;
