@@ -71,6 +71,10 @@ const PartitionEntry = message('PartitionEntry', FORM, {
     ),
     '0+',
   ),
+  /** The finished remote segments of the log; `null` if they are not known. See named-segments.ts. */
+  segmentIds: f(array('uuid'), '0+', { nullable: '0+', default: null, tag: 10, tagged: '0+' }),
+  /** The offset after the last of these segments; -1 if there is none. */
+  tieredEndOffset: f('int64', '0+', { default: -1, tag: 11, tagged: '0+' }),
 });
 
 export type ManifestHead = Readonly<Infer<typeof ManifestHead>>;
@@ -110,6 +114,8 @@ export function failedEntry({
     capturedMs: 0,
     isLeftOut: false,
     isTransactional: false,
+    segmentIds: null,
+    tieredEndOffset: -1,
     ...empty,
   };
 }

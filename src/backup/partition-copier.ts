@@ -7,6 +7,7 @@ import { storedBatchesOf } from '../record/stored-batch.ts';
 import type { Lineage } from '../tiered/lineage.ts';
 import { type PartitionEntry, type Piece, SEALED } from './backup-format.ts';
 import { type CopyPlan, planCopy, TOP_LEVEL } from './copy-plan.ts';
+import { namedSegments } from './named-segments.ts';
 
 const READ_BYTES = 1024 * 1024;
 const EMPTY_READ_RETRIES = 3;
@@ -62,7 +63,7 @@ export class PartitionCopier {
     const { log, highWatermark } = led;
     const { logStartOffset } = log;
     const isTransactional = hasTransactions(log);
-    const lineage = log.isTiered ? (round.lineageOf(log) ?? ('not-loaded' as const)) : undefined;
+    const lineage = this.lineageOf(log);
     if (lineage === 'not-loaded' && previous === undefined && log.segments.size > 1)
       throw new KafkaError(
         Errors.REPLICA_NOT_AVAILABLE,
@@ -95,6 +96,7 @@ export class PartitionCopier {
       baseOffset,
       endOffset,
       pieces,
+      ...namedSegments(lineage, { logStartOffset, baseOffset }, previous),
     };
   }
 
@@ -112,6 +114,10 @@ export class PartitionCopier {
       endOffset: highWatermark,
       epochs: [...log.epochEntries],
       pieces: [],
+      ...namedSegments(this.lineageOf(log), {
+        logStartOffset: log.logStartOffset,
+        baseOffset: highWatermark,
+      }),
     };
   }
 
@@ -120,6 +126,10 @@ export class PartitionCopier {
     const { shared } = this;
     this.shared = undefined;
     if (shared !== undefined) await this.round.put(shared.name, Buffer.concat(shared.parts));
+  }
+
+  private lineageOf(log: UnifiedLog): Lineage | 'not-loaded' | undefined {
+    return log.isTiered ? (this.round.lineageOf(log) ?? 'not-loaded') : undefined;
   }
 
   private async store({ bytes, startOffset, endOffset }: Chunk, isSealed: boolean): Promise<Piece> {

@@ -26,6 +26,8 @@ export function entry(pieces: Piece[], more: Partial<PartitionEntry> = {}): Part
     endOffset: pieces.at(-1)?.endOffset ?? 0,
     epochs: [{ epoch: 0, startOffset: 0 }],
     pieces,
+    segmentIds: null,
+    tieredEndOffset: -1,
     ...more,
   };
 }

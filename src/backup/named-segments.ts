@@ -1,0 +1,31 @@
+import { add64, max64, type Offset } from '../base/int64.ts';
+import type { Lineage } from '../tiered/lineage.ts';
+import type { PartitionEntry } from './backup-format.ts';
+
+/*
+ * An entry names its remote segments, because leader epochs cannot tell them from those of other clusters in the store.
+ * Clusters that were restored from one backup use the same epochs for different records, and a restore turns commit
+ * markers into aborts without changing their epoch.
+ */
+
+export type NamedSegments = Pick<PartitionEntry, 'segmentIds' | 'tieredEndOffset'>;
+
+export const UNKNOWN_SEGMENTS: NamedSegments = { segmentIds: null, tieredEndOffset: -1 };
+
+/** The remote segments of a log for its next entry. `lineage` is `undefined` if the log is not tiered. */
+export function namedSegments(
+  lineage: Pick<Lineage, 'segments'> | 'not-loaded' | undefined,
+  { logStartOffset, baseOffset }: { readonly logStartOffset: Offset; readonly baseOffset: Offset },
+  previous?: PartitionEntry,
+): NamedSegments {
+  if (lineage === 'not-loaded') {
+    if (previous === undefined || baseOffset > max64(previous.tieredEndOffset, logStartOffset))
+      return UNKNOWN_SEGMENTS;
+    return { segmentIds: previous.segmentIds, tieredEndOffset: previous.tieredEndOffset };
+  }
+  const segments = lineage?.segments.filter(({ endOffset }) => endOffset >= logStartOffset) ?? [];
+  return {
+    segmentIds: segments.map(({ id }) => id),
+    tieredEndOffset: segments.reduce<Offset>((end, { endOffset }) => max64(end, add64(endOffset, 1)), -1),
+  };
+}
