@@ -316,6 +316,13 @@ export interface Network {
   checkTls?(settings: TlsSettings): Promise<void>;
 }
 
+export interface HttpProxy {
+  /** `http:` or `https:`, without a user name. */
+  readonly url: string;
+  /** The value of the header `Proxy-Authorization`. */
+  readonly authorization: string | undefined;
+}
+
 export interface HttpRequest {
   /** `http:` or `https:`. */
   readonly url: string;
@@ -325,6 +332,10 @@ export interface HttpRequest {
   readonly body?: string | Uint8Array | undefined;
   /** From the call to the last byte of the answer. */
   readonly timeoutMs: number;
+  /** The longest time without progress: a connection that opens, or bytes that leave or arrive. */
+  readonly stallMs?: number | undefined;
+  /** Added to `stallMs` between the connection and the answer, when buffers and the server's work hide the progress. */
+  readonly unseenMs?: number | undefined;
   /** The largest body of an answer. */
   readonly maxBytes: number;
   /** Takes and limits the body of an answer with a status 2xx. It is not written after the promise has settled. */
@@ -332,8 +343,10 @@ export interface HttpRequest {
   /** Whether the request may share a connection. It then fails if the server has just closed that connection. */
   readonly keepsAlive?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** For `https:`. Left out: the server needs a certificate of a public authority. */
+  /** For `https:`, also of the proxy. Left out: the server needs a certificate of a public authority. */
   readonly tls?: TlsSettings | undefined;
+  /** Gets a request for `http:` as it is, and opens a tunnel for `https:`. */
+  readonly proxy?: HttpProxy | undefined;
 }
 
 export interface HttpAnswer {

@@ -4,6 +4,8 @@ import { checkServerIdentity } from 'node:tls';
 import type { HttpAnswer, HttpClient, HttpRequest, TlsSettings } from '../runtime.ts';
 import { freeBuffer } from './free-buffer.ts';
 import { contextOptions } from './node-tls.ts';
+import { askProxy, TunnelAgent, type TunnelOptions } from './proxy-tunnel.ts';
+import { StallTimer } from './stall-timer.ts';
 import { TransferTurns, TURN_BYTES } from './transfer-turns.ts';
 
 /** Servers close idle connections after 5 s or more. */
@@ -14,55 +16,85 @@ const TIMEOUT_MAX_MS = 0x7fff_ffff;
 export class NodeHttpClient implements HttpClient {
   private readonly plain = new http.Agent({ keepAlive: true, timeout: IDLE_MS });
   private readonly secure = new https.Agent({ keepAlive: true, timeout: IDLE_MS });
+  private readonly tunnels = new TunnelAgent({ keepAlive: true, timeout: IDLE_MS });
   private readonly turns = new TransferTurns();
 
   async ask(question: HttpRequest): Promise<HttpAnswer> {
-    const { timeoutMs, signal } = question;
+    const { timeoutMs, stallMs = Infinity, unseenMs = 0, signal } = question;
     signal?.throwIfAborted();
     const body = typeof question.body === 'string' ? Buffer.from(question.body) : question.body;
-    const request = this.open(question, body?.length);
+    const failed = question.proxy && new AbortController();
+    const request = this.open(question, body?.length, failed?.signal);
     let giveUp = (_error: Error): void => {};
     const onAbort = (): void => giveUp(new Error('the request was cancelled'));
     const timer = setTimeout(
       () => giveUp(new Error(`ETIMEDOUT: no whole answer within ${timeoutMs} ms`)),
       Math.min(timeoutMs, TIMEOUT_MAX_MS),
     );
+    const stall = new StallTimer(stallMs, ms =>
+      giveUp(new Error(`ETIMEDOUT: no byte has moved for ${Math.round(ms)} ms`)),
+    );
     signal?.addEventListener('abort', onAbort);
-    const receiver = new BodyReceiver(question, this.turns);
+    const receiver = new BodyReceiver(question, this.turns, stall);
     try {
       const answer = await new Promise<HttpAnswer>((resolve, reject) => {
         giveUp = reject;
         request.on('error', reject);
-        request.on('response', response => receiver.receive(response).then(resolve, reject));
-        send(request, body, this.turns);
+        request.on('socket', socket => {
+          const onOpen = (): void => stall.restart(stallMs + unseenMs);
+          if (socket.connecting) socket.once('connect', onOpen);
+          else onOpen();
+        });
+        request.on('response', response => {
+          stall.restart(stallMs);
+          receiver.receive(response).then(resolve, reject);
+        });
+        send(request, body, this.turns, stall);
       });
       // A server may answer before it has the whole body. The socket must not read the caller's memory any longer.
       if (body !== undefined && !request.writableFinished) request.destroy();
       return answer;
     } catch (error) {
       request.destroy();
+      failed?.abort();
       throw error;
     } finally {
       receiver.stop();
+      stall.stop();
       clearTimeout(timer);
       signal?.removeEventListener('abort', onAbort);
     }
   }
 
-  private open(question: HttpRequest, bodyBytes: number | undefined): http.ClientRequest {
-    const { url, method, tls, keepsAlive } = question;
+  private open(
+    question: HttpRequest,
+    bodyBytes: number | undefined,
+    failed: AbortSignal | undefined,
+  ): http.ClientRequest {
+    const { url, method, tls, keepsAlive, proxy } = question;
     const headers =
       bodyBytes === undefined ? question.headers : { ...question.headers, 'content-length': bodyBytes };
-    if (!url.startsWith('https:'))
-      return http.request(url, { method, headers, agent: keepsAlive ? this.plain : false });
     // An agent cannot tell connections with a checked server name from others.
     const isPooled = keepsAlive && tls?.checksServerName !== false;
-    return https.request(url, { method, headers, agent: isPooled ? this.secure : false, ...tlsOptions(tls) });
+    const optionsFor = (hop: string): https.RequestOptions =>
+      hop.startsWith('https:')
+        ? { method, headers, agent: isPooled ? this.secure : false, ...tlsOptions(tls) }
+        : { method, headers, agent: keepsAlive ? this.plain : false };
+    if (proxy === undefined) return (url.startsWith('https:') ? https : http).request(url, optionsFor(url));
+    if (!url.startsWith('https:')) return askProxy(proxy, url, new URL(url).host, optionsFor(proxy.url));
+    const tunnel: TunnelOptions['tunnel'] = { proxy, options: { ...tlsOptions(tls), signal: failed } };
+    const options = { ...optionsFor(url), agent: isPooled ? this.tunnels : new TunnelAgent(), tunnel };
+    return https.request(url, options);
   }
 }
 
 /** Writes a large body in slices: TLS encrypts all bytes of a write at once. */
-function send(request: http.ClientRequest, body: Uint8Array | undefined, turns: TransferTurns): void {
+function send(
+  request: http.ClientRequest,
+  body: Uint8Array | undefined,
+  turns: TransferTurns,
+  stall: StallTimer,
+): void {
   if (body === undefined || body.length <= TURN_BYTES) {
     request.end(body);
     return;
@@ -71,7 +103,9 @@ function send(request: http.ClientRequest, body: Uint8Array | undefined, turns: 
     if (request.destroyed) return;
     const size = Math.min(bytes, body.length - 1);
     request.write(body.subarray(0, size), error => {
-      if (!error && !request.destroyed) send(request, body.subarray(size), turns);
+      if (error || request.destroyed) return;
+      stall.restart();
+      send(request, body.subarray(size), turns, stall);
     });
   });
 }
@@ -80,6 +114,7 @@ function send(request: http.ClientRequest, body: Uint8Array | undefined, turns: 
 class BodyReceiver {
   private readonly question: HttpRequest;
   private readonly turns: TransferTurns;
+  private readonly stall: StallTimer;
   /** The bytes that may still arrive before the download waits for its next turn. */
   private allowedBytes = TURN_BYTES / 2;
   /** The reads of the socket that the parser has seen. Chunks that wait in the response may be views of them. */
@@ -87,7 +122,8 @@ class BodyReceiver {
   private isStopped = false;
   private onStop = (): void => {};
 
-  constructor(question: HttpRequest, turns: TransferTurns) {
+  constructor(question: HttpRequest, turns: TransferTurns, stall: StallTimer) {
+    this.stall = stall;
     this.question = question;
     this.turns = turns;
   }
@@ -103,6 +139,7 @@ class BodyReceiver {
       response.on('error', reject);
       response.on('data', (chunk: Buffer) => {
         if (this.isStopped) return;
+        this.stall.restart();
         const position = size;
         size += chunk.length;
         if (size > maxBytes) {

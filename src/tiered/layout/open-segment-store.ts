@@ -6,6 +6,7 @@ import { MountGuard } from '../store/mount-guard.ts';
 import type { ObjectStore } from '../store/object-store.ts';
 import { guardedStore } from '../store/read-only-guard.ts';
 import { S3Store } from '../store/s3-store.ts';
+import { checkFolderOf } from '../store/store-check.ts';
 import { AivenLayout } from './aiven-layout.ts';
 import { LocalTieredLayout } from './local-tiered-layout.ts';
 import type { SegmentStore } from './segment-store.ts';
@@ -42,11 +43,13 @@ export function openSegmentStore(
   };
   const opened =
     runtime.objectStore?.() ??
-    (store.kind === 's3' ? new S3Store(runtime, store) : openDirectory(store.root));
+    (store.kind === 's3'
+      ? new S3Store(runtime, store, [backupPrefixOf({ keyPrefix }), checkFolderOf(keyPrefix)])
+      : openDirectory(store.root));
   return inLayout(guardedStore(opened, isReadOnly));
 }
 
 /** The start of the keys of the backup. No partition has a key that starts so. */
-export function backupPrefixOf({ keyPrefix }: TierConfig): string {
+export function backupPrefixOf({ keyPrefix }: Pick<TierConfig, 'keyPrefix'>): string {
   return `${keyPrefix}odradek/`;
 }

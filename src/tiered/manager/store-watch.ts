@@ -22,6 +22,7 @@ export class StoreWatch {
   private logged: string | undefined;
   private failures = 0;
   private timer: Timer | undefined;
+  private hasWarned = false;
   private isChecking = false;
   private isClosed = false;
 
@@ -49,9 +50,16 @@ export class StoreWatch {
     this.timer?.cancel();
     this.wasReadOnly = isReadOnly;
     this.isChecking = true;
-    const errors = await checkStore(store.objects, { keyPrefix, nodeId: brokerId, isReadOnly }).catch(
-      (error: Error) => [{ failure: error.name, message: error.message }],
-    );
+    const onWarning = (reason: string): void => {
+      if (!this.hasWarned) logger.warn('the store of the tier refuses an optional request', { reason });
+      this.hasWarned = true;
+    };
+    const errors = await checkStore(store.objects, {
+      keyPrefix,
+      nodeId: brokerId,
+      isReadOnly,
+      onWarning,
+    }).catch((error: Error) => [{ failure: error.name, message: error.message }]);
     this.isChecking = false;
     if (this.isClosed) return;
     const kinds = errors.map(({ failure }) => failure).join();

@@ -44,10 +44,10 @@ export class DirectoryStore implements ObjectStore {
     const name = `${uploadTag(path)}-${clock.wallMs()}-${random.bytes(8).toString('hex')}`;
     const temporary = join(dirname(path), UPLOADS, name);
     const step = <T>(work: () => Promise<T>): Promise<T> => this.call(this.writes, 'write', key, work);
-    const file = await this.call(this.writes, 'write', key, async commit => {
+    const file = await this.call(this.writes, 'write', key, async proceed => {
       const created = await this.create(temporary);
       try {
-        commit();
+        proceed();
       } catch (error) {
         await created.close();
         throw error;
@@ -68,11 +68,13 @@ export class DirectoryStore implements ObjectStore {
       return closed;
     };
     try {
-      if (Buffer.isBuffer(content)) await use(() => file.write([content], 0));
+      if (Buffer.isBuffer(content)) await writeInPieces(content, file, use);
       else await this.copy(content, file, use);
       await use(() => file.sync());
-      await step(async () => {
+      await this.call(this.writes, 'write', key, async proceed => {
         await close();
+        // An upload that was given up must not replace a later one.
+        proceed();
         await disk.rename(temporary, path);
         await disk.syncDirectory(dirname(path));
       });
@@ -87,20 +89,35 @@ export class DirectoryStore implements ObjectStore {
   }
 
   get(key: string, maxBytes: number): Promise<Buffer> {
-    return this.read(key, async file => {
-      const size = file.sizeSync();
-      if (size > maxBytes) throw this.damaged(key, `it has ${size} bytes, and may have at most ${maxBytes}`);
-      const bytes = Buffer.allocUnsafe(size);
-      return bytes.subarray(0, await file.read(bytes, 0, size, 0));
+    return this.read(key, async (file, proceed) => {
+      // Asking the open file for its size would hold the event loop. The name may belong to a newer file by now.
+      const guess = (await this.stat(file.path))?.size ?? 0;
+      let bytes = Buffer.allocUnsafe(Math.min(guess, maxBytes) + 1);
+      for (let size = 0; size <= maxBytes; ) {
+        proceed();
+        if (size === bytes.length) bytes = Buffer.concat([bytes], 2 * size);
+        const length = Math.min(PIECE_BYTES, bytes.length - size);
+        const count = await file.read(bytes, size, length, size);
+        size += count;
+        if (count < length && size <= maxBytes) return bytes.subarray(0, size);
+      }
+      throw this.damaged(key, `it has more than ${maxBytes} bytes`);
     });
   }
 
   readRange(key: string, position: number, target: Buffer): Promise<void> {
-    return this.read(key, async (file, commit) => {
-      commit();
-      const count = await file.read(target, 0, target.length, position);
-      if (count < target.length)
-        throw this.damaged(key, `it has fewer than ${position + target.length} bytes`);
+    return this.read(key, async (file, proceed) => {
+      if (target.length === 0) return;
+      // A read that hangs cannot be called back, so it must not have the caller's memory.
+      const memory = this.takePiece();
+      for (let done = 0; done < target.length; done += PIECE_BYTES) {
+        const length = Math.min(PIECE_BYTES, target.length - done);
+        const count = await file.read(memory, 0, length, position + done);
+        if (count < length) throw this.damaged(key, `it has fewer than ${position + target.length} bytes`);
+        proceed();
+        memory.copy(target, done, 0, length);
+      }
+      this.releasePiece(memory);
     });
   }
 
@@ -151,9 +168,13 @@ export class DirectoryStore implements ObjectStore {
     const path = this.pathOf(prefix.slice(0, -1));
     const step = <T>(work: () => Promise<T>): Promise<T> => this.call(this.writes, 'delete', prefix, work);
     // One call for each file: removing a whole tree at once would take all threads of the process.
-    for (const { name } of await step(() => this.entriesOf(path))) {
-      await step(() => this.disk.removeTree(join(path, name)));
-    }
+    const empty = async (folder: string): Promise<void> => {
+      for (const { name, isDirectory } of await step(() => this.entriesOf(folder))) {
+        if (isDirectory) await empty(join(folder, name));
+        await step(() => this.disk.removeTree(join(folder, name)));
+      }
+    };
+    await empty(path);
     await step(async () => {
       await this.disk.removeTree(path);
       await this.disk.syncDirectory(dirname(path)).catch(ignoreMissing);
@@ -185,22 +206,26 @@ export class DirectoryStore implements ObjectStore {
       if ((position + PIECE_BYTES) % SYNC_BYTES === 0) await use(() => file.sync());
     }
     // After a failure the memory is not reused: a write that was given up may still read it.
-    if (isLarge && this.freePieces.length < 4) this.freePieces.push(memory);
+    if (isLarge) this.releasePiece(memory);
+  }
+
+  private releasePiece(memory: Buffer): void {
+    if (this.freePieces.length < 8) this.freePieces.push(memory);
   }
 
   private takePiece(): Buffer {
     return this.freePieces.pop() ?? this.disk.alignedBuffer?.(PIECE_BYTES) ?? Buffer.allocUnsafe(PIECE_BYTES);
   }
 
-  private read<T>(key: string, use: (file: DiskFile, commit: () => void) => Promise<T>): Promise<T> {
-    return this.call(this.reads, 'read', key, async commit => {
+  private read<T>(key: string, use: (file: DiskFile, proceed: () => void) => Promise<T>): Promise<T> {
+    return this.call(this.reads, 'read', key, async proceed => {
       const file = await this.disk.open(this.pathOf(key), 'read').catch(async (error: unknown) => {
         ignoreMissing(error);
         await this.requireRoot();
         throw new StoreError('not-found', `Cannot read ${join(this.name, key)}: there is no such file`);
       });
       try {
-        return await use(file, commit);
+        return await use(file, proceed);
       } finally {
         await file.close();
       }
@@ -280,7 +305,7 @@ export class DirectoryStore implements ObjectStore {
     lane: DiskLane,
     verb: string,
     key: string,
-    work: (commit: () => void) => Promise<T>,
+    work: (proceed: () => void) => Promise<T>,
   ): Promise<T> {
     try {
       return await lane.run(work);
@@ -290,6 +315,16 @@ export class DirectoryStore implements ObjectStore {
       const failure = ['EACCES', 'EPERM', 'EROFS'].includes(code) ? 'denied' : 'unavailable';
       throw new StoreError(failure, `Cannot ${verb} ${join(this.name, key)}: ${message}`);
     }
+  }
+}
+
+async function writeInPieces(
+  content: Buffer,
+  file: DiskFile,
+  use: (work: () => Promise<void>) => Promise<void>,
+): Promise<void> {
+  for (let position = 0; position < content.length; position += PIECE_BYTES) {
+    await use(() => file.write([content.subarray(position, position + PIECE_BYTES)], position));
   }
 }
 

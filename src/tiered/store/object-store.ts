@@ -12,6 +12,13 @@ export class StoreError extends Error {
   }
 }
 
+/** The store works without the right that is missing. The message says what is lost. */
+export class OptionalRightError extends StoreError {
+  constructor(message: string) {
+    super('denied', message);
+  }
+}
+
 /** The content of an upload that is too large for memory. */
 export interface ObjectSource {
   readonly sizeInBytes: number;
@@ -31,7 +38,7 @@ export function byKey(a: StoredObject, b: StoredObject): number {
 
 /**
  * A bucket or a directory. Keys have `/` between their parts. An object appears whole or not at all, and is durable
- * when `put` resolves. Every operation has a time limit, and rejects with {@link StoreError}.
+ * when `put` resolves. An operation that makes no progress for some time fails. All reject with {@link StoreError}.
  */
 export interface ObjectStore {
   /** For messages: `s3://bucket` or the path of the directory. */
@@ -48,7 +55,10 @@ export interface ObjectStore {
   remove(keys: readonly string[]): Promise<void>;
   /** Removes all objects and unfinished uploads whose keys start with `prefix`, which must end with `/`. */
   removeAll(prefix: string): Promise<void>;
-  /** Starts an upload in parts and aborts it, to test the rights. Left out if the store has no such uploads. */
+  /**
+   * Starts an upload in parts, aborts it and lists such uploads, to test the rights. May reject with {@link
+   * OptionalRightError}. Left out if the store has no such uploads.
+   */
   tryUnfinishedUpload?(key: string): Promise<void>;
   /** Makes running operations fail, and closes the connections. */
   close(): void;

@@ -8,11 +8,16 @@ import { CredentialCache } from './aws-credentials.ts';
 import { StoreError } from './object-store.ts';
 import { type Refusal, refusalOf } from './s3-refusal.ts';
 
-const ATTEMPTS = 4;
 const FIRST_BACKOFF_MS = 100;
-/** An attempt may take this long, and longer by the time that its bytes need at {@link SLOWEST_BYTES_PER_MS}. */
-const ATTEMPT_MS = 10_000;
-const SLOWEST_BYTES_PER_MS = 200;
+/** An attempt is given up when no byte has moved for this time. */
+const STALL_MS = 10_000;
+/** The factor of the time limits for each attempt: a store that is only slow gets more time in the end. */
+const PATIENCE = [1, 1, 2, 3];
+/** So many bytes of an upload may be in the buffers of the network, and leave them at this rate without a sign. */
+const BUFFERED_BYTES = 4 * 1024 * 1024;
+const BUFFERED_BYTES_PER_MS = 200;
+/** The rate at which a store may join the parts of an upload before it answers. */
+const WORK_BYTES_PER_MS = 10_000;
 /** The size limit of answers in XML. A page of a list has 1,000 keys of at most 1,024 bytes. */
 const XML_MAX_BYTES = 8 * 1024 * 1024;
 const CERTIFICATE_ERROR = /^(DEPTH_ZERO_)?SELF_SIGNED_CERT|^UNABLE_TO_(GET_ISSUER|VERIFY)/;
@@ -78,11 +83,11 @@ export class S3Client {
     const { clock, random } = this.runtime;
     const deadlineMs = clock.monotonicMs() + (this.config.callTimeoutMs ?? Infinity);
     for (let attempt = 1; ; attempt++) {
-      const outcome = await this.attempt(request, deadlineMs - clock.monotonicMs());
+      const outcome = await this.attempt(request, attempt, deadlineMs - clock.monotonicMs());
       if ('status' in outcome) return outcome;
       const backoffMs = FIRST_BACKOFF_MS * 3 ** (attempt - 1);
       const pauseMs = backoffMs / 2 + random.below(backoffMs / 2);
-      const isLast = attempt === ATTEMPTS || clock.monotonicMs() + pauseMs >= deadlineMs;
+      const isLast = attempt === PATIENCE.length || clock.monotonicMs() + pauseMs >= deadlineMs;
       if (!outcome.isPassing || isLast || this.closing.signal.aborted) {
         throw new S3Error(outcome, this.problem(request, outcome.reason));
       }
@@ -99,7 +104,7 @@ export class S3Client {
     this.closing.abort();
   }
 
-  private async attempt(request: S3Request, leftMs: number): Promise<HttpAnswer | Refusal> {
+  private async attempt(request: S3Request, attempt: number, leftMs: number): Promise<HttpAnswer | Refusal> {
     const { origin } = this.credentials;
     let credentials: AwsCredentials;
     try {
@@ -108,10 +113,8 @@ export class S3Client {
       const reason = `there are no credentials from ${origin}: ${(error as Error).message}`;
       return { failure: 'credentials', code: '', reason, isPassing: false };
     }
-    const { method, body, target, maxBytes, workBytes, element } = request;
-    const bytes = workBytes ?? body?.bytes.length ?? target?.length ?? maxBytes ?? 0;
-    const limitMs =
-      this.config.attemptTimeoutMs ?? ATTEMPT_MS + Math.min(bytes, 2 ** 26) / SLOWEST_BYTES_PER_MS;
+    const { method, body, target, maxBytes, element } = request;
+    const { attemptTimeoutMs } = this.config;
     let answer: HttpAnswer;
     try {
       answer = await this.ask({
@@ -119,9 +122,11 @@ export class S3Client {
         method,
         body: body?.bytes,
         target,
-        timeoutMs: Math.ceil(Math.max(1, Math.min(limitMs, leftMs))),
+        timeoutMs: Math.ceil(Math.max(1, Math.min(attemptTimeoutMs ?? Infinity, leftMs))),
+        ...(attemptTimeoutMs === undefined ? stallLimitsOf(request, PATIENCE[attempt - 1]!) : {}),
         maxBytes: maxBytes === undefined ? XML_MAX_BYTES : Math.max(maxBytes, 65_536),
-        keepsAlive: true,
+        // If one connection is dead, the idle ones may be dead too.
+        keepsAlive: attempt === 1,
       });
     } catch (error) {
       return this.failureOf(error as Error & { code?: string }, request);
@@ -211,6 +216,17 @@ export class S3Client {
       signal.addEventListener('abort', end);
     });
   }
+}
+
+function stallLimitsOf(
+  { body, workBytes = 0 }: S3Request,
+  patience: number,
+): Pick<HttpRequest, 'stallMs' | 'unseenMs'> {
+  const bufferedMs = Math.min(body?.bytes.length ?? 0, BUFFERED_BYTES) / BUFFERED_BYTES_PER_MS;
+  return {
+    stallMs: patience * STALL_MS,
+    unseenMs: patience * Math.floor(bufferedMs + workBytes / WORK_BYTES_PER_MS),
+  };
 }
 
 /** Whether the XML has all of the `element`. An answer that was cut off must not pass as a shorter list. */

@@ -41,12 +41,14 @@ const PASSING_CODES = [
   'OperationAborted',
   'InternalError',
   'SlowDown',
+  'KMS.ThrottlingException',
+  'ThrottlingException',
 ];
 
-/** Explains an answer. Only the code of the error is quoted: its text may repeat the signed request with its token. */
+/** Explains an answer. The text of the error is not quoted: it may repeat the signed request with its token. */
 export function refusalOf({ status, headers, body }: HttpAnswer, context: RefusalContext): Refusal {
   const xml = body.toString('utf8', 0, 65_536);
-  const code = /^[\w.]{1,64}$/.exec(textOf(xml, 'Code') ?? '')?.[0] ?? '';
+  const code = /^[\w.:]{1,64}$/.exec(textOf(xml, 'Code') ?? '')?.[0] ?? '';
   const answer = `${status} ${code}`.trim();
   const refusal = (failure: StoreFailure, reason: string, isPassing = false): Refusal => ({
     failure,
@@ -85,6 +87,8 @@ export function refusalOf({ status, headers, body }: HttpAnswer, context: Refusa
   if (wrong !== undefined) return refusal('credentials', `${wrong}. Check ${context.origin}`);
   if (code === 'InvalidObjectState')
     return refusal('unavailable', 'the object is archived. Restore it in the store');
+  const ofKey = kmsProblemOf(code, textOf(xml, 'Message') ?? '', context);
+  if (ofKey !== undefined) return refusal(...ofKey);
   if (status === 403 || code === 'AccessDenied') {
     return refusal(
       'denied',
@@ -95,6 +99,27 @@ export function refusalOf({ status, headers, body }: HttpAnswer, context: Refusa
     'unavailable',
     code === '' ? 'the answer is not that of S3. Check the endpoint' : 'the store refuses it',
   );
+}
+
+/** S3 passes on a refusal of KMS as a plain AccessDenied. Only its text tells it from a missing right on the bucket. */
+function kmsProblemOf(
+  code: string,
+  text: string,
+  { origin }: RefusalContext,
+): [StoreFailure, string] | undefined {
+  const arn = /arn:[\w-]+:kms:[\w-]+:\d+:(key|alias)\/[\w/-]{1,256}/.exec(text)?.[0];
+  const key = arn === undefined ? "the bucket's KMS key" : `the KMS key ${arn}`;
+  const right = /perform: (kms:\w{1,64})/.exec(text)?.[1];
+  const grant = `to the credentials from ${origin}, also in the key's policy`;
+  if (right !== undefined) return ['denied', `the right ${right} on ${key} is missing. Grant it ${grant}`];
+  const isDenied =
+    code === 'AccessDenied'
+      ? /(KMS|master) key/.test(text)
+      : /^kms[.:](AccessDenied|NotAuthorized)/i.test(code);
+  if (isDenied)
+    return ['denied', `${key} may not be used. Grant kms:GenerateDataKey and kms:Decrypt ${grant}`];
+  if (!/^kms[.:]/i.test(code)) return undefined;
+  return ['unavailable', `${key} cannot be used. Check that it exists and is enabled`];
 }
 
 /** Parses `Sat, 26 Dec 2026 08:00:30 GMT`. */

@@ -3,7 +3,14 @@ import { mapLimited } from '../../base/slots.ts';
 import type { S3Config } from '../../config/s3-config.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { md5Of } from './md5-task.ts';
-import { byKey, type ObjectSource, type ObjectStore, type StoredObject, StoreError } from './object-store.ts';
+import {
+  byKey,
+  type ObjectSource,
+  type ObjectStore,
+  OptionalRightError,
+  type StoredObject,
+  StoreError,
+} from './object-store.ts';
 import { S3Client, S3Error, type S3Request } from './s3-client.ts';
 import { PARTS_IN_FLIGHT, type Part, UploadParts } from './upload-parts.ts';
 import { elementsOf, escapeXml, textOf } from './xml-text.ts';
@@ -31,22 +38,28 @@ export class S3Store implements ObjectStore {
   private readonly client: S3Client;
   private readonly parts: UploadParts;
   private readonly partBytes: number;
-  private readonly objectHeaders: Readonly<Record<string, string>>;
+  private readonly classHeaders: Readonly<Record<string, string>>;
+  private readonly shortLivedPrefixes: readonly string[];
 
-  constructor(runtime: Runtime, config: S3Config) {
+  /**
+   * Keys that start with one of `shortLivedPrefixes` do not get the storage class: most classes bill every object for at
+   * least 30 days and 128 KB.
+   */
+  constructor(runtime: Runtime, config: S3Config, shortLivedPrefixes: readonly string[] = []) {
+    this.shortLivedPrefixes = shortLivedPrefixes;
     this.runtime = runtime;
     this.client = new S3Client(runtime, config);
     this.name = this.client.name;
     this.partBytes = config.partBytes;
     this.parts = new UploadParts(runtime, config.partBytes);
-    this.objectHeaders =
+    this.classHeaders =
       config.storageClass === 'STANDARD' ? {} : { 'x-amz-storage-class': config.storageClass };
   }
 
   async put(key: string, content: Buffer | ObjectSource): Promise<void> {
     const size = Buffer.isBuffer(content) ? content.length : content.sizeInBytes;
     if (size > this.partBytes) await this.putInParts(key, content, size);
-    else await this.parts.with(content, 0, body => this.upload({ key, body, headers: this.objectHeaders }));
+    else await this.parts.with(content, 0, body => this.upload({ key, body, headers: this.headersOf(key) }));
   }
 
   async get(key: string, maxBytes: number): Promise<Buffer> {
@@ -108,12 +121,24 @@ export class S3Store implements ObjectStore {
   }
 
   async tryUnfinishedUpload(key: string): Promise<void> {
-    await this.abort({ key, uploadId: await this.startUpload(key, {}) });
+    // This tests the storage class too, and makes no object.
+    await this.abort({ key, uploadId: await this.startUpload(key, this.classHeaders) });
+    await this.uploadsAt(key).catch((error: unknown) => {
+      if (!isRefused(error)) throw error;
+      throw new OptionalRightError(
+        `${error.message}. The store works without this list, but the parts of an upload that a crash breaks off stay in ` +
+          'the bucket, and are billed. The lifecycle rule AbortIncompleteMultipartUpload removes them too',
+      );
+    });
   }
 
   close(): void {
     this.client.close();
     this.parts.close();
+  }
+
+  private headersOf(key: string): Readonly<Record<string, string>> {
+    return this.shortLivedPrefixes.some(prefix => key.startsWith(prefix)) ? {} : this.classHeaders;
   }
 
   /** Sends an object or a part, and returns its ETag. */
@@ -131,7 +156,7 @@ export class S3Store implements ObjectStore {
       throw new StoreError('unavailable', this.client.problem({ ...WRITE, key }, reason));
     }
     const mark = this.runtime.random.bytes(16).toString('hex');
-    const uploadId = await this.startUpload(key, { ...this.objectHeaders, [UPLOAD_MARK]: mark });
+    const uploadId = await this.startUpload(key, { ...this.headersOf(key), [UPLOAD_MARK]: mark });
     try {
       const parts = await mapLimited(numbers, PARTS_IN_FLIGHT, number =>
         this.parts.with(content, (number - 1) * this.partBytes, async body => {
@@ -199,10 +224,20 @@ export class S3Store implements ObjectStore {
     return answer.headers.get(UPLOAD_MARK) === mark || answer.headers.get('etag') === etag;
   }
 
+  /** Leaves the uploads if the store refuses: they only cost space, and must not hold up a deletion. */
   private async abortUploads(
     prefix: string,
     isWanted: (key: string, uploadId: string) => boolean,
   ): Promise<void> {
+    try {
+      const uploads = (await this.uploadsAt(prefix)).filter(({ key, uploadId }) => isWanted(key, uploadId));
+      await mapLimited(uploads, FEW_KEYS, upload => this.abort(upload));
+    } catch (error) {
+      if (!isRefused(error)) throw error;
+    }
+  }
+
+  private async uploadsAt(prefix: string): Promise<OpenUpload[]> {
     const request = {
       verb: 'list the unfinished uploads to',
       right: 's3:ListBucketMultipartUploads',
@@ -215,15 +250,14 @@ export class S3Store implements ObjectStore {
       for await (const page of this.pages(request, { uploads: '', prefix }, markers)) {
         for (const entry of elementsOf(page, 'Upload')) {
           const [key = '', uploadId = ''] = [textOf(entry, 'Key'), textOf(entry, 'UploadId')];
-          if (key.startsWith(prefix) && uploadId !== '' && isWanted(key, uploadId))
-            uploads.push({ key, uploadId });
+          if (key.startsWith(prefix) && uploadId !== '') uploads.push({ key, uploadId });
         }
       }
     } catch (error) {
       // Some servers answer so for a bucket that never had an upload.
       ignoring('NoSuchUpload')(error);
     }
-    await mapLimited(uploads, FEW_KEYS, upload => this.abort(upload));
+    return uploads;
   }
 
   private async abort({ key, uploadId }: OpenUpload): Promise<void> {
@@ -293,6 +327,11 @@ function ignoring(code: string): (error: unknown) => void {
   return error => {
     if (!(error instanceof S3Error && error.code === code)) throw error;
   };
+}
+
+/** Whether a right is missing, or the store does not have the request. */
+function isRefused(error: unknown): error is S3Error {
+  return error instanceof S3Error && (error.failure === 'denied' || error.code === 'NotImplemented');
 }
 
 function commonStart(keys: readonly string[]): string {

@@ -1,4 +1,4 @@
-import { type ObjectStore, StoreError } from './object-store.ts';
+import { type ObjectStore, OptionalRightError, StoreError } from './object-store.ts';
 
 export interface StoreCheckOptions {
   /** `TierConfig.keyPrefix`: rights may be limited to it. */
@@ -7,6 +7,8 @@ export interface StoreCheckOptions {
   readonly nodeId: number;
   /** If true, the check writes and deletes nothing. */
   readonly isReadOnly: boolean;
+  /** Called for a missing right without which the store still works. */
+  readonly onWarning?: (message: string) => void;
 }
 
 const CONTENT = Buffer.from('A broker writes, reads and deletes this object when it starts.\n');
@@ -31,7 +33,8 @@ export async function checkStore(objects: ObjectStore, options: StoreCheckOption
       return true;
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
-      failures.push(error);
+      if (error instanceof OptionalRightError) options.onWarning?.(error.message);
+      else failures.push(error);
       return false;
     }
   };

@@ -162,6 +162,45 @@ test('a file system that hangs takes two threads, fails its callers in time, and
   expect(await store.get('a/x', 7)).toEqual(CONTENT);
 });
 
+test('a read that hangs after its file is open fails too, and later calls fail at once until it ends', async () => {
+  const { runtime, disk, store } = inMemory();
+  await store.put('a/x', CONTENT);
+  let steps = 0;
+  disk.hangs = () => ++steps > 1;
+  const target = Buffer.alloc(7);
+  let failure = 'none';
+  void failureOf(store.readRange('a/x', 0, target)).then(text => {
+    failure = text;
+  });
+  await runtime.settle();
+  await runtime.pass(60_000);
+  expect(failure).toContain('has not answered for 60 s');
+  expect(await failureOf(store.get('a/x', 7))).toContain('has not answered for 60 s');
+  disk.release();
+  await runtime.settle();
+  expect([target, disk.openHandles]).toEqual([Buffer.alloc(7), 0]);
+  expect(await store.get('a/x', 7)).toEqual(CONTENT);
+});
+
+test('a file system that takes 25 s for each step fails no call, however long the call waits for its turn', async () => {
+  const { runtime, disk, store } = inMemory();
+  const content = Buffer.alloc(2 * 1024 * 1024 + 1, 'x');
+  await store.put('a/x', content);
+  disk.hangs = () => true;
+  const target = Buffer.alloc(content.length);
+  const calls = Promise.all([
+    store.get('a/x', content.length),
+    store.readRange('a/x', 0, target),
+    store.put('a/y', content),
+  ]);
+  for (await runtime.settle(); disk.hanging.length > 0; await runtime.settle()) {
+    await runtime.pass(25_000);
+    disk.release();
+    disk.hangs = () => true;
+  }
+  expect([(await calls)[0].equals(content), target.equals(content)]).toEqual([true, true]);
+});
+
 test('closing ends an upload, and leaves no file open', async () => {
   const { runtime, disk, store } = inMemory();
   const source = { sizeInBytes: 1, read: async () => store.close() };

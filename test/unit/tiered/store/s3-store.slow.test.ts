@@ -3,13 +3,14 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { openSegmentStore } from '../../../../src/tiered/layout/open-segment-store.ts';
 import { guardedStore } from '../../../../src/tiered/store/read-only-guard.ts';
 import { checkStore } from '../../../../src/tiered/store/store-check.ts';
 import { CertificateAuthority } from '../../../support/certificate-authority.ts';
 import { MockS3, type S3Operation, s3Error } from '../../../support/mock-s3.ts';
 import { TEST_SECRET } from '../../../support/s3-properties.ts';
 import { PART_BYTES, s3Fixture } from './s3-fixture.ts';
-import { CHECK, failureOf, sourceOf, testStoreContract } from './store-contract.ts';
+import { CHECK, failureOf, s3ConfigWith, sourceOf, testStoreContract } from './store-contract.ts';
 
 const s3 = s3Fixture();
 const CONTENT = Buffer.from('0123456789');
@@ -28,6 +29,50 @@ describe('requests', () => {
     await store.put('d', LARGE);
     const classes = [...s3.mock.objects.values()].map(({ headers }) => headers['x-amz-storage-class']);
     expect(classes).toEqual(fourTimes('STANDARD_IA'));
+  });
+
+  test("give the storage class neither to the backup's objects nor to the check's", async () => {
+    const store = { ...s3ConfigWith(s3.mock.properties), storageClass: 'GLACIER_IR', partBytes: PART_BYTES };
+    const tier = { store, keyPrefix: CHECK.keyPrefix, layout: { kind: 'aiven', chunkBytes: 100 } } as const;
+    const { objects } = openSegmentStore(s3.runtime, tier, { isReadOnly: () => false });
+    onTestFinished(() => objects.close());
+    await checkStore(objects, CHECK);
+    for (const folder of ['odradek', 'odradek-topic']) {
+      await objects.put(`p/${folder}/small`, CONTENT);
+      await objects.put(`p/${folder}/large`, LARGE);
+    }
+    const classed = s3.mock.requests.filter(({ headers }) => headers['x-amz-storage-class'] !== undefined);
+    // The first is the upload that the check aborts.
+    expect(classed.map(({ key }) => key)).toEqual([
+      'p/odradek-check/1-parts',
+      'p/odradek-topic/small',
+      'p/odradek-topic/large',
+    ]);
+  });
+
+  test('of every kind are repeated on a new connection when they stall, within limits that their bytes set', async () => {
+    const store = s3.open();
+    const keys = Array.from({ length: 9 }, (_, index) => `k${index}`);
+    s3.isHurried = ({ keepsAlive }) => keepsAlive === true;
+    // No connection of the pool answers.
+    s3.mock.fault = ({ headers }) =>
+      headers.connection === 'keep-alive' ? new Promise(() => {}) : undefined;
+    await store.put('a', CONTENT);
+    await store.put('b', LARGE);
+    expect(await store.get('a', 2 ** 30)).toEqual(CONTENT);
+    await store.readRange('b', 1, Buffer.alloc(5));
+    await store.remove(keys);
+    await store.removeAll('none/');
+    await store.remove(['a']);
+    expect(await store.list('')).toEqual([{ key: 'b', sizeInBytes: LARGE.length }]);
+    const limits = s3.asked.map(({ stallMs = Infinity, unseenMs = 0 }) => stallMs + unseenMs);
+    expect(Math.max(...limits)).toBeLessThan(10_100);
+    expect(new Set(s3.asked.map(({ timeoutMs }) => timeoutMs))).toEqual(new Set([Infinity]));
+  });
+
+  test('keep a configured limit for an attempt in place of the limit without progress', async () => {
+    await s3.open({ properties: { 'rsm.config.storage.s3.api.call.attempt.timeout': '90000' } }).list('');
+    expect(s3.asked.map(({ timeoutMs, stallMs }) => [timeoutMs, stallMs])).toEqual([[90_000, undefined]]);
   });
 
   test('are repeated after an overload, a cut connection and damage on the way, four times at most', async () => {
@@ -203,6 +248,13 @@ describe('uploads in parts', () => {
     expect([...s3.mock.uploads.values()].map(({ key }) => key)).toEqual(['a/10']);
   });
 
+  test('an upload that may not be aborted does not hold up the removal of its key', async () => {
+    s3.mock.uploads.set('left', { key: 'a', parts: new Map(), headers: {} });
+    s3.mock.failNext('AbortMultipartUpload', s3Error(403, 'AccessDenied'));
+    await s3.open().remove(['a']);
+    expect(s3.mock.count('AbortMultipartUpload')).toBe(1);
+  });
+
   test('case 22: a start whose answer is lost leaves no upload open', async () => {
     s3.mock.failNext('CreateMultipartUpload', 'lose-answer');
     await s3.open().put('a', LARGE);
@@ -221,12 +273,59 @@ describe('the check at the start', () => {
     ['GetObject', 's3:GetObject'],
     ['AbortMultipartUpload', 's3:AbortMultipartUpload'],
     ['DeleteObject', 's3:DeleteObject'],
-    ['ListMultipartUploads', 's3:ListBucketMultipartUploads'],
   ];
 
   test.each(RIGHTS)('case 24: names the missing right for %s', async (denied, right) => {
     s3.mock.fault = ({ operation }) => (operation === denied ? s3Error(403, 'AccessDenied') : undefined);
     expect(await problems()).toEqual([expect.stringMatching(`^denied: .* the right ${right} is missing`)]);
+  });
+
+  test.each([s3Error(403, 'AccessDenied'), s3Error(501, 'NotImplemented')])(
+    'only warns if unfinished uploads cannot be listed ($status), and deletions work',
+    async answer => {
+      s3.mock.fault = ({ operation }) => (operation === 'ListMultipartUploads' ? answer : undefined);
+      const [store, warnings] = [s3.open(), [] as string[]];
+      for (const key of ['a', 'b/1']) await store.put(key, LARGE);
+      await store.remove(['a']);
+      await store.removeAll('b/');
+      expect(await checkStore(store, { ...CHECK, onWarning: text => warnings.push(text) })).toEqual([]);
+      expect(warnings).toEqual([
+        expect.stringMatching(/unfinished uploads.*stay in the bucket.*lifecycle rule/),
+      ]);
+      expect(warnings[0]!.includes('s3:ListBucketMultipartUploads')).toBe(answer.status === 403);
+      expect(s3.mock.objects.size).toBe(0);
+    },
+  );
+
+  const KEY = 'arn:aws:kms:eu-west-1:111122223333:key/12ab-34cd';
+  test.each([
+    [
+      403,
+      'AccessDenied',
+      `User: hidden is not authorized to perform: kms:GenerateDataKey on resource: ${KEY} because`,
+      `^denied: .*the right kms:GenerateDataKey on the KMS key ${KEY} is missing`,
+    ],
+    [
+      403,
+      'AccessDenied',
+      'The hidden ciphertext refers to a customer master key that does not exist',
+      '^denied: .*KMS key may not be used. Grant kms:GenerateDataKey and kms:Decrypt',
+    ],
+    [400, 'KMS.DisabledException', `${KEY} is disabled.`, `^unavailable: .*${KEY} cannot be used`],
+    [
+      403,
+      'AccessDenied',
+      'User: role/KMS is not authorized to perform: s3:PutObject on',
+      'the right s3:PutObject is missing',
+    ],
+  ])('tells the KMS key from the bucket in %i %s: %s', async (status, code, text, expected) => {
+    s3.mock.failNext('PutObject', {
+      status,
+      body: `<Error><Code>${code}</Code><Message>${text}</Message></Error>`,
+    });
+    const found = await problems();
+    expect(found).toEqual([expect.stringMatching(expected)]);
+    expect(found[0]).not.toContain('hidden');
   });
 
   test('case 24: names several missing rights at once', async () => {
