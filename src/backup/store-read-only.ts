@@ -1,7 +1,7 @@
+import { RESTORED_FROM_KEY } from '../config/dynamic-broker-keys.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 
-/** The cluster-wide key that names the backup from which a cluster was restored. Taking the store over removes it. */
-export const RESTORED_FROM_KEY = 'backup.restored.from';
+export { RESTORED_FROM_KEY };
 
 /**
  * Whether this cluster must not write or delete anything in the store. A restored cluster has the topic ids of the

@@ -3,6 +3,12 @@ import { BROKER_KEYS, OAUTHBEARER_KEYS, recognizeBrokerKey } from './broker-keys
 import { type KeyDefinition, long, string } from './key-definition.ts';
 import { atLeast } from './validators.ts';
 
+/** The cluster-wide key that names the backup from which a cluster was restored. Taking the store over removes it. */
+export const RESTORED_FROM_KEY = 'backup.restored.from';
+
+/** The keys that a restore sets to protect data. A legacy AlterConfigs that omits one of them does not remove it. */
+export const KEPT_BY_LEGACY_ALTER: ReadonlySet<string> = new Set([RESTORED_FROM_KEY]);
+
 const RATE = { check: atLeast(0) };
 
 /** Dynamic-only broker keys, which no file may set. */
@@ -30,7 +36,7 @@ export const DYNAMIC_BROKER_KEYS: ReadonlyMap<string, KeyDefinition> = new Map(
       RATE,
     ),
     string(
-      'backup.restored.from',
+      RESTORED_FROM_KEY,
       null,
       'MEDIUM',
       'Set by odradek cluster restore. While it is set, the cluster writes and deletes nothing in the store; odradek ' +

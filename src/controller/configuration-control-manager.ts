@@ -1,5 +1,5 @@
 import { hasReference } from '../config/config-references.ts';
-import { LISTENER_SET_KEYS } from '../config/dynamic-broker-keys.ts';
+import { KEPT_BY_LEGACY_ALTER, LISTENER_SET_KEYS } from '../config/dynamic-broker-keys.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { LogConfig } from '../config/log-config.ts';
 import { logConfigOf, topicDefaultText } from '../config/topic-config.ts';
@@ -210,7 +210,7 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
     );
   }
 
-  /** Legacy AlterConfigs: keys that the request omits are removed. */
+  /** Legacy AlterConfigs: keys that the request omits are removed, except {@link KEPT_BY_LEGACY_ALTER}. */
   legacyAlterConfigs(
     image: MetadataImage,
     request: AlterConfigsRequest,
@@ -225,7 +225,7 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
       }));
       const present = image.configs.values(resource.resourceType, resource.resourceName).keys();
       const deletes = [...present]
-        .filter(name => !named.has(name))
+        .filter(name => !named.has(name) && !KEPT_BY_LEGACY_ALTER.has(name))
         .map(name => ({ name, operation: ConfigOperation.DELETE, value: null, implied: true }));
       return [...sets, ...deletes];
     });

@@ -291,6 +291,17 @@ describe('ConfigurationControlManager', () => {
     expect(values(TOPIC, 'b')).toEqual({});
   });
 
+  it('keeps the read-only state of a restored cluster when a legacy AlterConfigs omits it', async () => {
+    await alter(BROKER, '', [
+      ['backup.restored.from', SET, 'a.b'],
+      ['log.retention.ms', SET, '1000'],
+    ]);
+    const configs = [{ name: 'min.insync.replicas', value: '1' }];
+    const resources = [{ resourceType: BROKER, resourceName: '', configs }];
+    await harness.controller.legacyAlterConfigs({ resources, validateOnly: false });
+    expect(values(BROKER, '')).toEqual({ 'backup.restored.from': 'a.b', 'min.insync.replicas': '1' });
+  });
+
   it('keeps values for brokers, metrics and groups, and gives the broker its own over those of all', async () => {
     await alter(BROKER, '', [
       ['log.retention.ms', SET, '1000'],
