@@ -43,8 +43,13 @@ export interface RemoteLog {
   readonly isLoaded: boolean;
   /** `undefined` if nothing is copied. */
   readonly lastCopied: LastCopied | undefined;
-  /** Whether every offset in [`from`, `to`) is in the tier. The local copy may be deleted only if this holds. */
+  /** Whether every offset in [`from`, `to`) is in the tier, as far as this replica knows. */
   isCopied(from: Offset, to: Offset): boolean;
+  /**
+   * Whether this broker has just seen the copies of these offsets in the store. If not, it looks for them, and applies
+   * the local retention again. A local segment may be deleted only if this and {@link isCopied} hold.
+   */
+  isConfirmed(from: Offset, to: Offset): boolean;
   /** False while the broker is over its quota or its memory for remote reads. A fetch then gets no remote records. */
   readonly mayRead: boolean;
   /**

@@ -87,6 +87,12 @@ export class Lineage {
     return countWhile(this.chain.length, slot => this.chain[slot]!.endOffset < offset);
   }
 
+  /** The segments of {@link chain} that have offsets in [`from`, `to`), without those that only repeat the end. */
+  holdersOf(from: Offset, to: Offset): RemoteSegment[] {
+    const candidates = this.chain.slice(this.slotFrom(from), this.slotFrom(add64(to, -1)) + 1);
+    return candidates.filter(({ startOffset }) => startOffset < to);
+  }
+
   /** The first offset at or above `from` that no segment has. */
   firstMissingFrom(from: Offset): Offset {
     let next = from;

@@ -26,6 +26,7 @@ export function beyondLocalRetention(log: RetainedLog, remote: RemoteLog, nowMs:
   let upTo = segments.first!.baseOffset;
   let setting = `local.retention.ms=${limitMs}`;
   let mustRoll = false;
+  let isConfirmed = true;
   for (const [slot, segment] of segments.all.entries()) {
     const next = segments.all[slot + 1]?.baseOffset;
     if (log.highWatermark < (next ?? log.stagedEndOffset)) break;
@@ -39,7 +40,9 @@ export function beyondLocalRetention(log: RetainedLog, remote: RemoteLog, nowMs:
     if (from < next && !remote.isCopied(from, next)) break;
     if (isTooMuch) setting = `local.retention.bytes=${limitBytes}`;
     excessBytes -= segment.writtenBytes;
-    upTo = next;
+    // The loop goes on after an unconfirmed segment, so that one check of the store serves all of them.
+    if (from < next && !remote.isConfirmed(from, next)) isConfirmed = false;
+    if (isConfirmed) upTo = next;
   }
   return {
     upTo,

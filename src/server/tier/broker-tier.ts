@@ -104,7 +104,7 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
   }
 
   lineageOf(log: UnifiedLog): Lineage | undefined {
-    return this.manager.remoteOf(log)?.lineage;
+    return this.manager.remoteOf(log)?.soundLineage;
   }
 
   remoteOf(log: UnifiedLog): RemoteLog | undefined {

@@ -13,6 +13,7 @@ import {
   type Manifest,
 } from './aiven-manifest.ts';
 import { CompressedLogReader } from './compressed-log.ts';
+import { findLostSegments, type ListedObjects } from './lost-segments.ts';
 import {
   damagedObject,
   type ListedSegment,
@@ -96,6 +97,22 @@ export class AivenLayout implements SegmentStore {
           : this.compressed.read(log, target, position),
       index: kind => this.readIndex(stem + INDEXES, manifest, kind),
     };
+  }
+
+  findLost(
+    segments: readonly RemoteSegment[],
+    isThorough: boolean,
+  ): Promise<Map<RemoteSegment['id'], string>> {
+    const inspect = async (segment: RemoteSegment, listed: ListedObjects): Promise<void> => {
+      const [logBytes] = [LOG, INDEXES, MANIFEST].map(ending => listed.sizeOf(ending));
+      // Only the manifest has the size of a compressed segment.
+      if (!isThorough && logBytes === segment.sizeInBytes) return;
+      const { chunks, indexes, hasChecksums } = await this.manifestAt(listed.stem);
+      listed.checkSize(LOG, chunks?.positions.at(-1) ?? segment.sizeInBytes);
+      const { position = 0, size = 0 } = [...indexes.values()].at(-1) ?? {};
+      listed.checkSize(INDEXES, position + size + (hasChecksums ? 2 * CHECKSUM_BYTES : 0));
+    };
+    return findLostSegments(this.objects, segments, segment => this.stemOf(segment), inspect);
   }
 
   async remove(segment: RemoteSegment): Promise<void> {

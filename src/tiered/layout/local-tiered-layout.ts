@@ -10,6 +10,7 @@ import {
 } from '../../record/record-batch.ts';
 import { type RemoteSegment, SegmentState, type TopicIdPartition } from '../remote-segment.ts';
 import { type ObjectSource, type ObjectStore, StoreError } from '../store/object-store.ts';
+import { findLostSegments, type ListedObjects } from './lost-segments.ts';
 import {
   damagedObject,
   INDEX_MAX_BYTES,
@@ -69,6 +70,15 @@ export class LocalTieredLayout implements SegmentStore {
       read: (target, position) => objects.readRange(stem + LOG, position, target),
       index,
     };
+  }
+
+  findLost(segments: readonly RemoteSegment[]): Promise<Map<RemoteSegment['id'], string>> {
+    const inspect = ({ sizeInBytes }: RemoteSegment, listed: ListedObjects): void => {
+      listed.checkSize(LOG, sizeInBytes);
+      // The catalog does not tell for sure whether a segment has the other two files.
+      for (const kind of ['offsets', 'times', 'leaderEpochs'] as const) listed.sizeOf(ENDINGS[kind]);
+    };
+    return findLostSegments(this.objects, segments, segment => this.stemOf(segment), inspect);
   }
 
   remove(segment: RemoteSegment): Promise<void> {

@@ -20,6 +20,14 @@ export interface SegmentStore {
   /** Uploads all objects of a segment. An error of `log.read` is passed on unchanged. */
   write(segment: RemoteSegment, log: ObjectSource, indexes: SegmentIndexFiles): Promise<void>;
   open(segment: RemoteSegment): Promise<OpenSegment>;
+  /**
+   * Returns a reason for each of `segments` that lacks an object, or whose records have another size than they were
+   * stored with. It lists objects, and reads no records. `isThorough` may add a request for each segment, for its indexes.
+   */
+  findLost(
+    segments: readonly RemoteSegment[],
+    isThorough: boolean,
+  ): Promise<Map<RemoteSegment['id'], string>>;
   /** Removes the objects of a segment, also after an upload that has not finished. */
   remove(segment: RemoteSegment): Promise<void>;
   /** Removes everything that is stored under the name and id of a partition. */

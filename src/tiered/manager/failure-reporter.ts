@@ -8,6 +8,7 @@ const FAILURES: Readonly<Record<WorkKind, string>> = {
   catalog: 'The list of remote segments cannot be read, so nothing is copied or deleted',
   history: 'The leader epochs cannot be read back from the tier',
   copy: 'A segment cannot be copied to the tier, and stays on the local disk',
+  audit: 'The remote segments cannot be checked, so their local copies stay on the disk',
   deletion: 'Segments cannot be deleted in the tier',
 };
 

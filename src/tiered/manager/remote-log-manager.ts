@@ -1,3 +1,4 @@
+import { add64 } from '../../base/int64.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { isTieredTopic } from '../../config/topic-config.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
@@ -17,11 +18,12 @@ import { HistoryRepair } from './history-repair.ts';
 import { partitionStatus } from './partition-status.ts';
 import { ReplicaTerm, Superseded, type TierReplica, WORK_KINDS, type WorkKind } from './replica-term.ts';
 import { SeenTopics } from './seen-topics.ts';
+import { SegmentAudit } from './segment-audit.ts';
 import { SegmentCopier } from './segment-copier.ts';
 import { SegmentExpirer } from './segment-expirer.ts';
 import { SwitchFence } from './switch-fence.ts';
 import { roundMs, type TierContext } from './tier-context.ts';
-import type { PartitionTierStatus, TierTotals, UnknownTopic } from './tier-status.ts';
+import type { KeptCopy, PartitionTierStatus, TierTotals, UnknownTopic } from './tier-status.ts';
 import { WorkQueue } from './work-queue.ts';
 
 /** The number of replicas that the manager looks at before it yields to the event loop. */
@@ -55,6 +57,7 @@ export class RemoteLogManager {
   private readonly quota: CopyQuota;
   private readonly copier: SegmentCopier;
   private readonly expirer: SegmentExpirer;
+  private readonly audit: SegmentAudit;
   private readonly repair: HistoryRepair;
   private readonly fence: SwitchFence;
   private readonly failures: FailureReporter;
@@ -86,6 +89,10 @@ export class RemoteLogManager {
     this.quota = new CopyQuota(runtime, config);
     this.copier = new SegmentCopier(context, this.quota);
     this.expirer = new SegmentExpirer(context, this.copier);
+    this.audit = new SegmentAudit(
+      context,
+      term => term.isLeader && term.isCurrent && this.expirer.obstacle(term) === undefined,
+    );
     this.repair = new HistoryRepair(context);
     this.fence = new SwitchFence(context);
     this.failures = new FailureReporter(context);
@@ -102,6 +109,7 @@ export class RemoteLogManager {
       catalog: this.queue('catalog', () => Number.POSITIVE_INFINITY, catchUp),
       history: this.queue('history', expirers, term => this.repair.step(term)),
       copy: this.queue('copy', copiers, term => this.copier.step(term)),
+      audit: this.queue('audit', expirers, term => this.audit.step(term)),
       deletion: this.queue('deletion', expirers, term => this.expirer.step(term)),
     };
     this.removals = new WorkQueue(runtime, {
@@ -127,8 +135,13 @@ export class RemoteLogManager {
   remoteOf(log: UnifiedLog): ReplicaRemoteLog | undefined {
     let remote = this.remotes.get(log);
     if (remote === undefined && log.topicId !== undefined) {
-      const { catalog, reader } = this.options;
-      remote = new ReplicaRemoteLog(log, catalog, reader, segment => this.fence.isInDoubt(segment));
+      const { catalog, reader, store, runtime, replicas } = this.options;
+      const onWanted = (): void => {
+        const replica = replicas.partition(log.topicPartition.topic, log.topicPartition.partition);
+        if (replica !== undefined) this.lookSoon(replica);
+      };
+      const source = { clock: runtime.clock, store, catalog, onWanted };
+      remote = new ReplicaRemoteLog(log, source, reader, segment => this.fence.isInDoubt(segment));
       this.remotes.set(log, remote);
     }
     return remote;
@@ -146,8 +159,20 @@ export class RemoteLogManager {
     if (term?.log === log && term.isCurrent) {
       for (const kind of WORK_KINDS) problem ??= term.problems[kind];
       if (term.isLeader) problem ??= this.expirer.obstacle(term);
+      const loss = this.audit.problemOf(term);
+      if (loss !== undefined) problem = problem === undefined ? loss : `${loss} ${problem}`;
     }
-    return partitionStatus(log, stored?.segments ?? [], remote.lineage, problem);
+    return partitionStatus(log, stored?.segments ?? [], remote.soundLineage, problem);
+  }
+
+  /** The records that a replica keeps on its disk because the store has lost their copies. */
+  keptCopyOf(log: UnifiedLog): KeptCopy | undefined {
+    const remote = this.remotes.get(log);
+    if (remote === undefined || remote.evidence.lost.size === 0) return undefined;
+    const range = remote.lostRange(log.localLogStartOffset, log.logEndOffset);
+    return (
+      range && { firstOffset: range.from, lastOffset: add64(range.to, -1), isHeldBack: remote.isHeldBack }
+    );
   }
 
   /** Takes every delta from the broker's registration on, after the replicas have their new roles. */
@@ -239,13 +264,19 @@ export class RemoteLogManager {
     this.cleanUp(replica);
     if (replica.log !== undefined) this.dropEmptyRemotePart(replica.log);
     if (term === undefined) return;
+    // A check of the store needs no current catalog, so followers go on deleting while a part of it has no leader.
+    if (this.audit.hasWork(term)) queues.audit.add(replica);
+    else term.problems.audit = undefined;
     const hasWork = {
       history: repair.hasWork(term),
       copy: copier.hasWork(term),
       deletion: expirer.hasWork(term),
     };
     if (!term.isCaughtUp) {
-      const isWaiting = term.isLeader && term.log.segments.size > 1 && term.remote.lineage === undefined;
+      const { isLeader, log, remote } = term;
+      const isWaiting =
+        isLeader &&
+        (remote.evidence.lost.size > 0 || (log.segments.size > 1 && remote.lineage === undefined));
       if (isWaiting || expired !== undefined || Object.values(hasWork).includes(true))
         queues.catalog.add(replica);
       return;
@@ -288,8 +319,7 @@ export class RemoteLogManager {
   /** Ends a term that is over. Returns `undefined` for a replica that has nothing to do with the tier now. */
   private termOf(replica: TierReplica): ReplicaTerm | undefined {
     const { log } = replica;
-    const isWanted =
-      log !== undefined && !log.isOffline && this.concerns(log) && (replica.isLeader || !log.hasAllEpochs);
+    const isWanted = log !== undefined && !log.isOffline && this.concerns(log);
     const known = this.terms.get(replica);
     if (isWanted && known?.isCurrent) return known;
     known?.end();
@@ -309,9 +339,10 @@ export class RemoteLogManager {
     step: (term: ReplicaTerm) => Promise<boolean>,
   ): WorkQueue<TierReplica> {
     const { runtime, config } = this.options;
+    const needsCatalog = kind !== 'catalog' && kind !== 'audit';
     const work = async (replica: TierReplica): Promise<boolean> => {
       const term = this.terms.get(replica);
-      if (term === undefined || !term.isCurrent || (kind !== 'catalog' && !term.isCaughtUp)) return false;
+      if (term === undefined || !term.isCurrent || (needsCatalog && !term.isCaughtUp)) return false;
       try {
         const hasWorked = await step(term);
         if (!hasWorked) return false;

@@ -25,7 +25,7 @@ export class Superseded extends Error {
 }
 
 /** The kinds of work that can have a problem, in the order in which problems are shown. */
-export const WORK_KINDS = ['catalog', 'history', 'copy', 'deletion'] as const;
+export const WORK_KINDS = ['catalog', 'history', 'copy', 'audit', 'deletion'] as const;
 export type WorkKind = (typeof WORK_KINDS)[number];
 
 /** One replica with one log, in one role and one leader epoch. All work of the manager belongs to one term. */
@@ -44,6 +44,8 @@ export class ReplicaTerm {
   failedUploads: readonly Uuid[] = [];
   /** The log start offset at which the history could not be completed. Another attempt would have the same result. */
   historyStuckAt: Offset | undefined;
+  /** The monotonic times of the latest steps of `SegmentAudit`. */
+  readonly audit = { surveyedMs: -Infinity, recheckedMs: -Infinity, repairedMs: -Infinity };
   /** Sentences for the operator. */
   readonly problems: { [Kind in WorkKind]?: string | undefined } = {};
   private readonly replica: TierReplica;

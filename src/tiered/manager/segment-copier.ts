@@ -1,7 +1,6 @@
 import { add64 } from '../../base/int64.ts';
 import { randomUuid, type Uuid } from '../../base/uuid.ts';
 import type { ClosedSegment, SegmentCopy } from '../../log/segment-copy.ts';
-import { hasAnySegment } from '../layout/store-evidence.ts';
 import { isInLineage } from '../lineage.ts';
 import { type RemoteSegment, SegmentState } from '../remote-segment.ts';
 import type { ObjectSource } from '../store/object-store.ts';
@@ -42,7 +41,10 @@ export class SegmentCopier {
     if (term.uploaded === undefined) {
       const next = this.next(term);
       if (next === undefined) return false;
-      await this.checkSameStore(term);
+      // A sample, so that a busy partition notices a wiped or a wrong store before the next survey.
+      const [before] = term.remote.soundLineage!.chain.slice(-1);
+      if (before !== undefined && before.endOffset >= term.log.logStartOffset)
+        term.remote.evidence.suspect(before);
       const copy = await term.log.openCopy(next.baseOffset);
       if (copy === undefined) return false;
       try {
@@ -53,22 +55,6 @@ export class SegmentCopier {
     }
     await this.finish(term, term.uploaded);
     return true;
-  }
-
-  /**
-   * Rejects if the store has neither the newest nor the oldest remote segment of the partition. A directory or a bucket
-   * that the brokers do not share would take the copy, and the replicas would then delete theirs.
-   */
-  private async checkSameStore({ log, remote: { lineage } }: ReplicaTerm): Promise<void> {
-    const { store } = this.context;
-    const oldest = lineage?.chain[lineage.slotFrom(log.logStartOffset)];
-    if (lineage === undefined || oldest === undefined) return;
-    const newest = lineage.chain.at(-1)!;
-    if (await hasAnySegment(store, [newest, oldest])) return;
-    throw new Error(
-      `${store.objects.name} lacks the earlier segments of the partition. Check that it is mounted, and the same for all ` +
-        `brokers. If they are lost, delete the records below offset ${add64(newest.endOffset, 1)}`,
-    );
   }
 
   private mayCopy(term: ReplicaTerm): boolean {
@@ -84,7 +70,7 @@ export class SegmentCopier {
     if (!this.mayCopy(term)) throw new Superseded();
   }
 
-  private next({ log, remote: { lineage } }: ReplicaTerm): ClosedSegment | undefined {
+  private next({ log, remote: { soundLineage: lineage } }: ReplicaTerm): ClosedSegment | undefined {
     return lineage && nextToCopy(log, lineage, this.context.runtime.clock.wallMs());
   }
 

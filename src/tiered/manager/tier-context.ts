@@ -8,6 +8,9 @@ import type { TierTotals } from './tier-status.ts';
 /** The number of rounds after which an upload of a former leader counts as ended. */
 const GRACE_ROUNDS = 4;
 
+/** The number of rounds between two lists of a partition's objects. */
+const SURVEY_ROUNDS = 20;
+
 /** The surroundings that all parts of the manager share. */
 export interface TierContext {
   readonly runtime: Runtime;
@@ -30,4 +33,9 @@ export function roundMs({ config }: TierContext): number {
 /** The time that a broker gets to notice that it no longer leads, and to end its upload. */
 export function graceMs(context: TierContext): number {
   return GRACE_ROUNDS * roundMs(context);
+}
+
+/** The time after which a leader compares the catalog with the store again. */
+export function surveyMs(context: TierContext): number {
+  return SURVEY_ROUNDS * roundMs(context);
 }

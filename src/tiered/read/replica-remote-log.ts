@@ -11,6 +11,7 @@ import type { RecordBatch } from '../../record/record-batch.ts';
 import type { PartitionSegments, SegmentCatalog } from '../catalog/segment-catalog.ts';
 import { epochAt, Lineage, type ReplicaHistory } from '../lineage.ts';
 import { type RemoteSegment, SegmentState, type TopicIdPartition } from '../remote-segment.ts';
+import { type EvidenceSource, SegmentEvidence } from '../segment-evidence.ts';
 import { StoreError } from '../store/object-store.ts';
 import { abortedTransactionsOf, firstInSegment } from './remote-lookups.ts';
 import { CHUNK_BYTES, type RemoteReader } from './remote-reader.ts';
@@ -30,9 +31,20 @@ interface ReadHint {
   readonly aheadBytes: number;
 }
 
+/** Offsets that only lost segments had. `to` is exclusive. */
+export interface LostRange {
+  readonly from: Offset;
+  readonly to: Offset;
+  /** What is wrong with the first of these segments. */
+  readonly reason: string;
+}
+
 /** The remote part of one replica: the segments of the catalog that agree with its leader epochs. */
 export class ReplicaRemoteLog implements RemoteLog {
   readonly partition: TopicIdPartition;
+  readonly evidence: SegmentEvidence;
+  /** Whether the latest attempt to start after the tier was refused, because the log has the last copy of records. */
+  isHeldBack = false;
   private readonly log: UnifiedLog;
   private readonly catalog: SegmentCatalog;
   private readonly reader: RemoteReader;
@@ -40,23 +52,25 @@ export class ReplicaRemoteLog implements RemoteLog {
   private known:
     | (ReplicaHistory & { readonly all: PartitionSegments; readonly lineage: Lineage })
     | undefined;
+  private sound: { readonly of: Lineage; readonly lost: unknown; readonly lineage: Lineage } | undefined;
   private hints: Map<Offset, ReadHint> | undefined;
 
   /** `log` must have a topic id. `isInDoubt` tells whether a deletion of a segment may be on its way to the catalog. */
   constructor(
     log: UnifiedLog,
-    catalog: SegmentCatalog,
+    source: EvidenceSource,
     reader: RemoteReader,
     isInDoubt: (segment: RemoteSegment) => boolean,
   ) {
     this.partition = { topicId: log.topicId!, ...log.topicPartition };
     this.log = log;
-    this.catalog = catalog;
+    this.evidence = new SegmentEvidence(this.partition, source);
+    this.catalog = source.catalog;
     this.reader = reader;
     this.isInDoubt = isInDoubt;
   }
 
-  /** `undefined` until the catalog has loaded the partition. */
+  /** The segments that the catalog lists; `undefined` until it has loaded the partition. */
   get lineage(): Lineage | undefined {
     const all = this.catalog.of(this.partition);
     if (all === undefined) return undefined;
@@ -73,6 +87,46 @@ export class ReplicaRemoteLog implements RemoteLog {
     return this.known.lineage;
   }
 
+  /** {@link lineage} without the segments that the store is known to lack. */
+  get soundLineage(): Lineage | undefined {
+    const { lineage, sound } = this;
+    const { lost } = this.evidence;
+    if (lineage === undefined || lost.size === 0) return lineage;
+    if (sound?.of === lineage && sound.lost === lost) return sound.lineage;
+    this.sound = { of: lineage, lost, lineage: this.withoutLost(lineage.segments, this.known!) };
+    return this.sound.lineage;
+  }
+
+  /** The finished segments that the store is known to lack, by start offset. */
+  get lostSegments(): RemoteSegment[] {
+    const { lost } = this.evidence;
+    const all = lost.size === 0 ? undefined : this.catalog.of(this.partition)?.segments;
+    return (all ?? []).filter(({ id, state }) => state === SegmentState.COPY_FINISHED && lost.has(id));
+  }
+
+  /** The first offsets in [`from`, `to`) that were in the store, and are not any more. */
+  lostRange(from: Offset, to: Offset, sound = this.soundLineage): LostRange | undefined {
+    if (sound === undefined) return undefined;
+    let range: LostRange | undefined;
+    for (const { id, startOffset, endOffset } of this.lostSegments) {
+      const start = sound.firstMissingFrom(max64(startOffset, from));
+      const end = min64(
+        min64(add64(endOffset, 1), to),
+        sound.chain[sound.slotFrom(start)]?.startOffset ?? to,
+      );
+      if (start >= end) continue;
+      if (range !== undefined && start > range.to) break;
+      range ??= { from: start, to: end, reason: this.evidence.lost.get(id)! };
+      range = { ...range, to: max64(range.to, end) };
+    }
+    return range;
+  }
+
+  private withoutLost(segments: readonly RemoteSegment[], history: ReplicaHistory): Lineage {
+    const present = segments.filter(({ id }) => !this.evidence.lost.has(id));
+    return new Lineage(present, history);
+  }
+
   get isLoaded(): boolean {
     return this.catalog.of(this.partition) !== undefined;
   }
@@ -82,10 +136,14 @@ export class ReplicaRemoteLog implements RemoteLog {
   }
 
   isCopied(from: Offset, to: Offset): boolean {
-    const { lineage } = this;
+    const lineage = this.soundLineage;
     if (lineage === undefined || lineage.firstMissingFrom(from) < to) return false;
-    const holders = lineage.chain.slice(lineage.slotFrom(from), lineage.slotFrom(add64(to, -1)) + 1);
-    return !holders.some(this.isInDoubt);
+    return !lineage.holdersOf(from, to).some(this.isInDoubt);
+  }
+
+  isConfirmed(from: Offset, to: Offset): boolean {
+    const holders = this.soundLineage?.holdersOf(from, to) ?? [];
+    return holders.filter(each => !this.evidence.isConfirmed(each)).length === 0;
   }
 
   get mayRead(): boolean {
@@ -201,6 +259,7 @@ export class ReplicaRemoteLog implements RemoteLog {
       for (const segment of catalog.of(partition)?.segments ?? []) {
         const hasIt = offset <= segment.endOffset && epochAt(segment.epochs, offset) === leaderEpoch;
         if (!hasIt || segment.state !== SegmentState.COPY_FINISHED) continue;
+        if (this.evidence.lost.has(segment.id)) continue;
         if (first === undefined || segment.endOffset < first.endOffset) first = segment;
       }
       if (first === undefined) {
@@ -213,12 +272,28 @@ export class ReplicaRemoteLog implements RemoteLog {
         this.epochsOf(first),
         reader.index(first, 'producerSnapshot'),
       ]);
-      return {
-        nextOffset: add64(first.endOffset, 1),
-        epochs,
-        producerSnapshot: snapshot?.length ? snapshot : undefined,
-      };
+      const nextOffset = add64(first.endOffset, 1);
+      await this.checkReplaceable({ epochs, logEndOffset: nextOffset });
+      return { nextOffset, epochs, producerSnapshot: snapshot?.length ? snapshot : undefined };
     });
+  }
+
+  /** A replica that starts after the tier drops its local segments. Rejects if the store has lost their copies. */
+  private async checkReplaceable(history: ReplicaHistory): Promise<void> {
+    const { localLogStartOffset: from, logEndOffset: to } = this.log;
+    const segments = (): readonly RemoteSegment[] => this.catalog.of(this.partition)?.segments ?? [];
+    const copies = new Lineage(segments(), history).segments.filter(
+      ({ startOffset, endOffset }) => from < to && startOffset < to && endOffset >= from,
+    );
+    if (copies.length > 0) await this.evidence.check(copies, false);
+    const lost = this.lostRange(from, to, this.withoutLost(segments(), history));
+    this.isHeldBack = lost !== undefined;
+    if (lost === undefined) return;
+    throw new StoreError(
+      'not-found',
+      `this replica keeps its log and does not catch up, because the store lacks the offsets ${lost.from} to ` +
+        `${add64(lost.to, -1)}: ${lost.reason}`,
+    );
   }
 
   /**
@@ -239,7 +314,13 @@ export class ReplicaRemoteLog implements RemoteLog {
   private run<Result>(offset: Offset | undefined, read: () => Promise<Result>): Promise<Result> {
     return this.reader.run(this.partition, () =>
       read().catch((error: unknown) => {
-        if (offset === undefined || offset >= this.log.logStartOffset) throw error;
+        if (offset === undefined) throw error;
+        if (offset >= this.log.logStartOffset) {
+          const isOfObject = error instanceof StoreError && ['not-found', 'damaged'].includes(error.failure);
+          const [segment] = this.soundLineage?.holdersOf(offset, add64(offset, 1)) ?? [];
+          if (isOfObject && segment !== undefined) this.evidence.suspect(segment);
+          throw error;
+        }
         throw new KafkaError(Errors.OFFSET_OUT_OF_RANGE, `offset ${offset} has expired meanwhile`);
       }),
     );
@@ -267,7 +348,9 @@ export class ReplicaRemoteLog implements RemoteLog {
   private segmentWith(offset: Offset): RemoteSegment | Promise<RemoteSegment> {
     const next = (): RemoteSegment | undefined => {
       const lineage = this.loadedLineage();
-      return lineage.chain[lineage.slotFrom(offset)];
+      // A lost segment is tried if no other one has the offset: it may be back, or lack only an index.
+      const [sound] = this.soundLineage!.holdersOf(offset, add64(offset, 1));
+      return sound ?? lineage.chain[lineage.slotFrom(offset)];
     };
     const segment = next();
     if (segment !== undefined && segment.startOffset <= offset) return segment;

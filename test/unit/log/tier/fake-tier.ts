@@ -79,6 +79,7 @@ export class FakeTier {
           if (batch.baseOffset <= next && next < batch.nextOffset) next = batch.nextOffset;
         return next >= to;
       },
+      isConfirmed: () => true,
       read: async read => {
         this.reads.push(read);
         await request();

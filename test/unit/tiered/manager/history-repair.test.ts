@@ -127,10 +127,11 @@ describe('a leader whose log starts below the first remote segment', () => {
   test('keeps the start if the store has a segment that the catalog lacks', async () => {
     const cluster = await threeEpochs();
     await forgetFirst(cluster);
+    const lists = cluster.bucket.count('list');
     cluster.startManager(1);
     await cluster.rounds(4);
     expect(cluster.broker(1).log.logStartOffset).toBe(10);
     expect(cluster.status(1).problem).toContain('segments below offset 20');
-    expect(cluster.bucket.count('list')).toBe(1);
+    expect(cluster.bucket.count('list')).toBe(lists + 1);
   });
 });

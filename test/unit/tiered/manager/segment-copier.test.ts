@@ -26,26 +26,6 @@ describe('a leader', () => {
     expect(cluster.status(2)).toMatchObject({ remoteSegments: 2, remoteBytes: 20 * BATCH_BYTES });
   });
 
-  test.each(['they are back', 'their records are deleted'])(
-    'copies nothing into a store that lacks the earlier segments, until %s',
-    async remedy => {
-      const cluster = await TieredCluster.open([1]);
-      await cluster.writeSegments(2);
-      await cluster.rounds(2);
-      const unmounted = new Map(cluster.bucket.objects);
-      cluster.bucket.objects.clear();
-      await cluster.writeSegments(1);
-      await cluster.rounds(3);
-      expect(cluster.bucket.keys()).toEqual([]);
-      expect(cluster.status(1).problem).toMatch(/mounted.*delete the records below offset 20/);
-      if (remedy === 'they are back')
-        for (const [key, bytes] of unmounted) cluster.bucket.objects.set(key, bytes);
-      else cluster.broker(1).log.maybeIncrementLogStartOffset(20, 'DeleteRecords');
-      await cluster.run(10_000);
-      expect(cluster.finished.at(-1)).toBe('20-29');
-    },
-  );
-
   test('copies no segment with an open transaction', async () => {
     const cluster = await TieredCluster.open([1]);
     const { log } = cluster.broker(1);

@@ -70,7 +70,8 @@ function setUp(configLines = '') {
     readTransactionIndexes: () => undefined,
     collectAbortedTxns: () => log.localAborted,
   };
-  const remote = new ReplicaRemoteLog(log as never, catalog, reader, () => false);
+  const source = { clock: runtime.clock, store: {} as never, catalog, onWanted: () => {} };
+  const remote = new ReplicaRemoteLog(log as never, source, reader, () => false);
 
   /** Stores a segment with an index entry for each batch but the first. */
   function add(startOffset: number, endOffset: number, parts: Buffer[], transactions?: Buffer) {
