@@ -1,6 +1,5 @@
 import { isDamage } from '../../backup/backup-folder.ts';
 import { entryKey, type PartitionEntry, type Piece, realEntry } from '../../backup/backup-format.ts';
-import { RECENT_MS } from '../../backup/copy-plan.ts';
 import { add64, compare64, type LeaderEpoch, max64, min64, type Offset } from '../../base/int64.ts';
 import { isTieredTopic } from '../../config/topic-config.ts';
 import { CorruptCheckpointError } from '../../log/directories/checkpoint-file.ts';
@@ -10,12 +9,10 @@ import type { ProducerStateEntry } from '../../log/producers/producer-state-entr
 import { topicPartitionKey } from '../../log/topic-partition.ts';
 import type { PartitionRegistration } from '../../metadata/partition-registration.ts';
 import type { IndexKind } from '../../tiered/layout/segment-store.ts';
-import { Lineage } from '../../tiered/lineage.ts';
+import { epochAt, Lineage } from '../../tiered/lineage.ts';
 import type { RemoteSegment, TopicIdPartition } from '../../tiered/remote-segment.ts';
+import { lastEpochOf, OwnSegments, SKIPPED_LEADER_EPOCHS } from './own-segments.ts';
 import type { RestoreSource } from './restore-source.ts';
-
-/** The original may have had more elections after its last backup, and clients remember those epochs. */
-const SKIPPED_LEADER_EPOCHS = 1_000;
 
 /** The log of one partition after the restore. */
 export interface PartitionPlan extends RestoredRange {
@@ -32,9 +29,9 @@ export interface PartitionPlan extends RestoredRange {
   readonly isTransactional: boolean;
   /** The remote segments that hold the records below `baseOffset`. */
   readonly segments: readonly RemoteSegment[];
-  /** Remote segments that have expired, or whose records are all restored to the disks. */
+  /** Remote segments of the backup's cluster that have expired, or whose records are all restored to the disks. */
   readonly obsolete: readonly RemoteSegment[];
-  /** The number of other remote segments: from later, or from a leader whose records were truncated. */
+  /** The number of other remote segments: from later, from other clusters, or from a truncated leader. */
   readonly unusedSegments: number;
   /** The offsets that neither a remote segment nor a piece has. `to` is exclusive. */
   readonly gaps: readonly { readonly from: Offset; readonly to: Offset }[];
@@ -53,31 +50,38 @@ interface RestoredRange {
   readonly pieces: readonly Piece[];
 }
 
+/** A range, and the remote segments of the backup's cluster that belong to it, by start offset. */
+interface Joined {
+  readonly range: RestoredRange;
+  readonly own: readonly RemoteSegment[];
+}
+
 const EMPTY: RestoredRange = { logStartOffset: 0, baseOffset: 0, endOffset: 0, epochs: [], pieces: [] };
 
-/** Joins the entry of a partition with its remote segments. It reads their descriptions, and none of their records. */
+/**
+ * Joins the entry of a partition with its remote segments. It reads their descriptions. It reads records only to
+ * compare segments of which an entry does not say which is its own.
+ */
 export async function planPartition(
   source: RestoreSource,
   partition: TopicIdPartition,
   registration: PartitionRegistration,
 ): Promise<PartitionPlan> {
-  const stored = source.survey.entries.get(entryKey(partition));
+  const key = entryKey(partition);
+  const stored = source.survey.entries.get(key);
   const entry = realEntry(stored);
-  const hasRemotePart = entry !== undefined && !entry.isLeftOut && entry.baseOffset > entry.logStartOffset;
-  const isTiered = hasRemotePart || isTieredTopic(source.image.configs.topic(partition.topic));
-  const listed = isTiered
-    ? await source.segments.list(
-        partition,
-        () => undefined,
-        message => source.damaged.add(message),
-      )
-    : [];
-  const all = listed.toSorted((a, b) => compare64(a.startOffset, b.startOffset) || (a.id < b.id ? -1 : 1));
-  const range = (await rangeOfSegments(source, all, entry)) ?? rangeOfEntry(entry);
-  const lineage = new Lineage(all, { epochs: range.epochs, logEndOffset: range.endOffset });
+  const capturedMs = stored?.capturedMs ?? source.emptyUntil.get(key) ?? 0;
+  const all = await listSegments(source, partition, entry);
+  const judge = new OwnSegments(source, entry, registration);
+  const ofEntry = await judge.ofEntry(all);
+  const backedUp = { range: rangeOfEntry(entry, ofEntry), own: ofEntry };
+  const { range, own } =
+    (capturedMs > 0
+      ? await withLaterSegments(source, judge, all, backedUp, entry)
+      : await segmentsAlone(source, judge, all)) ?? backedUp;
 
   // The disks begin at the end of a segment, because only there the producers are known.
-  const [last] = lineage.segments
+  const [last] = own
     .filter(
       ({ startOffset, endOffset }) =>
         startOffset < range.baseOffset && add64(endOffset, 1) >= range.baseOffset,
@@ -87,18 +91,21 @@ export async function planPartition(
   const baseOffset = last === undefined ? range.baseOffset : add64(last.endOffset, 1);
   const isUsed = ({ endOffset }: RemoteSegment): boolean =>
     endOffset >= range.logStartOffset && endOffset < baseOffset;
-  const segments = lineage.segments.filter(isUsed);
-  const obsolete = [
-    ...all.filter(({ endOffset }) => endOffset < range.logStartOffset),
-    ...lineage.segments.filter(({ endOffset }) => endOffset >= baseOffset),
-  ];
+  const segments = own.filter(isUsed);
+  // Later points of this backup, and other backups, may need any segment.
+  const obsolete =
+    source.isEarlier || source.backups.length > 1
+      ? []
+      : [
+          ...judge.byEpoch(all).filter(({ endOffset }) => endOffset < range.logStartOffset),
+          ...own.filter(({ endOffset }) => endOffset >= baseOffset),
+        ];
   // Segments at the start may have expired after the backup was written. The store cannot tell that from a loss.
   const logStartOffset = max64(
     range.logStartOffset,
     min64(segments[0]?.startOffset ?? baseOffset, baseOffset),
   );
   const epochs = [registration.leaderEpoch, entry?.leaderEpoch ?? 0, ...all.map(lastEpochOf)];
-  const capturedMs = stored?.capturedMs ?? emptyUntilMs(source, registration);
   return {
     partition,
     name: topicPartitionKey(partition),
@@ -122,45 +129,101 @@ export async function planPartition(
   };
 }
 
-function rangeOfEntry(entry: PartitionEntry | undefined): RestoredRange {
+/** The whole segments of all clusters, by start offset. Notes the damaged ones that the entry may need. */
+async function listSegments(
+  source: RestoreSource,
+  partition: TopicIdPartition,
+  entry: PartitionEntry | undefined,
+): Promise<RemoteSegment[]> {
+  const hasRemotePart = entry !== undefined && !entry.isLeftOut && entry.baseOffset > entry.logStartOffset;
+  if (!hasRemotePart && !isTieredTopic(source.image.configs.topic(partition.topic))) return [];
+  const onDamaged = (message: string): void => {
+    // The message has the key of the object, and so the id of its segment.
+    if (entry?.segmentIds?.some(id => message.includes(id)) ?? true) source.damaged.add(message);
+  };
+  const listed = await source.segments.list(partition, () => undefined, onDamaged);
+  return listed.toSorted((a, b) => compare64(a.startOffset, b.startOffset) || (a.id < b.id ? -1 : 1));
+}
+
+function rangeOfEntry(entry: PartitionEntry | undefined, own: readonly RemoteSegment[]): RestoredRange {
   if (entry?.isLeftOut !== true) return entry ?? EMPTY;
+  const tieredTo = own.reduce((end, { endOffset }) => max64(end, add64(endOffset, 1)), entry.tieredEndOffset);
+  if (tieredTo > entry.logStartOffset) return { ...entry, baseOffset: tieredTo, endOffset: tieredTo };
   // The log is empty, and goes on at its old end, so that no offset stands for another record than before.
   return { ...entry, logStartOffset: entry.endOffset };
 }
 
-/** The range of the remote segments alone, if they have more records than the entry and may be used in its place. */
-async function rangeOfSegments(
+/** Extends a log by the segments that its cluster has tiered after the backup, if they continue it without a gap. */
+async function withLaterSegments(
   source: RestoreSource,
+  judge: OwnSegments,
   all: readonly RemoteSegment[],
+  { range, own }: Joined,
   entry: PartitionEntry | undefined,
-): Promise<RestoredRange | undefined> {
-  const [newest] = all.toSorted(
+): Promise<Joined | undefined> {
+  if (source.isEarlier || entry?.isTransactional) return undefined;
+  const candidates = judge.byEpoch(all);
+  const newest = newestOf(candidates);
+  if (newest === undefined || newest.endOffset < range.endOffset) return undefined;
+  // The other partitions of these transactions may end before them.
+  if ((await producersAfter(source, newest)).some(({ coordinatorEpoch }) => coordinatorEpoch >= 0))
+    return undefined;
+  const later = await chainTo(source, judge, candidates, newest, range.baseOffset, () => {});
+  const { epochs, endOffset } = later.range;
+  const lastOffset = add64(range.endOffset, -1);
+  const isContinued =
+    range.endOffset <= range.logStartOffset ||
+    epochAt(epochs, lastOffset) === epochAt(range.epochs, lastOffset);
+  // A leader that has lost records is not followed, and neither is one from before the entry's.
+  if (!isContinued || lastEpochOf(newest) < (entry?.leaderEpoch ?? 0)) return undefined;
+  if (gapsOf(later.own, range.baseOffset, endOffset).length > 0) return undefined;
+  // The epochs of the newest segment begin at the log start of its time. The older segments need the entry's.
+  const first = epochs[0]?.startOffset ?? 0;
+  const older = range.epochs.filter(({ startOffset }) => startOffset < first);
+  const joined = [...older, ...epochs.filter(({ epoch }) => epoch > (older.at(-1)?.epoch ?? -1))];
+  const kept = own.filter(each => each.endOffset < endOffset && !later.own.includes(each));
+  return {
+    range: { ...later.range, logStartOffset: range.logStartOffset, epochs: joined },
+    own: [...kept, ...later.own].sort((a, b) => compare64(a.startOffset, b.startOffset)),
+  };
+}
+
+/** The log of a partition that no broker has backed up. */
+async function segmentsAlone(
+  source: RestoreSource,
+  judge: OwnSegments,
+  all: readonly RemoteSegment[],
+): Promise<Joined | undefined> {
+  const candidates = judge
+    .byEpoch(all)
+    .filter(({ changedMs }) => !source.isEarlier || changedMs <= source.newestMs);
+  const newest = newestOf(candidates);
+  return newest && (await chainTo(source, judge, candidates, newest, 0, each => source.damaged.add(each)));
+}
+
+function newestOf(segments: readonly RemoteSegment[]): RemoteSegment | undefined {
+  return segments.toSorted(
     (a, b) => lastEpochOf(b) - lastEpochOf(a) || compare64(b.endOffset, a.endOffset),
-  );
-  if (newest === undefined) return undefined;
-  const endOffset = add64(newest.endOffset, 1);
-  if (entry !== undefined && endOffset <= entry.logStartOffset) return undefined;
-  if (entry !== undefined && !entry.isLeftOut) {
-    const isLater = endOffset > entry.endOffset && lastEpochOf(newest) >= entry.leaderEpoch;
-    if (!isLater || source.isEarlier || entry.isTransactional) return undefined;
-    // The other partitions of these transactions may end before them.
-    if ((await producersAfter(source, newest)).some(({ coordinatorEpoch }) => coordinatorEpoch >= 0))
-      return undefined;
-  }
+  )[0];
+}
+
+/** The log that ends with `newest`, with the segments that it has from the offset `from` on. */
+async function chainTo(
+  source: RestoreSource,
+  judge: OwnSegments,
+  candidates: readonly RemoteSegment[],
+  newest: RemoteSegment,
+  from: Offset,
+  onProblem: (message: string) => void,
+): Promise<Joined> {
   const stored = await readIndex(source, newest, 'leaderEpochs', content => parseEpochs(content, 'the file'));
   const epochs = stored ?? newest.epochs;
-  const logStartOffset = max64(entry?.logStartOffset ?? 0, epochs[0]?.startOffset ?? 0);
-  return { logStartOffset, baseOffset: endOffset, endOffset, epochs, pieces: [] };
-}
-
-/** For a partition without an entry: the last backup of its leader was before its creation. 0 if there is none. */
-function emptyUntilMs({ survey, newestMs }: RestoreSource, { leader }: PartitionRegistration): number {
-  const capturedMs = survey.manifests.find(({ object }) => object.brokerId === leader)?.capturedMs ?? 0;
-  return newestMs - capturedMs < RECENT_MS ? capturedMs : 0;
-}
-
-function lastEpochOf({ epochs }: RemoteSegment): LeaderEpoch {
-  return epochs.at(-1)?.epoch ?? 0;
+  const [logStartOffset, endOffset] = [epochs[0]?.startOffset ?? 0, add64(newest.endOffset, 1)];
+  const { segments } = new Lineage(candidates, { epochs, logEndOffset: endOffset });
+  return {
+    range: { logStartOffset, baseOffset: endOffset, endOffset, epochs, pieces: [] },
+    own: await judge.chain(segments, max64(from, logStartOffset), endOffset, onProblem),
+  };
 }
 
 function gapsOf(segments: readonly RemoteSegment[], from: Offset, to: Offset): PartitionPlan['gaps'] {

@@ -23,7 +23,7 @@ export class PieceReader {
 
   /** The result must not be changed. It is empty for a damaged piece that is skipped. Throws {@link ToolError}. */
   async read(partition: string, piece: Piece): Promise<Buffer> {
-    const { folder, damaged } = this.source;
+    const { folder, damaged, lost } = this.source;
     const key = folder.objectKey(piece.object);
     try {
       const object = await (piece.level === SEALED ? this.download(key) : this.cached(key));
@@ -42,6 +42,7 @@ export class PieceReader {
         );
       }
       damaged.add(problem);
+      lost.push({ partition, from: piece.startOffset, to: piece.endOffset });
       return Buffer.alloc(0);
     }
   }

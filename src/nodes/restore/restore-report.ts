@@ -1,9 +1,19 @@
-import { add64 } from '../../base/int64.ts';
+import { add64, compare64, max64, type Offset } from '../../base/int64.ts';
 import { formatTime } from '../../base/time-text.ts';
 import type { PartitionPlan } from './partition-plan.ts';
 import type { Restored } from './restore-cluster.ts';
+import type { LostRange } from './restore-source.ts';
 
 export type RestoreReport = ReturnType<typeof reportOf>;
+
+/** Offsets whose records the original may have had at the reported time, and the restored cluster lacks. */
+export interface Loss {
+  readonly partition: string;
+  readonly firstOffset: Offset;
+  /** `null` if it is not known where the original ended. */
+  readonly lastOffset: Offset | null;
+  readonly reason: 'missing-start' | 'gap' | 'damaged' | 'not-covered' | 'stale' | 'left-out';
+}
 
 /** A restore as the operator sees it. */
 export function reportOf({ source, clusterId, plans, oldestMs, cut, sizeInBytes }: Restored) {
@@ -41,7 +51,58 @@ export function reportOf({ source, clusterId, plans, oldestMs, cut, sizeInBytes 
     ),
     doubtfulTransactions: [...cut.doubtful].sort(),
     damaged: [...source.damaged].sort(),
+    lost: lossesOf(plans, source.lost, oldestMs),
+    /** Each partition, without the markers and the corrected offsets that the restore adds at its end. */
+    logs: plans.map(({ name, partition, logStartOffset, endOffset, coverage, capturedMs }) => ({
+      partition: name,
+      topicId: partition.topicId,
+      startOffset: logStartOffset,
+      endOffset,
+      completeUntil: coverage === 'covered' ? formatTime(Math.min(capturedMs, cut.cutMs)) : null,
+      /** The offsets of the commit markers that have become abort markers. */
+      abortedCommits: [...(cut.partitions.get(name)?.aborts ?? [])].sort(compare64),
+    })),
   };
+}
+
+function lossesOf(plans: readonly PartitionPlan[], damaged: readonly LostRange[], oldestMs: number): Loss[] {
+  const losses = new Map<string, Loss>();
+  const add = (reason: Loss['reason'], partition: string, from: Offset, to?: Offset): void => {
+    const lastOffset = to === undefined ? null : add64(to, -1);
+    if (to === undefined || from < to)
+      losses.set(`${partition} ${from} ${to}`, { partition, firstOffset: from, lastOffset, reason });
+  };
+  for (const {
+    name,
+    coverage,
+    capturedMs,
+    logStartOffset,
+    endOffset,
+    missingFrom,
+    gaps,
+    segments,
+  } of plans) {
+    if (missingFrom !== undefined) add('missing-start', name, missingFrom, logStartOffset);
+    for (const { from, to } of gaps) add('gap', name, from, to);
+    if (coverage === 'covered') {
+      if (capturedMs < oldestMs) add('stale', name, endOffset);
+    } else if (segments.length === 0) add(coverage, name, 0);
+    else {
+      if (coverage === 'not-covered') add(coverage, name, 0, logStartOffset);
+      add(coverage, name, endOffset);
+    }
+  }
+  // A piece can begin with records that the log has deleted.
+  const starts = new Map(plans.map(({ name, logStartOffset }) => [name, logStartOffset]));
+  for (const { partition, from, to } of damaged)
+    add('damaged', partition, max64(from, starts.get(partition) ?? 0), to);
+  return [...losses.values()].sort((a, b) =>
+    a.partition === b.partition
+      ? compare64(a.firstOffset, b.firstOffset)
+      : a.partition < b.partition
+        ? -1
+        : 1,
+  );
 }
 
 /** Whether the report names anything that the backup should have and lacks. */

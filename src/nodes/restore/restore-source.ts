@@ -5,9 +5,9 @@ import {
   isDamage,
   listBackups,
 } from '../../backup/backup-folder.ts';
-import { entryKey, OBJECT_MAX_BYTES } from '../../backup/backup-format.ts';
+import { entryKey, type Manifest, OBJECT_MAX_BYTES } from '../../backup/backup-format.ts';
 import { type BackupKey, backupKeyOf, WrongKeyError } from '../../backup/backup-key.ts';
-import { compare64 } from '../../base/int64.ts';
+import { compare64, type Offset } from '../../base/int64.ts';
 import { formatTime } from '../../base/time-text.ts';
 import { ToolError } from '../../base/tool-error.ts';
 import { tierConfigOf, whyNoTier } from '../../config/tier-config.ts';
@@ -17,6 +17,7 @@ import { openSegmentStore } from '../../tiered/layout/open-segment-store.ts';
 import type { SegmentStore } from '../../tiered/layout/segment-store.ts';
 import { StoreError } from '../../tiered/store/object-store.ts';
 import type { SupervisedNode } from '../supervised-node.ts';
+import { findNewPartitions } from './new-partitions.ts';
 
 /** The store that a broker's configuration names. It refuses writes and deletions. */
 export interface BackupStore {
@@ -40,6 +41,18 @@ export interface RestoreSource {
   readonly isEarlier: boolean;
   /** A sentence for each damaged object that the restore does without. The restore adds to it. */
   readonly damaged: Set<string>;
+  /** The records that only damaged objects have. The restore adds to it. */
+  readonly lost: LostRange[];
+  /** For each partition that is too new to have an entry, a time until which it had no records, by `entryKey`. */
+  readonly emptyUntil: ReadonlyMap<string, number>;
+}
+
+export interface LostRange {
+  /** `topic-partition`. The id of the topic stands for a name that is not known. */
+  readonly partition: string;
+  readonly from: Offset;
+  /** Exclusive; `undefined` for all later offsets. */
+  readonly to: Offset | undefined;
 }
 
 export interface SourceChoice {
@@ -93,15 +106,20 @@ export async function readSource(
     );
   }
   const damaged = new Set(survey.damaged);
+  const metadata = await readImage(folder, survey, key, damaged, skipsDamaged);
+  const imageOf = ({ metadataObject }: Manifest): Promise<MetadataImage | undefined> =>
+    decrypt(folder, metadataObject, key).then(result => (result instanceof Error ? undefined : result));
   return {
     segments,
     folder,
     backups: [...backups.keys()].sort(),
     survey,
-    image: await readImage(folder, survey, key, damaged, skipsDamaged),
+    image: metadata.image,
     newestMs: Math.max(...survey.manifests.map(({ capturedMs }) => capturedMs)),
     isEarlier: untilMs !== undefined,
     damaged,
+    lost: metadata.lost,
+    emptyUntil: await findNewPartitions(survey, metadata, imageOf),
   };
 }
 
@@ -124,50 +142,64 @@ function chooseBackup(backups: ReadonlyMap<string, number>, from: string | undef
   );
 }
 
-/** Takes the newest metadata that can be read. Each broker has stored its own copy. */
+/** Takes the newest metadata that can be read. Each broker has stored its own copy, with its own key. */
 async function readImage(
   folder: BackupFolder,
   { manifests }: BackupSurvey,
   key: BackupKey,
   damaged: Set<string>,
   skipsDamaged: boolean,
-): Promise<MetadataImage> {
+): Promise<{ image: MetadataImage; capturedMs: number; lost: LostRange[] }> {
   const newestFirst = manifests.toSorted(
     (a, b) => compare64(b.metadataOffset, a.metadataOffset) || a.object.brokerId - b.object.brokerId,
   );
-  for (const [index, { metadataObject, capturedMs }] of newestFirst.entries()) {
-    const objectKey = folder.objectKey(metadataObject);
-    let image: MetadataImage;
-    try {
-      image = key.decrypt(await folder.store.get(objectKey, OBJECT_MAX_BYTES));
-    } catch (error) {
-      if (error instanceof WrongKeyError) {
-        throw new ToolError(
-          `the key is wrong: ${folder.placeOf(objectKey)} was encrypted with another one. Give the backup.key.file ` +
-            'that the original cluster had',
-        );
-      }
-      if (!isDamage(error)) throw error;
-      damaged.add(`${folder.placeOf(objectKey)} cannot be read: ${error.message}`);
+  const withOtherKey: number[] = [];
+  for (const [index, { metadataObject, capturedMs, object }] of newestFirst.entries()) {
+    const image = await decrypt(folder, metadataObject, key);
+    if (image instanceof Error) {
+      if (image instanceof WrongKeyError) withOtherKey.push(object.brokerId);
+      damaged.add(`${folder.placeOf(folder.objectKey(metadataObject))} cannot be read: ${image.message}`);
       continue;
     }
-    if (index === 0) return image;
+    if (index === 0) return { image, capturedMs, lost: [] };
     const unknown = newestFirst
       .slice(0, index)
       .flatMap(({ entries }) => entries)
       .filter(
         ({ topicId, partition }) => image.topics.topicById(topicId)?.partitions[partition] === undefined,
       );
-    const count = new Set(unknown.map(entryKey)).size;
-    const lacks = count > 0 ? `, and lacks ${count} newer partitions` : '';
+    const lost = [...new Map(unknown.map(entry => [entryKey(entry), entry])).values()].map(
+      ({ topicId, partition, logStartOffset }) => ({
+        partition: `${image.topics.topicById(topicId)?.name ?? topicId}-${partition}`,
+        from: logStartOffset,
+        to: undefined,
+      }),
+    );
+    const lacks = lost.length > 0 ? `, and lacks ${lost.length} newer partitions` : '';
     damaged.add(`the newest metadata that can be read is from ${formatTime(capturedMs)}${lacks}`);
-    if (count === 0 || skipsDamaged) return image;
+    if (lost.length === 0 || skipsDamaged) return { image, capturedMs, lost };
+    const remedy =
+      withOtherKey.length > 0
+        ? `Give the backup.key.file of broker ${withOtherKey[0]}`
+        : 'Put a good copy of the object there';
     throw new ToolError(
-      `${[...damaged].join('\n')}.\nPut a good copy of the object there and run this again, or restore without ` +
-        'these partitions: --skip-damaged',
+      `${[...damaged].join('\n')}.\n${remedy} and run this again, or restore without these partitions: --skip-damaged`,
     );
   }
+  const problems = [...damaged].join('\n');
   throw new ToolError(
-    `${[...damaged].join('\n')}\nThe backup has no other copy of this metadata. With --until an earlier one may be found`,
+    withOtherKey.length > 0
+      ? `the key is wrong: ${problems}.\nGive the backup.key.file that the original cluster had`
+      : `${problems}\nThe backup has no other copy of this metadata. With --until an earlier one may be found`,
   );
+}
+
+/** Returns the error if the object is damaged or missing, or has another key. */
+async function decrypt(folder: BackupFolder, name: string, key: BackupKey): Promise<MetadataImage | Error> {
+  try {
+    return key.decrypt(await folder.store.get(folder.objectKey(name), OBJECT_MAX_BYTES));
+  } catch (error) {
+    if (error instanceof WrongKeyError || isDamage(error)) return error;
+    throw error;
+  }
 }

@@ -1,6 +1,6 @@
 import type { LiveComparison } from '../../../nodes/restore/live-comparison.ts';
 import type { RestoreProgress } from '../../../nodes/restore/restore-cluster.ts';
-import type { RestoreReport } from '../../../nodes/restore/restore-report.ts';
+import type { Loss, RestoreReport } from '../../../nodes/restore/restore-report.ts';
 import { printLines, printTable } from '../../frame/output.ts';
 import { bytesText } from '../../frame/text-table.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
@@ -53,6 +53,11 @@ export function printReport(context: ToolContext, report: RestoreReport): void {
   );
   printList(context, 'Transactions may be half there in these partitions', report.doubtfulTransactions);
   printList(context, 'Damaged, and not used', report.damaged);
+  printList(
+    context,
+    'Only damaged objects have these offsets',
+    report.lost.filter(({ reason }) => reason === 'damaged').map(rangeText),
+  );
   if (unusedSegments > 0)
     context.print(
       `${unusedSegments} remote segments do not fit the restored logs. They stay in the store, unused.`,
@@ -69,8 +74,8 @@ export function printComparison(context: ToolContext, live: LiveComparison): voi
   printList(context, 'Differences', live.differences);
 }
 
-function rangeText({ partition, firstOffset, lastOffset }: RestoreReport['gaps'][number]): string {
-  return `${partition}: ${firstOffset} to ${lastOffset}`;
+function rangeText({ partition, firstOffset, lastOffset }: Omit<Loss, 'reason'>): string {
+  return `${partition}: ${firstOffset} to ${lastOffset ?? 'the end'}`;
 }
 
 function printList(context: ToolContext, title: string, items: readonly string[]): void {

@@ -1,89 +1,40 @@
 import { beforeEach, expect, test } from 'vitest';
-import { BackupFolder } from '../../../../src/backup/backup-folder.ts';
-import { entryKey, failedEntry, type PartitionEntry } from '../../../../src/backup/backup-format.ts';
-import { randomUuid } from '../../../../src/base/uuid.ts';
-import { type EpochEntry, formatEpochs } from '../../../../src/log/leader-epoch-file-cache.ts';
-import { ProducerSnapshotFile } from '../../../../src/log/producers/producer-snapshot-file.ts';
+import { failedEntry, type PartitionEntry } from '../../../../src/backup/backup-format.ts';
+import type { EpochEntry } from '../../../../src/log/leader-epoch-file-cache.ts';
 import { ProducerStateEntry } from '../../../../src/log/producers/producer-state-entry.ts';
-import { metadataRecord } from '../../../../src/metadata/metadata-record.ts';
-import { planPartition } from '../../../../src/nodes/restore/partition-plan.ts';
-import { AivenLayout } from '../../../../src/tiered/layout/aiven-layout.ts';
-import { type RemoteSegment, SegmentState } from '../../../../src/tiered/remote-segment.ts';
-import { ManualRuntime } from '../../../support/manual-runtime.ts';
-import { MemoryStore } from '../../../support/memory-store.ts';
-import { entry, imageOf, ledBy, NOW_MS, piece, TOPIC_ID, TOPIC_RECORD } from '../../backup/backup-samples.ts';
+import type { RemoteSegment } from '../../../../src/tiered/remote-segment.ts';
+import { entry, NOW_MS, piece } from '../../backup/backup-samples.ts';
+import { FIRST_EPOCH, PARTITION, SampleTier } from './tiered-samples.ts';
 
-const PARTITION = { topic: 'orders', topicId: TOPIC_ID, partition: 0 };
-const TIERED = { resourceType: 2, resourceName: 'orders', name: 'remote.storage.enable', value: 'true' };
-const image = imageOf([TOPIC_RECORD, ledBy(1), metadataRecord('ConfigRecord', TIERED)]);
-const FIRST_EPOCH = [{ epoch: 0, startOffset: 0 }];
-const { random } = new ManualRuntime();
-let store: MemoryStore;
-let layout: AivenLayout;
+let sample: SampleTier;
 
 beforeEach(() => {
-  store = new MemoryStore();
-  layout = new AivenLayout(store, '', 1024);
+  sample = new SampleTier();
 });
 
-async function tier(
-  startOffset: number,
-  nextOffset: number,
+function tier(
+  from: number,
+  to: number,
   epochs: EpochEntry[] = FIRST_EPOCH,
   producers: ProducerStateEntry[] = [],
 ) {
-  const segment: RemoteSegment = {
-    partition: PARTITION,
-    id: randomUuid(size => random.bytes(size)),
-    startOffset,
-    endOffset: nextOffset - 1,
-    maxTimestamp: NOW_MS,
-    sizeInBytes: 10,
-    epochs: [{ epoch: epochs.at(-1)!.epoch, startOffset }],
-    isTxnIndexEmpty: true,
-    customMetadata: null,
-    brokerId: 1,
-    changedMs: NOW_MS,
-    state: SegmentState.COPY_STARTED,
-  };
-  const producerSnapshot = ProducerSnapshotFile.format(producers, producers.length);
-  const none = Buffer.alloc(0);
-  const indexes = {
-    offsets: none,
-    times: none,
-    producerSnapshot,
-    leaderEpochs: formatEpochs(epochs),
-    transactions: undefined,
-  };
-  await layout.write(segment, { sizeInBytes: 10, read: async () => {} }, indexes);
+  return sample.add(from, to, { epochs, producers });
 }
 
 async function plan(backedUp: PartitionEntry | undefined, isEarlier = false) {
-  const entries = new Map(backedUp && [[entryKey(backedUp), backedUp]]);
-  const source = {
-    segments: layout,
-    folder: new BackupFolder(store, '', 'a'),
-    backups: [],
-    survey: { objects: [], manifests: [], entries, damaged: [] },
-    image,
-    newestMs: NOW_MS,
-    isEarlier,
-    damaged: new Set<string>(),
-  };
-  const result = await planPartition(source, PARTITION, image.topics.partition('orders', 0)!);
-  expect(store.requests.filter(({ operation, key }) => operation !== 'put' && key.endsWith('.log'))).toEqual(
-    [],
-  );
+  const { plan: result, range } = await sample.plan(backedUp, { isEarlier });
+  const { requests } = sample.store;
+  expect(requests.filter(({ operation, key }) => operation !== 'put' && key.endsWith('.log'))).toEqual([]);
   const startsOf = (segments: readonly RemoteSegment[]) => segments.map(({ startOffset }) => startOffset);
-  const range = [result.logStartOffset, result.baseOffset, result.endOffset];
   return { ...result, range, segments: startsOf(result.segments), obsolete: startsOf(result.obsolete) };
 }
 
 const TAIL = entry([piece(20, 35)]);
 
 test('segments below the pieces stay remote, and one that the pieces repeat is obsolete', async () => {
-  for (const start of [0, 10, 20]) await tier(start, start + 10);
-  expect(await plan(TAIL)).toMatchObject({
+  const segmentIds = [];
+  for (const start of [0, 10, 20]) segmentIds.push((await tier(start, start + 10)).id);
+  expect(await plan({ ...TAIL, segmentIds })).toMatchObject({
     range: [0, 20, 35],
     segments: [0, 10],
     obsolete: [20],

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { BackupFolder, backupName } from '../../../../src/backup/backup-folder.ts';
-import { encodeManifest } from '../../../../src/backup/backup-format.ts';
+import { encodeManifest, type Manifest } from '../../../../src/backup/backup-format.ts';
 import { BackupKey } from '../../../../src/backup/backup-key.ts';
 import type { MetadataRecord } from '../../../../src/metadata/metadata-record.ts';
 import { readSource } from '../../../../src/nodes/restore/restore-source.ts';
@@ -23,25 +23,46 @@ import {
 const KEY = 'k'.repeat(32);
 const SETTINGS = `remote.log.storage.system.enable=true\nremote.log.storage.url=/store\nbackup.key=${KEY}`;
 
-/** Reads a backup in which the metadata of broker 1 is missing. Broker 2 has stored `older` a day before. */
-async function readWith(older: MetadataRecord[], skipsDamaged: boolean) {
+interface BrokerBackup {
+  readonly manifest: Manifest;
+  /** `undefined` if the object is missing. */
+  readonly metadata: MetadataRecord[] | undefined;
+  readonly key?: string;
+}
+
+/** Reads a backup of the brokers 1, 2, and so on. */
+async function read(brokers: readonly BrokerBackup[], skipsDamaged = false) {
   const runtime = new ManualRuntime();
   const store = new MemoryStore();
   const folder = new BackupFolder(store, '', backupName('c', TOPIC_ID));
-  const olderHead = { capturedMs: NOW_MS - 86_400_000, metadataOffset: 5, metadataObject: '2-1-0' };
-  for (const [index, each] of [manifest([entry([piece(0, 5)])]), manifest([], olderHead)].entries())
+  for (const [index, { manifest: each, metadata, key = KEY }] of brokers.entries()) {
     await store.put(
       folder.manifestKey(`${index + 1}-1-${each.capturedMs}`),
       await encodeManifest(each, noPause),
     );
-  await store.put(
-    folder.objectKey('2-1-0'),
-    await new BackupKey(KEY).encrypt(imageOf(older), runtime.random, noPause),
-  );
+    if (metadata === undefined) continue;
+    const object = await new BackupKey(key).encrypt(imageOf(metadata), runtime.random, noPause);
+    await store.put(folder.objectKey(each.metadataObject), object);
+  }
   const node = { path: 'server.properties', overrides: [], config: brokerConfig(SETTINGS) };
   return await readSource(
     { runtime, segments: new AivenLayout(store, '', 1024), root: '', node },
     { skipsDamaged },
+  );
+}
+
+const NEWEST = manifest([entry([piece(0, 5)])]);
+const OLDER = manifest([], { capturedMs: NOW_MS - 86_400_000, metadataOffset: 5, metadataObject: '2-1-0' });
+const ORDERS = [TOPIC_RECORD, ledBy(1)];
+
+/** Reads a backup in which the metadata of broker 1 is missing. Broker 2 has stored `older` a day before. */
+function readWith(older: MetadataRecord[], skipsDamaged: boolean) {
+  return read(
+    [
+      { manifest: NEWEST, metadata: undefined },
+      { manifest: OLDER, metadata: older },
+    ],
+    skipsDamaged,
   );
 }
 
@@ -58,5 +79,33 @@ test('older metadata that lacks partitions of the backup is used only with --ski
   await expect(readWith([], false)).rejects.toThrow(
     /1-1-9 cannot be read.*lacks 1 newer partitions.*--skip-damaged/s,
   );
-  expect([...(await readWith([], true)).damaged].at(-1)).toContain('lacks 1 newer partitions');
+  const { damaged, lost } = await readWith([], true);
+  expect([...damaged].at(-1)).toContain('lacks 1 newer partitions');
+  expect(lost).toEqual([{ partition: `${TOPIC_ID}-0`, from: 0, to: undefined }]);
+});
+
+test('every copy of the metadata is tried if the brokers had different keys', async () => {
+  const other = { manifest: NEWEST, metadata: ORDERS, key: 'o'.repeat(32) };
+  const { image, damaged } = await read([other, { manifest: OLDER, metadata: ORDERS }]);
+  expect(image.topics.partitionCount).toBe(1);
+  expect([...damaged][0]).toContain('1-1-9 cannot be read: it was encrypted with another key');
+  await expect(read([other, { manifest: OLDER, metadata: [] }])).rejects.toThrow(
+    'backup.key.file of broker 1',
+  );
+  await expect(read([other, { ...other, manifest: OLDER }])).rejects.toThrow('the key is wrong');
+});
+
+test("a partition without an entry counts as empty only if its first leader's backup is from before it", async () => {
+  const led = (leaderEpoch: number): MetadataRecord[] => {
+    const record = ledBy(2);
+    return [TOPIC_RECORD, { ...record, data: { ...record.data, leaderEpoch } } as MetadataRecord];
+  };
+  const emptyUntil = async (newest: MetadataRecord[], ofLeader: MetadataRecord[] | undefined) => {
+    const leader = { manifest: { ...OLDER, capturedMs: NOW_MS - 5 }, metadata: ofLeader };
+    return [...(await read([{ manifest: manifest([]), metadata: newest }, leader])).emptyUntil.values()];
+  };
+  expect(await emptyUntil(led(0), [])).toEqual([NOW_MS - 5]);
+  expect(await emptyUntil(led(1), [])).toEqual([]);
+  expect(await emptyUntil(led(0), led(0))).toEqual([]);
+  expect(await emptyUntil(led(0), undefined)).toEqual([]);
 });
