@@ -8,6 +8,7 @@ import type { Lineage } from '../tiered/lineage.ts';
 import type { ObjectStore } from '../tiered/store/object-store.ts';
 import type { BackupFolder } from './backup-folder.ts';
 import type { BackupKey } from './backup-key.ts';
+import type { CleanerHolds } from './cleaner-holds.ts';
 
 export interface BackupWriterOptions {
   readonly brokerId: number;
@@ -17,6 +18,7 @@ export interface BackupWriterOptions {
   readonly store: ObjectStore;
   /** The prefix of the keys of all backups. */
   readonly root: string;
+  readonly holds: CleanerHolds;
   metadata(): MetadataImage;
   partitions(): Iterable<Partition>;
   lineageOf(log: UnifiedLog): Lineage | undefined;

@@ -71,6 +71,11 @@ const PartitionEntry = message('PartitionEntry', FORM, {
     ),
     '0+',
   ),
+  /**
+   * Records below this offset may have replaced records that the pieces lack, so a restore must not lack or undo them.
+   * It is 0 if compaction has not touched the pieces, and -1 if that is not known.
+   */
+  cleanedTo: f('int64', '0+', { default: -1, tag: 0, tagged: '0+' }),
   /** The finished remote segments of the log; `null` if they are not known. See named-segments.ts. */
   segmentIds: f(array('uuid'), '0+', { nullable: '0+', default: null, tag: 10, tagged: '0+' }),
   /** The offset after the last of these segments; -1 if there is none. */
@@ -114,6 +119,7 @@ export function failedEntry({
     capturedMs: 0,
     isLeftOut: false,
     isTransactional: false,
+    cleanedTo: 0,
     segmentIds: null,
     tieredEndOffset: -1,
     ...empty,

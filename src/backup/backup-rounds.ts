@@ -50,11 +50,22 @@ export class BackupRounds {
 
   /** One round. Call it again only when it has ended. Rejects if it has written no manifest. */
   async run(): Promise<RoundResult> {
+    let result: RoundResult | undefined;
+    try {
+      result = await this.write();
+      return result;
+    } finally {
+      this.context.holds.endRound(result !== undefined);
+    }
+  }
+
+  private async write(): Promise<RoundResult> {
     const { context } = this;
     const { runtime, folder, pause } = context;
     const isKnown = (each: LedPartition) =>
       this.entries.get(entryKey(each))?.leaderEpoch === each.leaderEpoch;
     const led = this.ledPartitions();
+    context.holds.beginRound(led.map(({ log }) => log));
     const image = context.metadata();
     const capturedMs = runtime.clock.wallMs();
     const capturedAtMs = runtime.clock.monotonicMs();
@@ -74,6 +85,7 @@ export class BackupRounds {
       put,
       pause,
       lineageOf: log => context.lineageOf(log),
+      compactionOf: log => context.holds.compactionOf(log),
       onDiverged: (log, previous) => this.warnOfLoss(log, previous),
     });
     const entries = new Map(

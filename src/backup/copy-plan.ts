@@ -15,6 +15,9 @@ export const RECENT_MS = 150_000;
 export const TOP_LEVEL = 4;
 /** So many pieces of one level become one piece of the next level. */
 const MERGE_WIDTH = 8;
+/** A compacted log is copied anew if more small pieces cannot be merged, or one of them is older. */
+const UNMERGED_MAX = 64;
+const UNMERGED_MAX_MS = 86_400_000;
 
 /** Every 8th round has level 1, every 64th level 2, and so on. A round merges the small pieces of lower levels. */
 export function levelOfRound(round: number): number {
@@ -25,16 +28,24 @@ export function levelOfRound(round: number): number {
 
 export type PlannedLog = Pick<
   UnifiedLog,
-  | 'logStartOffset'
-  | 'localLogStartOffset'
-  | 'logEndOffset'
-  | 'epochEntries'
-  | 'sizeInBytes'
-  | 'cleanerCheckpoint'
-> & { readonly config: Pick<LogConfig, 'cleanupPolicy' | 'deleteRetentionMs'> };
+  'logStartOffset' | 'localLogStartOffset' | 'logEndOffset' | 'epochEntries' | 'sizeInBytes'
+> & { readonly config: Pick<LogConfig, 'cleanupPolicy'> };
+
+/** How far a log is compacted. Each offset is exclusive, and bounds the records that have replaced older ones. */
+export interface Compaction {
+  /** The cleanings that this replica knows of. */
+  readonly knownTo: Offset;
+  /** All cleanings that there may have been, on any replica. */
+  readonly upperBound: Offset;
+  /** Whether a restore is not expected to lack or undo a record below `upperBound`. */
+  readonly isSettled: boolean;
+  /** Whether a cleaning has passed its limit during this round. */
+  readonly isOverrun: boolean;
+}
 
 export interface CopyRequest {
   readonly log: PlannedLog;
+  readonly compaction: Pick<Compaction, 'knownTo' | 'isSettled'>;
   /** The finished remote segments; `undefined` if the topic is not tiered. */
   readonly lineage: Pick<Lineage, 'chain' | 'firstMissingFrom'> | 'not-loaded' | undefined;
   readonly highWatermark: Offset;
@@ -59,7 +70,7 @@ export interface CopyPlan {
 
 /** Decides what a round copies from a log. Pieces are merged by copying their records from the log again. */
 export function planCopy(request: CopyRequest): CopyPlan {
-  const { log, previous, missing, level } = request;
+  const { log, compaction, previous, missing, level } = request;
   const old = previous?.pieces ?? [];
   const agreeing = leading(old, piece => isInLog(piece.endOffset, previous!, log));
   const usable = leading(agreeing, ({ object }) => !missing.has(object));
@@ -73,8 +84,13 @@ export function planCopy(request: CopyRequest): CopyPlan {
     piece.level !== SEALED &&
     (piece.level < level || level === TOP_LEVEL) &&
     max64(piece.startOffset, baseOffset) >= log.localLogStartOffset;
-  kept = kept.slice(0, kept.findLastIndex(piece => !isMerged(piece)) + 1);
-  if (needsFullCopy(request, kept)) kept = [];
+  // Until the compaction is settled, the records in the store are safer than those in the log.
+  if (compaction.isSettled || kept.filter(({ level }) => level !== SEALED).length > 2 * UNMERGED_MAX) {
+    // A cleaned part of the log may have lost a tombstone or a marker that the pieces before it need.
+    const stays = (piece: Piece): boolean => !isMerged(piece) || piece.startOffset < compaction.knownTo;
+    kept = kept.every(isMerged) ? [] : kept.slice(0, kept.findLastIndex(stays) + 1);
+    if (isWasteful(request, kept)) kept = [];
+  }
   return {
     baseOffset,
     kept,
@@ -128,12 +144,21 @@ function lastMarkerMs({ maxTimestamp, changedMs }: RemoteSegment): number {
   return Number(changedMs < 0 ? maxTimestamp : min64(maxTimestamp, changedMs));
 }
 
-/** Whether a compacted log must be copied from its start. */
-function needsFullCopy({ log, nowMs }: CopyRequest, kept: readonly Piece[]): boolean {
-  const last = kept.at(-1);
-  if (last === undefined || !log.config.cleanupPolicy.has('compact')) return false;
-  // The cleaner may have removed a tombstone or a marker that the kept records need. It keeps both for a while.
-  const isCleaned = (log.cleanerCheckpoint ?? 0) > last.endOffset;
-  if (isCleaned && nowMs - last.capturedMs >= log.config.deleteRetentionMs / 2) return true;
+/** Whether the pieces of a compacted log take so much room that it is copied from its start. */
+function isWasteful({ log, compaction, nowMs }: CopyRequest, kept: readonly Piece[]): boolean {
+  if (!log.config.cleanupPolicy.has('compact')) return false;
+  // Small pieces keep their shared objects alive.
+  const unmerged = kept.filter(
+    ({ level, startOffset }) => level !== SEALED && startOffset < compaction.knownTo,
+  );
+  if (unmerged.length > UNMERGED_MAX || nowMs - (unmerged[0]?.capturedMs ?? nowMs) > UNMERGED_MAX_MS)
+    return true;
   return sizeOfPieces(kept) > 2 * log.sizeInBytes;
+}
+
+export function hasTransactions(log: UnifiedLog): boolean {
+  for (const { coordinatorEpoch, currentTxnFirstOffset } of log.activeProducers.values()) {
+    if (coordinatorEpoch >= 0 || currentTxnFirstOffset !== undefined) return true;
+  }
+  return false;
 }

@@ -6,8 +6,9 @@ import { Errors, KafkaError } from '../protocol/errors.ts';
 import { storedBatchesOf } from '../record/stored-batch.ts';
 import type { Lineage } from '../tiered/lineage.ts';
 import { type PartitionEntry, type Piece, SEALED } from './backup-format.ts';
-import { type CopyPlan, planCopy, TOP_LEVEL } from './copy-plan.ts';
+import { type Compaction, type CopyPlan, hasTransactions, planCopy, TOP_LEVEL } from './copy-plan.ts';
 import { namedSegments } from './named-segments.ts';
+import { followsGap } from './offset-gaps.ts';
 
 const READ_BYTES = 1024 * 1024;
 const EMPTY_READ_RETRIES = 3;
@@ -35,6 +36,7 @@ export interface CopyRound {
   nextName(): string;
   put(name: string, content: Buffer): Promise<void>;
   lineageOf(log: UnifiedLog): Lineage | undefined;
+  compactionOf(log: UnifiedLog): Compaction;
   onDiverged(log: UnifiedLog, previous: PartitionEntry): void;
   pause(): Promise<void>;
 }
@@ -43,6 +45,8 @@ interface Chunk {
   readonly bytes: Buffer;
   readonly startOffset: Offset;
   readonly endOffset: Offset;
+  /** Whether the log lacks offsets in this range, or from its end up to the limit of the read. */
+  readonly hasGap: boolean;
 }
 
 /** Copies the records of one round into objects. The small pieces of all partitions share objects. */
@@ -70,7 +74,9 @@ export class PartitionCopier {
         'it is not known yet which segments are in the tier',
       );
     const request = { log, lineage, highWatermark, isTransactional, previous, missing: round.missing };
-    const planAt = (level: number): CopyPlan => planCopy({ ...request, level, nowMs: round.capturedMs });
+    const compaction = round.compactionOf(log);
+    const planAt = (level: number): CopyPlan =>
+      planCopy({ ...request, compaction, level, nowMs: round.capturedMs });
     let plan = planAt(round.level);
     let chunk = await this.read(log, plan.from, plan.endOffset);
     const isLarge = chunk.bytes.length >= SEALED_MIN_BYTES;
@@ -79,15 +85,16 @@ export class PartitionCopier {
       plan = planAt(TOP_LEVEL);
       chunk = await this.read(log, plan.from, plan.endOffset);
     }
-    const pieces = [...plan.kept];
-    while (chunk.bytes.length > 0) {
-      pieces.push(await this.store(chunk, isLarge));
-      chunk = await this.read(log, chunk.endOffset, plan.endOffset);
+    let copied = await this.copyFrom(chunk, log, plan);
+    if (copied === undefined) {
+      plan = { ...plan, kept: [], from: plan.baseOffset };
+      copied = (await this.copyFrom(await this.read(log, plan.from, plan.endOffset), log, plan))!;
     }
+    const cleanedTo = copied.hasGap ? this.cleanedTo(log) : plan.kept.length > 0 ? previous!.cleanedTo : 0;
     if (!led.isStillLed()) throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER);
     if (plan.hasDiverged) round.onDiverged(log, previous!);
     const { baseOffset } = plan;
-    const endOffset = max64(plan.endOffset, chunk.endOffset);
+    const endOffset = max64(plan.endOffset, copied.pieces.at(-1)?.endOffset ?? 0);
     return {
       ...this.leftOut(led),
       isLeftOut: false,
@@ -95,7 +102,8 @@ export class PartitionCopier {
       logStartOffset,
       baseOffset,
       endOffset,
-      pieces,
+      pieces: [...plan.kept, ...copied.pieces],
+      cleanedTo,
       ...namedSegments(lineage, { logStartOffset, baseOffset }, previous),
     };
   }
@@ -114,6 +122,7 @@ export class PartitionCopier {
       endOffset: highWatermark,
       epochs: [...log.epochEntries],
       pieces: [],
+      cleanedTo: 0,
       ...namedSegments(this.lineageOf(log), {
         logStartOffset: log.logStartOffset,
         baseOffset: highWatermark,
@@ -126,6 +135,30 @@ export class PartitionCopier {
     const { shared } = this;
     this.shared = undefined;
     if (shared !== undefined) await this.round.put(shared.name, Buffer.concat(shared.parts));
+  }
+
+  /**
+   * Stores `first` and the rest of the plan. Resolves with `undefined` if the new pieces cannot follow the kept ones:
+   * compaction may have removed a tombstone or a marker that the kept records need.
+   */
+  private async copyFrom(first: Chunk, log: UnifiedLog, plan: CopyPlan) {
+    const isLarge = first.bytes.length >= SEALED_MIN_BYTES;
+    const pieces: Piece[] = [];
+    let hasGap = false;
+    for (let chunk = first; ; chunk = await this.read(log, chunk.endOffset, plan.endOffset)) {
+      // A tiered log is not compacted. Its kept pieces may have records that the tier has lost.
+      hasGap ||= chunk.hasGap && !log.isTiered;
+      if (hasGap && plan.kept.length > 0) return undefined;
+      if (chunk.bytes.length === 0) return { pieces, hasGap };
+      pieces.push(await this.store(chunk, isLarge));
+    }
+  }
+
+  /** Call it after the last read of a copy that has gaps. */
+  private cleanedTo(log: UnifiedLog): Offset {
+    const { upperBound, isOverrun } = this.round.compactionOf(log);
+    if (isOverrun) throw new KafkaError(Errors.REPLICA_NOT_AVAILABLE, 'it was compacted during the copy');
+    return upperBound;
   }
 
   private lineageOf(log: UnifiedLog): Lineage | 'not-loaded' | undefined {
@@ -159,27 +192,32 @@ export class PartitionCopier {
     const parts: Buffer[] = [];
     let size = 0;
     let endOffset = startOffset;
+    let hasGap = false;
     while (endOffset < limit && size < OBJECT_BYTES) {
       let bytes = await readBatches(log, endOffset, limit);
       // A read returns nothing if the cleaner replaces its segment meanwhile.
       for (let retry = 0; bytes.length === 0 && retry < EMPTY_READ_RETRIES; retry++)
         bytes = await readBatches(log, endOffset, limit);
+      if (bytes.length === 0 && log.segments.active.writtenBytes > 0)
+        throw new KafkaError(Errors.REPLICA_NOT_AVAILABLE, `nothing can be read at offset ${endOffset} now`);
       let end = 0;
       for (const batch of storedBatchesOf(bytes)) {
         if (batch.baseOffset >= limit) break;
         // A merge must not replace good records in the store by damaged ones from the disk.
         if (!batch.isValid())
           throw new KafkaError(Errors.CORRUPT_MESSAGE, `the batch at offset ${batch.baseOffset} is damaged`);
+        hasGap ||= followsGap(batch, endOffset);
         end = batch.end;
         endOffset = batch.nextOffset;
       }
       // Compaction has left no record from here up to the limit.
+      hasGap ||= end === 0;
       if (end === 0) break;
       parts.push(bytes.subarray(0, end));
       size += end;
       await this.round.pause();
     }
-    return { bytes: Buffer.concat(parts), startOffset, endOffset };
+    return { bytes: Buffer.concat(parts), startOffset, endOffset, hasGap };
   }
 }
 
@@ -196,11 +234,4 @@ async function readBatches(log: UnifiedLog, startOffset: Offset, maxOffset: Offs
   const bytes = Buffer.concat(loaded);
   for (const slice of slices) slice.release();
   return bytes;
-}
-
-function hasTransactions(log: UnifiedLog): boolean {
-  for (const { coordinatorEpoch, currentTxnFirstOffset } of log.activeProducers.values()) {
-    if (coordinatorEpoch >= 0 || currentTxnFirstOffset !== undefined) return true;
-  }
-  return false;
 }

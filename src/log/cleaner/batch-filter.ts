@@ -41,6 +41,8 @@ export interface RetentionRules {
   /** The wall clock, in ms. */
   readonly nowMs: number;
   readonly deleteRetentionMs: number;
+  /** Whether tombstones and markers stay beyond their delete horizon. */
+  readonly keepsTombstones?: boolean;
 }
 
 /**
@@ -86,7 +88,8 @@ export class BatchFilter {
     const isUseless = isControlBatch
       ? rules.transactions.onControlBatch(batch)
       : rules.transactions.onDataBatch(batch);
-    const isOver = deleteHorizonMs !== undefined && deleteHorizonMs <= rules.nowMs;
+    const isOver =
+      rules.keepsTombstones !== true && deleteHorizonMs !== undefined && deleteHorizonMs <= rules.nowMs;
     const staysEmpty = isLast || this.isLastOfProducer(batch);
     this.recordsRead += batch.count;
     if (isUseless && (!isControlBatch || isOver)) return staysEmpty ? emptied(batch) : undefined;

@@ -30,15 +30,19 @@ export interface CleanableRange {
 /**
  * Returns the range of `log` that can be compacted. It ends before the active segment, before the segment with the last
  * stable offset, and before the first segment with a record that is younger than `min.compaction.lag.ms` (S10). If the
- * cleaner checkpoint is outside of the log, all records count as dirty.
+ * cleaner checkpoint is outside of the log, all records count as dirty. The range does not go beyond `limit`.
  */
-export function cleanableRange(log: CompactedLog, nowMs: number): CleanableRange {
+export function cleanableRange(
+  log: CompactedLog,
+  nowMs: number,
+  limit = log.lastStableOffset,
+): CleanableRange {
   const { segments, config, logStartOffset } = log;
   const checkpoint = log.cleanerCheckpoint ?? logStartOffset;
   const isUsable = checkpoint >= logStartOffset && checkpoint <= log.logEndOffset;
   const firstDirtyOffset = isUsable ? checkpoint : logStartOffset;
   const { active } = segments;
-  let bound = min64(active.baseOffset, log.lastStableOffset);
+  let bound = min64(active.baseOffset, min64(log.lastStableOffset, limit));
   const dirty = segments.overlapping(firstDirtyOffset, active.baseOffset);
   if (config.minCompactionLagMs > 0) {
     const youngestMs = nowMs - config.minCompactionLagMs;

@@ -73,6 +73,7 @@ export interface CopyStep {
   readonly producers: readonly LastOfProducer[];
   readonly nowMs: number;
   readonly deleteRetentionMs: number;
+  readonly keepsTombstones: boolean;
 }
 
 export interface CopyResult extends StepProgress {

@@ -179,6 +179,7 @@ function copyBatches(disk: Disk, step: CopyStep): CopyResult {
     producers: new Map(step.producers.map(last => [last.producerId, last])),
     nowMs: step.nowMs,
     deleteRetentionMs: step.deleteRetentionMs,
+    keepsTombstones: step.keepsTombstones,
   });
   const target = new CleanedSegment(disk, step.target, source.bufferBytes);
   try {

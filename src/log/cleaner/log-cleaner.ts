@@ -5,6 +5,7 @@ import type { LogEnvironment } from '../log-environment.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import { type CleanableRange, cleanableRange } from './cleanable-log.ts';
 import type { CleanerConfig } from './cleaner-config.ts';
+import type { CleanerGuard } from './cleaner-guard.ts';
 import { CleanerThrottle, Sleepers } from './cleaner-throttle.ts';
 import {
   CleaningAbortedError,
@@ -21,6 +22,7 @@ const LOGS_PER_TURN = 64;
 export interface CleanedLogs {
   /** The current logs of all partitions, without future logs. */
   readonly all: Iterable<UnifiedLog>;
+  guard(): CleanerGuard | undefined;
   /**
    * Whether the log is still in use and not being moved to another log directory. A copy could otherwise get a record
    * but miss the tombstone that deletes it.
@@ -131,7 +133,7 @@ export class LogCleaner {
 
   private rangeOf(log: UnifiedLog): CleanableRange | undefined {
     try {
-      return cleanableRange(log, this.environment.runtime.clock.wallMs());
+      return cleanableRange(log, this.environment.runtime.clock.wallMs(), this.logs.guard()?.limitOf(log));
     } catch (error) {
       const storageError = log.storageError(error);
       // An error in one log must not stop the compaction of others.
@@ -154,8 +156,11 @@ export class LogCleaner {
     const memory = this.idleMemories.pop() ?? new MapMemory();
     const { environment, throttle } = this;
     const config = this.config();
+    const guard = this.logs.guard();
+    const keepsTombstones = guard?.keepsTombstones(log) ?? false;
+    guard?.onCleaning(log, range.firstUncleanableOffset);
     const cleaning = new LogCleaning(
-      { environment, config, throttle, memory, isWanted: wanted => this.isWanted(wanted) },
+      { environment, config, throttle, memory, keepsTombstones, isWanted: wanted => this.isWanted(wanted) },
       log,
       range,
     );

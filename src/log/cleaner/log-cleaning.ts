@@ -68,6 +68,8 @@ export interface CleaningTools {
   readonly config: CleanerConfig;
   readonly throttle: CleanerThrottle;
   readonly memory: MapMemory;
+  /** Whether tombstones and markers stay beyond their delete horizon. */
+  readonly keepsTombstones: boolean;
   /** Whether the log must still be compacted. */
   isWanted(log: UnifiedLog): boolean;
 }
@@ -290,6 +292,7 @@ export class LogCleaning {
       const result = await this.step({
         kind: 'copy',
         ...{ map, source, endOffset, target, transactions, producers, nowMs, deleteRetentionMs },
+        keepsTombstones: this.tools.keepsTombstones,
       });
       if (result.kind !== 'copy') throw new Error(`a step gave '${result.kind}'`);
       target = result.target;

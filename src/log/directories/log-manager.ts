@@ -5,6 +5,7 @@ import type { LogConfig } from '../../config/log-config.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { CleanerConfig } from '../cleaner/cleaner-config.ts';
+import type { CleanerGuard } from '../cleaner/cleaner-guard.ts';
 import { LogCleaner } from '../cleaner/log-cleaner.ts';
 import { DirectoryLanes } from '../disk/directory-lanes.ts';
 import { FileHandleCache } from '../segment/file-handle-cache.ts';
@@ -107,6 +108,8 @@ const SPACE_CHECK_MS = 1_000;
 /** All logs of a broker, in one or more log directories. */
 export class LogManager {
   readonly retentionHolds = new RetentionHolds<UnifiedLog>(log => this.cleanupLog(log));
+  /** Set by the backup. */
+  cleanerGuard: CleanerGuard | undefined;
   readonly environment: LogEnvironment;
   /** The logs of replicas that are being moved between log directories. */
   readonly futures: FutureLogs;
@@ -198,6 +201,7 @@ export class LogManager {
       get all() {
         return registry.current;
       },
+      guard: () => this.cleanerGuard,
       mayBeCleaned: (log: UnifiedLog) =>
         this.mayLoseRecords(log) && registry.get(log.topicPartition, true) === undefined,
       writeCheckpoint: (logDir: string) => this.checkpointOf('writeCleanerOffsets', logDir),

@@ -1,6 +1,7 @@
 import { backupRootOf } from '../../backup/backup-folder.ts';
 import { backupKeyOf } from '../../backup/backup-key.ts';
 import { BackupWriter } from '../../backup/backup-writer.ts';
+import { CleanerHolds } from '../../backup/cleaner-holds.ts';
 import type { TierConfig } from '../../config/tier-config.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import type { BrokerTier } from './tier-services.ts';
@@ -24,6 +25,8 @@ export function createBackup(
       close: () => {},
     };
   }
+  const holds = new CleanerHolds(runtime.clock, config.int('backup.interval.ms'));
+  services.logManager.cleanerGuard = holds;
   return new BackupWriter(runtime, logger, {
     brokerId: services.nodeId,
     clusterId: services.clusterId,
@@ -31,6 +34,7 @@ export function createBackup(
     key,
     store: tier.store.objects,
     root: backupRootOf(tierConfig),
+    holds,
     metadata: () => services.metadata(),
     partitions: () => services.replicaManager.partitions(),
     lineageOf: log => tier.lineageOf(log),

@@ -26,6 +26,7 @@ export function entry(pieces: Piece[], more: Partial<PartitionEntry> = {}): Part
     endOffset: pieces.at(-1)?.endOffset ?? 0,
     epochs: [{ epoch: 0, startOffset: 0 }],
     pieces,
+    cleanedTo: 0,
     segmentIds: null,
     tieredEndOffset: -1,
     ...more,

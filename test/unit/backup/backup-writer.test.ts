@@ -1,6 +1,7 @@
 import { beforeEach, expect, test } from 'vitest';
 import { BackupKey } from '../../../src/backup/backup-key.ts';
 import { BackupWriter } from '../../../src/backup/backup-writer.ts';
+import { CleanerHolds } from '../../../src/backup/cleaner-holds.ts';
 import { RESTORED_FROM_KEY } from '../../../src/backup/store-read-only.ts';
 import { silentLogger } from '../../../src/base/logger.ts';
 import { type MetadataRecord, metadataRecord } from '../../../src/metadata/metadata-record.ts';
@@ -28,6 +29,7 @@ function start(brokerId: number, ...records: MetadataRecord[]): BackupWriter {
   const options = { brokerId, clusterId: 'c', config, key, store, root: '', metadata: () => image };
   const writer = new BackupWriter(runtime, silentLogger, {
     ...options,
+    holds: new CleanerHolds(runtime.clock, 30_000),
     partitions: () => [],
     lineageOf: () => undefined,
   });

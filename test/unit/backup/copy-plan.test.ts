@@ -15,7 +15,7 @@ import { entry, NOW_MS, piece } from './backup-samples.ts';
 const EPOCHS = [{ epoch: 0, startOffset: 0 }];
 const DAY_MS = 86_400_000;
 const PIECES = [piece(0, 10), piece(10, 20), piece(20, 30)];
-const COMPACTED = { cleanupPolicy: new Set(['compact']), deleteRetentionMs: DAY_MS } as PlannedLog['config'];
+const COMPACTED = { cleanupPolicy: new Set(['compact']) } as PlannedLog['config'];
 
 /** The plan for a log of 40 records, of which 30 are backed up: base offset, ends of the kept pieces, start of the copy. */
 function plan(log: Partial<PlannedLog> = {}, more: Partial<CopyRequest> = {}) {
@@ -26,10 +26,10 @@ function plan(log: Partial<PlannedLog> = {}, more: Partial<CopyRequest> = {}) {
       logEndOffset: 40,
       epochEntries: EPOCHS,
       sizeInBytes: 400,
-      cleanerCheckpoint: undefined,
       config: { ...COMPACTED, cleanupPolicy: new Set(['delete']) },
       ...log,
     },
+    compaction: { knownTo: 0, isSettled: true },
     lineage: undefined,
     highWatermark: 40,
     isTransactional: false,
@@ -192,10 +192,23 @@ describe('a compacted partition', () => {
     expect(plan({ config: COMPACTED, sizeInBytes: 149 }).from).toBe(0);
   });
 
-  test('is copied anew if a tombstone may have gone before it was backed up', () => {
-    const cleaned = { config: COMPACTED, cleanerCheckpoint: 35 };
-    expect(plan(cleaned).from).toBe(30);
-    expect(plan(cleaned, { nowMs: NOW_MS + DAY_MS }).from).toBe(0);
-    expect(plan({ ...cleaned, cleanerCheckpoint: 30 }, { nowMs: NOW_MS + DAY_MS }).from).toBe(30);
+  test('merges its cleaned records only together with all before them', () => {
+    const previous = entry([piece(0, 10, { level: 1 }), piece(10, 20), piece(20, 30)]);
+    const request = { previous, compaction: { knownTo: 15, isSettled: true } };
+    expect([1, 2].map(level => plan({ config: COMPACTED }, { ...request, level }).from)).toEqual([20, 0]);
+  });
+
+  test('is copied anew when the pieces that cannot be merged are many, or old', () => {
+    const compaction = { knownTo: 100, isSettled: true };
+    const log = { config: COMPACTED, logEndOffset: 100, sizeInBytes: 10_000 };
+    const many = entry(Array.from({ length: 65 }, (_, offset) => piece(offset, offset + 1)));
+    expect(plan(log, { compaction }).from).toBe(30);
+    expect(plan(log, { compaction, previous: many }).from).toBe(0);
+    expect(plan(log, { compaction, nowMs: NOW_MS + 2 * DAY_MS }).from).toBe(0);
+  });
+
+  test('keeps all its pieces while a restore could go back behind its compaction', () => {
+    const request = { compaction: { knownTo: 0, isSettled: false }, level: TOP_LEVEL };
+    expect(plan({ config: COMPACTED, sizeInBytes: 1 }, request).from).toBe(30);
   });
 });
