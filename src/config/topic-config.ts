@@ -115,6 +115,11 @@ export function isTieredTopic(own: ReadonlyMap<string, string>): boolean {
   return isTrue(own, 'remote.storage.enable');
 }
 
+/** Whether a topic with these own keys gives up its remote segments when its tier is switched off. */
+export function deletesOnDisable(own: ReadonlyMap<string, string>): boolean {
+  return isTrue(own, 'remote.log.delete.on.disable');
+}
+
 function isTrue(values: ReadonlyMap<string, string>, name: string): boolean {
   return values.get(name)?.trim().toLowerCase() === 'true';
 }

@@ -25,7 +25,7 @@ export class MemoryCatalog implements SegmentCatalog {
   beforeWrite: ((records: readonly CatalogRecord[]) => void | Promise<void>) | undefined;
   /** Runs after each write. If it throws, the write has taken effect and its answer is lost. */
   afterWrite: ((records: readonly CatalogRecord[]) => void | Promise<void>) | undefined;
-  private readonly table = new SegmentTable();
+  private table = new SegmentTable();
   private readonly wallMs: () => number;
 
   constructor(wallMs: () => number = () => 0) {
@@ -52,6 +52,10 @@ export class MemoryCatalog implements SegmentCatalog {
     return this.write([{ ...segment, type: 'segment' }]);
   }
 
+  adopt(_partition: TopicIdPartition, segments: readonly RemoteSegment[]): Promise<void> {
+    return this.write(segments.flatMap(finishedSegmentRecords));
+  }
+
   update(partition: TopicIdPartition, ids: readonly Uuid[], state: SegmentState): Promise<void> {
     return this.write(this.table.entryOf(partition).updates(ids, state, 1, this.wallMs()));
   }
@@ -63,6 +67,12 @@ export class MemoryCatalog implements SegmentCatalog {
   /** Stores a segment in the state COPY_FINISHED at once, without the hooks. */
   addFinished(segment: RemoteSegment): void {
     this.store(finishedSegmentRecords(segment));
+  }
+
+  /** Loses the records for which `isLost` holds, and all that the brokers remember of them. */
+  lose(isLost: (record: CatalogRecord) => boolean = () => true): void {
+    this.table = new SegmentTable();
+    this.store(this.records.splice(0).filter(record => !isLost(record)));
   }
 
   private async write(records: readonly CatalogRecord[]): Promise<void> {

@@ -29,6 +29,8 @@ export interface SegmentCatalog {
   catchUp(partition: TopicIdPartition): Promise<void>;
   /** Stores a segment in the state COPY_STARTED. */
   add(segment: RemoteSegment): Promise<void>;
+  /** Stores complete segments of one partition in the state COPY_FINISHED, whether or not their copy is known. */
+  adopt(partition: TopicIdPartition, segments: readonly RemoteSegment[]): Promise<void>;
   /** Changes the state of segments of one partition, with one write. */
   update(partition: TopicIdPartition, ids: readonly Uuid[], state: SegmentState): Promise<void>;
   updateDeletion(partition: TopicIdPartition, state: PartitionDeletion): Promise<void>;

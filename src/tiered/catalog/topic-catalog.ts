@@ -136,6 +136,10 @@ export class TopicCatalog implements SegmentCatalog {
     return this.write(segment.partition, () => [{ ...segment, type: 'segment' }]);
   }
 
+  adopt(partition: TopicIdPartition, segments: readonly RemoteSegment[]): Promise<void> {
+    return this.write(partition, () => segments.flatMap(finishedSegmentRecords));
+  }
+
   update(partition: TopicIdPartition, ids: readonly Uuid[], state: SegmentState): Promise<void> {
     // The partition's next leader relies on the segments that it finds, so a deletion must not begin in its epoch.
     const decidedIn = state === SegmentState.DELETE_STARTED ? this.leadershipOf(partition) : undefined;

@@ -3,87 +3,129 @@ import { logCause } from '../../base/logger.ts';
 import type { EpochEntry } from '../../log/leader-epoch-file-cache.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { epochAt, isInLineage, Lineage, type ReplicaHistory } from '../lineage.ts';
+import type { RemoteReader } from '../read/remote-reader.ts';
 import { type RemoteSegment, SegmentState } from '../remote-segment.ts';
+import { CatalogRebuild } from './catalog-rebuild.ts';
 import { type ReplicaTerm, Superseded } from './replica-term.ts';
-import type { TierContext } from './tier-context.ts';
+import { surveyMs, type TierContext } from './tier-context.ts';
 
 /**
- * Makes the beginning of a tiered log agree with the tier, in two cases:
+ * Closes the gap of a tiered log (`ReplicaTerm.gap`), in three cases:
  *
+ * - The catalog has lost segments. The leader adopts them from the store.
  * - The replica has lost its leader epochs or its log start offset. They are read back from the remote segments.
  * - A leader's log starts below its first record, because it was out of sync when an earlier leader deleted segments.
  *
- * The log start rises only over offsets for which neither the catalog nor the store has a segment.
+ * The log start rises only over offsets for which neither the catalog nor the store has a segment. A gap that stays is
+ * examined again every 20 rounds.
  */
 export class HistoryRepair {
   private readonly context: TierContext;
+  private readonly rebuild: CatalogRebuild;
 
-  constructor(context: TierContext) {
+  constructor(context: TierContext, reader: RemoteReader) {
     this.context = context;
+    this.rebuild = new CatalogRebuild(context, reader);
   }
 
   hasWork(term: ReplicaTerm): boolean {
-    const { log, remote } = term;
-    if (!term.isCurrent || !log.config.remoteStorageEnable) return false;
-    if (term.historyStuckAt === log.logStartOffset) return false;
-    if (!log.hasAllEpochs) return true;
-    const lineage = term.isLeader ? remote.lineage : undefined;
-    return lineage !== undefined && firstRecord(log, lineage) > log.logStartOffset;
+    const { context } = this;
+    if (!term.isCurrent || term.gap === undefined) return false;
+    if (term.hasUnexaminedGap) return true;
+    return context.runtime.clock.monotonicMs() - term.lastingGap!.examinedMs >= surveyMs(context);
   }
 
   async step(term: ReplicaTerm): Promise<boolean> {
     if (!this.hasWork(term)) return false;
     const { log, remote } = term;
-    const { catalog, logger } = this.context;
-    const { life, logStartOffset, hasAllEpochs } = log;
+    const { catalog, logger, runtime } = this.context;
     await catalog.catchUp(remote.partition);
-    const all = catalog.of(remote.partition)?.segments;
-    if (all === undefined) throw new Superseded();
-    const epochs = hasAllEpochs ? log.epochEntries : await readEpochs(term, all);
-    const start = firstRecord(log, new Lineage(all, { epochs, logEndOffset: log.logEndOffset }));
-    const isUnexplained = start > logStartOffset && (await this.hasSegmentBelow(term, all, start));
+    if (!this.hasWork(term)) return true;
+    const { life, logStartOffset, hasAllEpochs, logEndOffset } = log;
+    const listed = catalog.of(remote.partition)?.segments;
+    if (listed === undefined) throw new Superseded();
+    const subject = { type: 'topic', name: remote.partition.topic } as const;
+    const unlisted = await this.rebuild.findUnlisted(term, listed);
+    const epochsFrom = (all: readonly RemoteSegment[]) =>
+      hasAllEpochs ? log.epochEntries : readEpochs(term, all);
+    let conflict: string | undefined;
+    if (term.isLeader && unlisted.segments.length > 0) {
+      const history = { epochs: await epochsFrom([...listed, ...unlisted.segments]), logEndOffset };
+      const adoption = await this.rebuild.adopt(term, listed, unlisted.segments, history);
+      conflict = adoption.conflict;
+      if (adoption.adopted.length > 0) {
+        const fields = { partition: term.name, segments: adoption.adopted.length };
+        logCause(
+          logger,
+          subject,
+          'the catalog had lost segments: they were read back from the store',
+          fields,
+          'warn',
+        );
+        term.lastingGap = undefined;
+        return true;
+      }
+    }
+    const epochs = await epochsFrom(listed);
+    const start = firstRecord(log, new Lineage(listed, { epochs, logEndOffset: log.logEndOffset }));
+    const isBelow = (each: RemoteSegment): boolean =>
+      each.state === SegmentState.COPY_FINISHED &&
+      firstOffsetOf(each) < start &&
+      each.endOffset >= logStartOffset;
+    const isUnmatched = start > logStartOffset && listed.some(isBelow);
+    const isUnexplained =
+      isUnmatched ||
+      (start > logStartOffset && (unlisted.damage !== undefined || unlisted.segments.some(isBelow)));
     term.check();
     if (log.life !== life || log.logStartOffset !== logStartOffset) throw new Superseded();
     if (!isUnexplained) {
       if (hasAllEpochs) log.maybeIncrementLogStartOffset(start, 'the tier has no older segment');
       else await log.restoreRemoteHistory(epochs, start);
     }
-    const subject = { type: 'topic', name: remote.partition.topic } as const;
     const fields = { partition: term.name, logStartOffset: log.logStartOffset };
-    if (!isUnexplained && log.hasAllEpochs) {
-      term.historyStuckAt = undefined;
+    const { gap } = term;
+    if (gap === undefined) {
+      term.lastingGap = undefined;
       term.problems.history = undefined;
       logCause(logger, subject, 'the leader epochs and the start of a log now agree with the tier', fields);
       return true;
     }
-    term.historyStuckAt = log.logStartOffset;
-    term.problems.history =
-      `The tier has segments below offset ${start} that cannot be matched with this replica. They are kept, but not ` +
-      'served from here. Let another replica lead, or give them up by deleting the records below that offset.';
-    logCause(logger, subject, term.problems.history, fields, 'error');
+    term.lastingGap = { offset: gap, examinedMs: runtime.clock.monotonicMs() };
+    const problem =
+      conflict === undefined && (isUnmatched || !log.hasAllEpochs)
+        ? unmatchedProblem(term, start, isUnmatched && unlisted.segments.length === 0)
+        : gapProblem(term, conflict ?? (unlisted.damage && `${unlisted.damage}. Put that object back.`));
+    if (problem !== undefined && problem !== term.problems.history)
+      logCause(logger, subject, problem, fields, 'error');
+    term.problems.history = problem;
     return true;
   }
+}
 
-  /** Whether the catalog or the store has a complete segment with offsets from the log start up to `start`. */
-  private async hasSegmentBelow(
-    { log, remote }: ReplicaTerm,
-    all: readonly RemoteSegment[],
-    start: Offset,
-  ): Promise<boolean> {
-    const isInGap = (each: RemoteSegment): boolean =>
-      firstOffsetOf(each) < start && each.endOffset >= log.logStartOffset;
-    if (all.some(each => each.state === SegmentState.COPY_FINISHED && isInGap(each))) return true;
-    const known = new Map(all.map(each => [each.id, each]));
-    let hasDamaged = false;
-    const stored = await this.context.store.list(
-      remote.partition,
-      id => known.get(id),
-      () => {
-        hasDamaged = true;
-      },
-    );
-    return hasDamaged || stored.some(each => !known.has(each.id) && isInGap(each));
-  }
+/** Deleting is advised only if no other replica can have the records, and the catalog knows all segments. */
+function unmatchedProblem(term: ReplicaTerm, start: Offset, isCatalogWhole: boolean): string {
+  const alone = isCatalogWhole
+    ? 'No other replica has these records: restore them from a backup, or give them up by deleting the records below that offset.'
+    : 'Restore the records from a backup, or let consumers continue at that offset.';
+  return (
+    `The tier has segments below offset ${start} that cannot be matched with this replica. They are kept, but not ` +
+    `served from here. ${term.hasFollowers ? 'Let another replica lead.' : alone}`
+  );
+}
+
+/** Returns `undefined` if only lost segments make the gap: `SegmentAudit` reports those. */
+function gapProblem(
+  { log, remote: { lineage } }: ReplicaTerm,
+  cause: string | undefined,
+): string | undefined {
+  const from = lineage?.firstMissingFrom(log.logStartOffset);
+  if (from === undefined || from >= log.localLogStartOffset) return undefined;
+  const next = lineage!.chain[lineage!.slotFrom(from)]?.startOffset ?? log.localLogStartOffset;
+  const to = min64(next, log.localLogStartOffset);
+  const advice =
+    cause ??
+    `The store has no segment that fits there. Put the objects back, or let consumers continue at offset ${to}.`;
+  return `The catalog lacks the offsets ${from} to ${add64(to, -1)}, and cannot be rebuilt from the store. ${advice}`;
 }
 
 /** The lowest offset from which the tier or the local log has records. It may be below the log start. */

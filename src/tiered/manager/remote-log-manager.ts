@@ -1,11 +1,10 @@
 import { add64 } from '../../base/int64.ts';
 import type { Uuid } from '../../base/uuid.ts';
-import { isTieredTopic } from '../../config/topic-config.ts';
+import { deletesOnDisable, isTieredTopic } from '../../config/topic-config.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import { MetadataImage } from '../../metadata/metadata-image.ts';
-import { InternalTopic } from '../../metadata/topic-name.ts';
 import type { TopicImage } from '../../metadata/topics-image.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import type { Timer } from '../../runtime/runtime.ts';
@@ -21,15 +20,17 @@ import { SeenTopics } from './seen-topics.ts';
 import { SegmentAudit } from './segment-audit.ts';
 import { SegmentCopier } from './segment-copier.ts';
 import { SegmentExpirer } from './segment-expirer.ts';
-import { SwitchFence } from './switch-fence.ts';
+import { type SwitchedReplica, SwitchFence } from './switch-fence.ts';
 import { roundMs, type TierContext } from './tier-context.ts';
 import type { KeptCopy, PartitionTierStatus, TierTotals, UnknownTopic } from './tier-status.ts';
+import { UntieredStart } from './untiered-start.ts';
 import { WorkQueue } from './work-queue.ts';
 
 /** The number of replicas that the manager looks at before it yields to the event loop. */
 const LOOKS_PER_TURN = 256;
 
-export interface RemoteLogManagerOptions extends Omit<TierContext, 'totals'> {
+export interface RemoteLogManagerOptions extends Omit<TierContext, 'totals' | 'readDeletions'> {
+  readonly readDeletions?: TierContext['readDeletions'];
   readonly reader: RemoteReader;
   readonly replicas: {
     partitions(): Iterable<TierReplica>;
@@ -60,6 +61,7 @@ export class RemoteLogManager {
   private readonly audit: SegmentAudit;
   private readonly repair: HistoryRepair;
   private readonly fence: SwitchFence;
+  private readonly untieredStart: UntieredStart;
   private readonly failures: FailureReporter;
   private readonly queues: Readonly<Record<WorkKind, WorkQueue<TierReplica>>>;
   private readonly removals: WorkQueue<PartitionRemoval>;
@@ -83,7 +85,7 @@ export class RemoteLogManager {
       deletedSegments: 0,
       deleteErrors: 0,
     };
-    const context = { ...options, totals };
+    const context = { readDeletions: async () => () => false, ...options, totals };
     this.options = options;
     this.context = context;
     this.quota = new CopyQuota(runtime, config);
@@ -93,8 +95,9 @@ export class RemoteLogManager {
       context,
       term => term.isLeader && term.isCurrent && this.expirer.obstacle(term) === undefined,
     );
-    this.repair = new HistoryRepair(context);
-    this.fence = new SwitchFence(context);
+    this.repair = new HistoryRepair(context, options.reader);
+    this.fence = new SwitchFence(context, options.directory);
+    this.untieredStart = new UntieredStart(context);
     this.failures = new FailureReporter(context);
     const copiers = () => config().int('remote.log.manager.copier.thread.pool.size');
     const expirers = () => config().int('remote.log.manager.expiration.thread.pool.size');
@@ -177,28 +180,39 @@ export class RemoteLogManager {
 
   /** Takes every delta from the broker's registration on, after the replicas have their new roles. */
   onMetadataUpdate(delta: MetadataDelta, image: MetadataImage): void {
+    const before = this.image;
+    const isFirst = this.topics === undefined;
     this.image = image;
     if (this.topics === undefined) {
       const seen = new SeenTopics(this.context, this.options.directory, this.options.clusterId, image);
       this.topics = { seen, deleted: new DeletedTopics(this.context, seen, () => this.image) };
     }
-    if (delta.topics === undefined && delta.configs === undefined) return;
+    if (!isFirst && delta.topics === undefined && delta.configs === undefined) return;
     const tiered: Uuid[] = [];
-    for (const [{ id, name }, partitions] of changedPartitions(delta, image)) {
-      const isTiered = isTieredTopic(image.configs.topic(name));
-      if (isTiered) tiered.push(id);
-      // One delta can switch the tier off and on, so the previous image does not tell.
-      const changes = delta.configs?.changed(ConfigResourceType.TOPIC, name)?.changes;
-      const isSwitchedOn = isTiered && changes?.has('remote.storage.enable') === true;
+    for (const [{ id, name }, partitions] of changedPartitions(isFirst ? undefined : delta, image)) {
+      const configs = image.configs.topic(name);
+      const replicas: SwitchedReplica[] = [];
       for (const partition of partitions) {
         const replica = this.options.replicas.partition(name, partition);
         if (replica === undefined) continue;
-        if (isSwitchedOn && replica.log !== undefined)
-          this.fence.onSwitchedOn({ topicId: id, topic: name, partition }, replica.log.localLogStartOffset);
+        if (replica.log !== undefined)
+          replicas.push({ partition: { topicId: id, topic: name, partition }, log: replica.log });
         this.lookSoon(replica);
       }
+      if (!isTieredTopic(configs)) {
+        if (deletesOnDisable(configs) && replicas.length > 0) this.fence.onSwitchedOff(id);
+        continue;
+      }
+      tiered.push(id);
+      // One delta can switch the tier off and on, so the previous image does not tell.
+      const changes = delta.configs?.changed(ConfigResourceType.TOPIC, name)?.changes;
+      // Only a topic with that key can be switched off.
+      if (isFirst) this.fence.onSwitchedOn(id, replicas, deletesOnDisable(configs) || this.fence.isFileLost);
+      else if (changes?.has('remote.storage.enable'))
+        this.fence.onSwitchedOn(id, replicas, before.topics.topicById(id) !== undefined);
     }
     this.topics.seen.note(tiered, image);
+    this.fence.save(image);
   }
 
   /** Begins the rounds. Call it after the first metadata. */
@@ -230,6 +244,7 @@ export class RemoteLogManager {
     const { seen, deleted } = this.topics;
     if (catalog.problem === undefined) seen.prune(this.withSegments, this.image);
     seen.note(this.withSegments, this.image);
+    this.fence.save(this.image);
     for (const removal of deleted.look(partitions)) this.removals.add(removal);
   }
 
@@ -259,10 +274,13 @@ export class RemoteLogManager {
   private look(replica: TierReplica): void {
     const term = this.termOf(replica);
     const { queues, copier, expirer, repair } = this;
+    if (term !== undefined) this.fence.look(term.remote.partition);
     const expired = term && expirer.expiredUpTo(term);
     if (expired !== undefined && term?.isCaughtUp) expirer.moveLogStart(term, expired);
     this.cleanUp(replica);
-    if (replica.log !== undefined) this.dropEmptyRemotePart(replica.log);
+    const { log } = replica;
+    if (log !== undefined && !log.config.remoteStorageEnable && log.logStartOffset < log.localLogStartOffset)
+      void this.untieredStart.look(log, this.image);
     if (term === undefined) return;
     // A check of the store needs no current catalog, so followers go on deleting while a part of it has no leader.
     if (this.audit.hasWork(term)) queues.audit.add(replica);
@@ -273,18 +291,17 @@ export class RemoteLogManager {
       deletion: expirer.hasWork(term),
     };
     if (!term.isCaughtUp) {
-      const { isLeader, log, remote } = term;
+      const { isLeader, remote } = term;
       const isWaiting =
         isLeader &&
-        (remote.evidence.lost.size > 0 || (log.segments.size > 1 && remote.lineage === undefined));
+        (remote.evidence.lost.size > 0 || (term.log.segments.size > 1 && remote.lineage === undefined));
       if (isWaiting || expired !== undefined || Object.values(hasWork).includes(true))
         queues.catalog.add(replica);
       return;
     }
     for (const kind of ['history', 'copy', 'deletion'] as const) {
       if (hasWork[kind]) queues[kind].add(replica);
-      else if (kind !== 'history' || term.historyStuckAt !== term.log.logStartOffset)
-        term.problems[kind] = undefined;
+      else if (kind !== 'history' || term.gap === undefined) term.problems[kind] = undefined;
     }
   }
 
@@ -296,20 +313,6 @@ export class RemoteLogManager {
       // The local retention has rolled the log, without an append that would report it.
       if (log.segments.active !== active) this.lookSoon(replica);
     });
-  }
-
-  /** An old checkpoint can let a log that is not tiered start below its first segment, where the tier has nothing. */
-  private dropEmptyRemotePart(log: UnifiedLog): void {
-    const { config, logStartOffset, localLogStartOffset } = log;
-    if (logStartOffset === localLogStartOffset || config.remoteStorageEnable || log.isOffline) return;
-    if (config.unreadableKeys.length > 0) return;
-    const remote = this.remoteOf(log);
-    const stored = remote && this.options.catalog.of(remote.partition);
-    const isEmpty =
-      stored === undefined
-        ? this.image.topics.topic(InternalTopic.REMOTE_LOG_METADATA) === undefined
-        : stored.segments.every(({ startOffset }) => startOffset >= localLogStartOffset);
-    if (isEmpty) log.maybeIncrementLogStartOffset(localLogStartOffset, 'the tier has no older segment');
   }
 
   private concerns({ config, topicId }: UnifiedLog): boolean {
@@ -362,11 +365,15 @@ export class RemoteLogManager {
   }
 }
 
-/** The topics that `delta` changes, each with the partitions that it concerns. */
+/** The topics that `delta` changes, each with the partitions that it concerns. Without a delta, all. */
 function* changedPartitions(
-  delta: MetadataDelta,
+  delta: MetadataDelta | undefined,
   image: MetadataImage,
 ): Iterable<[TopicImage, Iterable<number>]> {
+  if (delta === undefined) {
+    for (const topic of image.topics.topics()) yield [topic, topic.partitions.keys()];
+    return;
+  }
   for (const [id, { partitionChanges }] of delta.topics?.changedTopics ?? []) {
     const topic = image.topics.topicById(id);
     if (topic !== undefined) yield [topic, partitionChanges.keys()];

@@ -42,8 +42,8 @@ export class ReplicaTerm {
   uploaded: { readonly segment: RemoteSegment; mayBeFinished: boolean } | undefined;
   /** The attempts of this term for which COPY_FINISHED is never sent. */
   failedUploads: readonly Uuid[] = [];
-  /** The log start offset at which the history could not be completed. Another attempt would have the same result. */
-  historyStuckAt: Offset | undefined;
+  /** The {@link gap} that the latest look into the store could not close, and the monotonic time of that look. */
+  lastingGap: { readonly offset: Offset; readonly examinedMs: number } | undefined;
   /** The monotonic times of the latest steps of `SegmentAudit`. */
   readonly audit = { surveyedMs: -Infinity, recheckedMs: -Infinity, repairedMs: -Infinity };
   /** Sentences for the operator. */
@@ -82,6 +82,10 @@ export class ReplicaTerm {
     return !this.isEnded && isSameRole && replica.log === log && !log.isOffline;
   }
 
+  get hasFollowers(): boolean {
+    return [...this.replica.remoteReplicas].length > 0;
+  }
+
   /** The name of the partition, for messages. */
   get name(): string {
     return `${this.remote.partition.topic}-${this.remote.partition.partition}`;
@@ -98,6 +102,29 @@ export class ReplicaTerm {
       if (maximalIsr.includes(brokerId)) start = min64(start, logStartOffset);
     }
     return start;
+  }
+
+  /**
+   * The first offset from the log start on that this replica cannot serve: its leader epoch is lost, or neither the
+   * disk nor a segment of the catalog has it. Only a leader looks at the catalog.
+   */
+  get gap(): Offset | undefined {
+    const { config, hasAllEpochs, logStartOffset, localLogStartOffset } = this.log;
+    if (!config.remoteStorageEnable || logStartOffset === localLogStartOffset) return undefined;
+    if (!hasAllEpochs) return logStartOffset;
+    const lineage = this.isLeader ? this.remote.soundLineage : undefined;
+    if (lineage === undefined) return undefined;
+    const first = lineage.chain[lineage.slotFrom(logStartOffset)];
+    // The epochs of a segment begin at the log start of the time of its copy.
+    if ((first?.epochs[0]?.startOffset ?? 0) > logStartOffset) return logStartOffset;
+    const missing = lineage.firstMissingFrom(logStartOffset);
+    return missing < localLogStartOffset ? missing : undefined;
+  }
+
+  /** Whether the store may have segments for a gap. They are kept until the replica has looked. */
+  get hasUnexaminedGap(): boolean {
+    const { gap } = this;
+    return gap !== undefined && gap !== this.lastingGap?.offset;
   }
 
   /** Throws {@link Superseded} if the term is over. Call it after every `await`. */

@@ -60,7 +60,7 @@ export class SegmentCopier {
   private mayCopy(term: ReplicaTerm): boolean {
     const { log } = term;
     // Each segment carries the leader epochs before it, so wait for their repair, unless that has failed for good.
-    const hasHistory = log.hasAllEpochs || term.historyStuckAt !== undefined;
+    const hasHistory = log.hasAllEpochs || term.lastingGap !== undefined;
     return (
       term.isLeader && term.isCurrent && isCopying(log.config) && hasHistory && !this.context.isReadOnly()
     );

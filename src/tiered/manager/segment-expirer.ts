@@ -32,7 +32,8 @@ export class SegmentExpirer {
   }
 
   /** Why a leader deletes nothing in the tier now, as a sentence; `undefined` if it may delete. */
-  obstacle({ log }: ReplicaTerm): string | undefined {
+  obstacle(term: ReplicaTerm): string | undefined {
+    const { log } = term;
     const { unreadableKeys } = log.config;
     if (this.context.isReadOnly()) {
       return 'The cluster was restored from this store and has not taken it over: nothing is copied or deleted there.';
@@ -42,6 +43,8 @@ export class SegmentExpirer {
     }
     if (!log.hasAllEpochs)
       return 'Nothing is deleted in the tier until the leader epochs are read back from there.';
+    if (term.hasUnexaminedGap)
+      return 'Nothing is deleted in the tier until the store was searched for segments that the catalog lacks.';
     if (this.context.hasSession()) return undefined;
     return 'Nothing is deleted in the tier while the leader gets no answer from the controller.';
   }
@@ -137,7 +140,7 @@ export class SegmentExpirer {
     const { log, remote } = term;
     const segments = context.catalog.of(remote.partition)?.segments ?? [];
     if (segments.length === 0 || !this.mayDelete(term)) return [];
-    const { lineage } = remote;
+    const lineage = remote.soundLineage;
     if (lineage === undefined) return [];
     const { remoteStorageEnable, remoteDeleteOnDisable } = log.config;
     const { clock } = context.runtime;

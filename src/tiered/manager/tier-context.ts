@@ -3,6 +3,7 @@ import type { KafkaConfig } from '../../config/kafka-config.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { SegmentCatalog } from '../catalog/segment-catalog.ts';
 import type { SegmentStore } from '../layout/segment-store.ts';
+import type { RemoteSegment } from '../remote-segment.ts';
 import type { TierTotals } from './tier-status.ts';
 
 /** The number of rounds after which an upload of a former leader counts as ended. */
@@ -23,6 +24,8 @@ export interface TierContext {
   readonly isReadOnly: () => boolean;
   /** Whether the controller has answered within the broker's session. Otherwise the metadata may be old. */
   readonly hasSession: () => boolean;
+  /** Reads which segments this cluster has deleted, although the store keeps their objects for a backup. */
+  readonly readDeletions: () => Promise<(segment: RemoteSegment) => boolean>;
   readonly totals: Record<Exclude<keyof TierTotals, 'copyThrottledMs'>, number>;
 }
 

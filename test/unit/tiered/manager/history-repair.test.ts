@@ -123,15 +123,4 @@ describe('a leader whose log starts below the first remote segment', () => {
     await cluster.rounds(2);
     expect(await cluster.consume(1)).toEqual(texts(20, 45));
   });
-
-  test('keeps the start if the store has a segment that the catalog lacks', async () => {
-    const cluster = await threeEpochs();
-    await forgetFirst(cluster);
-    const lists = cluster.bucket.count('list');
-    cluster.startManager(1);
-    await cluster.rounds(4);
-    expect(cluster.broker(1).log.logStartOffset).toBe(10);
-    expect(cluster.status(1).problem).toContain('segments below offset 20');
-    expect(cluster.bucket.count('list')).toBe(lists + 1);
-  });
 });

@@ -6,6 +6,7 @@ import type { RemoteLog } from '../../../../src/log/remote-log.ts';
 import type { PartitionRegistration } from '../../../../src/metadata/partition-registration.ts';
 import { batchesOf } from '../../../../src/record/record-batch.ts';
 import { openSegmentStore } from '../../../../src/tiered/layout/open-segment-store.ts';
+import type { SegmentStore } from '../../../../src/tiered/layout/segment-store.ts';
 import { RemoteLogManager } from '../../../../src/tiered/manager/remote-log-manager.ts';
 import type { PartitionTierStatus } from '../../../../src/tiered/manager/tier-status.ts';
 import { RemoteReader } from '../../../../src/tiered/read/remote-reader.ts';
@@ -21,7 +22,6 @@ export const ROUND_MS = 200;
 export const BATCH_BYTES = batchOf({ valueBytes: 100 }).length;
 
 const LINES = `remote.log.storage.system.enable=true
-remote.log.storage.url=/tier
 remote.log.manager.task.interval.ms=${ROUND_MS}
 remote.log.manager.task.retry.backoff.ms=100
 remote.log.manager.task.retry.backoff.max.ms=1000
@@ -35,6 +35,9 @@ export class TieredCluster extends TestCluster {
   readonly catalog = new MemoryCatalog(() => this.clock.clock.wallMs());
   readonly lines = new MemoryLogger();
   readonly managers = new Map<number, RemoteLogManager>();
+  readonly stores = new Map<number, SegmentStore>();
+  /** The segments that count as deleted, although their objects are in the store. */
+  readonly keptIds = new Set<string>();
   isReadOnly = false;
   hasSession = true;
   clusterId = 'b2RyYWRlay10ZXN0LWNsdQ';
@@ -53,7 +56,7 @@ export class TieredCluster extends TestCluster {
       remoteCopyLagBytes: -1,
     };
     const cluster = new TieredCluster(brokerIds, {
-      lines: LINES + lines,
+      lines: LINES + (lines.includes('rsm.config.dir') ? '' : 'remote.log.storage.url=/tier\n') + lines,
       logConfig: {
         remoteStorageEnable: true,
         localRetentionMs: -1,
@@ -106,10 +109,12 @@ export class TieredCluster extends TestCluster {
       clusterId: this.clusterId,
       directory: '/data',
       replicas: replicaManager,
+      readDeletions: async () => segment => this.keptIds.has(segment.id),
       hasSession: () => this.hasSession,
       cleanUp: log => logManager.cleanupTieredLog(log),
     });
     this.managers.set(id, manager);
+    this.stores.set(id, store);
     this.closers.set(id, () => {
       manager.close();
       reader.close();

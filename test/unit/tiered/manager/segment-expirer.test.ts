@@ -246,21 +246,59 @@ describe('switching the tier off and on again', () => {
     const cluster = await TieredCluster.open([1, 2], {}, { lines });
     await cluster.writeSegments(1, [1, 2]);
     await cluster.rounds(1);
+    publish(cluster, { 'remote.storage.enable': 'true' });
     return cluster;
   }
 
-  function switchOn(cluster: TieredCluster): void {
-    cluster.configure({ remoteStorageEnable: true, localRetentionMs: 0 });
+  /** Gives the managers metadata in which the topic has just got these keys. */
+  function publish(cluster: TieredCluster, configs: Record<string, string>): void {
     const provenance = { lastContainedOffset: 100, lastContainedEpoch: 1, lastContainedLogTimeMs: 0 };
     const before = new MetadataImage(provenance, { ...MetadataImage.EMPTY, topics: cluster.image.topics });
     const delta = new MetadataDelta(before);
     const resource = { resourceType: ConfigResourceType.TOPIC, resourceName: PARTITION.topic };
-    delta.replay(
-      metadataRecord('ConfigRecord', { ...resource, name: 'remote.storage.enable', value: 'true' }),
-    );
+    for (const [name, value] of Object.entries(configs))
+      delta.replay(metadataRecord('ConfigRecord', { ...resource, name, value }));
     const image = delta.apply(provenance);
     for (const manager of cluster.managers.values()) manager.onMetadataUpdate(delta, image);
   }
+
+  function switchOn(cluster: TieredCluster, configs: Record<string, string> = {}): void {
+    cluster.configure({ remoteStorageEnable: true, localRetentionMs: 0 });
+    publish(cluster, { 'remote.storage.enable': 'true', ...configs });
+  }
+
+  test.each(['has seen the switch', 'has missed the switch', 'has a damaged file'])(
+    'keeps the local segments of a replica that %s and restarts',
+    async what => {
+      const cluster = await copied();
+      let commit = (): void => {};
+      const committed = new Promise<void>(resolve => (commit = resolve));
+      cluster.catalog.beforeWrite = () => committed;
+      const key = { 'remote.log.delete.on.disable': 'true' };
+      cluster.configure(OFF);
+      if (what === 'has seen the switch') {
+        publish(cluster, key);
+        await cluster.rounds(2);
+        switchOn(cluster);
+      }
+      await cluster.rounds(2);
+      for (const id of [1, 2]) cluster.stopManager(id);
+      for (const id of what === 'has a damaged file' ? [1, 2] : [])
+        cluster.broker(id).disk.replaceFileSync('/data/tier-switches-checkpoint', Buffer.from('x'));
+      cluster.catalog.isLoaded = false;
+      for (const id of [1, 2]) cluster.startManager(id);
+      switchOn(cluster, what === 'has missed the switch' ? key : {});
+      await cluster.rounds(1);
+      cluster.catalog.isLoaded = true;
+      await cluster.rounds(6);
+      expect(localStarts(cluster)).toEqual([0, 0]);
+      commit();
+      await cluster.rounds(4);
+      expect(await cluster.consume(1)).toEqual(texts(0, 10));
+      expect(localStarts(cluster)).toEqual([10, 10]);
+      expect(String(cluster.broker(2).disk.readFileSync('/data/tier-switches-checkpoint'))).toBe('0\n0\n');
+    },
+  );
 
   test.each([
     ['on its way to the catalog', 2],
