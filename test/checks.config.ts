@@ -1,5 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
+import { NO_CLOUD } from './support/no-cloud.ts';
 
 /** The checks that measure time, memory or failures under load. Each has the machine to itself. */
 const ALONE = [
@@ -14,7 +15,7 @@ const patience = {
   testTimeout: 300_000,
   hookTimeout: 420_000,
   expect: { poll: { timeout: 60_000 } },
-  env: { ODRADEK_OVERWRITE_FREED_MEMORY: '1' },
+  env: { ...NO_CLOUD, ODRADEK_OVERWRITE_FREED_MEMORY: '1' },
 };
 
 /**

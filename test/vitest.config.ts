@@ -1,5 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
+import { NO_CLOUD } from './support/no-cloud.ts';
 
 const SLOW = 'test/**/*.slow.test.ts';
 
@@ -21,7 +22,7 @@ export default defineConfig({
     // Tests start processes and write files: two at a time are what a small machine can bear.
     maxWorkers: 2,
     // For the brokers that tests start as processes. The set-up file does the same in the test's own process.
-    env: { ODRADEK_OVERWRITE_FREED_MEMORY: '1' },
+    env: { ...NO_CLOUD, ODRADEK_OVERWRITE_FREED_MEMORY: '1' },
     setupFiles: ['test/support/overwrite-freed-memory.ts', 'test/support/seed-properties.ts'],
     // Far more than anything takes: a slow machine fails no test.
     testTimeout: 120_000,

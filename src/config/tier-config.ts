@@ -11,7 +11,7 @@ import {
   UNUSED_STORE_KEYS,
 } from './keys/store-keys.ts';
 import { PrefixedKeys, UnusableKeyError } from './prefixed-keys.ts';
-import { type S3Config, s3ConfigOf } from './s3-config.ts';
+import { DEFAULT_PROVIDER, type S3Config, s3ConfigOf } from './s3-config.ts';
 
 /** The place and the form of the tier. It does not change while the broker runs. */
 export interface TierConfig {
@@ -95,6 +95,11 @@ export function checkTierConfig(config: KafkaConfig): {
   if (tier.store.kind === 's3' && tier.store.credentials.kind === 'missing') {
     warnings.push(about(ENABLE, `the store has no credentials: ${tier.store.credentials.problem}`));
   }
+  for (const variable of tier.store.kind === 's3' ? tier.store.proxies.unusable : []) {
+    warnings.push(
+      about(ENABLE, `the store ignores ${variable}, which is not a URL that begins with http:// or https://`),
+    );
+  }
   return { problems: [], warnings };
 }
 
@@ -169,7 +174,8 @@ function aivenPlaceOf(config: KafkaConfig, keys: PrefixedKeys): Place {
   const backend = keys.requiredString('storage.backend.class');
   const keyPrefix = checkedPrefix(keys.requiredString('key.prefix'), keys.fullName('key.prefix'));
   if (backend === AIVEN_S3) {
-    return { store: s3ConfigOf(config, keys, keys.requiredString('storage.s3.bucket.name')), keyPrefix };
+    const bucket = keys.requiredString('storage.s3.bucket.name');
+    return { store: s3ConfigOf(config, keys, bucket, DEFAULT_PROVIDER), keyPrefix };
   }
   if (backend === AIVEN_DIRECTORY) {
     const root = keys.requiredString('storage.root');

@@ -1,9 +1,16 @@
-import { parseTime } from '../../base/time-text.ts';
+import { AwsV4Signer } from 'aws4fetch';
+import { formatTime, parseTime } from '../../base/time-text.ts';
 import { parsePropertiesFile } from '../../config/properties-file.ts';
-import type { AwsCredentials, CredentialSource } from '../../config/s3-config.ts';
+import type {
+  AwsCredentials,
+  CredentialSource,
+  ProfileSource,
+  TokenService,
+} from '../../config/s3-config.ts';
 import { decodeText } from '../../config/text-encoding.ts';
 import type { HttpAnswer, HttpRequest, Runtime } from '../../runtime/runtime.ts';
 import { readSmallFile } from '../../security/oauth/endpoint.ts';
+import { readProfile } from './aws-profiles.ts';
 import { textOf } from './xml-text.ts';
 
 /** The time for which the content of a file is used, and between attempts to renew credentials that are still valid. */
@@ -11,7 +18,20 @@ const RECHECK_MS = 10_000;
 /** Amazon has new credentials of a role at least five minutes before the old ones expire. */
 const RENEW_BEFORE_MS = 4 * 60_000;
 
-type Ask = (request: Omit<HttpRequest, 'timeoutMs' | 'maxBytes'>) => Promise<HttpAnswer>;
+const FORM = { 'content-type': 'application/x-www-form-urlencoded' };
+
+type Question = Omit<HttpRequest, 'timeoutMs' | 'maxBytes'>;
+/** The servers of a container and of an instance answer only their own machine, so they are asked without a proxy. */
+type Route = 'direct' | 'any';
+type Ask = (request: Question, route: Route) => Promise<HttpAnswer>;
+
+/** A server of credentials has not answered, or has failed. Another attempt may succeed. */
+export class IssuerAwayError extends Error {}
+
+/** A time in the form of signature version 4. */
+export function signingTime(wallMs: number): string {
+  return formatTime(wallMs).replace(/[:-]|\.\d+/g, '');
+}
 
 interface Lease {
   readonly credentials: AwsCredentials;
@@ -21,11 +41,12 @@ interface Lease {
 
 /** The credentials of one configured source, renewed in time. Its errors never contain a secret. */
 export class CredentialCache {
-  /** The source, for messages. */
-  readonly origin: string;
   private readonly runtime: Runtime;
   private readonly source: CredentialSource;
   private readonly ask: Ask;
+  /** The configured source, or the source to which its profile has led. */
+  private chosen: CredentialSource;
+  private hasSeenProfile = false;
   private lease: Lease | undefined;
   /** Monotonic clock. */
   private renewAtMs = 0;
@@ -35,7 +56,16 @@ export class CredentialCache {
     this.runtime = runtime;
     this.source = source;
     this.ask = ask;
-    this.origin = originOf(source);
+    this.chosen = source;
+  }
+
+  /** The source, for messages. */
+  get origin(): string {
+    return originOf(this.chosen);
+  }
+
+  private get isFromFile(): boolean {
+    return this.source.kind === 'file' || (this.source.kind === 'profile' && this.chosen.kind === 'keys');
   }
 
   async current(): Promise<AwsCredentials> {
@@ -49,7 +79,7 @@ export class CredentialCache {
     if (!isValid) return (await this.renewal).credentials;
     // A file may be half written, or a server away: the old credentials serve until they expire.
     const renewed = this.renewal.catch(() => lease);
-    return (this.source.kind === 'file' ? await renewed : lease).credentials;
+    return (this.isFromFile ? await renewed : lease).credentials;
   }
 
   /** Makes the next request get new credentials, because the store has refused these. */
@@ -60,20 +90,15 @@ export class CredentialCache {
   private async renew(): Promise<Lease> {
     const { clock } = this.runtime;
     this.renewAtMs = clock.monotonicMs() + RECHECK_MS;
-    const lease = await this.fetch();
-    const { accessKeyId, sessionToken = '' } = lease.credentials;
-    // The error of a header with such a character would quote the value.
-    if (/[^!-~]/.test(accessKeyId + sessionToken)) {
-      throw new Error('the id of the key or the session token has a blank or a character that is not ASCII');
-    }
+    const lease = await this.fetch(this.source);
+    checkCharacters(lease.credentials);
     const leftMs = lease.expiresMs - clock.wallMs() - RENEW_BEFORE_MS;
-    if (this.source.kind !== 'file') this.renewAtMs = Math.max(this.renewAtMs, clock.monotonicMs() + leftMs);
+    if (!this.isFromFile) this.renewAtMs = Math.max(this.renewAtMs, clock.monotonicMs() + leftMs);
     this.lease = lease;
     return lease;
   }
 
-  private async fetch(): Promise<Lease> {
-    const { source } = this;
+  private async fetch(source: CredentialSource): Promise<Lease> {
     switch (source.kind) {
       case 'missing':
         throw new Error(source.problem);
@@ -81,17 +106,18 @@ export class CredentialCache {
         return { credentials: source.credentials, expiresMs: Infinity };
       case 'file':
         return { credentials: this.readFile(source.path), expiresMs: Infinity };
-      case 'web-identity': {
-        const body = new URLSearchParams({
-          Action: 'AssumeRoleWithWebIdentity',
-          Version: '2011-06-15',
-          RoleArn: source.roleArn,
-          RoleSessionName: source.sessionName,
+      case 'profile':
+        this.chosen = this.follow(source);
+        return this.fetch(this.chosen);
+      case 'web-identity':
+        return this.assume(source, 'AssumeRoleWithWebIdentity', {
           WebIdentityToken: this.readToken(source.tokenPath),
-        }).toString();
-        const headers = { 'content-type': 'application/x-www-form-urlencoded' };
-        const xml = await this.text({ url: `${source.url}/`, method: 'POST', headers, body });
-        return leaseOf(name => textOf(xml, name === 'Token' ? 'SessionToken' : name));
+        });
+      case 'assumed-role': {
+        const { credentials } = await this.fetch(source.caller);
+        checkCharacters(credentials);
+        const more = source.externalId === undefined ? {} : { ExternalId: source.externalId };
+        return this.assume(source, 'AssumeRole', more, credentials);
       }
       case 'container': {
         const token = source.tokenPath === undefined ? source.token : this.readToken(source.tokenPath);
@@ -113,11 +139,61 @@ export class CredentialCache {
     }
   }
 
-  private async text(request: Parameters<Ask>[0]): Promise<string> {
-    const { status, body } = await this.ask(request);
+  private follow(profile: ProfileSource): CredentialSource {
+    const found = readProfile(this.runtime.disk, profile);
+    this.hasSeenProfile ||= found !== undefined;
+    // A file that is being rewritten must not give the broker another identity.
+    const source = this.hasSeenProfile ? found : profile.otherwise;
+    if (source !== undefined) return source;
+    const paths = [profile.credentialsPath, profile.configPath].filter(path => path !== undefined);
+    throw new Error(`the profile has none in ${paths.join(' or ') || 'any file, since HOME is not set'}`);
+  }
+
+  /** Asks STS for the credentials of a role. The request is signed if it has a `caller`. */
+  private async assume(
+    { url, region, sessionName, roleArn }: TokenService & { readonly roleArn: string },
+    action: string,
+    fields: Record<string, string>,
+    caller?: AwsCredentials,
+  ): Promise<Lease> {
+    const form = {
+      Action: action,
+      Version: '2011-06-15',
+      RoleArn: roleArn,
+      RoleSessionName: sessionName,
+      ...fields,
+    };
+    const request = {
+      url: `${url}/`,
+      method: 'POST',
+      headers: FORM,
+      body: new URLSearchParams(form).toString(),
+    } as const;
+    const signer =
+      caller &&
+      new AwsV4Signer({
+        ...request,
+        accessKeyId: caller.accessKeyId,
+        secretAccessKey: caller.secretAccessKey,
+        sessionToken: caller.sessionToken ?? '',
+        service: 'sts',
+        region,
+        datetime: signingTime(this.runtime.clock.wallMs()),
+      });
+    const headers = signer ? Object.fromEntries((await signer.sign()).headers) : FORM;
+    const xml = await this.text({ ...request, headers }, 'any');
+    return leaseOf(name => textOf(xml, name === 'Token' ? 'SessionToken' : name));
+  }
+
+  private async text(request: Question, route: Route = 'direct'): Promise<string> {
+    const { status, body } = await this.ask(request, route).catch(
+      ({ message, code }: Error & { code?: string }) => {
+        throw new IssuerAwayError(message || code);
+      },
+    );
     const text = body.toString().trim();
     if (status === 200) return text;
-    throw new Error(
+    throw new (status >= 500 || status === 429 ? IssuerAwayError : Error)(
       `the server answers ${status} ${/^\w{1,64}$/.exec(textOf(text, 'Code') ?? '')?.[0] ?? ''}`.trim(),
     );
   }
@@ -150,11 +226,19 @@ export class CredentialCache {
   }
 }
 
+/** The error of a header with such a character would quote the value. */
+function checkCharacters({ accessKeyId, sessionToken = '' }: AwsCredentials): void {
+  if (/[^!-~]/.test(accessKeyId + sessionToken)) {
+    throw new Error('the id of the key or the session token has a blank or a character that is not ASCII');
+  }
+}
+
 function originOf(source: CredentialSource): string {
   if (source.kind === 'missing') return 'the configuration';
   if (source.kind === 'keys') return source.origin;
   if (source.kind === 'file') return source.path;
-  const role = source.kind === 'web-identity' ? source.roleArn : `of the ${source.kind}`;
+  if (source.kind === 'profile') return `the profile ${source.name}`;
+  const role = 'roleArn' in source ? source.roleArn : `of the ${source.kind}`;
   return `the role ${role} at ${new URL(source.url).origin}`;
 }
 

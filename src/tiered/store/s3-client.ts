@@ -1,12 +1,12 @@
 import { setMaxListeners } from 'node:events';
 import { AwsV4Signer } from 'aws4fetch';
-import { formatTime } from '../../base/time-text.ts';
+import { type NamedProxy, proxyFor } from '../../config/http-proxies.ts';
 import type { AwsCredentials, S3Config } from '../../config/s3-config.ts';
 import { decodeText } from '../../config/text-encoding.ts';
 import type { HttpAnswer, HttpRequest, Runtime, TlsSettings } from '../../runtime/runtime.ts';
-import { CredentialCache } from './aws-credentials.ts';
+import { CredentialCache, IssuerAwayError, signingTime } from './aws-credentials.ts';
 import { StoreError } from './object-store.ts';
-import { type Refusal, refusalOf } from './s3-refusal.ts';
+import { proxyAdvice, proxyRefusalOf, type Refusal, refusalOf } from './s3-refusal.ts';
 
 const FIRST_BACKOFF_MS = 100;
 /** An attempt is given up when no byte has moved for this time. */
@@ -62,6 +62,7 @@ export class S3Client {
   readonly name: string;
   private readonly runtime: Runtime;
   private readonly config: S3Config;
+  private readonly proxy: NamedProxy | undefined;
   private readonly credentials: CredentialCache;
   private readonly closing = new AbortController();
   private signingKeys = new Map<string, ArrayBuffer>();
@@ -71,9 +72,13 @@ export class S3Client {
     this.name = `s3://${config.bucket}`;
     this.runtime = runtime;
     this.config = config;
-    this.credentials = new CredentialCache(runtime, config.credentials, request =>
-      this.ask({ ...request, timeoutMs: 5000, maxBytes: 65_536 }),
-    );
+    this.proxy = proxyFor(config.proxies, config.bucketUrl);
+    this.credentials = new CredentialCache(runtime, config.credentials, (request, route) => {
+      const proxy = route === 'direct' ? undefined : proxyFor(config.proxies, request.url);
+      return this.ask({ ...request, proxy, timeoutMs: 5000, maxBytes: 65_536 }).catch((error: Error) => {
+        throw proxy === undefined ? error : new Error(`${error.message}. ${proxyAdvice(proxy)}`);
+      });
+    });
     // Each running request listens.
     setMaxListeners(0, this.closing.signal);
   }
@@ -105,13 +110,12 @@ export class S3Client {
   }
 
   private async attempt(request: S3Request, attempt: number, leftMs: number): Promise<HttpAnswer | Refusal> {
-    const { origin } = this.credentials;
     let credentials: AwsCredentials;
     try {
       credentials = await this.credentials.current();
     } catch (error) {
-      const reason = `there are no credentials from ${origin}: ${(error as Error).message}`;
-      return { failure: 'credentials', code: '', reason, isPassing: false };
+      const reason = `there are no credentials from ${this.credentials.origin}: ${(error as Error).message}`;
+      return { failure: 'credentials', code: '', reason, isPassing: error instanceof IssuerAwayError };
     }
     const { method, body, target, maxBytes, element } = request;
     const { attemptTimeoutMs } = this.config;
@@ -122,6 +126,7 @@ export class S3Client {
         method,
         body: body?.bytes,
         target,
+        proxy: this.proxy,
         timeoutMs: Math.ceil(Math.max(1, Math.min(attemptTimeoutMs ?? Infinity, leftMs))),
         ...(attemptTimeoutMs === undefined ? stallLimitsOf(request, PATIENCE[attempt - 1]!) : {}),
         maxBytes: maxBytes === undefined ? XML_MAX_BYTES : Math.max(maxBytes, 65_536),
@@ -133,11 +138,14 @@ export class S3Client {
     }
     const isSuccess = answer.status >= 200 && answer.status < 300;
     if (isSuccess && (element === undefined || hasElement(answer.body, element))) return answer;
-    const { region, bucket } = this.config;
+    const { region, bucket, bucketUrl } = this.config;
+    // Without a tunnel, the proxy can answer in the store's place.
+    const isOfProxy = bucketUrl.startsWith('http:') && !isSuccess && !answer.body.includes('<Code>');
+    if (this.proxy !== undefined && isOfProxy) return proxyRefusalOf(answer.status, this.proxy);
     const refusal = refusalOf(answer, {
       region,
       bucket,
-      origin,
+      origin: this.credentials.origin,
       right: request.right,
       wallMs: this.runtime.clock.wallMs(),
     });
@@ -158,7 +166,11 @@ export class S3Client {
     }
     if (code === 'EMSGSIZE' && target !== undefined)
       return { ...lasting, reason: 'the store ignores the header Range' };
-    const reason = `${new URL(this.config.bucketUrl).origin}: ${message || code}`;
+    const { proxy } = this;
+    if (proxy !== undefined && code.startsWith('EPROXY'))
+      return proxyRefusalOf(Number(code.slice('EPROXY'.length)), proxy);
+    const route = proxy === undefined ? '' : `. ${proxyAdvice(proxy)}`;
+    const reason = `${new URL(this.config.bucketUrl).origin}: ${message || code}${route}`;
     if (CERTIFICATE_ERROR.test(code)) {
       return {
         ...lasting,
@@ -189,7 +201,7 @@ export class S3Client {
       service: 's3',
       region,
       cache: this.signingKeys,
-      datetime: formatTime(this.runtime.clock.wallMs()).replace(/[:-]|\.\d+/g, ''),
+      datetime: signingTime(this.runtime.clock.wallMs()),
     });
     return { url, headers: Object.fromEntries((await signer.sign()).headers) };
   }
@@ -198,7 +210,7 @@ export class S3Client {
     const { http, disk } = this.runtime;
     const { caPath } = this.config;
     if (http === undefined) throw new Error('this process cannot ask servers by HTTP');
-    if (caPath !== undefined && request.url.startsWith('https:')) {
+    if (caPath !== undefined && [request, request.proxy].some(hop => hop?.url.startsWith('https:'))) {
       this.tls ??= trusting(decodeText(disk.readFileSync(caPath)).text, caPath);
     }
     return http.ask({ ...request, tls: this.tls, signal: this.closing.signal });

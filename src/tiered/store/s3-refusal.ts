@@ -1,4 +1,5 @@
 import { durationText, parseTime } from '../../base/time-text.ts';
+import type { NamedProxy } from '../../config/http-proxies.ts';
 import type { HttpAnswer } from '../../runtime/runtime.ts';
 import type { StoreFailure } from './object-store.ts';
 import { textOf } from './xml-text.ts';
@@ -99,6 +100,25 @@ export function refusalOf({ status, headers, body }: HttpAnswer, context: Refusa
     'unavailable',
     code === '' ? 'the answer is not that of S3. Check the endpoint' : 'the store refuses it',
   );
+}
+
+/** Explains an answer that the proxy has given in the store's place. */
+export function proxyRefusalOf(status: number, proxy: NamedProxy): Refusal {
+  const reason =
+    status === 407
+      ? `the proxy ${proxy.url} refuses the login (407). Set ${proxy.variable} to a URL with user:password@ before the host`
+      : `the proxy answers ${status}. ${proxyAdvice(proxy)}`;
+  return {
+    failure: 'unavailable',
+    code: '',
+    reason,
+    isPassing: status >= 500 || status === 408 || status === 429,
+  };
+}
+
+export function proxyAdvice({ url, variable }: NamedProxy): string {
+  const exceptions = variable === variable.toUpperCase() ? 'NO_PROXY' : 'no_proxy';
+  return `Requests go through the proxy ${url} of ${variable}, unless ${exceptions} names their host`;
 }
 
 /** S3 passes on a refusal of KMS as a plain AccessDenied. Only its text tells it from a missing right on the bucket. */

@@ -173,6 +173,7 @@ test('the settings of a bucket come from their keys', () => {
       credentials: { accessKeyId: 'hidden-id', secretAccessKey: 'hidden-secret', sessionToken: 't' },
     }),
     caPath: '/srv/a',
+    proxies: { exceptions: [], unusable: [] },
     storageClass: 'GLACIER_IR',
     partBytes: 6000000,
     attemptTimeoutMs: 1,

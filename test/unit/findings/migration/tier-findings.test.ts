@@ -27,7 +27,16 @@ function configOf(properties: Record<string, string>) {
 
 test.each([
   ['a store that Odradek knows', { ...AIVEN, ...KEYS }, 'ok', 'orders'],
-  ['no credentials of its own', AIVEN, 'blocker', 'AWS_ACCESS_KEY_ID'],
+  ["Amazon's chain of credentials", AIVEN, 'ok', 'has not connected'],
+  [
+    'no credentials',
+    {
+      ...AIVEN,
+      'rsm.config.storage.aws.credentials.provider.class': 'EnvironmentVariableCredentialsProvider',
+    },
+    'blocker',
+    'AWS_ACCESS_KEY_ID',
+  ],
   [
     'encrypted objects',
     { ...AIVEN, ...KEYS, 'rsm.config.encryption.enabled': 'true' },

@@ -8,6 +8,7 @@ import {
   StoreError,
 } from '../../../../src/tiered/store/object-store.ts';
 import { checkStore } from '../../../../src/tiered/store/store-check.ts';
+import { NO_CLOUD } from '../../../support/no-cloud.ts';
 import { MINIMAL_LINES, machineWith, readConfig } from '../../config/config-of-text.ts';
 
 export const CHECK = { keyPrefix: 'p/', nodeId: 1, isReadOnly: false };
@@ -27,7 +28,10 @@ export function s3ConfigWith(
   const lines = Object.entries(properties).flatMap(([key, value]) =>
     value === null ? [] : [`${key}=${value}\n`],
   );
-  const { config, errorLines } = readConfig(MINIMAL_LINES + lines.join(''), machineWith({}, variables));
+  const { config, errorLines } = readConfig(
+    MINIMAL_LINES + lines.join(''),
+    machineWith({}, { ...NO_CLOUD, ...variables }),
+  );
   expect(errorLines).toEqual([]);
   return tierConfigOf(config!)!.store as S3Config;
 }
