@@ -12,10 +12,14 @@ import { followsGap } from './offset-gaps.ts';
 
 const READ_BYTES = 1024 * 1024;
 const EMPTY_READ_RETRIES = 3;
-/** A piece of this size gets an object to itself, so that its space is freed as soon as its records go. */
-const SEALED_MIN_BYTES = 4 * 1024 * 1024;
-/** An object is written when it has this size. It bounds the memory of a copy. */
-const OBJECT_BYTES = 8 * 1024 * 1024;
+
+/** The simulator lowers these sizes, because its logs are small. */
+export const copySizes = {
+  /** A piece of this size gets an object to itself, so that its space is freed as soon as its records go. */
+  sealedMinBytes: 4 * 1024 * 1024,
+  /** An object is written when it has this size. It bounds the memory of a copy. */
+  objectBytes: 8 * 1024 * 1024,
+};
 
 /** A partition that this broker leads, as it was at the start of a round. */
 export interface LedPartition {
@@ -79,7 +83,7 @@ export class PartitionCopier {
       planCopy({ ...request, compaction, level, nowMs: round.capturedMs });
     let plan = planAt(round.level);
     let chunk = await this.read(log, plan.from, plan.endOffset);
-    const isLarge = chunk.bytes.length >= SEALED_MIN_BYTES;
+    const isLarge = chunk.bytes.length >= copySizes.sealedMinBytes;
     if (isLarge && plan.kept.length > 0 && plan.kept.at(-1)!.level !== SEALED) {
       // Small pieces before a sealed one would never be merged, and would keep their shared objects alive.
       plan = planAt(TOP_LEVEL);
@@ -142,7 +146,7 @@ export class PartitionCopier {
    * compaction may have removed a tombstone or a marker that the kept records need.
    */
   private async copyFrom(first: Chunk, log: UnifiedLog, plan: CopyPlan) {
-    const isLarge = first.bytes.length >= SEALED_MIN_BYTES;
+    const isLarge = first.bytes.length >= copySizes.sealedMinBytes;
     const pieces: Piece[] = [];
     let hasGap = false;
     for (let chunk = first; ; chunk = await this.read(log, chunk.endOffset, plan.endOffset)) {
@@ -183,7 +187,7 @@ export class PartitionCopier {
     const position = shared.sizeInBytes;
     shared.parts.push(bytes);
     shared.sizeInBytes += bytes.length;
-    if (shared.sizeInBytes >= OBJECT_BYTES) await this.flush();
+    if (shared.sizeInBytes >= copySizes.objectBytes) await this.flush();
     return { ...piece, object: shared.name, position, level: round.level };
   }
 
@@ -193,7 +197,7 @@ export class PartitionCopier {
     let size = 0;
     let endOffset = startOffset;
     let hasGap = false;
-    while (endOffset < limit && size < OBJECT_BYTES) {
+    while (endOffset < limit && size < copySizes.objectBytes) {
       let bytes = await readBatches(log, endOffset, limit);
       // A read returns nothing if the cleaner replaces its segment meanwhile.
       for (let retry = 0; bytes.length === 0 && retry < EMPTY_READ_RETRIES; retry++)
