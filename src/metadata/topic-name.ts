@@ -21,6 +21,14 @@ export function isInternalTopic(name: string): boolean {
 }
 
 /**
+ * Whether appends go on when a disk has less than `log.dirs.min.free.bytes` left. These topics are small. Groups need
+ * them, and a tiered segment leaves the disk only after its copy is in the catalog.
+ */
+export function mayUseReserve(name: string): boolean {
+  return isInternalTopic(name) || name === InternalTopic.REMOTE_LOG_METADATA;
+}
+
+/**
  * Returns why a topic name is invalid, or `undefined`. The name becomes part of a directory name, so it is checked at
  * every entry point: topic creation and metadata loading.
  */

@@ -7,6 +7,7 @@ import { type TopicPartition, topicPartitionKey } from '../log/topic-partition.t
 import type { AppendOptions, UnifiedLog } from '../log/unified-log.ts';
 import type { VerificationGuard } from '../log/producers/verification-guard.ts';
 import { LeaderRecoveryState, type PartitionRegistration } from '../metadata/partition-registration.ts';
+import { mayUseReserve } from '../metadata/topic-name.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { PartitionContext } from './partition-context.ts';
 import { PartitionIsr } from './partition-isr.ts';
@@ -340,7 +341,8 @@ export class Partition implements LogOffsetsListener {
       );
     }
     // Coordinators skip the space check: they write little, and groups depend on their writes.
-    if ((options.origin ?? 'client') === 'client') log.checkSpace();
+    if ((options.origin ?? 'client') === 'client' && !mayUseReserve(this.topicPartition.topic))
+      log.checkSpace();
     return log.appendAsLeader(records, this.current.leaderEpoch, options);
   }
 

@@ -3,7 +3,7 @@ import { type BrokerEpoch, min64, type Offset } from '../base/int64.ts';
 import { LimitedLogger, type Logger } from '../base/logger.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
-import { isInternalTopic } from '../metadata/topic-name.ts';
+import { mayUseReserve } from '../metadata/topic-name.ts';
 import { Errors, errorCodeOf, errorName, KafkaError } from '../protocol/errors.ts';
 import type { FetchRequest, FetchResponse } from '../protocol/messages/01-fetch.ts';
 import type { Infer, Input } from '../protocol/schema.ts';
@@ -703,9 +703,9 @@ class Round {
   }
 }
 
-/** Whether fetching must pause for disk space. Internal topics go on longer: they are small, and groups need them. */
+/** Whether fetching must pause for disk space. */
 function lacksRoom({ log, partition }: FetcherPartition): boolean {
-  return log.hasNoRoom || (log.isShortOfSpace && !isInternalTopic(partition.topicPartition.topic));
+  return log.hasNoRoom || (log.isShortOfSpace && !mayUseReserve(partition.topicPartition.topic));
 }
 
 function keyOf({ partition, index }: FetcherPartition): string {
