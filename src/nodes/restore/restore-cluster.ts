@@ -25,12 +25,9 @@ import { PieceReader } from './piece-reader.ts';
 import { ReplicaFiles } from './replica-files.ts';
 import type { RestoreSource } from './restore-source.ts';
 import { type BatchSample, writeRestoredLog } from './restored-log.ts';
-import { cutTransactions, type TransactionCut } from './transaction-cut.ts';
-import { readTransactionHistory } from './transaction-history.ts';
+import { cutSoundly, type SoundCut } from './sound-cut.ts';
 
 const PARTITIONS_AT_ONCE = 8;
-/** A partition whose backup is older than the newest by more than this is stale. */
-export const STALE_MS = 120_000;
 
 export interface RestoreProgress {
   readonly step: 'segments' | 'transactions' | 'records';
@@ -49,14 +46,9 @@ export interface RestoreOptions {
   onProgress(progress: RestoreProgress): void;
 }
 
-export interface Restored {
+export interface Restored extends SoundCut {
   readonly source: RestoreSource;
   readonly clusterId: string;
-  /** The partitions of all topics but the catalog. */
-  readonly plans: readonly PartitionPlan[];
-  /** The time of the oldest backup of a partition that is not stale. */
-  readonly oldestMs: number;
-  readonly cut: TransactionCut;
   /** The last batch of each partition that was written on this machine, by name. */
   readonly samples: ReadonlyMap<string, BatchSample>;
   /** The bytes of records that were downloaded for this machine. */
@@ -73,25 +65,10 @@ export async function restoreCluster(
   options: RestoreOptions,
 ): Promise<Restored> {
   const { image, newestMs } = source;
-  const counter = (step: RestoreProgress['step'], total: number) => {
-    let done = 0;
-    return (count = 1): void => options.onProgress({ step, done: (done += count), total });
-  };
-  await prepareCodecs();
-  const all = await planPartitions(source, counter('segments', image.topics.partitionCount));
-  const plans = all.filter(({ partition }) => partition.topic !== InternalTopic.REMOTE_LOG_METADATA);
-  const oldestMs = plans
-    .filter(({ coverage, capturedMs }) => coverage === 'covered' && newestMs - capturedMs <= STALE_MS)
-    .reduce((oldest, { capturedMs }) => Math.min(oldest, capturedMs), newestMs);
-  const reader = new PieceReader(source, options.skipsDamaged);
-  const history = await readTransactionHistory(
-    plans,
-    reader,
-    oldestMs,
-    counter('transactions', plans.length),
-  );
-  const cut = cutTransactions(history);
-
+  const { catalogPlans, reader, ...state } = await planRestore(source, options);
+  const { plans, oldestMs, cut } = state;
+  // The order decides the places of the replicas.
+  const all = [...plans, ...catalogPlans].sort((a, b) => compareNames(a.partition.topic, b.partition.topic));
   const cluster = planCluster(source, options.nodes, all, options.takesOver);
   for (const directories of options.local) {
     const { node } = directories;
@@ -99,11 +76,11 @@ export async function restoreCluster(
     writeMetadataCopy(disk, join(node.metadataLogDir, METADATA_DIRECTORY), cluster.metadata);
   }
   const logs = localLogs(all, cluster, options.local);
-  const catalog = catalogRecords(plans, all.length - plans.length, newestMs);
+  const catalog = catalogRecords(plans, catalogPlans.length, newestMs);
   const endOffsets = new Map(plans.map(({ name, endOffset }) => [name, endOffset]));
   const endOf = (topic: string, partition: number) => endOffsets.get(topicPartitionKey({ topic, partition }));
   const sizeInBytes = logs.reduce((sum, { plan }) => sum + sizeOfPieces(plan.pieces), 0);
-  const onBytes = counter('records', sizeInBytes);
+  const onBytes = counter(options, 'records', sizeInBytes);
   const samples = new Map<string, BatchSample>();
   const written = await mapLimited(logs, PARTITIONS_AT_ONCE, async ({ plan, logDirs }) => {
     const { topic, partition } = plan.partition;
@@ -129,17 +106,51 @@ export async function restoreCluster(
     checkpoint(LOG_START_OFFSET_CHECKPOINT, ({ plan }) => plan.logStartOffset);
     checkpoint(HIGH_WATERMARK_CHECKPOINT, ({ endOffset }) => endOffset);
   }
-  return { source, clusterId: cluster.clusterId, plans, oldestMs, cut, samples, sizeInBytes };
+  return { source, clusterId: cluster.clusterId, ...state, samples, sizeInBytes };
 }
 
-function planPartitions(source: RestoreSource, onPlanned: () => void): Promise<PartitionPlan[]> {
-  const topics = [...source.image.topics.topics()].sort((a, b) => (a.name < b.name ? -1 : 1));
+/**
+ * Decides the restored state of the topics that `isWanted` accepts, and writes nothing. Transactions are whole only if
+ * `__transaction_state` is among these topics. `plans` has all their partitions but those of the catalog.
+ */
+export async function planRestore(
+  source: RestoreSource,
+  options: Pick<RestoreOptions, 'skipsDamaged' | 'onProgress'>,
+  isWanted: (topic: string) => boolean = () => true,
+) {
+  await prepareCodecs();
+  const all = await planPartitions(source, options, isWanted);
+  const isOfCatalog = ({ partition }: PartitionPlan) => partition.topic === InternalTopic.REMOTE_LOG_METADATA;
+  const newest = all.filter(plan => !isOfCatalog(plan));
+  const reader = new PieceReader(source, options.skipsDamaged);
+  const state = await cutSoundly(source, newest, reader, counter(options, 'transactions', newest.length));
+  return { ...state, catalogPlans: all.filter(isOfCatalog), reader };
+}
+
+function counter(options: Pick<RestoreOptions, 'onProgress'>, step: RestoreProgress['step'], total: number) {
+  let done = 0;
+  return (count = 1): void => options.onProgress({ step, done: (done += count), total });
+}
+
+function compareNames(a: string, b: string): number {
+  return Number(a > b) - Number(a < b);
+}
+
+function planPartitions(
+  source: RestoreSource,
+  options: Pick<RestoreOptions, 'onProgress'>,
+  isWanted: (topic: string) => boolean,
+): Promise<PartitionPlan[]> {
+  const topics = [...source.image.topics.topics()]
+    .filter(({ name }) => isWanted(name))
+    .sort((a, b) => compareNames(a.name, b.name));
   const partitions = topics.flatMap(({ name, id, partitions }) =>
     partitions.map((registration, partition) => ({
       id: { topic: name, topicId: id, partition },
       registration,
     })),
   );
+  const onPlanned = counter(options, 'segments', partitions.length);
   return mapLimited(partitions, PARTITIONS_AT_ONCE, async ({ id, registration }) => {
     const plan = await planPartition(source, id, registration);
     onPlanned();
@@ -157,7 +168,7 @@ function localLogs(plans: readonly PartitionPlan[], cluster: NewCluster, local: 
     return logDirs.length === 0 ? [] : [{ plan: asWritten(plan, cluster), logDirs }];
   });
   const placeOf = ({ plan }: (typeof logs)[number]): string => plan.pieces.at(-1)?.object ?? '';
-  return logs.sort((a, b) => Number(placeOf(a) > placeOf(b)) - Number(placeOf(a) < placeOf(b)));
+  return logs.sort((a, b) => compareNames(placeOf(a), placeOf(b)));
 }
 
 function asWritten(plan: PartitionPlan, { catalogId }: NewCluster): PartitionPlan {

@@ -3,6 +3,7 @@ import { formatTime } from '../../base/time-text.ts';
 import type { PartitionPlan } from './partition-plan.ts';
 import type { Restored } from './restore-cluster.ts';
 import type { LostRange } from './restore-source.ts';
+import type { SoundCut } from './sound-cut.ts';
 
 export type RestoreReport = ReturnType<typeof reportOf>;
 
@@ -12,11 +13,11 @@ export interface Loss {
   readonly firstOffset: Offset;
   /** `null` if it is not known where the original ended. */
   readonly lastOffset: Offset | null;
-  readonly reason: 'missing-start' | 'gap' | 'damaged' | 'not-covered' | 'stale' | 'left-out';
+  readonly reason: 'missing-start' | 'gap' | 'damaged' | 'not-covered' | 'stale' | 'left-out' | 'compacted';
 }
 
 /** A restore as the operator sees it. */
-export function reportOf({ source, clusterId, plans, oldestMs, cut, sizeInBytes }: Restored) {
+export function reportOf({ source, clusterId, plans, oldestMs, cut, overCompacted, sizeInBytes }: Restored) {
   const names = (holds: (plan: PartitionPlan) => boolean): string[] =>
     plans.filter(holds).map(({ name }) => name);
   const sum = (countOf: (plan: PartitionPlan) => number): number =>
@@ -50,8 +51,10 @@ export function reportOf({ source, clusterId, plans, oldestMs, cut, sizeInBytes 
         : [{ partition: name, firstOffset: missingFrom, lastOffset: add64(logStartOffset, -1) }],
     ),
     doubtfulTransactions: [...cut.doubtful].sort(),
+    /** Compaction may have removed the values that keys of these partitions had at the reported time. */
+    overCompacted: [...overCompacted.keys()].sort(),
     damaged: [...source.damaged].sort(),
-    lost: lossesOf(plans, source.lost, oldestMs),
+    lost: lossesOf({ plans, oldestMs, overCompacted }, source.lost),
     /** Each partition, without the markers and the corrected offsets that the restore adds at its end. */
     logs: plans.map(({ name, partition, logStartOffset, endOffset, coverage, capturedMs }) => ({
       partition: name,
@@ -65,7 +68,10 @@ export function reportOf({ source, clusterId, plans, oldestMs, cut, sizeInBytes 
   };
 }
 
-function lossesOf(plans: readonly PartitionPlan[], damaged: readonly LostRange[], oldestMs: number): Loss[] {
+function lossesOf(
+  { plans, oldestMs, overCompacted }: Omit<SoundCut, 'cut'>,
+  damaged: readonly LostRange[],
+): Loss[] {
   const losses = new Map<string, Loss>();
   const add = (reason: Loss['reason'], partition: string, from: Offset, to?: Offset): void => {
     const lastOffset = to === undefined ? null : add64(to, -1);
@@ -84,6 +90,7 @@ function lossesOf(plans: readonly PartitionPlan[], damaged: readonly LostRange[]
   } of plans) {
     if (missingFrom !== undefined) add('missing-start', name, missingFrom, logStartOffset);
     for (const { from, to } of gaps) add('gap', name, from, to);
+    add('compacted', name, logStartOffset, overCompacted.get(name)?.undoneFrom ?? logStartOffset);
     if (coverage === 'covered') {
       if (capturedMs < oldestMs) add('stale', name, endOffset);
     } else if (segments.length === 0) add(coverage, name, 0);
@@ -111,7 +118,10 @@ export function hasLosses({
   stale,
   gaps,
   doubtfulTransactions,
+  overCompacted,
   damaged,
 }: RestoreReport): boolean {
-  return [notCovered, stale, gaps, doubtfulTransactions, damaged].some(({ length }) => length > 0);
+  return [notCovered, stale, gaps, doubtfulTransactions, overCompacted, damaged].some(
+    ({ length }) => length > 0,
+  );
 }

@@ -25,7 +25,7 @@ import {
 
 const READS_AT_ONCE = 8;
 /** The cut goes back up to three clock skews before the oldest backup. A longer series is easier to pair. */
-const HISTORY_MS = 5 * CLOCK_SKEW_MS;
+export const HISTORY_MS = 5 * CLOCK_SKEW_MS;
 
 /**
  * Whether a batch commits or aborts a transaction; `undefined` for other batches, and for a marker without its record.

@@ -1,5 +1,5 @@
 import { BackupFolder, backupName } from '../../../src/backup/backup-folder.ts';
-import type { PartitionEntry } from '../../../src/backup/backup-format.ts';
+import type { PartitionEntry, Piece } from '../../../src/backup/backup-format.ts';
 import { BackupKey } from '../../../src/backup/backup-key.ts';
 import { BackupWriter } from '../../../src/backup/backup-writer.ts';
 import { CleanerHolds } from '../../../src/backup/cleaner-holds.ts';
@@ -7,6 +7,7 @@ import { silentLogger } from '../../../src/base/logger.ts';
 import type { LogConfig } from '../../../src/config/log-config.ts';
 import { metadataRecord } from '../../../src/metadata/metadata-record.ts';
 import { storedBatchesOf } from '../../../src/record/stored-batch.ts';
+import { transactionMarkerBatch } from '../../../src/record/transaction-marker.ts';
 import type { Partition } from '../../../src/replication/partition.ts';
 import { brokerConfig } from '../../support/broker-config.ts';
 import { MemoryStore } from '../../support/memory-store.ts';
@@ -17,7 +18,6 @@ import {
   openCompacted,
   readKeyed,
 } from '../log/cleaner/cleaner-fixture.ts';
-import { markerOf } from '../log/log-fixture.ts';
 import { imageOf, ledBy, TOPIC_ID, TOPIC_RECORD } from './backup-samples.ts';
 
 const CATALOG_ID = 'Y2F0YWxvZy1jYXRhbG9nLQ';
@@ -63,33 +63,38 @@ export async function backedUpLog(config: Partial<LogConfig> = {}) {
     log.roll();
   };
   const entry = async (): Promise<PartitionEntry> => [...(await folder.survey()).entries.values()][0]!;
+  const recordsIn = (pieces: readonly Piece[]) =>
+    pieces
+      .flatMap(({ object, position, sizeInBytes }) => [
+        ...storedBatchesOf(
+          store.objects.get(folder.objectKey(object))!.subarray(position, position + sizeInBytes),
+        ),
+      ])
+      .flatMap(batch => (batch.isControlBatch ? [] : [...batch.records()]))
+      .map(({ key, value }) => ({ key: `${key}`, value: value?.toString('utf8', 0, 10) ?? null }));
   return {
     ...{ runtime, manager, log, store, folder, image, hosted, entry },
     start: () => writer.start(),
-    write: (...records: KeyValue[]) => append(keyedBatch(records)),
+    write: (...records: KeyValue[]) => append(keyedBatch(records, { timestamp: runtime.clock.wallMs() })),
     writeInTransaction(...records: KeyValue[]): void {
       append(keyedBatch(records, { ...PRODUCER, baseSequence: sequence }));
       sequence += records.length;
     },
-    endTransaction: (isCommit = true) => append(markerOf(PRODUCER.producerId, 0, isCommit), 'coordinator'),
+    endTransaction: (isCommit = true) =>
+      append(
+        transactionMarkerBatch(
+          { ...PRODUCER, coordinatorEpoch: 0, isCommit, transactionVersion: 0 },
+          runtime.clock.wallMs(),
+        ),
+        'coordinator',
+      ),
     async pass(seconds: number): Promise<void> {
       for (let ms = 0; ms < 1000 * seconds; ms += STEP_MS) await runtime.pass(STEP_MS);
     },
     /** The values in the log, also the replaced ones. */
     values: async () => (await readKeyed(log)).map(({ value }) => value?.slice(0, 10) ?? null),
+    valuesIn: (pieces: readonly Piece[]) => recordsIn(pieces).map(({ value }) => value),
     /** The last value of each key in the newest backup. */
-    async backedUp(): Promise<Record<string, string>> {
-      const records = (await entry()).pieces.flatMap(({ object, position, sizeInBytes }) => {
-        const bytes = store.objects.get(folder.objectKey(object))!.subarray(position, position + sizeInBytes);
-        return [...storedBatchesOf(bytes)].flatMap(batch =>
-          batch.isControlBatch ? [] : [...batch.records()],
-        );
-      });
-      return Object.fromEntries(
-        lastOf(
-          records.map(({ key, value }) => ({ key: `${key}`, value: value?.toString('utf8', 0, 10) ?? null })),
-        ),
-      );
-    },
+    backedUp: async () => Object.fromEntries(lastOf(recordsIn((await entry()).pieces))),
   };
 }

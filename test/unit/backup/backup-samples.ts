@@ -53,7 +53,7 @@ export function imageOf(records: readonly MetadataRecord[], offset = 10): Metada
 }
 
 /** Partition 0 of the topic, with one replica. */
-export function ledBy(leader: number): MetadataRecord {
+export function ledBy(leader: number, topicId = TOPIC_ID): MetadataRecord {
   const replicas = {
     replicas: [leader],
     isr: [leader],
@@ -64,7 +64,7 @@ export function ledBy(leader: number): MetadataRecord {
   const state = { leader, leaderRecoveryState: 0, leaderEpoch: 3, partitionEpoch: 0 };
   const elr = { eligibleLeaderReplicas: null, lastKnownElr: null };
   return metadataRecord('PartitionRecord', {
-    topicId: TOPIC_ID,
+    topicId,
     partitionId: 0,
     ...replicas,
     ...state,

@@ -52,6 +52,11 @@ export function printReport(context: ToolContext, report: RestoreReport): void {
     report.missingStarts.map(rangeText),
   );
   printList(context, 'Transactions may be half there in these partitions', report.doubtfulTransactions);
+  printList(
+    context,
+    'Keys of these partitions may lack their values, because compaction has used later records',
+    report.overCompacted,
+  );
   printList(context, 'Damaged, and not used', report.damaged);
   printList(
     context,
