@@ -11,6 +11,19 @@ import {
   OBJECT_MAX_BYTES,
   type PartitionEntry,
 } from './backup-format.ts';
+import { chooseState } from './point-choice.ts';
+import {
+  decodePoint,
+  encodePoint,
+  PINS,
+  type Pin,
+  POINT_MAX_BYTES,
+  POINTS,
+  type Point,
+  type PointContent,
+  parsePins,
+  parsePoints,
+} from './point-format.ts';
 
 const MANIFESTS = 'manifests/';
 const OBJECTS = 'objects/';
@@ -26,15 +39,19 @@ export interface BackupObject {
   readonly capturedMs: number | undefined;
 }
 
-/** The content of a backup at one time. */
-export interface BackupSurvey {
-  readonly objects: readonly BackupObject[];
+/** The manifests of a backup at one time. */
+export interface BackupState {
   /** For each broker, its newest manifest that can be read. */
   readonly manifests: readonly (Manifest & { readonly object: BackupObject })[];
   /** For each partition, the entry of its latest leader, by {@link entryKey}. */
   readonly entries: ReadonlyMap<string, PartitionEntry>;
   /** A sentence for each newer manifest that cannot be read. */
   readonly damaged: readonly string[];
+}
+
+/** A state of a backup, and all objects of its folder. */
+export interface BackupSurvey extends BackupState {
+  readonly objects: readonly BackupObject[];
 }
 
 /**
@@ -50,10 +67,14 @@ export function backupRootOf(tier: TierConfig): string {
   return `${backupPrefixOf(tier)}backup/`;
 }
 
-/** The names of the backups under `root`, each with the time of its newest manifest. */
-export async function listBackups(store: ObjectStore, root: string): Promise<Map<string, number>> {
+/** The names of the backups under `root` that begin with `start`, each with the time of its newest manifest. */
+export async function listBackups(
+  store: ObjectStore,
+  root: string,
+  start = '',
+): Promise<Map<string, number>> {
   const backups = new Map<string, number>();
-  for (const { key } of await store.list(root)) {
+  for (const { key } of await store.list(root + start)) {
     const [, name, time] =
       /^([\w-]+\.[\w-]{22})\/manifests\/\d+-\d+-(\d{1,15})$/.exec(key.slice(root.length)) ?? [];
     if (name !== undefined) backups.set(name, Math.max(backups.get(name) ?? 0, Number(time)));
@@ -66,16 +87,26 @@ export async function listBackups(store: ObjectStore, root: string): Promise<Map
  *
  *     <root><name>/manifests/<broker>-<round>-<time>    written last in a round
  *     <root><name>/objects/<broker>-<round>-<serial>    records, or the metadata
+ *     <root><name>/points/, <root><name>/pins/          see point-format.ts
  */
 export class BackupFolder {
   readonly store: ObjectStore;
   readonly name: string;
+  readonly root: string;
   private readonly prefix: string;
+  /** The contents of the points that were read, by key. */
+  private readonly contents = new Map<string, PointContent>();
 
   constructor(store: ObjectStore, root: string, name: string) {
     this.store = store;
     this.name = name;
+    this.root = root;
     this.prefix = `${root}${name}/`;
+  }
+
+  /** Another backup in the same store. */
+  sibling(name: string): BackupFolder {
+    return new BackupFolder(this.store, this.root, name);
   }
 
   objectKey(name: string): string {
@@ -96,15 +127,71 @@ export class BackupFolder {
     return (await this.list(MANIFESTS)).sort((a, b) => b.round - a.round || a.brokerId - b.brokerId);
   }
 
-  /** Reads the backup as it was at `untilMs`. A broker gives a `pause` for its event loop. Rejects with `StoreError`. */
+  async listPoints(): Promise<ReturnType<typeof parsePoints>> {
+    const keys = new Set((await this.store.list(this.prefix + POINTS)).map(({ key }) => key));
+    for (const key of this.contents.keys()) if (!keys.has(key)) this.contents.delete(key);
+    return parsePoints([...keys]);
+  }
+
+  /** The oldest first. */
+  async listPins(): Promise<Pin[]> {
+    return parsePins((await this.store.list(this.prefix + PINS)).map(({ key }) => key));
+  }
+
+  /** Resolves with `undefined` if the point is damaged or missing. */
+  async readPoint({ key }: Point | Pin): Promise<PointContent | undefined> {
+    try {
+      const content = this.contents.get(key) ?? decodePoint(await this.store.get(key, POINT_MAX_BYTES));
+      this.contents.set(key, content);
+      return content;
+    } catch (error) {
+      if (!isDamage(error)) throw error;
+      return undefined;
+    }
+  }
+
+  /** `name` begins with the folder of points or of pins. Resolves with the key. */
+  async putPoint(name: string, content: PointContent): Promise<string> {
+    await this.store.put(this.prefix + name, encodePoint(content));
+    return this.prefix + name;
+  }
+
+  /** Removes the whole backup. The manifests go first, so that no restore takes what is left for a backup. */
+  async removeAll({ objects }: BackupSurvey): Promise<void> {
+    const manifests = objects.filter(({ capturedMs }) => capturedMs !== undefined);
+    if (manifests.length > 0) await this.store.remove(manifests.map(({ key }) => key).reverse());
+    await this.store.removeAll(this.prefix);
+  }
+
+  /**
+   * Reads the newest state of the backup, or the newest whole one up to `untilMs`. A broker gives a `pause` for its event
+   * loop. Rejects with `StoreError`, and with `ToolError` if the backup does not go back that far.
+   */
   async survey(pause = async (): Promise<void> => {}, untilMs = Infinity): Promise<BackupSurvey> {
     // In this order, the list of objects has all that the listed manifests need.
     const listed = await this.listManifests();
     const objects = [...listed, ...(await this.list(OBJECTS))];
-    const byBroker = new Map<number, BackupSurvey['manifests'][number]>();
+    if (untilMs === Infinity) return { ...(await this.readState(listed, pause)), objects };
+    const { points } = await this.listPoints();
+    const facts = { backup: this.name, manifests: listed, points, pins: await this.listPins() };
+    const { manifests, missing } = await chooseState(
+      { ...facts, read: each => this.readPoint(each) },
+      untilMs,
+    );
+    const state = await this.readState(manifests, pause);
+    const damaged = missing.map(name => `${this.placeOf(this.manifestKey(name))} is missing`);
+    return { ...state, objects, damaged: [...damaged, ...state.damaged] };
+  }
+
+  /** Reads the first manifest of each broker among `listed` that is not damaged. */
+  async readState(
+    listed: readonly BackupObject[],
+    pause = async (): Promise<void> => {},
+  ): Promise<BackupState> {
+    const byBroker = new Map<number, BackupState['manifests'][number]>();
     const damaged: string[] = [];
     for (const object of listed) {
-      if (byBroker.has(object.brokerId) || object.capturedMs! > untilMs) continue;
+      if (byBroker.has(object.brokerId)) continue;
       try {
         const manifest = await decodeManifest(await this.store.get(object.key, OBJECT_MAX_BYTES), pause);
         byBroker.set(object.brokerId, { ...manifest, object });
@@ -118,7 +205,7 @@ export class BackupFolder {
     for (const entry of manifests.flatMap(each => each.entries)) {
       if (isNewer(entry, entries.get(entryKey(entry)))) entries.set(entryKey(entry), entry);
     }
-    return { objects, manifests, entries, damaged };
+    return { manifests, entries, damaged };
   }
 
   private async list(part: string): Promise<BackupObject[]> {

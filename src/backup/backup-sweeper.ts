@@ -1,52 +1,95 @@
-import type { MetadataImage } from '../metadata/metadata-image.ts';
-import type { BackupSurvey } from './backup-folder.ts';
-import { entryKey } from './backup-format.ts';
+import type { BackupContext } from './backup-context.ts';
+import { BackupHistory } from './backup-history.ts';
+import { newestPoint } from './newest-point.ts';
+import { type Point, pointName } from './point-format.ts';
+import { keepSettingsOf, keptPoints, periodOf } from './point-keeping.ts';
+import { ReplacedBackups } from './replaced-backups.ts';
+import { removeUnkept } from './unkept-objects.ts';
+
+export type SweepContext = Pick<
+  BackupContext,
+  'runtime' | 'logger' | 'brokerId' | 'config' | 'folder' | 'metadata' | 'pause' | 'mayWrite'
+>;
 
 /**
- * Finds the objects that may be removed. Every broker does this for the whole folder, so the objects of a dead broker
- * are removed too. An object goes when all surveys during `historyMs` have shown it to be unused. That period also
- * covers a new leader that has read an entry and has not published its own yet, and a restore that is running.
+ * Writes the restore points of a backup, and removes those that are too old, with the objects that only they need.
+ * Any broker does this for the whole folder: the first one that finds the last point one period old.
  */
 export class BackupSweeper {
-  private readonly historyMs: number;
-  /** By key, on the monotonic clock. A restart forgets it, and only delays removals. */
-  private unusedSince = new Map<string, number>();
+  private readonly context: SweepContext;
+  private readonly intervalMs: number;
+  private readonly replaced: ReplacedBackups;
+  private periodMs: number;
+  /** The last point, and the monotonic time at which the backup's clock had the value of that point. */
+  private seen: { readonly key: string | undefined; readonly atMs: number } | undefined;
+  private isOwed = true;
 
-  constructor(historyMs: number) {
-    this.historyMs = historyMs;
+  constructor(context: SweepContext) {
+    this.context = context;
+    this.intervalMs = context.config.int('backup.interval.ms');
+    this.periodMs = periodOf(keepSettingsOf(context.config), this.intervalMs);
+    this.replaced = new ReplacedBackups(context);
   }
 
-  /** Returns the keys to remove, manifests first. */
-  due(survey: BackupSurvey, image: MetadataImage, nowMs: number): string[] {
-    const before = this.unusedSince;
-    this.unusedSince = new Map(unusedKeys(survey, image).map(key => [key, before.get(key) ?? nowMs]));
-    return [...this.unusedSince]
-      .filter(([, sinceMs]) => nowMs - sinceMs >= this.historyMs)
-      .map(([key]) => key);
+  /** Sweeps if that is due. Resolves with the time until the next call. */
+  async run(): Promise<number> {
+    const { folder, pause } = this.context;
+    const waitMs = this.periodMs - (await this.sinceMs((await folder.listPoints()).points.at(-1)));
+    if (waitMs > 0 && !this.isOwed) return waitMs;
+    this.isOwed = true;
+    const history = await BackupHistory.read(folder, pause);
+    await this.sweep(history);
+    this.isOwed = history.survey.manifests.length === 0;
+    return this.isOwed ? this.intervalMs : this.periodMs;
   }
-}
 
-function unusedKeys({ objects, manifests, entries, damaged }: BackupSurvey, image: MetadataImage): string[] {
-  // A manifest that cannot be read may need any object.
-  if (damaged.length > 0) return [];
-  const used = new Set<string>();
-  const published = new Map<number, number>();
-  for (const manifest of manifests) {
-    published.set(manifest.object.brokerId, manifest.object.round);
-    used.add(manifest.metadataObject);
-    // Only an image that is as new as the manifest proves that a topic was deleted.
-    const isImageNewer = image.highestOffset >= manifest.metadataOffset;
-    for (const entry of manifest.entries) {
-      const isDeleted = isImageNewer && image.topics.topicById(entry.topicId) === undefined;
-      if (isDeleted || entries.get(entryKey(entry)) !== entry) continue;
-      for (const { object } of entry.pieces) used.add(object);
+  private async sweep(history: BackupHistory): Promise<void> {
+    const { context } = this;
+    const { folder, runtime, brokerId } = context;
+    const last = history.points.at(-1);
+    const image = context.metadata();
+    const settings = keepSettingsOf(context.config);
+    this.periodMs = periodOf(settings, this.intervalMs);
+    const clockMs = (last?.clockMs ?? 0) + Math.floor(await this.sinceMs(last));
+    const clockAtMs = runtime.clock.monotonicMs();
+    const { timeMs, content } = newestPoint(history, runtime.clock.wallMs(), image);
+    // The oldest points stay one period longer than they are listed, for a restore that has just begun.
+    const ageByMs = clockMs - this.periodMs;
+    // Each step is tried even if one before it fails: a full store takes no point, and needs its sweep most.
+    const errors: unknown[] = [];
+    const attempt = (step: () => Promise<void>) => step().catch((error: unknown) => void errors.push(error));
+    let replaced = history.lastContent?.replaced ?? [];
+    await attempt(async () => {
+      const { isComplete } = content;
+      replaced = await this.replaced.sweep(replaced, { settings, clockMs, ageByMs, isComplete });
+    });
+    if (history.hasNews && history.survey.damaged.length === 0) {
+      await attempt(async () => {
+        const name = pointName({ sequence: (last?.sequence ?? 0) + 1, clockMs, timeMs, brokerId });
+        if (!context.mayWrite()) return;
+        const key = await folder.putPoint(name, { ...content, ...settings, replaced: [...replaced] });
+        this.seen = { key, atMs: clockAtMs };
+      });
     }
+    const { points } = history;
+    const gradeOf = (point: Point) => history.gradeOf(point);
+    const kept = keptPoints({ points, settings, clockMs: ageByMs, isReplaced: false, gradeOf });
+    await attempt(() => removeUnkept(history, kept, ageByMs - settings.historyMs, context.mayWrite));
+    if (errors.length > 0) throw errors[0];
   }
-  return objects
-    .filter(({ name, brokerId, round, capturedMs }) => {
-      // An object of a later round belongs to a manifest that is still to come.
-      const newest = published.get(brokerId) ?? -1;
-      return capturedMs === undefined ? round <= newest && !used.has(name) : round < newest;
-    })
-    .map(({ key }) => key);
+
+  /** The time that the backup's clock has run since its last point. */
+  private async sinceMs(last: Point | undefined): Promise<number> {
+    const { runtime, folder } = this.context;
+    const { clock } = runtime;
+    if (this.seen === undefined) {
+      // Only the wall clock knows the time before a restart. It is believed for one period at most.
+      const writtenMs = last && (await folder.readPoint(last))?.writtenMs;
+      const gapMs = Math.min(this.periodMs, Math.max(0, clock.wallMs() - (writtenMs ?? Infinity)));
+      this.seen = { key: last?.key, atMs: clock.monotonicMs() - gapMs };
+    }
+    if (last === undefined || this.seen.key !== last.key)
+      this.seen = { key: last?.key, atMs: clock.monotonicMs() };
+    return clock.monotonicMs() - this.seen.atMs;
+  }
 }

@@ -4,6 +4,8 @@ export const OWN_KEYS = [
   'backup.exclude.topics',
   'backup.history.ms',
   'backup.interval.ms',
+  'backup.keep.daily',
+  'backup.keep.weekly',
   'backup.key',
   'backup.key.file',
   'broker.crash.detection.enable',

@@ -18,8 +18,26 @@ export const BACKUP_KEYS: readonly KeyDefinition[] = [
     'backup.history.ms',
     3600000,
     'LOW',
-    'The time in ms for which objects that the newest backup does not need stay in the store. A restore can go back that far.',
+    'The time in ms for which the store keeps every state of the backup, with its remote segments. A restore can go back that far.',
     { check: atLeast(1000) },
+  ),
+  int(
+    'backup.keep.daily',
+    0,
+    'LOW',
+    'The number of days for which the first restore point of each day stays.',
+    {
+      check: atLeast(0),
+    },
+  ),
+  int(
+    'backup.keep.weekly',
+    0,
+    'LOW',
+    'The number of weeks for which the first restore point of each week stays.',
+    {
+      check: atLeast(0),
+    },
   ),
   list(
     'backup.exclude.topics',

@@ -1,3 +1,5 @@
+import { backupRootOf } from '../../backup/backup-folder.ts';
+import { SegmentKeeper } from '../../backup/segment-keeper.ts';
 import { hasBackupKey } from '../../backup/backup-key.ts';
 import type { BackupStatus } from '../../backup/backup-status.ts';
 import { isStoreReadOnly } from '../../backup/store-read-only.ts';
@@ -39,6 +41,7 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
   readonly catalog: TopicCatalog;
   private readonly services: BrokerServices;
   private readonly reader: RemoteReader;
+  private readonly keeper: SegmentKeeper;
   private readonly manager: RemoteLogManager;
   private readonly storeWatch: StoreWatch;
   private readonly backupWriter: BrokerBackup;
@@ -62,8 +65,18 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
     this.reader = new RemoteReader(runtime, logger, { store, config });
     const shared = { runtime, logger, config, store, isReadOnly, brokerId: services.nodeId };
     this.storeWatch = new StoreWatch({ ...shared, keyPrefix: tierConfig.keyPrefix });
+    this.keeper = new SegmentKeeper({
+      ...shared,
+      config: services.config,
+      clusterId: services.clusterId,
+      catalog,
+      keyPrefix: tierConfig.keyPrefix,
+      root: backupRootOf(tierConfig),
+      metadata: () => services.metadata(),
+    });
     this.manager = new RemoteLogManager({
       ...shared,
+      store: this.keeper.store,
       clusterId: services.clusterId,
       directory,
       catalog,
@@ -76,7 +89,8 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
   }
 
   get backup(): BackupStatus {
-    return this.backupWriter.status;
+    const { status } = this.backupWriter;
+    return { ...status, problem: status.problem ?? this.keeper.problem };
   }
 
   get totals(): TierTotals {
@@ -123,6 +137,7 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
     this.catalog.start();
     this.storeWatch.start();
     this.manager.start();
+    this.keeper.start();
     this.backupWriter.start();
   }
 
@@ -130,6 +145,7 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
   async stop(): Promise<void> {
     this.backupWriter.close();
     this.manager.close();
+    this.keeper.close();
     this.storeWatch.close();
     this.reader.close();
     this.store.objects.close();

@@ -144,11 +144,34 @@ const takeOver = command({
   run: async (context, args) => (await import('./restore.ts')).takeOver(context, args),
 });
 
+const points = command({
+  usage: 'points <configs..>',
+  summary: 'list the restore points of the backups in the store, or pin one',
+  positionals: {
+    configs: {
+      type: 'string',
+      array: true,
+      demandOption: true,
+      describe: 'The configuration file of a broker, which names the store',
+    },
+  },
+  options: {
+    from: { type: 'string', describe: 'Only the backup with this name or cluster id' },
+    pin: { type: 'string', describe: 'Keep the newest point under this label until it is released' },
+    until: { type: 'string', describe: 'With --pin: keep the point of this time instead' },
+    release: { type: 'string', describe: 'Release the pin with this label' },
+    json: JSON_OPTION,
+    override: STORE_OPTIONS.override,
+  },
+  run: async (context, args) => (await import('./points.ts')).points(context, args),
+});
+
 export const CLUSTER_COMMANDS: readonly Command[] = [
   start,
   status,
   rebalanceCommand,
   decommissionCommand,
+  points,
   restore,
   takeOver,
 ];

@@ -1,0 +1,48 @@
+import { max64, type Offset } from '../base/int64.ts';
+import type { Uuid } from '../base/uuid.ts';
+import type { DeletionNote } from '../tiered/layout/deletion-notes.ts';
+import type { BackupState } from './backup-folder.ts';
+import { entryKey, type PartitionEntry, realEntry } from './backup-format.ts';
+import type { PointContent } from './point-format.ts';
+
+/** What a restore of one state of a backup reads. Nothing of it may leave the store while the state is kept. */
+export class PointNeeds {
+  /** The entries that a restore uses, by {@link entryKey}. */
+  readonly entries = new Map<string, PartitionEntry>();
+  private readonly state: BackupState;
+  private readonly uncoveredTopics: ReadonlySet<Uuid>;
+  private readonly segmentIds = new Map<PartitionEntry, ReadonlySet<Uuid>>();
+
+  /** `point` is the point of the state, or the last one before it. */
+  constructor(state: BackupState, point: PointContent | undefined) {
+    this.state = state;
+    this.uncoveredTopics = new Set(point?.uncoveredTopics);
+    // The last manifest of a broker that is gone keeps its entries of topics that are deleted later.
+    const offset = state.manifests.reduce<Offset>((highest, each) => max64(highest, each.metadataOffset), -1);
+    const deleted = new Set(
+      point?.deletedTopics.filter(each => each.metadataOffset <= offset).map(({ topicId }) => topicId),
+    );
+    for (const [key, entry] of state.entries) if (!deleted.has(entry.topicId)) this.entries.set(key, entry);
+  }
+
+  /** The names of the objects with the metadata and the pieces. */
+  *objects(): Iterable<string> {
+    for (const { metadataObject } of this.state.manifests) yield metadataObject;
+    for (const { pieces } of this.entries.values()) for (const { object } of pieces) yield object;
+  }
+
+  /** Whether the state needs a remote segment, or any segment of a partition, that the cluster has deleted. */
+  needs(note: DeletionNote): boolean {
+    const { segment } = note;
+    const entry = realEntry(this.entries.get(entryKey(note)));
+    if (entry === undefined) {
+      const newestMs = Math.max(...this.state.manifests.map(({ capturedMs }) => capturedMs));
+      return this.uncoveredTopics.has(note.topicId) && (segment?.maxTimestamp ?? 0) <= newestMs;
+    }
+    if (segment === undefined) return true;
+    if (entry.segmentIds === null)
+      return segment.endOffset >= entry.logStartOffset && segment.startOffset < entry.endOffset;
+    if (!this.segmentIds.has(entry)) this.segmentIds.set(entry, new Set(entry.segmentIds));
+    return this.segmentIds.get(entry)!.has(segment.id);
+  }
+}

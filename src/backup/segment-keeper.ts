@@ -1,0 +1,271 @@
+import type { Logger } from '../base/logger.ts';
+import { mapLimited } from '../base/slots.ts';
+import { Turns } from '../base/turns.ts';
+import type { KafkaConfig } from '../config/kafka-config.ts';
+import type { MetadataImage } from '../metadata/metadata-image.ts';
+import { InternalTopic } from '../metadata/topic-name.ts';
+import type { Runtime, Timer } from '../runtime/runtime.ts';
+import type { SegmentCatalog } from '../tiered/catalog/segment-catalog.ts';
+import {
+  type Deleted,
+  type DeletionNote,
+  listNotes,
+  readNote,
+  writeNote,
+} from '../tiered/layout/deletion-notes.ts';
+import type { SegmentStore } from '../tiered/layout/segment-store.ts';
+import { type RemoteSegment, SegmentState } from '../tiered/remote-segment.ts';
+import { StoreError } from '../tiered/store/object-store.ts';
+import { BackupFolder, backupName, isDamage, listBackups } from './backup-folder.ts';
+import { BackupHistory } from './backup-history.ts';
+import { hasBackupKey } from './backup-key.ts';
+import { startOfRun } from './point-format.ts';
+import { FIRST_SWEEP_MS, keepSettingsOf, periodOf } from './point-keeping.ts';
+
+const TURN_MS = 2;
+const REMOVALS_AT_ONCE = 4;
+/** A broker leaves so many sweeps in a row to the broker that writes the points. */
+const SKIPS_MAX = 11;
+
+export interface SegmentKeeperOptions {
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  readonly brokerId: number;
+  readonly clusterId: string;
+  readonly config: KafkaConfig;
+  readonly store: SegmentStore;
+  readonly catalog: Pick<SegmentCatalog, 'of' | 'catchUp'>;
+  readonly keyPrefix: string;
+  /** The prefix of the keys of all backups. */
+  readonly root: string;
+  metadata(): MetadataImage;
+  isReadOnly(): boolean;
+}
+
+/**
+ * Keeps the remote segments that the cluster deletes, as long as a restore point of any backup in the store needs them:
+ *
+ *     the tier deletes -> a note is written -> no point needs the segment -> its objects go -> the note goes
+ *
+ * All of its state is in the store. It runs on a broker without `backup.key` too, and needs no key.
+ */
+export class SegmentKeeper {
+  /** The store for those who delete segments. */
+  readonly store: SegmentStore;
+  /** Why the last sweep has failed, as a sentence for the operator. */
+  problem: string | undefined;
+  private readonly options: SegmentKeeperOptions;
+  private readonly hasKey: boolean;
+  private readonly periodMs: number;
+  private readonly pause: () => Promise<void>;
+  private timer: Timer | undefined;
+  private isClosed = false;
+  /** A broker without a key has found a backup in the store since the last sweep. */
+  private hasSeenBackup = false;
+  /** `undefined` before the first look. A broker without a key looks again only while there are notes. */
+  private hasNotes: boolean | undefined;
+  private writtenNotes = 0;
+  private lastPoint: string | undefined;
+  private skips = 0;
+  /** The newest manifests of the cluster's backup, and the monotonic time since which they are the newest. */
+  private newest = { names: '', sinceMs: 0 };
+
+  constructor(options: SegmentKeeperOptions) {
+    const { runtime, config, store } = options;
+    this.options = options;
+    this.hasKey = hasBackupKey(config);
+    this.periodMs = periodOf(keepSettingsOf(config), config.int('backup.interval.ms'));
+    this.pause = new Turns(runtime, TURN_MS).pause;
+    this.store = Object.assign(Object.create(store) as SegmentStore, {
+      remove: segment => this.delete({ partition: segment.partition, segment }),
+      removePartition: partition => this.delete({ partition }),
+    } satisfies Partial<SegmentStore>);
+  }
+
+  start(): void {
+    this.runAfter(Math.min(FIRST_SWEEP_MS, this.periodMs));
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.timer?.cancel();
+  }
+
+  /** Removes the deleted segments that no point needs. */
+  async sweep(): Promise<void> {
+    const { store, keyPrefix, root } = this.options;
+    const folder = this.ownFolder();
+    if (folder === undefined || !this.mayWrite() || (!this.hasKey && this.hasNotes === false)) return;
+    this.hasSeenBackup = false;
+    const { writtenNotes } = this;
+    const notes = await listNotes(store.objects, keyPrefix);
+    this.hasNotes = notes.length > 0 || this.writtenNotes > writtenNotes;
+    if (notes.length === 0 || (await this.isTurnOfAnother(folder))) return;
+    const own = await BackupHistory.read(folder, this.pause);
+    const isWritten = this.isWritten(own);
+    const youngFrom = isWritten ? firstYoungPoint(own) : Infinity;
+    let free = notes.filter(note => note.backup === folder.name && note.afterPoint < youngFrom);
+    const foreign = notes.filter(note => note.backup !== folder.name);
+    if (free.length === 0 && foreign.length === 0) return;
+
+    const others = [...(await listBackups(store.objects, root)).keys()].filter(name => name !== folder.name);
+    const replaced = new Set(own.lastContent?.replaced.map(({ name }) => name));
+    const inherited = foreign.filter(({ backup }) => replaced.has(backup) || !others.includes(backup));
+    await this.forEach(inherited, deleted => this.note(folder, deleted));
+    for (const name of [folder.name, ...others]) {
+      if (free.length === 0) return;
+      const history = name === folder.name ? own : await BackupHistory.read(folder.sibling(name), this.pause);
+      const points = history === own && isWritten ? own.startsOfRuns(own.points) : history.points;
+      for await (const needs of history.needs(points)) free = free.filter(note => !needs.needs(note));
+    }
+    const removed = await this.forEach(free, deleted => this.remove(deleted));
+    if (removed > 0)
+      this.options.logger.info('removed deleted segments that no restore point needs', {
+        deletions: removed,
+      });
+  }
+
+  private async delete(deleted: Deleted): Promise<void> {
+    const { store, root } = this.options;
+    if (!this.hasKey) this.hasSeenBackup ||= (await store.objects.list(root)).length > 0;
+    const isKept =
+      (this.hasKey || this.hasSeenBackup) &&
+      (deleted.segment === undefined || (await this.isWhole(deleted.segment)));
+    if (!isKept) return await this.remove(deleted);
+    const folder = this.ownFolder();
+    if (folder === undefined)
+      throw new StoreError(
+        'unavailable',
+        `Cannot delete segments without ${InternalTopic.REMOTE_LOG_METADATA}`,
+      );
+    await this.note(folder, deleted);
+  }
+
+  /** No restore can use an upload that has not finished, and a full store has no room for its note. */
+  private async isWhole(segment: RemoteSegment): Promise<boolean> {
+    try {
+      await this.options.store.open(segment);
+    } catch (error) {
+      if (!isDamage(error)) throw error;
+      return !(error instanceof StoreError && error.failure === 'not-found');
+    }
+    return true;
+  }
+
+  private async note(folder: BackupFolder, deleted: Deleted): Promise<void> {
+    const afterPoint = (await folder.listPoints()).points.at(-1)?.sequence ?? 0;
+    await writeNote(folder.store, this.options.keyPrefix, { backup: folder.name, afterPoint }, deleted);
+    this.writtenNotes++;
+    this.hasNotes = true;
+  }
+
+  private remove({ partition, segment }: Deleted): Promise<void> {
+    const { store } = this.options;
+    return segment === undefined ? store.removePartition(partition) : store.remove(segment);
+  }
+
+  /**
+   * Runs `act` for each note whose segments the cluster does not use, and removes the notes. A cluster that was restored
+   * to an earlier time uses segments that the original has deleted. Resolves with the number of calls.
+   */
+  private async forEach(
+    notes: readonly DeletionNote[],
+    act: (deleted: Deleted) => Promise<void>,
+  ): Promise<number> {
+    const { store, catalog, metadata } = this.options;
+    const errors: unknown[] = [];
+    let count = 0;
+    await mapLimited(notes, REMOVALS_AT_ONCE, async note => {
+      let deleted: Deleted;
+      try {
+        deleted = await readNote(store.objects, note);
+      } catch (error) {
+        if (!isDamage(error)) throw error;
+        // Another broker has removed a note that is missing.
+        if (!(error instanceof StoreError && error.failure === 'not-found')) errors.push(error);
+        return;
+      }
+      const { partition, segment } = deleted;
+      let isUsed = metadata().topics.topicById(partition.topicId) !== undefined;
+      if (isUsed && segment !== undefined) {
+        await catalog.catchUp(partition);
+        const listed = catalog.of(partition)?.segments;
+        const state = listed?.find(({ id }) => id === segment.id)?.state;
+        if (listed === undefined || state === SegmentState.DELETE_STARTED) return;
+        isUsed = state !== undefined;
+      }
+      if (!this.mayWrite()) return;
+      if (!isUsed) {
+        await act(deleted);
+        count++;
+      }
+      await store.objects.remove([note.key]);
+    });
+    if (errors.length > 0) throw errors[0];
+    return count;
+  }
+
+  /** Whether more manifests may come. For a broker without a key, the backup has ended after a history without any. */
+  private isWritten({ survey, lastContent }: BackupHistory): boolean {
+    const { runtime, config } = this.options;
+    const nowMs = runtime.clock.monotonicMs();
+    const names = survey.manifests.map(({ object }) => object.name).join();
+    if (names !== this.newest.names) this.newest = { names, sinceMs: nowMs };
+    const historyMs = Math.max(keepSettingsOf(config).historyMs, lastContent?.historyMs ?? 0);
+    if (this.hasKey) return true;
+    return survey.objects.length > 0 && (names === '' || nowMs - this.newest.sinceMs < historyMs);
+  }
+
+  private async isTurnOfAnother(folder: BackupFolder): Promise<boolean> {
+    const last = (await folder.listPoints()).points.at(-1);
+    const isNew = this.lastPoint !== undefined && last !== undefined && last.key !== this.lastPoint;
+    this.lastPoint = last?.key;
+    this.skips =
+      isNew && last.brokerId !== this.options.brokerId && this.skips < SKIPS_MAX ? this.skips + 1 : 0;
+    return this.skips > 0;
+  }
+
+  private ownFolder(): BackupFolder | undefined {
+    const { metadata, store, root, clusterId } = this.options;
+    const catalog = metadata().topics.topic(InternalTopic.REMOTE_LOG_METADATA);
+    return catalog && new BackupFolder(store.objects, root, backupName(clusterId, catalog.id));
+  }
+
+  private mayWrite(): boolean {
+    return !this.isClosed && !this.options.isReadOnly();
+  }
+
+  private runAfter(delayMs: number): void {
+    if (!this.isClosed) this.timer = this.options.runtime.timers.after(delayMs, () => void this.run());
+  }
+
+  private async run(): Promise<void> {
+    let delayMs = this.periodMs;
+    try {
+      await this.sweep();
+      this.problem = undefined;
+    } catch (error) {
+      delayMs = this.options.config.int('backup.interval.ms');
+      const problem = `deleted segments cannot be removed from the store: ${(error as Error).message}`;
+      if (this.hasNotes && this.problem === undefined && !this.isClosed) this.options.logger.warn(problem);
+      this.problem = this.hasNotes ? problem : undefined;
+    }
+    this.runAfter(delayMs);
+  }
+}
+
+/**
+ * The states of the history may need any segment that was deleted after the point with this number. A broker's round
+ * begins when its last manifest is out, so after a long round that can be well before the start of the history.
+ */
+function firstYoungPoint(history: BackupHistory): number {
+  const { points, survey } = history;
+  const start = points[startOfRun(points, points.length - 1)];
+  if (start === undefined) return 0;
+  const { manifests } = history.soundContentOf(start);
+  const begun = survey.manifests.map(({ object }) => {
+    const before = manifests.find(({ brokerId }) => brokerId === object.brokerId);
+    return before?.name === object.name ? start.sequence : (before?.sinceSequence ?? 0);
+  });
+  return Math.min(start.sequence, ...begun) - 1;
+}

@@ -1,0 +1,108 @@
+import { beforeEach, expect, test } from 'vitest';
+import { listBackups } from '../../../src/backup/backup-folder.ts';
+import { REPLACES_KEY } from '../../../src/backup/replaced-backups.ts';
+import { listRestorePoints, pinState } from '../../../src/backup/restore-points.ts';
+import { metadataRecord } from '../../../src/metadata/metadata-record.ts';
+import { listNotes } from '../../../src/tiered/layout/deletion-notes.ts';
+import { DAY, HOUR, MINUTE, ORDERS_RECORDS, ROOT, SweptCluster, World } from './points-fixture.ts';
+
+const STEP = 10 * MINUTE;
+const OTHER_CATALOG = 'AAAAAAAAAAAAAAAAAAAAAg';
+let world: World;
+let first: SweptCluster;
+
+beforeEach(() => {
+  world = new World();
+  first = new SweptCluster(world);
+});
+
+function restoredFrom({ folder }: SweptCluster, clusterId: string, lines = ''): SweptCluster {
+  const setting = { resourceType: 4, resourceName: '', name: REPLACES_KEY, value: folder.name };
+  const records = [...ORDERS_RECORDS, metadataRecord('ConfigRecord', setting)];
+  return new SweptCluster(world, { clusterId, lines, records });
+}
+
+const backups = async (): Promise<string[]> =>
+  [...(await listBackups(world.store, ROOT)).keys()].map(name => name.split('.')[0]!);
+
+test('the backup from which a cluster was restored goes a history after the new one is complete', async () => {
+  await first.run(HOUR, STEP);
+  const second = restoredFrom(first, 'second');
+  await second.run(DAY, 4 * HOUR, () => second.publish(1, [], {}, { entries: [] }));
+  expect(first.names('manifests/')).toHaveLength(6);
+  await second.run(HOUR, STEP);
+  expect(await backups()).toEqual(['first', 'second']);
+  second.restart();
+  await second.run(30 * MINUTE, STEP);
+  expect(first.names()).toEqual([]);
+});
+
+test('a replaced backup without points, as of an earlier release, goes too', async () => {
+  await first.publish(1);
+  const second = restoredFrom(first, 'second');
+  await second.run(HOUR, STEP);
+  expect(await backups()).toEqual(['first', 'second']);
+  await second.run(HOUR, STEP);
+  expect(first.names()).toEqual([]);
+});
+
+test('the last state of a replaced backup stays like a daily point, with its segments', async () => {
+  await first.run(HOUR, STEP);
+  const segment = await first.tier(0);
+  await first.publish(1);
+  const lastMs = world.nowMs;
+  const second = restoredFrom(first, 'second', 'backup.keep.daily=2');
+  second.catalog.addFinished(segment);
+  await second.expire(segment);
+  await second.run(DAY, 4 * HOUR);
+  const { points } = await listRestorePoints(first.folder, async () => new Set([segment.id]));
+  expect([points[0], world.has(segment)]).toMatchObject([{ timeMs: lastMs, problem: undefined }, true]);
+  expect(first.names('manifests/')).toHaveLength(2);
+  await second.run(2 * DAY, 4 * HOUR);
+  expect([first.names(), world.has(segment)]).toEqual([[], false]);
+});
+
+test('a replaced backup stays while it is written, or has a pin', async () => {
+  const second = restoredFrom(first, 'second');
+  await second.run(4 * HOUR, STEP, () => Promise.all([first.publish(1), second.publish(1)]));
+  expect(first.names('manifests/')).toHaveLength(24);
+  await pinState(first.folder, 'mine', '');
+  await second.run(DAY, 4 * HOUR);
+  expect(first.names('manifests/')).toHaveLength(1);
+});
+
+test('the ancestors of a replaced backup go, and its siblings stay', async () => {
+  await first.publish(1);
+  const [second, sibling] = [restoredFrom(first, 'second'), restoredFrom(first, 'sibling')];
+  await sibling.publish(1);
+  await second.run(STEP, STEP);
+  await restoredFrom(second, 'third').run(3 * HOUR, STEP);
+  expect(await backups()).toEqual(['sibling', 'third']);
+});
+
+test('the segments that the original had deleted go, unless the restored cluster uses them', async () => {
+  const [used, unused] = [await first.tier(0), await first.tier(1)];
+  await first.run(STEP, STEP);
+  for (const segment of [used, unused]) await first.expire(segment);
+  const second = restoredFrom(first, 'second');
+  second.catalog.addFinished(used);
+  await second.run(3 * HOUR, STEP);
+  expect([world.has(used), world.has(unused), await listNotes(world.store, '')]).toEqual([true, false, []]);
+});
+
+test('a cluster whose catalog has a new id removes its earlier backup', async () => {
+  await first.run(STEP, STEP);
+  const same = new SweptCluster(world, { catalogId: OTHER_CATALOG });
+  same.metadataOffset = 100;
+  await same.run(2 * HOUR, STEP);
+  expect(first.names()).toEqual([]);
+});
+
+test('a cluster that is formatted again with its id has another backup, and leaves the first alone', async () => {
+  await first.run(STEP, STEP);
+  const before = first.names();
+  const again = new SweptCluster(world, { catalogId: OTHER_CATALOG, records: [] });
+  again.metadataOffset = 100;
+  await again.run(DAY, HOUR);
+  expect([first.names(), await backups()]).toEqual([before, ['first', 'first']]);
+});
