@@ -87,9 +87,15 @@ export const STORE_KEYS: readonly KeyDefinition[] = [
     "A PEM file with the authorities of the store's certificate. Default: AWS_CA_BUNDLE, or else the public ones. Only Odradek has this key.",
     { check: nonEmpty },
   ),
-  string('storage.s3.storage.class', 'STANDARD', 'LOW', 'The storage class of new objects.', {
-    check: oneOf(...STORAGE_CLASSES),
-  }),
+  string(
+    'storage.s3.storage.class',
+    'STANDARD',
+    'LOW',
+    "The storage class of new segments. The backup's objects do not get it.",
+    {
+      check: oneOf(...STORAGE_CLASSES),
+    },
+  ),
   int(
     'storage.s3.multipart.upload.part.size',
     8 * MIB,
@@ -101,7 +107,7 @@ export const STORE_KEYS: readonly KeyDefinition[] = [
     'storage.s3.api.call.attempt.timeout',
     null,
     'LOW',
-    'The time limit in ms of one attempt of a request. Default: 10 s, and 5 s more for each MB.',
+    'The time limit in ms of one attempt of a request. Default: none; an attempt ends when it makes no progress for 10 s, or longer in an upload.',
     { check: atLeast(1) },
   ),
   long(
@@ -131,7 +137,7 @@ export const STORE_KEYS: readonly KeyDefinition[] = [
     'storage.aws.credentials.provider.class',
     null,
     'MEDIUM',
-    'The source of credentials, with or without its Java package: EnvironmentVariableCredentialsProvider (the default), WebIdentityTokenFileCredentialsProvider, ContainerCredentialsProvider or InstanceProfileCredentialsProvider.',
+    "The source of credentials, with or without its Java package: EnvironmentVariableCredentialsProvider (the default with remote.log.storage.url), DefaultCredentialsProvider (Amazon's chain, the default with Aiven's class), WebIdentityTokenFileCredentialsProvider, ProfileCredentialsProvider, ContainerCredentialsProvider or InstanceProfileCredentialsProvider.",
   ),
   string(
     'storage.aws.credentials.endpoint.url',
