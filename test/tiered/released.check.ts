@@ -151,16 +151,28 @@ describe.each(RELEASES.slice(GATE_RELEASES.length))('release $commit', { timeout
 
     for (const path of [dataDirectory, store]) rmSync(path, { recursive: true });
     renameSync(saved, store);
-    const restore = await site.run(`odradek cluster restore ${configFile} --json`);
-    expect(JSON.parse(restore.stdout)).toMatchObject({
-      notCovered: [],
-      gaps: [],
-      missingStarts: [],
-      damaged: [],
-    });
-    await current.start();
-    client = site.connect(bootstrap);
-    await expectWhole(client);
-    expect(await readCommitted(client, 'doomed')).toHaveLength(2);
+    const restoreWhole = async (options: string): Promise<string> => {
+      const { stdout, stderr } = await site.run(`odradek cluster restore ${configFile} --json ${options}`);
+      expect(stdout, stderr).not.toBe('');
+      const report = JSON.parse(stdout);
+      expect(report).toMatchObject({ lost: [], damaged: [], doubtfulTransactions: [] });
+      expect(report.remoteSegments).toBeGreaterThan(0);
+      await current.start();
+      client = site.connect(bootstrap);
+      await expectWhole(client);
+      expect(await readCommitted(client, 'doomed')).toHaveLength(2);
+      return report.backup;
+    };
+    const backup = await restoreWhole('--take-over --force');
+
+    // The release's backup does not name its remote segments. It must not get those of the cluster that has taken over.
+    const segmentCount = () => doomedObjects().filter(path => path.endsWith('.rsm-manifest')).length;
+    const before = segmentCount();
+    for (const key of ['later 1', 'later 2', 'later 3']) await send(client, 'doomed', key);
+    await expect.poll(segmentCount).toBeGreaterThanOrEqual(before + 3);
+    await site.stop();
+    await current.stop();
+    rmSync(dataDirectory, { recursive: true });
+    await restoreWhole(`--from=${backup}`);
   });
 });
