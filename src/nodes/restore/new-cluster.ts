@@ -27,7 +27,10 @@ import type { RestoreSource } from './restore-source.ts';
 const RECORDS_PER_BATCH = 1_000;
 const SNAPSHOT_EPOCH = 1;
 /** These name brokers of the original cluster. */
-const THROTTLE_KEYS = ['leader.replication.throttled.replicas', 'follower.replication.throttled.replicas'];
+export const THROTTLE_KEYS = [
+  'leader.replication.throttled.replicas',
+  'follower.replication.throttled.replicas',
+];
 
 export interface Replica {
   readonly nodeId: number;

@@ -18,6 +18,19 @@ export interface OffsetCorrections {
   records(): SerializedRecord[];
 }
 
+/** A committed offset of a consumer group in one topic. */
+export interface GroupPosition {
+  readonly group: string;
+  readonly partition: number;
+  readonly offset: Offset;
+  readonly metadata: string;
+}
+
+export interface GroupCorrections extends OffsetCorrections {
+  /** The offsets after the corrections. They may lie beyond the log ends. */
+  positionsIn(topic: string): GroupPosition[];
+}
+
 export interface RestoredEnds {
   readonly image: MetadataImage;
   /** The time of the oldest backup of a partition that is not stale. */
@@ -41,7 +54,7 @@ interface Commit extends OffsetCommitRecord {
  * Lowers committed offsets to the log ends. It also takes back plain commits from after `oldestMs`: the results of that
  * work may be in a partition whose backup is older, so the group has to do it again.
  */
-function groupCorrections({ image, oldestMs, endOf }: RestoredEnds): OffsetCorrections {
+export function groupCorrections({ image, oldestMs, endOf }: RestoredEnds): GroupCorrections {
   const serde = groupRecordSerde(() => image.features.metadataVersion);
   const offsets = new Map<string, { readonly last: Commit; readonly wanted: Commit }>();
   const pending = new Map<ProducerId, Commit[]>();
@@ -77,6 +90,12 @@ function groupCorrections({ image, oldestMs, endOf }: RestoredEnds): OffsetCorre
           return [serde.serialize({ ...wanted, value: { ...value, offset: end, leaderEpoch: -1 } })];
         return wanted === last ? [] : [serde.serialize(wanted)];
       }),
+    positionsIn: topic =>
+      [...offsets.values()].flatMap(({ wanted: { key, value } }) =>
+        key.topic === topic
+          ? [{ group: key.group, partition: key.partition, offset: value!.offset, metadata: value!.metadata }]
+          : [],
+      ),
   };
 }
 

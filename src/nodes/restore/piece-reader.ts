@@ -11,8 +11,8 @@ const CACHED_OBJECTS = 40;
 
 /** Downloads pieces and verifies them. A shared object is downloaded whole, since its other pieces are needed next. */
 export class PieceReader {
+  readonly skipsDamaged: boolean;
   private readonly source: RestoreSource;
-  private readonly skipsDamaged: boolean;
   /** The least recently used comes first. */
   private readonly cache = new Map<string, Promise<Buffer>>();
 

@@ -30,8 +30,8 @@ import { cutSoundly, type SoundCut } from './sound-cut.ts';
 const PARTITIONS_AT_ONCE = 8;
 
 export interface RestoreProgress {
-  readonly step: 'segments' | 'transactions' | 'records';
-  /** Partitions; in the step `records`, bytes. */
+  readonly step: 'segments' | 'transactions' | 'records' | 'history' | 'offsets';
+  /** Partitions; in the step `records`, bytes. The restore of one topic counts backups, and then offsets. */
   readonly done: number;
   readonly total: number;
 }

@@ -16,6 +16,8 @@ export function restoreProgress(context: ToolContext): (progress: RestoreProgres
     if (clock.monotonicMs() < nextMs) return;
     nextMs = clock.monotonicMs() + PERIOD_MS;
     if (step === 'records') context.complain(`Restored ${bytesText(done)} of ${bytesText(total)}`);
+    else if (step === 'history') context.complain(`Looked for the topic in ${done} of ${total} backups`);
+    else if (step === 'offsets') context.complain(`Restored ${done} of at most ${total} records`);
     else context.complain(`Read the ${step} of ${done} of ${total} partitions`);
   };
 }

@@ -15,7 +15,7 @@ import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-clust
 import { type Command, command } from '../../frame/command.ts';
 import { heading, printJson, printTable } from '../../frame/output.ts';
 import { ToolError } from '../../frame/tool-context.ts';
-import { keyValues } from '../../frame/key-values.ts';
+import { keyValues, OVERRIDE_OPTION } from '../../frame/key-values.ts';
 import { checkLimits, MOVE_OPTIONS } from '../cluster/move-limits.ts';
 import { printTier } from './print-tier.ts';
 
@@ -232,4 +232,37 @@ const remove = command({
   },
 });
 
-export const TOPIC_COMMANDS: readonly Command[] = [list, describe, create, alter, remove];
+const restore = command({
+  usage: 'restore <topic> <file>',
+  summary: 'bring a topic back from the backup into the running cluster',
+  positionals: {
+    topic: { type: 'string', demandOption: true, describe: 'Its name in the backup' },
+    file: {
+      type: 'string',
+      demandOption: true,
+      describe: "A broker's configuration, for the store and the key",
+    },
+  },
+  options: {
+    ...READ_OPTIONS,
+    as: { type: 'string', describe: 'The name of the new topic. Default: its own' },
+    until: {
+      type: 'string',
+      describe: 'Its state at this time: 2026-01-31T08:00:30Z. Default: its last state',
+    },
+    from: { type: 'string', describe: "The name of the backup. Default: the cluster's own" },
+    replicas: { alias: 'r', type: 'number', describe: 'Default: as many as it had' },
+    'skip-damaged': {
+      type: 'boolean',
+      default: false,
+      describe: 'Go on without the records that the store lacks',
+    },
+    override: OVERRIDE_OPTION,
+  },
+  async run(context, args) {
+    checkCount('--replicas', args.replicas);
+    return await (await import('./restore-topic.ts')).restoreOneTopic(context, args);
+  },
+});
+
+export const TOPIC_COMMANDS: readonly Command[] = [list, describe, create, alter, remove, restore];

@@ -1,0 +1,136 @@
+import { listBackups } from '../../../backup/backup-folder.ts';
+import { listTopics } from '../../../client/admin/topics.ts';
+import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
+import { describeCluster } from '../../../client/cluster/cluster-nodes.ts';
+import { InternalTopic, isInternalTopic } from '../../../metadata/topic-name.ts';
+import { readNodes } from '../../../nodes/configuration-files.ts';
+import { backupNameOf } from '../../../nodes/restore/live-backup.ts';
+import { hasLosses } from '../../../nodes/restore/restore-report.ts';
+import { type BackupStore, withBackupStore } from '../../../nodes/restore/restore-source.ts';
+import { type RestoredTopic, restoreTopic } from '../../../nodes/restore/topic/restore-topic.ts';
+import { readSourceWith } from '../../../nodes/restore/topic/topic-history.ts';
+import { planTopic, topicReportOf } from '../../../nodes/restore/topic/topic-plan.ts';
+import { printJson, printTable } from '../../frame/output.ts';
+import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
+import { type AdminArguments, withCluster } from '../../frame/with-cluster.ts';
+import { printReport, restoreProgress } from '../cluster/restore-output.ts';
+import { untilMsOf } from '../cluster/until-option.ts';
+
+export interface TopicRestoreArguments extends AdminArguments {
+  readonly topic: string;
+  readonly file: string;
+  readonly override: readonly string[];
+  readonly as: string | undefined;
+  readonly from: string | undefined;
+  readonly until: string | undefined;
+  readonly replicas: number | undefined;
+  readonly skipDamaged: boolean;
+  readonly json: boolean;
+}
+
+/** `odradek topic restore`. Resolves to the exit code. */
+export async function restoreOneTopic(context: ToolContext, args: TopicRestoreArguments): Promise<number> {
+  const internal = [args.topic, args.as ?? ''].find(
+    name => isInternalTopic(name) || name === InternalTopic.REMOTE_LOG_METADATA,
+  );
+  if (internal !== undefined)
+    throw new ToolError(`${internal} belongs to the brokers: only 'odradek cluster restore' brings it back`);
+  const untilMs = untilMsOf(args.until);
+  return await withBackupStore(context.runtime, readNodes(context, [args.file], args.override), store =>
+    withCluster(context, args, client => run(context, client, store, args, untilMs)),
+  );
+}
+
+async function run(
+  context: ToolContext,
+  client: ClusterClient,
+  store: BackupStore,
+  args: TopicRestoreArguments,
+  untilMs: number | undefined,
+): Promise<number> {
+  const { topic, skipDamaged: skipsDamaged } = args;
+  const name = args.as ?? topic;
+  if ((await listTopics(client)).some(each => each.name === name)) {
+    throw new ToolError(
+      `the cluster has a topic ${name}, and a restore writes only into a new one. Give another name with --as. If a ` +
+        `client has created ${name} again, or a restore of it was interrupted, stop its clients and delete it`,
+    );
+  }
+  const own = await backupNameOf(client);
+  const from =
+    args.from ?? ((await listBackups(store.segments.objects, store.root)).has(own) ? own : undefined);
+  const onProgress = restoreProgress(context);
+  const source = await readSourceWith(store, { from, untilMs, skipsDamaged }, topic, (done, total) =>
+    onProgress({ step: 'history', done, total }),
+  );
+  const plan = await planTopic(context.runtime.disk, source, topic, { skipsDamaged, onProgress });
+  const { clusterId } = await describeCluster(client);
+  const planned = topicReportOf(plan, clusterId);
+  if (!skipsDamaged && (hasLosses({ ...planned, damaged: [] }) || planned.lost.length > 0)) {
+    if (args.json) printJson(context, planned);
+    else printReport(context, planned);
+    throw new ToolError(
+      `the backup lacks a part of ${topic}, so nothing was restored. Try an earlier time with --until, or restore the rest: --skip-damaged`,
+    );
+  }
+  const restored = await restoreTopic(client, plan, {
+    name,
+    replicationFactor: args.replicas ?? plan.plans[0]!.replicationFactor,
+    onProgress: (done, total) => onProgress({ step: 'offsets', done, total }),
+  });
+  const report = topicReportOf(plan, clusterId);
+  if (args.json) {
+    const { partitions: written, positions, forRetention } = restored;
+    printJson(context, {
+      ...report,
+      topic: name,
+      written,
+      positions,
+      forRetention: Object.fromEntries(forRetention),
+    });
+  } else {
+    printReport(context, report);
+    printRestored(context, name, restored);
+  }
+  return restored.positions.some(({ problem }) => problem !== undefined) ? 1 : 0;
+}
+
+function printRestored(
+  context: ToolContext,
+  name: string,
+  { partitions, positions, forRetention }: RestoredTopic,
+): void {
+  printTable(
+    context,
+    ['partition', 'records', 'offsets'],
+    partitions.map(each => [each.partition, each.records, each.keepsOffsets ? 'as before' : 'new, from 0']),
+  );
+  if (positions.length > 0) {
+    printTable(
+      context,
+      ['group', 'partition', 'old offset', 'new offset', 'committed'],
+      positions.map(({ group, partition, oldOffset, offset, isCommitted, problem }) => [
+        group,
+        partition,
+        String(oldOffset),
+        offset,
+        isCommitted ? 'yes' : problem === undefined ? 'no' : `no: ${problem}`,
+      ]),
+    );
+  }
+  context.print(`Restored ${name}.`);
+  if (positions.some(({ problem }) => problem !== undefined)) {
+    context.print(
+      'Some offsets are not committed. Stop the members of those groups, and run for each such line:',
+    );
+    context.print(`  odradek group reset GROUP --topic ${name}:PARTITION --to NEW_OFFSET --execute`);
+  }
+  if (forRetention.size === 0) return;
+  const options = [...forRetention].map(([key, value]) =>
+    value === null ? `--delete-config ${key}` : `-c ${key}=${value.trim()}`,
+  );
+  context.print(
+    'Retention is off, because it might delete old records at once. This gives the topic its retention back:',
+  );
+  context.print(`  odradek topic alter ${name} ${options.join(' ')}`);
+}
