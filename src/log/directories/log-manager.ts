@@ -1,3 +1,4 @@
+import { SpareRoom } from '../disk/spare-room.ts';
 import type { BrokerEpoch } from '../../base/int64.ts';
 import { LimitedLogger, type Logger } from '../../base/logger.ts';
 import type { Uuid } from '../../base/uuid.ts';
@@ -161,6 +162,8 @@ export class LogManager {
       options.minFreeBytes ?? (() => 0),
       options.onLogDirFailure,
     );
+    for (const { space, path } of options.hasTier === true ? this.directories.all : [])
+      space.keepRoomForTier(new SpareRoom(runtime, path));
     const limited = new LimitedLogger(logger, () => runtime.clock.monotonicMs(), SLOW_LOG_PERIOD_MS);
     for (const logDir of options.logDirs) {
       disk.laneOf(logDir).onSlowForLong = () => {

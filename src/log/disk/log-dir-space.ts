@@ -1,6 +1,7 @@
 import type { Logger } from '../../base/logger.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import type { Disk } from '../../runtime/runtime.ts';
+import type { SpareRoom } from './spare-room.ts';
 
 /**
  * The minimum free space above the reserve before records are accepted again. The margin is a tenth of the reserve if
@@ -9,6 +10,8 @@ import type { Disk } from '../../runtime/runtime.ts';
 const MARGIN_MIN_BYTES = 1024 * 1024;
 /** With fewer free bytes than this, even the small files of a log may not fit. */
 const FULL_BYTES = 64 * 1024;
+/** The least reserve of a broker with a tier, which cannot free a disk without writing to it. */
+const TIER_RESERVE_BYTES = 16 * 1024 * 1024;
 
 /**
  * The state of a log directory's file system:
@@ -21,7 +24,7 @@ const FULL_BYTES = 64 * 1024;
  * | full  | a write failed with ENOSPC, or     | all                                                               |
  * |       | less than 64 KiB are free          |                                                                   |
  *
- * `full` becomes `low` as soon as 1 MiB is free.
+ * `full` becomes `low` as soon as 1 MiB is free. The tier's catalog is written in `low` too.
  */
 export type SpaceState = 'ample' | 'low' | 'full';
 
@@ -41,6 +44,9 @@ export class LogDirSpace {
   /** The free space at the last check. 0 before the first one, so that the first write triggers a check. */
   private usableBytes = 0;
   private writtenSince = 0;
+  private spare: SpareRoom | undefined;
+  /** Whether the disk has been full since it was ample, so that the spare room is in use. */
+  private isSpareSpent = false;
 
   /**
    * `reserve` returns the current reserve in bytes, at each {@link check}. With 0, writes are refused only when the
@@ -52,6 +58,11 @@ export class LogDirSpace {
     this.path = path;
     this.reserve = reserve;
     this.reserveBytes = reserve();
+  }
+
+  /** Keeps the room that a tier needs to free this disk. Call it before the first {@link check}. */
+  keepRoomForTier(spare: SpareRoom): void {
+    this.spare = spare;
   }
 
   get state(): SpaceState {
@@ -97,20 +108,31 @@ export class LogDirSpace {
    * the errors of {@link Disk.spaceSync}.
    */
   check(): void {
-    this.reserveBytes = this.reserve();
+    const { spare } = this;
+    this.reserveBytes = Math.max(this.reserve(), spare === undefined ? 0 : TIER_RESERVE_BYTES);
     // Ask also without a reserve: a disk that becomes slow is answered from its last query.
     this.usableBytes = this.disk.spaceSync(this.path).usableBytes;
     this.writtenSince = 0;
     const resumeBytes = this.reserveBytes + Math.max(this.reserveBytes / 10, MARGIN_MIN_BYTES);
     if (this.reserveBytes > 0 && this.usableBytes < FULL_BYTES) this.enter('full');
     else if (this.current === 'ample' && this.usableBytes < this.reserveBytes) this.enter('low');
-    else if (this.current !== 'ample' && this.usableBytes >= resumeBytes) this.enter('ample');
+    else if (this.current !== 'ample' && this.usableBytes + (spare?.heldBytes ?? 0) >= resumeBytes)
+      this.enter('ample');
     else if (this.current === 'full' && this.usableBytes >= MARGIN_MIN_BYTES) this.enter('low');
+    this.updateSpare();
   }
 
   /** Call it when a write failed because the disk is full (ENOSPC, EDQUOT). */
   onNoRoom(): void {
     this.enter('full');
+    this.updateSpare();
+  }
+
+  /** The spare room goes a little before the disk is full, because a metadata log without room stops its node. */
+  private updateSpare(): void {
+    const isTight = this.current === 'full' || this.usableBytes < MARGIN_MIN_BYTES;
+    this.isSpareSpent = this.current !== 'ample' && (this.isSpareSpent || isTight);
+    this.spare?.keep(this.current === 'low' && !this.isSpareSpent);
   }
 
   private enter(state: SpaceState): void {

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { MemoryLogger } from '../../../../src/base/logger.ts';
 import { LogDirSpace } from '../../../../src/log/disk/log-dir-space.ts';
+import { SPARE_ROOM_FILE, SpareRoom } from '../../../../src/log/disk/spare-room.ts';
 import type { Disk } from '../../../../src/runtime/runtime.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
 import { openLog } from '../log-fixture.ts';
@@ -33,6 +34,29 @@ function spaceOf(reserveBytes: number, usableBytes: number) {
     lines: () => logger.entries.map(({ level, message }) => `${level}: ${message}`),
   };
 }
+
+it('a broker with a tier has a reserve also if none is set, and room to write when others have used it up', async () => {
+  const runtime = new ManualRuntime();
+  const { disk } = runtime;
+  disk.makeDirectorySync('/data');
+  disk.capacityBytes = 18 * MIB;
+  const space = new LogDirSpace(disk, new MemoryLogger(), '/data', () => 0);
+  space.keepRoomForTier(new SpareRoom(runtime, '/data'));
+  const afterChange = async (bytes: number): Promise<[string, boolean]> => {
+    disk.capacityBytes += bytes;
+    for (let i = 0; i < 2; i++) {
+      space.check();
+      await runtime.settle();
+    }
+    return [space.state, disk.statSync(`/data/${SPARE_ROOM_FILE}`) !== undefined];
+  };
+  expect(await afterChange(0)).toEqual(['ample', false]);
+  expect(await afterChange(-3 * MIB)).toEqual(['low', true]);
+  expect(await afterChange(3 * MIB)).toEqual(['ample', false]);
+  expect(await afterChange(-3 * MIB)).toEqual(['low', true]);
+  expect(await afterChange(-11 * MIB)).toEqual(['low', false]);
+  expect(() => space.checkNotFull()).not.toThrow();
+});
 
 describe('the space of a log directory', () => {
   it('runs low below the reserve, and is ample again a margin above it, with a line for each', () => {
