@@ -9,6 +9,14 @@ export interface LastCopied {
   readonly leaderEpoch: LeaderEpoch;
 }
 
+/** Records that a replica keeps on its disk because the store has lost their copies. */
+export interface KeptCopy {
+  readonly firstOffset: Offset;
+  readonly lastOffset: Offset;
+  /** The replica could catch up with its leader only by dropping them, and so stays behind. */
+  readonly isHeldBack: boolean;
+}
+
 export interface RemoteRead {
   /** At or above the log start offset, and below the local start offset. */
   readonly startOffset: Offset;
@@ -50,6 +58,7 @@ export interface RemoteLog {
    * the local retention again. A local segment may be deleted only if this and {@link isCopied} hold.
    */
   isConfirmed(from: Offset, to: Offset): boolean;
+  readonly keptCopy?: KeptCopy | undefined;
   /** False while the broker is over its quota or its memory for remote reads. A fetch then gets no remote records. */
   readonly mayRead: boolean;
   /**

@@ -13,6 +13,7 @@ import { distinct, type Explanation } from './explanation.ts';
 const BACKUP_AGE_MAX_MS = 120_000;
 /** One closed segment waits for its upload in any busy partition. */
 const USUAL_COPY_LAG_SEGMENTS = 1;
+const PARTITION_REASONS_MAX = 20;
 
 type TierPartition = DescribeTierResponse['partitions'][number];
 type SizeText = (bytes: number) => string;
@@ -45,6 +46,7 @@ export function explainTier(
   const reasons = [
     ...brokerReasons(reports, suggest),
     ...partitionReasons(partitions, tiers, suggest, sizeText),
+    ...keptCopyReasons(reports, suggest),
     ...unknownTopicReasons(tiers, sizeText),
   ];
   const answers = reasons.map(({ answer }) => answer);
@@ -124,7 +126,9 @@ function* partitionReasons(
     if (!byProblem.has(problem)) byProblem.set(problem, []);
     byProblem.get(problem)!.push(each);
   }
-  for (const [problem, own] of byProblem) yield { answer: `${namesOf(own)}: ${sentence(problem)}` };
+  yield* limited(
+    Array.from(byProblem, ([problem, own]) => ({ answer: `${namesOf(own)}: ${sentence(problem)}` })),
+  );
   const lagging = partitions
     .filter(({ copyLagSegments }) => copyLagSegments > USUAL_COPY_LAG_SEGMENTS)
     .sort((a, b) => Number(b.copyLagBytes) - Number(a.copyLagBytes));
@@ -139,6 +143,37 @@ function* partitionReasons(
     'remote.log.manager.copy.max.bytes.per.second, and for open transactions: ' +
     suggest('odradek why lso', [`${worst.topic}/${worst.partition}`]);
   yield isExplained ? { answer } : { answer, advice };
+}
+
+function keptCopyReasons(reports: readonly BrokerTierReport[], suggest: Suggest): Reason[] {
+  const copies = reports.flatMap(({ broker, state }) =>
+    (state?.keptCopies ?? []).map(each => ({ broker, ...each })),
+  );
+  const reasons = copies.map(({ broker, topic, partition, firstOffset, lastOffset, isHeldBack }) => {
+    const name = partitionKey(topic, partition);
+    const answer =
+      `Broker ${broker} keeps the offsets ${firstOffset} to ${lastOffset} of ${name} on its disk, because the store lacks ` +
+      `them.${isHeldBack ? ' It could catch up only by dropping them, and so stays out of sync.' : ''}`;
+    const elect = suggest('kafka-leader-election.sh', [], {
+      'election-type': 'preferred',
+      topic,
+      partition: String(partition),
+    });
+    const advice = isHeldBack
+      ? `Put the objects of ${name} back. Or stop broker ${broker}, move its folder ${name} to a safe place, and start it again.`
+      : `If the leader of ${name} does not copy them again, let broker ${broker} lead and copy: make it the first replica ` +
+        `with kafka-reassign-partitions.sh, and run ${elect}`;
+    return { answer, advice };
+  });
+  return limited(reasons);
+}
+
+/** A store that is wiped gives each partition a sentence of its own. */
+function limited(reasons: readonly Reason[]): Reason[] {
+  const more = reasons.length - PARTITION_REASONS_MAX;
+  const rest =
+    more > 0 ? [{ answer: `There are ${more} more such findings. Name a topic to see its own.` }] : [];
+  return [...reasons.slice(0, PARTITION_REASONS_MAX), ...rest];
 }
 
 function unknownTopicReasons(tiers: readonly DescribeTierResponse[], sizeText: SizeText): Reason[] {

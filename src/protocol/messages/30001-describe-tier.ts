@@ -48,6 +48,21 @@ export const DescribeTierResponse = message(
       ),
       '0+',
     ),
+    /** The records that the broker keeps as a follower, because the store has lost their copies. */
+    keptCopies: f(
+      array(
+        struct('KeptTierCopy', {
+          topic: f('string', '0+', { entityType: 'topicName' }),
+          partition: f('int32', '0+'),
+          firstOffset: f('int64', '0+'),
+          lastOffset: f('int64', '0+'),
+          /** The follower could catch up only by dropping these records, and so stays behind. */
+          isHeldBack: f('bool', '0+'),
+        }),
+      ),
+      '0+',
+      { tag: 20, tagged: '0+' },
+    ),
     /** The partitions that the broker leads and that are tiered or have remote segments. */
     partitions: f(
       array(

@@ -28,13 +28,16 @@ export const describeTier = defineHandler({
     const isAsked = (topic: string): boolean =>
       wanted === null ? rights.allowsQuietly('Describe Topic', topic) : topic === wanted;
     const partitions: TierPartition[] = [];
+    const keptCopies: DescribeTierResponse['keptCopies'][number][] = [];
     let seen = 0;
     for (const replica of [...replicaManager.partitions()]) {
       const { log, topicPartition } = replica;
-      if (log === undefined || !replica.isLeader || !isAsked(topicPartition.topic)) continue;
-      const status = tier.statusOf(log);
+      if (log === undefined || !isAsked(topicPartition.topic)) continue;
+      const status = replica.isLeader ? tier.statusOf(log) : undefined;
       if (status !== undefined)
         partitions.push({ ...topicPartition, ...status, problem: shown(status.problem) });
+      const kept = !replica.isLeader && log.isTiered ? log.remote?.keptCopy : undefined;
+      if (kept !== undefined) keptCopies.push({ ...topicPartition, ...kept });
       if (++seen % PARTITIONS_PER_TURN === 0)
         await new Promise<void>(resolve => runtime.timers.soon(resolve));
     }
@@ -49,6 +52,7 @@ export const describeTier = defineHandler({
         ? { backupAgeMs: Math.round(backup.ageMs), backupProblem: shown(backup.problem) }
         : {}),
       unknownTopics: tier.unknownTopics.filter(({ topic }) => isAsked(topic)),
+      keptCopies,
       partitions,
     };
   },

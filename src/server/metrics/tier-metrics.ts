@@ -109,6 +109,7 @@ function* writeTopics(page: MetricPage, tier: BrokerTier, replicaManager: Replic
   let failing = 0;
   let seen = 0;
   for (const { log, isLeader, topicPartition } of replicaManager.partitions()) {
+    if (!isLeader && log?.isTiered && log.remote?.keptCopy !== undefined) failing++;
     const status = log !== undefined && isLeader ? tier.statusOf(log) : undefined;
     if (status !== undefined) {
       const sums = byTopic.get(topicPartition.topic) ?? TOPIC_GAUGES.map(() => 0);

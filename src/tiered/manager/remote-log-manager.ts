@@ -1,4 +1,3 @@
-import { add64 } from '../../base/int64.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { deletesOnDisable, isTieredTopic } from '../../config/topic-config.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
@@ -22,7 +21,7 @@ import { SegmentCopier } from './segment-copier.ts';
 import { SegmentExpirer } from './segment-expirer.ts';
 import { type SwitchedReplica, SwitchFence } from './switch-fence.ts';
 import { roundMs, type TierContext } from './tier-context.ts';
-import type { KeptCopy, PartitionTierStatus, TierTotals, UnknownTopic } from './tier-status.ts';
+import type { PartitionTierStatus, TierTotals, UnknownTopic } from './tier-status.ts';
 import { UntieredStart } from './untiered-start.ts';
 import { WorkQueue } from './work-queue.ts';
 
@@ -166,16 +165,6 @@ export class RemoteLogManager {
       if (loss !== undefined) problem = problem === undefined ? loss : `${loss} ${problem}`;
     }
     return partitionStatus(log, stored?.segments ?? [], remote.soundLineage, problem);
-  }
-
-  /** The records that a replica keeps on its disk because the store has lost their copies. */
-  keptCopyOf(log: UnifiedLog): KeptCopy | undefined {
-    const remote = this.remotes.get(log);
-    if (remote === undefined || remote.evidence.lost.size === 0) return undefined;
-    const range = remote.lostRange(log.localLogStartOffset, log.logEndOffset);
-    return (
-      range && { firstOffset: range.from, lastOffset: add64(range.to, -1), isHeldBack: remote.isHeldBack }
-    );
   }
 
   /** Takes every delta from the broker's registration on, after the replicas have their new roles. */

@@ -1,5 +1,3 @@
-import type { Offset } from '../../base/int64.ts';
-
 /** The state of one replica's part of the tier. */
 export interface PartitionTierStatus {
   /** False until the broker has read the partition's remote segments. All numbers are 0 until then. */
@@ -15,14 +13,6 @@ export interface PartitionTierStatus {
   readonly deleteLagSegments: number;
   /** Why copying or deleting does not go on, as a sentence for the operator. Only the leader knows it. */
   readonly problem: string | undefined;
-}
-
-/** Records that a replica keeps on its disk because the store has lost their copies. */
-export interface KeptCopy {
-  readonly firstOffset: Offset;
-  readonly lastOffset: Offset;
-  /** The replica could catch up with its leader only by dropping them, and so stays behind. */
-  readonly isHeldBack: boolean;
 }
 
 /** The work of one broker since its start. */

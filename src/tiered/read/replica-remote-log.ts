@@ -3,7 +3,7 @@ import { CorruptCheckpointError } from '../../log/directories/checkpoint-file.ts
 import { type EpochEntry, parseEpochs } from '../../log/leader-epoch-file-cache.ts';
 import { type FetchDataInfo, LoadedSlice } from '../../log/read/fetch-data-info.ts';
 import type { TimestampAndOffset } from '../../log/read/log-offset-lookup.ts';
-import type { LastCopied, RemoteLog, RemoteRead, RemoteState } from '../../log/remote-log.ts';
+import type { KeptCopy, LastCopied, RemoteLog, RemoteRead, RemoteState } from '../../log/remote-log.ts';
 import { withoutRecords } from '../../log/tier/remote-reads.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
@@ -44,7 +44,7 @@ export class ReplicaRemoteLog implements RemoteLog {
   readonly partition: TopicIdPartition;
   readonly evidence: SegmentEvidence;
   /** Whether the latest attempt to start after the tier was refused, because the log has the last copy of records. */
-  isHeldBack = false;
+  private isHeldBack = false;
   private readonly log: UnifiedLog;
   private readonly catalog: SegmentCatalog;
   private readonly reader: RemoteReader;
@@ -120,6 +120,13 @@ export class ReplicaRemoteLog implements RemoteLog {
       range = { ...range, to: max64(range.to, end) };
     }
     return range;
+  }
+
+  get keptCopy(): KeptCopy | undefined {
+    const { log, evidence, isHeldBack } = this;
+    const kept =
+      evidence.lost.size === 0 ? undefined : this.lostRange(log.localLogStartOffset, log.logEndOffset);
+    return kept && { firstOffset: kept.from, lastOffset: add64(kept.to, -1), isHeldBack };
   }
 
   private withoutLost(segments: readonly RemoteSegment[], history: ReplicaHistory): Lineage {

@@ -27,6 +27,7 @@ const WELL: DescribeTierResponse = {
   backupAgeMs: 30_000,
   backupProblem: null,
   unknownTopics: [],
+  keptCopies: [],
   partitions: [PARTITION],
 };
 

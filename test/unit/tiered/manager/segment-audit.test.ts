@@ -64,7 +64,7 @@ describe('a segment that the store has lost', () => {
     cluster.configure({ localRetentionMs: 0 });
     await cluster.rounds(3);
     expect([localStart(cluster, 1), localStart(cluster, 2)]).toEqual([20, 0]);
-    const kept = () => cluster.managers.get(2)!.keptCopyOf(cluster.broker(2).log);
+    const kept = () => cluster.broker(2).log.remote!.keptCopy;
     expect(kept()).toEqual({ firstOffset: 0, lastOffset: 19, isHeldBack: false });
     await cluster.elect(2);
     await cluster.rounds(4);
@@ -86,7 +86,7 @@ describe('a segment that the store has lost', () => {
     await cluster.restart(2);
     await cluster.run(2_000);
     const { log } = cluster.broker(2);
-    expect(cluster.managers.get(2)!.keptCopyOf(log)).toEqual({
+    expect(cluster.broker(2).log.remote!.keptCopy).toEqual({
       firstOffset: 0,
       lastOffset: 9,
       isHeldBack: true,
