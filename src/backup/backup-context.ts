@@ -14,12 +14,16 @@ export interface BackupWriterOptions {
   readonly brokerId: number;
   readonly clusterId: string;
   readonly config: KafkaConfig;
+  /** With the changes that were made while the broker runs. */
+  currentConfig(): KafkaConfig;
   readonly key: BackupKey;
   readonly store: ObjectStore;
   /** The prefix of the keys of all backups. */
   readonly root: string;
   readonly holds: CleanerHolds;
   metadata(): MetadataImage;
+  /** Whether the controller has answered within the session. Otherwise the metadata may be old. */
+  hasSession(): boolean;
   partitions(): Iterable<Partition>;
   lineageOf(log: UnifiedLog): Lineage | undefined;
 }

@@ -32,6 +32,7 @@ const OBJECTS = 'objects/';
 export interface BackupObject {
   readonly key: string;
   readonly name: string;
+  readonly sizeInBytes: number;
   readonly brokerId: number;
   /** Grows with each attempt of that broker to make a backup. */
   readonly round: number;
@@ -210,11 +211,11 @@ export class BackupFolder {
 
   private async list(part: string): Promise<BackupObject[]> {
     const prefix = this.prefix + part;
-    return (await this.store.list(prefix)).flatMap(({ key }) => {
+    return (await this.store.list(prefix)).flatMap(({ key, sizeInBytes }) => {
       const name = key.slice(prefix.length);
       if (!isObjectName(name)) return [];
       const [brokerId, round, last] = name.split('-').map(Number) as [number, number, number];
-      return [{ key, name, brokerId, round, capturedMs: part === MANIFESTS ? last : undefined }];
+      return [{ key, name, sizeInBytes, brokerId, round, capturedMs: part === MANIFESTS ? last : undefined }];
     });
   }
 }

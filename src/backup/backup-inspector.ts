@@ -4,22 +4,33 @@ import type { Timer } from '../runtime/runtime.ts';
 import type { BackupContext } from './backup-context.ts';
 import type { BackupSurvey } from './backup-folder.ts';
 import type { BackupRounds } from './backup-rounds.ts';
+import { Leftovers } from './leftovers.ts';
+import { OtherKeys } from './other-keys.ts';
 import { RECENT_MS } from './copy-plan.ts';
 
-const PERIOD_MAX_MS = 300_000;
+const USUAL_PERIOD_MS = 120_000;
+/** A large backup is inspected less often: S3 lists 1,000 objects with one request, so a broker sends one in 2 s. */
+const PERIOD_PER_OBJECT_MS = 2;
+/** The alarms of the time before a restart are back after this time. */
+const FIRST_MS = 5_000;
 const INSPECTIONS_PER_HISTORY = 12;
 
-/** Looks for objects that the store has lost, and for trouble of other brokers. No round waits for it. */
+/** Looks for lost objects, leftovers of failed rounds, and trouble of other brokers. No round waits for it. */
 export class BackupInspector {
   private readonly context: BackupContext;
   private readonly rounds: BackupRounds;
   private readonly intervalMs: number;
   private readonly periodMs: number;
   private readonly startedMs: number;
+  private readonly leftovers: Leftovers;
+  private readonly otherKeys: OtherKeys;
+  private objectCount = 0;
   private timer: Timer | undefined;
   private isClosed = false;
   /** What the last inspection has found, as a sentence for the operator. */
   problem: string | undefined;
+  /** See `BackupStatus.warnings`. */
+  warnings: readonly string[] = [];
 
   constructor(context: BackupContext, rounds: BackupRounds) {
     const { config, runtime } = context;
@@ -27,12 +38,14 @@ export class BackupInspector {
     this.rounds = rounds;
     this.intervalMs = config.int('backup.interval.ms');
     const shareMs = config.long('backup.history.ms') / INSPECTIONS_PER_HISTORY;
-    this.periodMs = Math.max(this.intervalMs, Math.min(PERIOD_MAX_MS, shareMs));
+    this.periodMs = Math.max(this.intervalMs, Math.min(USUAL_PERIOD_MS, shareMs));
+    this.leftovers = new Leftovers(context);
+    this.otherKeys = new OtherKeys(context);
     this.startedMs = runtime.clock.monotonicMs();
   }
 
   start(): void {
-    this.runAfter(this.intervalMs);
+    this.runAfter(Math.min(FIRST_MS, this.intervalMs));
   }
 
   close(): void {
@@ -46,12 +59,29 @@ export class BackupInspector {
 
   private async run(): Promise<void> {
     try {
-      this.problem = this.problemOf(await this.rounds.survey());
+      await this.inspect();
     } catch (error) {
       this.problem = `the backup cannot be inspected: ${(error as Error).message}`;
     }
     // While there is a problem, look again in every interval, so that its end shows soon.
-    this.runAfter(this.problem === undefined ? this.periodMs : this.intervalMs);
+    const isWell =
+      this.problem === undefined && this.warnings.length + this.rounds.lostRecords.warnings.length === 0;
+    this.runAfter(
+      Math.max(isWell ? this.periodMs : this.intervalMs, this.objectCount * PERIOD_PER_OBJECT_MS),
+    );
+  }
+
+  private async inspect(): Promise<void> {
+    const { store, mayWrite, logger } = this.context;
+    await this.rounds.lostRecords.refresh();
+    const survey = await this.rounds.survey();
+    this.objectCount = survey.objects.length;
+    this.problem = this.problemOf(survey);
+    const warnings = [await this.otherKeys.warning(survey)].filter(each => each !== undefined);
+    for (const warning of warnings) if (!this.warnings.includes(warning)) logger.warn(warning);
+    this.warnings = warnings;
+    const keys = this.leftovers.due(survey, this.rounds.inUse());
+    if (keys.length > 0 && mayWrite()) await store.remove(keys);
   }
 
   /** Names a damaged manifest, or the leaders that make no backup. They cannot report that themselves. */

@@ -91,6 +91,11 @@ export class BackupKey {
     return framed([this.#fingerprint, nonce, ...hidden, cipher.final(), cipher.getAuthTag()]);
   }
 
+  /** Whether a metadata object was encrypted with this key. Throws `MalformedError`. */
+  fits(object: Buffer): boolean {
+    return unframed(object).subarray(0, FINGERPRINT_BYTES).equals(this.#fingerprint);
+  }
+
   /** Throws {@link WrongKeyError} or `MalformedError`. */
   decrypt(object: Buffer): MetadataImage {
     const body = new ByteReader(unframed(object));

@@ -11,4 +11,8 @@ export interface BackupStatus {
   readonly sizeInBytes: number;
   /** The reason why the backup is not complete, as a sentence for the operator; `undefined` if it is complete. */
   readonly problem: string | undefined;
+  /** Sentences about troubles that leave the newest backup of this broker complete, and need the operator. */
+  readonly warnings: readonly string[];
+  /** The number of states that the backup keeps because the cluster has lost their records. Each has a warning. */
+  readonly keptStates: number;
 }

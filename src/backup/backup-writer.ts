@@ -8,12 +8,22 @@ import { BackupInspector } from './backup-inspector.ts';
 import { BackupRounds } from './backup-rounds.ts';
 import type { BackupStatus } from './backup-status.ts';
 import { RECENT_MS } from './copy-plan.ts';
+import { Leaderships } from './leaderships.ts';
+import { endsWithin } from './time-limit.ts';
+import { durationText } from '../base/time-text.ts';
 import { isStoreReadOnly } from './store-read-only.ts';
 import { SweepLoop } from './sweep-loop.ts';
 
 const TURN_MS = 2;
 /** The pause while the broker waits for `__remote_log_metadata`, or for the take-over. */
 const WAIT_MS = 1_000;
+/** A round that takes longer is named as a problem. */
+const ROUND_USUAL_MAX_MS = 60_000;
+/** The time that a stop waits for the last round. Docker kills a process 10 s after it has asked it to stop. */
+const LAST_ROUND_MS = 5_000;
+/** The same, if the round before has failed. */
+const HOPELESS_LAST_ROUND_MS = 1_000;
+const NOT_YET = 'the broker has not completed a backup since its start';
 
 /** The work of a broker on one backup. None of the three parts waits for another. */
 interface Work {
@@ -29,72 +39,136 @@ export class BackupWriter {
   private readonly logger: Logger;
   private readonly options: BackupWriterOptions;
   private readonly intervalMs: number;
+  private readonly leaderships: Leaderships;
   private work: Work | undefined;
+  private running: { readonly sinceMs: number; readonly ended: Promise<void> } | undefined;
   private timer: Timer | undefined;
-  private isClosed = false;
+  private state: 'new' | 'started' | 'stopping' | 'closed' = 'new';
   /** The times below are on the monotonic clock. */
   private writableSinceMs: number;
   private completeAtMs: number;
   private sizeInBytes = 0;
-  private roundProblem: string | undefined;
+  private roundProblem: string | undefined = NOT_YET;
+  private isProblemLogged = false;
+  private hasFailed = false;
 
   constructor(runtime: Runtime, logger: Logger, options: BackupWriterOptions) {
     this.runtime = runtime;
     this.logger = logger;
     this.options = options;
     this.intervalMs = options.config.int('backup.interval.ms');
+    this.leaderships = new Leaderships(runtime.clock, options);
     this.writableSinceMs = runtime.clock.monotonicMs();
     this.completeAtMs = this.writableSinceMs;
   }
 
   get status(): BackupStatus {
+    const kept = this.work?.rounds.lostRecords.warnings ?? [];
     return {
       state: isStoreReadOnly(this.options.metadata()) ? 'read-only' : 'on',
       ageMs: Math.round(this.runtime.clock.monotonicMs() - this.completeAtMs),
       sizeInBytes: this.sizeInBytes,
-      problem: this.roundProblem ?? this.work?.inspector.problem ?? this.work?.sweeps.problem,
+      problem:
+        this.slowRound() ?? this.roundProblem ?? this.work?.rounds.damage ?? this.work?.inspector.problem,
+      keptStates: kept.length,
+      warnings: [...kept, ...(this.work?.inspector.warnings ?? []), this.work?.sweeps.problem].filter(
+        each => each !== undefined,
+      ),
     };
   }
 
   start(): void {
+    if (this.state === 'new') this.state = 'started';
     this.runAfter(0);
+  }
+
+  /** Call it before the broker gives its leaderships away. The next round is the last one. */
+  beginStop(): void {
+    if (this.state !== 'started') return;
+    this.state = 'stopping';
+    this.timer?.cancel();
+    this.leaderships.beginStop();
+  }
+
+  onMetadataUpdate(): void {
+    this.leaderships.onMetadataUpdate();
+  }
+
+  /** Makes a last round, within a few seconds, and closes the writer. Never rejects. */
+  async stop(): Promise<void> {
+    this.beginStop();
+    if (this.state === 'stopping' && this.work !== undefined) {
+      const limitMs = this.hasFailed ? HOPELESS_LAST_ROUND_MS : LAST_ROUND_MS;
+      const hasEnded = await endsWithin(this.runtime.timers, limitMs, this.runLast());
+      const problem = hasEnded ? this.roundProblem : `it has not ended within ${durationText(limitMs)}`;
+      if (problem === undefined) this.logger.info('the last backup is complete');
+      else this.logger.warn('the broker stops without a complete last backup', { problem });
+    }
+    this.close();
   }
 
   /** A running round ends at its next write. */
   close(): void {
-    this.isClosed = true;
+    this.state = 'closed';
     this.timer?.cancel();
     this.endWork();
   }
 
   private runAfter(delayMs: number): void {
-    if (!this.isClosed) this.timer = this.runtime.timers.after(Math.max(0, delayMs), () => void this.run());
+    if (this.state === 'started')
+      this.timer = this.runtime.timers.after(Math.max(0, delayMs), () => void this.run());
+  }
+
+  private async runLast(): Promise<void> {
+    await this.running?.ended;
+    if (this.state === 'stopping') await this.run();
   }
 
   private async run(): Promise<void> {
     const { clock } = this.runtime;
-    const startedMs = clock.monotonicMs();
+    const sinceMs = clock.monotonicMs();
     const work = this.currentWork();
     if (work === undefined) {
       this.runAfter(Math.min(WAIT_MS, this.intervalMs));
       return;
     }
-    try {
-      const result = await work.rounds.run();
-      this.sizeInBytes = result.sizeInBytes;
-      if (result.isComplete) this.completeAtMs = result.capturedAtMs;
-      this.report(result.problem);
-    } catch (error) {
-      this.report(`the backup has failed: ${(error as Error).message}`);
-    }
-    this.runAfter(startedMs + this.intervalMs - clock.monotonicMs());
+    this.running = { sinceMs, ended: this.runRound(work) };
+    await this.running.ended;
+    this.running = undefined;
+    this.runAfter(sinceMs + this.intervalMs - clock.monotonicMs());
   }
 
-  private report(problem: string | undefined): void {
-    if (this.isClosed || problem === this.roundProblem) return;
-    if (problem === undefined) this.logger.info('the backup is complete again');
-    else if (this.roundProblem === undefined) this.logger.warn('the backup is not complete', { problem });
+  private async runRound({ rounds }: Work): Promise<void> {
+    try {
+      const { capturedAtMs, sizeInBytes, gap } = await rounds.run();
+      this.hasFailed = false;
+      this.sizeInBytes = sizeInBytes;
+      if (gap === undefined) this.completeAtMs = capturedAtMs;
+      this.report(gap?.problem, gap?.isUsual);
+    } catch (error) {
+      this.hasFailed = true;
+      this.report(`the backup has failed: ${(error as Error).message}`);
+    }
+  }
+
+  private slowRound(): string | undefined {
+    const { running, work } = this;
+    const tookMs = this.runtime.clock.monotonicMs() - (running?.sinceMs ?? Infinity);
+    if (work === undefined || tookMs < ROUND_USUAL_MAX_MS) return undefined;
+    const { sentBytes, isThrottled } = work.rounds.uploads;
+    const limit = isThrottled ? '. It waits for backup.max.bytes.per.second' : '';
+    const before = this.hasFailed ? `. Before that, ${this.roundProblem}` : '';
+    return `the backup has been running for ${durationText(tookMs)}, and has uploaded ${sentBytes} bytes${limit}${before}`;
+  }
+
+  /** A usual problem is in the status, and not in the log. */
+  private report(problem: string | undefined, isUsual = false): void {
     this.roundProblem = problem;
+    const isProblem = problem !== undefined;
+    if (this.state !== 'started' || isUsual || isProblem === this.isProblemLogged) return;
+    this.isProblemLogged = isProblem;
+    if (isProblem) this.logger.warn('the backup is not complete', { problem });
+    else this.logger.info('the backup is complete again');
   }
 
   /** Returns `undefined` while nothing may be written. */
@@ -103,6 +177,7 @@ export class BackupWriter {
     const nowMs = this.runtime.clock.monotonicMs();
     if (isStoreReadOnly(metadata())) {
       this.writableSinceMs = nowMs;
+      this.roundProblem = NOT_YET;
       this.endWork();
       return undefined;
     }
@@ -129,7 +204,7 @@ export class BackupWriter {
       pause: new Turns(runtime, TURN_MS).pause,
       mayWrite: () => this.work === work && !isStoreReadOnly(options.metadata()),
     };
-    const rounds = new BackupRounds(context);
+    const rounds = new BackupRounds(context, this.leaderships);
     const work: Work = {
       name,
       rounds,
@@ -142,8 +217,10 @@ export class BackupWriter {
   }
 
   private endWork(): void {
-    this.work?.inspector.close();
-    this.work?.sweeps.close();
+    const { work } = this;
     this.work = undefined;
+    work?.rounds.uploads.interrupt();
+    work?.inspector.close();
+    work?.sweeps.close();
   }
 }

@@ -64,8 +64,6 @@ export interface CopyPlan {
   readonly kept: readonly Piece[];
   readonly from: Offset;
   readonly endOffset: Offset;
-  /** Whether the previous entry has records that the log has lost, as after an unclean election. */
-  readonly hasDiverged: boolean;
 }
 
 /** Decides what a round copies from a log. Pieces are merged by copying their records from the log again. */
@@ -96,7 +94,6 @@ export function planCopy(request: CopyRequest): CopyPlan {
     kept,
     from: kept.at(-1)?.endOffset ?? baseOffset,
     endOffset: max64(committed, baseOffset),
-    hasDiverged: agreeing.length < old.length,
   };
 }
 
@@ -106,7 +103,7 @@ function leading(pieces: readonly Piece[], holds: (piece: Piece) => boolean): re
 }
 
 /** Two logs that have the same leader epoch at one offset are equal up to that offset. */
-function isInLog(endOffset: Offset, entry: PartitionEntry, log: PlannedLog): boolean {
+export function isInLog(endOffset: Offset, entry: PartitionEntry, log: PlannedLog): boolean {
   if (endOffset <= log.logStartOffset) return true;
   const last = add64(endOffset, -1);
   return endOffset <= log.logEndOffset && epochAt(entry.epochs, last) === epochAt(log.epochEntries, last);

@@ -9,6 +9,7 @@ import { type PartitionEntry, type Piece, SEALED } from './backup-format.ts';
 import { type Compaction, type CopyPlan, hasTransactions, planCopy, TOP_LEVEL } from './copy-plan.ts';
 import { namedSegments } from './named-segments.ts';
 import { followsGap } from './offset-gaps.ts';
+import type { Batches, UnpublishedPieces } from './unpublished-pieces.ts';
 
 const READ_BYTES = 1024 * 1024;
 const EMPTY_READ_RETRIES = 3;
@@ -36,19 +37,16 @@ export interface CopyRound {
   readonly level: number;
   readonly capturedMs: number;
   readonly missing: ReadonlySet<string>;
+  readonly unpublished: UnpublishedPieces;
   /** Returns the name of a new object. */
   nextName(): string;
   put(name: string, content: Buffer): Promise<void>;
   lineageOf(log: UnifiedLog): Lineage | undefined;
   compactionOf(log: UnifiedLog): Compaction;
-  onDiverged(log: UnifiedLog, previous: PartitionEntry): void;
   pause(): Promise<void>;
 }
 
-interface Chunk {
-  readonly bytes: Buffer;
-  readonly startOffset: Offset;
-  readonly endOffset: Offset;
+interface Chunk extends Batches {
   /** Whether the log lacks offsets in this range, or from its end up to the limit of the read. */
   readonly hasGap: boolean;
 }
@@ -89,14 +87,13 @@ export class PartitionCopier {
       plan = planAt(TOP_LEVEL);
       chunk = await this.read(log, plan.from, plan.endOffset);
     }
-    let copied = await this.copyFrom(chunk, log, plan);
+    let copied = await this.copyFrom(chunk, led, plan);
     if (copied === undefined) {
       plan = { ...plan, kept: [], from: plan.baseOffset };
-      copied = (await this.copyFrom(await this.read(log, plan.from, plan.endOffset), log, plan))!;
+      copied = (await this.copyFrom(await this.read(log, plan.from, plan.endOffset), led, plan))!;
     }
     const cleanedTo = copied.hasGap ? this.cleanedTo(log) : plan.kept.length > 0 ? previous!.cleanedTo : 0;
     if (!led.isStillLed()) throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER);
-    if (plan.hasDiverged) round.onDiverged(log, previous!);
     const { baseOffset } = plan;
     const endOffset = max64(plan.endOffset, copied.pieces.at(-1)?.endOffset ?? 0);
     return {
@@ -145,16 +142,20 @@ export class PartitionCopier {
    * Stores `first` and the rest of the plan. Resolves with `undefined` if the new pieces cannot follow the kept ones:
    * compaction may have removed a tombstone or a marker that the kept records need.
    */
-  private async copyFrom(first: Chunk, log: UnifiedLog, plan: CopyPlan) {
+  private async copyFrom(first: Chunk, led: LedPartition, plan: CopyPlan) {
+    const { log } = led;
+    const { unpublished, capturedMs } = this.round;
     const isLarge = first.bytes.length >= copySizes.sealedMinBytes;
     const pieces: Piece[] = [];
     let hasGap = false;
-    for (let chunk = first; ; chunk = await this.read(log, chunk.endOffset, plan.endOffset)) {
+    for (let chunk = first; ; chunk = await this.read(log, pieces.at(-1)!.endOffset, plan.endOffset)) {
       // A tiered log is not compacted. Its kept pieces may have records that the tier has lost.
       hasGap ||= chunk.hasGap && !log.isTiered;
       if (hasGap && plan.kept.length > 0) return undefined;
       if (chunk.bytes.length === 0) return { pieces, hasGap };
-      pieces.push(await this.store(chunk, isLarge));
+      const { head, piece } = unpublished.match(led, chunk);
+      pieces.push(piece === undefined ? await this.store(head, isLarge) : { ...piece, capturedMs });
+      unpublished.add(led, pieces.at(-1)!);
     }
   }
 
@@ -169,7 +170,7 @@ export class PartitionCopier {
     return log.isTiered ? (this.round.lineageOf(log) ?? 'not-loaded') : undefined;
   }
 
-  private async store({ bytes, startOffset, endOffset }: Chunk, isSealed: boolean): Promise<Piece> {
+  private async store({ bytes, startOffset, endOffset }: Batches, isSealed: boolean): Promise<Piece> {
     const { round } = this;
     const piece = {
       sizeInBytes: bytes.length,

@@ -37,7 +37,8 @@ export async function chooseState<Listed extends ListedManifest>(
   const { manifests, points, pins, read } = facts;
   const isEarly = ({ capturedMs }: Listed): boolean => capturedMs! <= untilMs;
   if (points.length === 0) return { manifests: manifests.filter(isEarly), missing: [] };
-  const candidates = [...pins, ...points]
+  // A pin goes before a point of the same time, which can have a later manifest of a broker with a slow round.
+  const candidates = [...points, ...pins]
     .filter(({ timeMs }) => timeMs <= untilMs)
     .sort((a, b) => a.timeMs - b.timeMs);
   const chosen = candidates.at(-1);

@@ -49,10 +49,10 @@ export async function pinState(
   const known = history.pins.find(pin => pin.label === label);
   const { manifests } = history.survey;
   if (known !== undefined || manifests.length === 0) return known;
-  const { timeMs, content } = newestPoint(
-    history,
-    Math.max(...manifests.map(({ capturedMs }) => capturedMs)),
-  );
+  const newestMs = Math.max(...manifests.map(({ capturedMs }) => capturedMs));
+  let { timeMs, content } = newestPoint(history, newestMs);
+  // A restore chooses a pin by its time.
+  while (history.pins.some(pin => pin.timeMs === timeMs)) timeMs++;
   return { key: await folder.putPoint(`${PINS}${timeMs}-${label}`, { ...content, reason }), label, timeMs };
 }
 

@@ -45,6 +45,7 @@ const PER_BROKER: ReadonlySet<string> = new Set([
 /** Keys that Kafka changes in running brokers, for one or for all. */
 const CLUSTER_WIDE: ReadonlySet<string> = new Set([
   'background.threads',
+  'backup.max.bytes.per.second',
   'compression.gzip.level',
   'compression.lz4.level',
   'compression.type',

@@ -8,6 +8,7 @@ export const OWN_KEYS = [
   'backup.keep.weekly',
   'backup.key',
   'backup.key.file',
+  'backup.max.bytes.per.second',
   'broker.crash.detection.enable',
   'create.topic.policy',
   'group.streams.num.warmup.replicas',

@@ -1,4 +1,4 @@
-import { int, type KeyDefinition, list, long, password, string } from '../key-definition.ts';
+import { int, type KeyDefinition, list, LONG_MAX, long, password, string } from '../key-definition.ts';
 import { atLeast, between, nonEmpty } from '../validators.ts';
 
 /** The backup in the store of the tier. Apache Kafka has none of these keys. */
@@ -38,6 +38,13 @@ export const BACKUP_KEYS: readonly KeyDefinition[] = [
     {
       check: atLeast(0),
     },
+  ),
+  long(
+    'backup.max.bytes.per.second',
+    LONG_MAX,
+    'LOW',
+    'Most bytes of records a second that a broker uploads to its backup. It must be well above the rate of new records.',
+    { check: atLeast(1) },
   ),
   list(
     'backup.exclude.topics',

@@ -14,14 +14,20 @@ export class CopyQuota {
   throttledMs = 0;
   private readonly runtime: Runtime;
   private readonly config: () => KafkaConfig;
+  private readonly rateKey: string;
   private readonly bucket: TokenBucket;
   /** Settles when the latest caller has had its turn. */
   private queue: Promise<unknown> = Promise.resolve();
   private endWait: (() => void) | undefined;
 
-  constructor(runtime: Runtime, config: () => KafkaConfig) {
+  constructor(
+    runtime: Runtime,
+    config: () => KafkaConfig,
+    rateKey = 'remote.log.manager.copy.max.bytes.per.second',
+  ) {
     this.runtime = runtime;
     this.config = config;
+    this.rateKey = rateKey;
     const sampleMs = config().int('remote.log.manager.copy.quota.window.size.seconds') * 1_000;
     this.bucket = new TokenBucket({ samples: 1, sampleMs });
   }
@@ -41,7 +47,7 @@ export class CopyQuota {
   private async waitAndTake(bytes: number, check: () => void): Promise<void> {
     for (;;) {
       check();
-      const rate = this.config().long('remote.log.manager.copy.max.bytes.per.second');
+      const rate = this.config().long(this.rateKey);
       const nowMs = this.runtime.clock.monotonicMs();
       const waitMs = Math.min(this.bucket.throttleMs(rate, nowMs), WAIT_STEP_MS);
       if (waitMs === 0) return this.bucket.record(bytes, nowMs, rate);

@@ -42,10 +42,13 @@ export async function backedUpLog(config: Partial<LogConfig> = {}) {
   };
   const holds = new CleanerHolds(runtime.clock, 30_000);
   manager.cleanerGuard = holds;
+  const settings = brokerConfig();
   const writer = new BackupWriter(runtime, silentLogger, {
     brokerId: 1,
     clusterId: 'c',
-    config: brokerConfig(),
+    config: settings,
+    currentConfig: () => settings,
+    hasSession: () => true,
     key: new BackupKey('k'.repeat(32)),
     store,
     root: '',

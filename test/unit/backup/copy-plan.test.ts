@@ -66,7 +66,6 @@ test('a round copies only the new committed records', () => {
     kept: [10, 20, 30],
     from: 30,
     endOffset: 35,
-    hasDiverged: false,
   });
   expect(plan({}, { previous: undefined })).toMatchObject({ kept: [], from: 0, endOffset: 40 });
 });
@@ -77,7 +76,6 @@ test('expired pieces go, and one that is partly expired stays', () => {
     baseOffset: 35,
     kept: [],
     from: 35,
-    hasDiverged: false,
   });
 });
 
@@ -85,7 +83,6 @@ test('the records of a lost object are copied again', () => {
   expect(plan({}, { missing: new Set([PIECES[1]!.object]) })).toMatchObject({
     kept: [10],
     from: 10,
-    hasDiverged: false,
   });
 });
 
@@ -94,13 +91,12 @@ describe('a new leader', () => {
     expect(plan({}, { highWatermark: 12 })).toMatchObject({
       kept: [10, 20, 30],
       endOffset: 30,
-      hasDiverged: false,
     });
   });
 
   test('drops the pieces that an unclean election has truncated', () => {
     const epochEntries = [...EPOCHS, { epoch: 1, startOffset: 15 }];
-    expect(plan({ epochEntries })).toMatchObject({ kept: [10], from: 10, hasDiverged: true });
+    expect(plan({ epochEntries })).toMatchObject({ kept: [10], from: 10 });
     expect(plan({ logEndOffset: 25 }, { highWatermark: 25 })).toMatchObject({
       kept: [10, 20],
       endOffset: 25,

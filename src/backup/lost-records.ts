@@ -1,0 +1,86 @@
+import { crc32c } from '../base/crc32c.ts';
+import { formatTime } from '../base/time-text.ts';
+import { logDirectoryName } from '../log/log-file-names.ts';
+import type { BackupContext } from './backup-context.ts';
+import { entryKey, type PartitionEntry } from './backup-format.ts';
+import { isInLog, type PlannedLog } from './copy-plan.ts';
+import type { LedPartition } from './partition-copier.ts';
+import type { Pin } from './point-format.ts';
+import { pinState } from './restore-points.ts';
+
+/** The start of the labels of the pins that brokers make. */
+const LABEL_START = 'lost-';
+const NAMES_MAX = 20;
+
+/** A leader that lacks committed records of `previous`, the newest entry of its partition. */
+export interface Loss {
+  readonly led: LedPartition;
+  readonly previous: PartitionEntry;
+}
+
+/** Keeps the only copy of records that the cluster has lost, as with a disk or an unclean election. */
+export class LostRecords {
+  private readonly context: BackupContext;
+  /** For each pin that a broker has made, by its key, a sentence for the operator. */
+  private readonly pins = new Map<string, string>();
+
+  constructor(context: BackupContext) {
+    this.context = context;
+  }
+
+  /** One sentence for each state that the backup keeps for the operator. */
+  get warnings(): string[] {
+    return [...this.pins.values()];
+  }
+
+  /** Also true if the log has grown past the end of `previous` again, or if the lost records are all in the tier. */
+  isLoss(previous: PartitionEntry, log: PlannedLog): boolean {
+    const hasRecords = previous.endOffset > previous.logStartOffset && !previous.isLeftOut;
+    return hasRecords && !isInLog(previous.endOffset, previous, log);
+  }
+
+  /** Pins the newest state of the backup. It must succeed before a manifest replaces the entries. */
+  async keep(losses: readonly Loss[]): Promise<void> {
+    const { folder, pause, mayWrite, logger } = this.context;
+    const sorted = losses
+      .map(({ led, previous }) => ({ name: logDirectoryName(led.log.topicPartition), previous }))
+      .sort((a, b) => (a.name < b.name ? -1 : 1));
+    // The same losses give the same label, so a round that is repeated makes no second pin.
+    const ids = sorted.map(
+      ({ previous }) => `${entryKey(previous)}:${previous.leaderEpoch}:${previous.endOffset}`,
+    );
+    const label = `${LABEL_START}${sorted[0]!.name.slice(-150)}-${crc32c(Buffer.from(ids.join())).toString(16)}`;
+    const names = sorted
+      .slice(0, NAMES_MAX)
+      .map(({ name, previous }) => `${name} below offset ${previous.endOffset}`);
+    const more = sorted.length > NAMES_MAX ? ` and ${sorted.length - NAMES_MAX} more partitions` : '';
+    const reason = `the cluster has lost committed records of ${names.join(', ')}${more}`;
+    if (!mayWrite()) throw new Error('the broker may not write to the store any more');
+    const pin = await pinState(folder, label, reason, { pause });
+    if (pin === undefined) throw new Error(`${reason}, and the backup has no manifest that could keep them`);
+    if (!this.pins.has(pin.key)) logger.error(lossText(pin, reason));
+    this.pins.set(pin.key, lossText(pin, reason));
+  }
+
+  /** Reads the pins of all brokers, so that the alarm outlasts restarts and elections, and ends with the release. */
+  async refresh(): Promise<void> {
+    const { folder, logger } = this.context;
+    const released = new Set(this.pins.keys());
+    for (const pin of await folder.listPins()) {
+      if (!pin.label.startsWith(LABEL_START) || released.delete(pin.key)) continue;
+      const text = lossText(pin, (await folder.readPoint(pin))?.reason);
+      if (!this.pins.has(pin.key)) logger.error(text);
+      this.pins.set(pin.key, text);
+    }
+    for (const key of released) this.pins.delete(key);
+  }
+}
+
+/** Tells the operator about a pin that a broker has made. */
+function lossText({ label, timeMs }: Pin, reason: string | undefined): string {
+  const until = `--until ${formatTime(timeMs)}`;
+  return (
+    `${reason ?? 'the cluster has lost committed records'}. The backup keeps its state from before the loss: a restore with ` +
+    `${until} has the records. To let it go: odradek cluster points server.properties --release ${label}`
+  );
+}
