@@ -22,7 +22,9 @@ export class BackupSweeper {
   private periodMs: number;
   /** The last point, and the monotonic time at which the backup's clock had the value of that point. */
   private seen: { readonly key: string | undefined; readonly atMs: number } | undefined;
+  /** The last sweep has failed, or found no backup, or there was none since the start. */
   private isOwed = true;
+  private hasWrittenPoint = false;
 
   constructor(context: SweepContext) {
     this.context = context;
@@ -63,12 +65,14 @@ export class BackupSweeper {
       const { isComplete } = content;
       replaced = await this.replaced.sweep(replaced, { settings, clockMs, ageByMs, isComplete });
     });
-    if (history.hasNews && history.survey.damaged.length === 0) {
+    const isPointDue = last === undefined || !this.hasWrittenPoint || clockMs - last.clockMs >= this.periodMs;
+    if (isPointDue && history.hasNews && history.survey.damaged.length === 0) {
       await attempt(async () => {
         const name = pointName({ sequence: (last?.sequence ?? 0) + 1, clockMs, timeMs, brokerId });
         if (!context.mayWrite()) return;
         const key = await folder.putPoint(name, { ...content, ...settings, replaced: [...replaced] });
         this.seen = { key, atMs: clockAtMs };
+        this.hasWrittenPoint = true;
       });
     }
     const { points } = history;

@@ -7,8 +7,6 @@ const WEEK_MS = 7 * DAY_MS;
 /** The epoch was a Thursday, and weeks begin on Monday. */
 const WEEK_SHIFT_MS = 3 * DAY_MS;
 const POINTS_PER_HISTORY = 12;
-/** A broker sweeps this soon after its start, so that frequent restarts do not stop the sweeps. */
-export const FIRST_SWEEP_MS = 5_000;
 
 export interface KeptPoint {
   /** The rule that keeps the point longest. */

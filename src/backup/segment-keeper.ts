@@ -1,10 +1,11 @@
+import { add64, max64, min64 } from '../base/int64.ts';
 import type { Logger } from '../base/logger.ts';
 import { mapLimited } from '../base/slots.ts';
 import { Turns } from '../base/turns.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import { InternalTopic } from '../metadata/topic-name.ts';
-import type { Runtime, Timer } from '../runtime/runtime.ts';
+import type { Runtime } from '../runtime/runtime.ts';
 import type { SegmentCatalog } from '../tiered/catalog/segment-catalog.ts';
 import {
   type Deleted,
@@ -17,10 +18,12 @@ import type { SegmentStore } from '../tiered/layout/segment-store.ts';
 import { type RemoteSegment, SegmentState } from '../tiered/remote-segment.ts';
 import { StoreError } from '../tiered/store/object-store.ts';
 import { BackupFolder, backupName, isDamage, listBackups } from './backup-folder.ts';
+import { entryKey, type PartitionEntry, realEntry } from './backup-format.ts';
 import { BackupHistory } from './backup-history.ts';
 import { hasBackupKey } from './backup-key.ts';
 import { startOfRun } from './point-format.ts';
-import { FIRST_SWEEP_MS, keepSettingsOf, periodOf } from './point-keeping.ts';
+import { keepSettingsOf, periodOf } from './point-keeping.ts';
+import { SweepTimer } from './sweep-timer.ts';
 
 const TURN_MS = 2;
 const REMOVALS_AT_ONCE = 4;
@@ -52,19 +55,17 @@ export interface SegmentKeeperOptions {
 export class SegmentKeeper {
   /** The store for those who delete segments. */
   readonly store: SegmentStore;
-  /** Why the last sweep has failed, as a sentence for the operator. */
-  problem: string | undefined;
   private readonly options: SegmentKeeperOptions;
   private readonly hasKey: boolean;
-  private readonly periodMs: number;
   private readonly pause: () => Promise<void>;
-  private timer: Timer | undefined;
+  private readonly timer: SweepTimer;
   private isClosed = false;
   /** A broker without a key has found a backup in the store since the last sweep. */
   private hasSeenBackup = false;
   /** `undefined` before the first look. A broker without a key looks again only while there are notes. */
   private hasNotes: boolean | undefined;
   private writtenNotes = 0;
+  private folder: BackupFolder | undefined;
   private lastPoint: string | undefined;
   private skips = 0;
   /** The newest manifests of the cluster's backup, and the monotonic time since which they are the newest. */
@@ -74,7 +75,17 @@ export class SegmentKeeper {
     const { runtime, config, store } = options;
     this.options = options;
     this.hasKey = hasBackupKey(config);
-    this.periodMs = periodOf(keepSettingsOf(config), config.int('backup.interval.ms'));
+    const periodMs = periodOf(keepSettingsOf(config), config.int('backup.interval.ms'));
+    this.timer = new SweepTimer(options, async () => {
+      try {
+        await this.sweep();
+        return periodMs;
+      } catch (error) {
+        // Without notes there is nothing to free, and others report a store that fails.
+        if (this.hasNotes) throw error;
+        return undefined;
+      }
+    });
     this.pause = new Turns(runtime, TURN_MS).pause;
     this.store = Object.assign(Object.create(store) as SegmentStore, {
       remove: segment => this.delete({ partition: segment.partition, segment }),
@@ -82,13 +93,18 @@ export class SegmentKeeper {
     } satisfies Partial<SegmentStore>);
   }
 
+  /** Why the last sweep has failed, as a sentence for the operator. */
+  get problem(): string | undefined {
+    return this.timer.problem;
+  }
+
   start(): void {
-    this.runAfter(Math.min(FIRST_SWEEP_MS, this.periodMs));
+    this.timer.start();
   }
 
   close(): void {
     this.isClosed = true;
-    this.timer?.cancel();
+    this.timer.close();
   }
 
   /** Removes the deleted segments that no point needs. */
@@ -97,10 +113,11 @@ export class SegmentKeeper {
     const folder = this.ownFolder();
     if (folder === undefined || !this.mayWrite() || (!this.hasKey && this.hasNotes === false)) return;
     this.hasSeenBackup = false;
+    if (this.hasNotes && (await this.isTurnOfAnother(folder))) return;
     const { writtenNotes } = this;
     const notes = await listNotes(store.objects, keyPrefix);
     this.hasNotes = notes.length > 0 || this.writtenNotes > writtenNotes;
-    if (notes.length === 0 || (await this.isTurnOfAnother(folder))) return;
+    if (notes.length === 0) return;
     const own = await BackupHistory.read(folder, this.pause);
     const isWritten = this.isWritten(own);
     const youngFrom = isWritten ? firstYoungPoint(own) : Infinity;
@@ -111,7 +128,13 @@ export class SegmentKeeper {
     const others = [...(await listBackups(store.objects, root)).keys()].filter(name => name !== folder.name);
     const replaced = new Set(own.lastContent?.replaced.map(({ name }) => name));
     const inherited = foreign.filter(({ backup }) => replaced.has(backup) || !others.includes(backup));
-    await this.forEach(inherited, deleted => this.note(folder, deleted));
+    const { entries } = own.newestNeeds;
+    await this.forEach(
+      inherited,
+      deleted => this.note(folder, deleted),
+      (segment, listed) =>
+        mayBeForgotten(segment, listed, realEntry(entries.get(entryKey(segment.partition)))),
+    );
     for (const name of [folder.name, ...others]) {
       if (free.length === 0) return;
       const history = name === folder.name ? own : await BackupHistory.read(folder.sibling(name), this.pause);
@@ -171,6 +194,7 @@ export class SegmentKeeper {
   private async forEach(
     notes: readonly DeletionNote[],
     act: (deleted: Deleted) => Promise<void>,
+    isInDoubt = (_segment: RemoteSegment, _listed: readonly RemoteSegment[]): boolean => false,
   ): Promise<number> {
     const { store, catalog, metadata } = this.options;
     const errors: unknown[] = [];
@@ -193,6 +217,7 @@ export class SegmentKeeper {
         const state = listed?.find(({ id }) => id === segment.id)?.state;
         if (listed === undefined || state === SegmentState.DELETE_STARTED) return;
         isUsed = state !== undefined;
+        if (!isUsed && isInDoubt(segment, listed)) return;
       }
       if (!this.mayWrite()) return;
       if (!isUsed) {
@@ -228,30 +253,29 @@ export class SegmentKeeper {
   private ownFolder(): BackupFolder | undefined {
     const { metadata, store, root, clusterId } = this.options;
     const catalog = metadata().topics.topic(InternalTopic.REMOTE_LOG_METADATA);
-    return catalog && new BackupFolder(store.objects, root, backupName(clusterId, catalog.id));
+    const name = catalog && backupName(clusterId, catalog.id);
+    if (name !== this.folder?.name)
+      this.folder = name ? new BackupFolder(store.objects, root, name) : undefined;
+    return this.folder;
   }
 
   private mayWrite(): boolean {
     return !this.isClosed && !this.options.isReadOnly();
   }
+}
 
-  private runAfter(delayMs: number): void {
-    if (!this.isClosed) this.timer = this.options.runtime.timers.after(delayMs, () => void this.run());
+/** Whether a log may use a segment that its catalog has lost: no listed segment has those of the log's remote offsets. */
+function mayBeForgotten(
+  segment: RemoteSegment,
+  listed: readonly RemoteSegment[],
+  entry: PartitionEntry | undefined,
+): boolean {
+  if (entry === undefined) return true;
+  let next = max64(segment.startOffset, entry.logStartOffset);
+  for (const { state, startOffset, endOffset } of listed) {
+    if (state === SegmentState.COPY_FINISHED && startOffset <= next) next = max64(next, add64(endOffset, 1));
   }
-
-  private async run(): Promise<void> {
-    let delayMs = this.periodMs;
-    try {
-      await this.sweep();
-      this.problem = undefined;
-    } catch (error) {
-      delayMs = this.options.config.int('backup.interval.ms');
-      const problem = `deleted segments cannot be removed from the store: ${(error as Error).message}`;
-      if (this.hasNotes && this.problem === undefined && !this.isClosed) this.options.logger.warn(problem);
-      this.problem = this.hasNotes ? problem : undefined;
-    }
-    this.runAfter(delayMs);
-  }
+  return next < min64(add64(segment.endOffset, 1), entry.baseOffset);
 }
 
 /**

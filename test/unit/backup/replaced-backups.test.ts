@@ -90,6 +90,15 @@ test('the segments that the original had deleted go, unless the restored cluster
   expect([world.has(used), world.has(unused), await listNotes(world.store, '')]).toEqual([true, false, []]);
 });
 
+test("the original's note does not remove a segment that the restored cluster's catalog has lost", async () => {
+  const segment = await first.tier(0);
+  await first.run(STEP, STEP);
+  await first.expire(segment);
+  const second = restoredFrom(first, 'second');
+  await second.run(4 * HOUR, 2 * STEP, () => second.publish(1, [], { baseOffset: 100, endOffset: 100 }));
+  expect([first.names(), world.has(segment)]).toEqual([[], true]);
+});
+
 test('a cluster whose catalog has a new id removes its earlier backup', async () => {
   await first.run(STEP, STEP);
   const same = new SweptCluster(world, { catalogId: OTHER_CATALOG });
