@@ -149,6 +149,12 @@ groups:
         annotations:
           summary: "The restored cluster has not taken its store over"
           description: "It copies no segments and makes no backups. docs/BACKUP.md says how to take the store over."
+      - alert: KafkaBackupKeepsLostRecords
+        expr: max(odradek_backup_kept_states) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "The cluster has lost committed records, and only the backup has them"
+          description: "odradek why tier names the partitions, the time to restore, and the command that lets the records go."
       - alert: KafkaBackupTooOld
         expr: odradek_backup_age_seconds > 120
         for: 5m

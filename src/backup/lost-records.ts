@@ -80,7 +80,8 @@ export class LostRecords {
 function lossText({ label, timeMs }: Pin, reason: string | undefined): string {
   const until = `--until ${formatTime(timeMs)}`;
   return (
-    `${reason ?? 'the cluster has lost committed records'}. The backup keeps its state from before the loss: a restore with ` +
-    `${until} has the records. To let it go: odradek cluster points server.properties --release ${label}`
+    `${reason ?? 'the cluster has lost committed records'}. The backup keeps its state from before the loss. ` +
+    `To bring a topic back from it, run 'odradek topic restore TOPIC server.properties --as NEW ${until}'. ` +
+    `To let it go, run 'odradek cluster points server.properties --release ${label}'`
   );
 }

@@ -106,6 +106,7 @@ function* reasonsOfBroker({ state, error }: BrokerTierReport, suggest: Suggest):
       advice: `When the original cluster is stopped for good, run with the file of a broker: ${suggest('odradek cluster take-over', ['server.properties'])}`,
     };
   }
+  for (const answer of state.backupWarnings) yield { answer };
   if (state.backupAgeMs > BACKUP_AGE_MAX_MS || state.backupProblem !== null) {
     const why = state.backupProblem === null ? '' : `: ${state.backupProblem}`;
     yield { answer: `a restore would lose the last ${durationText(Number(state.backupAgeMs))}${why}` };

@@ -36,6 +36,8 @@ export const DescribeTierResponse = message(
     /** The time since the broker's newest complete backup; -1 if it makes no backups. */
     backupAgeMs: f('int64', '0+', { default: -1 }),
     backupProblem: SENTENCE,
+    /** Troubles that leave the broker's newest backup complete, and need the operator. */
+    backupWarnings: f(array('string'), '0+', { tag: 30, tagged: '0+' }),
     /** Topic ids that have remote segments and that the cluster does not know. */
     unknownTopics: f(
       array(

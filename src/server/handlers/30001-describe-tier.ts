@@ -49,7 +49,11 @@ export const describeTier = defineHandler({
       readProblem: shown(tier.readerStats.lastError),
       isReadOnly: tier.isReadOnly,
       ...(backup.state === 'on'
-        ? { backupAgeMs: Math.round(backup.ageMs), backupProblem: shown(backup.problem) }
+        ? {
+            backupAgeMs: Math.round(backup.ageMs),
+            backupProblem: shown(backup.problem),
+            backupWarnings: backup.warnings.map(each => shown(each)!),
+          }
         : {}),
       unknownTopics: tier.unknownTopics.filter(({ topic }) => isAsked(topic)),
       keptCopies,

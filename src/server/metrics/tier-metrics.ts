@@ -101,6 +101,11 @@ function writeHealth(page: MetricPage, tier: BrokerTier): void {
     'Bytes of records in the newest backup of this broker.',
     backup.sizeInBytes,
   );
+  gauge(
+    'odradek_backup_kept_states',
+    'States that the backup keeps for the operator, because the cluster has lost their records.',
+    backup.keptStates,
+  );
 }
 
 function* writeTopics(page: MetricPage, tier: BrokerTier, replicaManager: ReplicaManager): Iterable<void> {

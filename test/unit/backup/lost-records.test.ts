@@ -17,7 +17,7 @@ beforeEach(async () => {
 
 /** The records of the restore that a warning advises. */
 function advised(warning: string | undefined): Promise<string[]> {
-  return site.restored(0, parseTime(/--until (\S+)/.exec(warning!)![1]!)!);
+  return site.restored(0, parseTime(/--until (\S+Z)/.exec(warning!)![1]!)!);
 }
 
 test.each([

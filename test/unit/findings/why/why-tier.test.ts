@@ -26,6 +26,7 @@ const WELL: DescribeTierResponse = {
   isReadOnly: false,
   backupAgeMs: 30_000,
   backupProblem: null,
+  backupWarnings: [],
   unknownTopics: [],
   keptCopies: [],
   partitions: [PARTITION],
@@ -79,4 +80,11 @@ test('a broker that does not report is named, and the tier is not said to work',
   );
   expect(text).toMatch(/^Broker 2: Apache Kafka/);
   expect(text).not.toContain('works');
+});
+
+test('a warning of the backup is told once for all brokers, without a claim that the backup is old', () => {
+  const state = { ...WELL, backupWarnings: ['the cluster has lost records'] };
+  const text = textOf({ broker: 1, state }, { broker: 2, state });
+  expect(text).toMatch(/^Brokers 1, 2: the cluster has lost records\./);
+  expect(text).not.toContain('would lose');
 });
