@@ -35,6 +35,10 @@ const ManifestHead = message('ManifestHead', FORM, {
   metadataOffset: f('int64', '0+'),
   /** The object with the metadata as of that offset. */
   metadataObject: f('string', '0+'),
+  /** The broker's `backup.history.ms`, `backup.keep.daily` and `backup.keep.weekly`; -1 if they are not known. */
+  historyMs: f('float64', '0+', { default: -1, tag: 20, tagged: '0+' }),
+  keepDaily: f('int32', '0+', { default: -1, tag: 21, tagged: '0+' }),
+  keepWeekly: f('int32', '0+', { default: -1, tag: 22, tagged: '0+' }),
 });
 
 const PartitionEntry = message('PartitionEntry', FORM, {

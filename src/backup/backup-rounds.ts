@@ -1,3 +1,4 @@
+import { keepSettingsOf } from './point-keeping.ts';
 import { mapLimited } from '../base/slots.ts';
 import { logDirectoryName } from '../log/log-file-names.ts';
 import { type Loss, LostRecords } from './lost-records.ts';
@@ -207,7 +208,12 @@ export class BackupRounds {
 
     const metadata = await this.storeMetadata(round, image);
     const intervalMs = context.config.int('backup.interval.ms');
-    const head = { capturedMs, intervalMs, metadataOffset: image.highestOffset };
+    const head = {
+      capturedMs,
+      intervalMs,
+      metadataOffset: image.highestOffset,
+      ...keepSettingsOf(context.config),
+    };
     const manifest = { ...head, metadataObject: metadata.object, entries: [...entries.values()] };
     const bytes = await encodeManifest(manifest, pause);
     // Even a write that fails may arrive. From then on the sweep may remove the objects that it does not name.

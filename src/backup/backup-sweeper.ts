@@ -1,8 +1,9 @@
+import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { BackupContext } from './backup-context.ts';
 import { BackupHistory } from './backup-history.ts';
 import { newestPoint } from './newest-point.ts';
-import { type Point, pointName } from './point-format.ts';
-import { keepSettingsOf, keptPoints, periodOf } from './point-keeping.ts';
+import { type KeepSettings, type Point, pointName } from './point-format.ts';
+import { keepSettingsOf, keptPoints, mostGenerous, periodOf } from './point-keeping.ts';
 import { ReplacedBackups } from './replaced-backups.ts';
 import { removeUnkept } from './unkept-objects.ts';
 
@@ -50,7 +51,7 @@ export class BackupSweeper {
     const { folder, runtime, brokerId } = context;
     const last = history.points.at(-1);
     const image = context.metadata();
-    const settings = keepSettingsOf(context.config);
+    const settings = this.settingsOf(history, image);
     this.periodMs = periodOf(settings, this.intervalMs);
     const clockMs = (last?.clockMs ?? 0) + Math.floor(await this.sinceMs(last));
     const clockAtMs = runtime.clock.monotonicMs();
@@ -80,6 +81,14 @@ export class BackupSweeper {
     const kept = keptPoints({ points, settings, clockMs: ageByMs, isReplaced: false, gradeOf });
     await attempt(() => removeUnkept(history, kept, ageByMs - settings.historyMs, context.mayWrite));
     if (errors.length > 0) throw errors[0];
+  }
+
+  /** A broker's settings count until it is unregistered, so a broker with lower ones removes nothing early. */
+  private settingsOf({ survey }: BackupHistory, { cluster }: MetadataImage): KeepSettings {
+    const others = survey.manifests.filter(
+      ({ object: { brokerId } }) => brokerId !== this.context.brokerId && cluster.brokers.has(brokerId),
+    );
+    return mostGenerous([keepSettingsOf(this.context.config), ...others]);
   }
 
   /** The time that the backup's clock has run since its last point. */

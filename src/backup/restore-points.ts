@@ -114,7 +114,12 @@ export async function listRestorePoints(
     gradeOf: point => history.gradeOf(point),
   });
   for (const [point, why] of kept) {
-    if (point.timeMs !== newestMs) listed.push({ ...(await describe(point)), ...why, pin: undefined });
+    if (point.timeMs === newestMs) continue;
+    const facts = await describe(point);
+    // A sweep may have removed the point meanwhile.
+    const isGone =
+      facts.problem !== undefined && !(await folder.listPoints()).points.some(({ key }) => key === point.key);
+    if (!isGone) listed.push({ ...facts, ...why, pin: undefined });
   }
   const offered = points.filter(point => kept.has(point));
   const run = offered.slice(startOfRun(offered, offered.length - 1));

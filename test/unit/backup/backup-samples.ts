@@ -39,6 +39,9 @@ export function manifest(entries: PartitionEntry[], more: Partial<Manifest> = {}
     intervalMs: 30_000,
     metadataOffset: 10,
     metadataObject: '1-1-9',
+    historyMs: -1,
+    keepDaily: -1,
+    keepWeekly: -1,
     entries,
     ...more,
   };

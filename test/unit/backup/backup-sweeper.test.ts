@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from 'vitest';
 import { listRestorePoints, pinState } from '../../../src/backup/restore-points.ts';
 import { noPause } from './backup-samples.ts';
-import { DAY, HOUR, MINUTE, SweptCluster, World } from './points-fixture.ts';
+import { DAY, HOUR, MINUTE, ORDERS_RECORDS, registered, SweptCluster, World } from './points-fixture.ts';
 
 let world: World;
 let cluster: SweptCluster;
@@ -176,6 +176,16 @@ test('every time of the history gives the manifests of that time', async () => {
   const thenMs = world.nowMs - 13 * 130_000;
   expect(await timesAt(thenMs - 5_000)).toEqual([thenMs - 130_000, thenMs - 10_000]);
   expect(world.nowMs - (await listed()).everyTimeFromMs!).toBeGreaterThanOrEqual(HOUR);
+});
+
+test('the most generous settings of a registered broker count', async () => {
+  cluster.records = [...ORDERS_RECORDS, registered(2)];
+  await cluster.publish(2, [], { partition: 1 }, { historyMs: DAY });
+  await cluster.run(12 * HOUR, HOUR);
+  expect(has('1-1-0')).toBe(true);
+  cluster.records = ORDERS_RECORDS;
+  await cluster.run(HOUR, HOUR);
+  expect(has('1-1-0')).toBe(false);
 });
 
 test('a pinned state stays until it is released', async () => {
