@@ -4,7 +4,8 @@ import type { Offset, ProducerId } from '../../base/int64.ts';
  * Each broker backs up its partitions at its own time, so the newest transactions are only in some of their partitions.
  * The cut is the time of the first such transaction's decision. Commits that were decided before it stay, in all
  * partitions. All later commits become aborts, also the complete ones: they may have read an incomplete one, or have
- * committed the consumer offsets after it. No record is removed.
+ * committed the consumer offsets after it. No record is removed. A transaction that has read records which the restore
+ * lacks counts as incomplete too.
  *
  * The decisions come from `__transaction_state`, and have to be paired with the markers in the partitions. With
  * transaction version 2 the producer epoch identifies the transaction. Older producers keep their epoch. Their markers
@@ -44,6 +45,8 @@ export interface Marker {
   /** On the clock of the partition's leader. */
   readonly timeMs: number;
   readonly offset: Offset;
+  /** Its transaction commits a consumer offset beyond the end of a restored partition. */
+  readonly isAhead?: boolean;
 }
 
 export interface PartitionHistory {
@@ -55,6 +58,8 @@ export interface PartitionHistory {
   readonly markersSinceMs: number;
   /** In order. Markers from long before `oldestMs` may be left out, unless their decision was waiting. */
   readonly markers: readonly Marker[];
+  /** The producers whose open transaction commits a consumer offset beyond the end of a restored partition. */
+  readonly openAhead?: ReadonlySet<ProducerId>;
 }
 
 export interface TransactionHistory {
@@ -130,16 +135,42 @@ export function cutTransactions(history: TransactionHistory): TransactionCut {
         cut.aborts.add(offset);
     });
     for (const decision of unmarked) {
-      const wasMarked = decision.completedMs + CLOCK_SKEW_MS <= partition.capturedMs;
       if (decision.decidedMs >= cutMs) {
-        const isRemote = wasMarked || mayBeInTier(decision, partition, pairing);
+        const isRemote = wasMarked(decision, partition) || mayBeInTier(decision, partition, pairing);
         if (isRemote && partition.remoteUntilMs !== undefined) doubtful.add(name);
       } else if (!hasRecords(partition, markers, decision)) doubtful.add(name);
-      else if (!wasMarked && markers.every(({ timeMs }) => timeMs < decision.decidedMs + CLOCK_SKEW_MS))
-        cut.commits.set(producerId, decision.recordEpoch);
+      else if (mayBeOpen(decision, partition, markers)) cut.commits.set(producerId, decision.recordEpoch);
     }
   }
   return { cutMs, partitions: cuts, doubtful };
+}
+
+function wasMarked({ completedMs }: Decision, { capturedMs }: PartitionHistory): boolean {
+  return completedMs + CLOCK_SKEW_MS <= capturedMs;
+}
+
+/** Whether a decision without a marker may be that of the producer's open transaction. */
+function mayBeOpen(decision: Decision, partition: PartitionHistory, markers: readonly Marker[]): boolean {
+  return (
+    !wasMarked(decision, partition) &&
+    markers.every(({ timeMs }) => timeMs < decision.decidedMs + CLOCK_SKEW_MS)
+  );
+}
+
+/** The time of the first commit of a series that has read records which the restore lacks. */
+function firstAheadMs({
+  producerId,
+  partition,
+  markers,
+  pairing,
+  unmarked,
+}: PairedSeries): number | undefined {
+  const index = markers.findIndex(({ isCommit, isAhead }) => isCommit && isAhead);
+  const match = pairing[index];
+  if (match !== undefined)
+    return typeof match === 'string' ? markers[index]!.timeMs - CLOCK_SKEW_MS : match.decidedMs;
+  if (!partition.openAhead?.has(producerId)) return undefined;
+  return unmarked.find(decision => mayBeOpen(decision, partition, markers))?.decidedMs;
 }
 
 /** Whether the marker of a decision may be missing from the series because it lies in a remote segment. */
@@ -174,7 +205,10 @@ function chooseCut(paired: readonly PairedSeries[], oldestMs: number, doubtful: 
     if (toMs < earliestMs) doubtful.add(name);
     cutMs = Math.min(cutMs, Math.max(toMs, earliestMs));
   };
-  for (const { name, partition, markers, pairing, unmarked, unsureFromMs } of paired) {
+  for (const series of paired) {
+    const { name, partition, markers, pairing, unmarked, unsureFromMs } = series;
+    const aheadMs = firstAheadMs(series);
+    if (aheadMs !== undefined) goBack(name, aheadMs);
     const later = markers.find(({ isCommit }, index) => isCommit && pairing[index] === 'later');
     if (later !== undefined) goBack(name, later.timeMs - CLOCK_SKEW_MS);
     if (partition.capturedMs < oldestMs) continue;

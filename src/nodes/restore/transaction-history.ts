@@ -12,6 +12,7 @@ import { ControlRecordType, controlRecordTypeId } from '../../record/control-rec
 import type { RecordBatch } from '../../record/record-batch.ts';
 import { storedBatchesOf } from '../../record/stored-batch.ts';
 import { mapLimited } from '../../base/slots.ts';
+import { LostInputs } from './lost-inputs.ts';
 import type { PartitionPlan } from './partition-plan.ts';
 import type { PieceReader } from './piece-reader.ts';
 import {
@@ -63,10 +64,11 @@ export async function readTransactionHistory(
       waitingSince.set(name, (waitingSince.get(name) ?? new Map()).set(producerId, waiting!.decidedMs));
   }
   const partitions = new Map<string, PartitionHistory>();
+  const inputs = new LostInputs(plans, oldestMs);
   const others = plans.filter(plan => !isOfCoordinator(plan));
   await mapLimited(others, READS_AT_ONCE, async plan => {
     const { name, capturedMs, segments } = plan;
-    const markers = await readMarkers(plan, reader, startMs, waitingSince.get(name));
+    const markers = await readMarkers(plan, reader, inputs, startMs, waitingSince.get(name));
     const remoteUntilMs = segments.reduce<number | undefined>(
       (newest, { maxTimestamp }) => Math.max(newest ?? -1, Number(maxTimestamp)),
       undefined,
@@ -84,10 +86,13 @@ export async function readTransactionHistory(
 async function readMarkers(
   plan: PartitionPlan,
   reader: PieceReader,
+  inputs: LostInputs,
   startMs: number,
   waitingSince: ReadonlyMap<ProducerId, number> = new Map(),
-): Promise<Pick<PartitionHistory, 'markers' | 'markersSinceMs'>> {
+): Promise<Pick<PartitionHistory, 'markers' | 'markersSinceMs' | 'openAhead'>> {
   const markers: Marker[] = [];
+  const openAhead = new Set<ProducerId>();
+  const hasOffsets = plan.partition.topic === InternalTopic.CONSUMER_OFFSETS;
   const earliestMs = Math.min(startMs, ...waitingSince.values()) - CLOCK_SKEW_MS;
   // Newer markers than those that are wanted may lie below the base offset, deleted or in the tier.
   let hasAll = plan.baseOffset === 0 || plan.pieces.some(({ capturedMs }) => capturedMs < earliestMs);
@@ -95,16 +100,18 @@ async function readMarkers(
     ({ capturedMs }) => plan.isTransactional && capturedMs >= earliestMs,
   )) {
     for (const batch of storedBatchesOf(await reader.read(plan.name, piece))) {
+      if (hasOffsets && inputs.isAhead(plan, batch)) openAhead.add(batch.producerId);
       if (!batch.isControlBatch || batch.baseOffset < plan.baseOffset) continue;
       const { producerId, producerEpoch, baseOffset: offset } = batch;
       const timeMs = Number(batch.maxTimestamp);
       hasAll ||= timeMs < earliestMs;
       const outcome = outcomeOf(batch);
+      const isAhead = outcome !== undefined && openAhead.delete(producerId);
       if (outcome !== undefined && timeMs >= (waitingSince.get(producerId) ?? startMs) - CLOCK_SKEW_MS)
-        markers.push({ producerId, producerEpoch, isCommit: outcome === 'commit', timeMs, offset });
+        markers.push({ producerId, producerEpoch, isCommit: outcome === 'commit', timeMs, offset, isAhead });
     }
   }
-  return { markers, markersSinceMs: hasAll ? startMs - CLOCK_SKEW_MS : Infinity };
+  return { markers, openAhead, markersSinceMs: hasAll ? startMs - CLOCK_SKEW_MS : Infinity };
 }
 
 /** Keeps the decisions that can have the markers which {@link readMarkers} returns. */
