@@ -1,3 +1,4 @@
+import { clusterIdInKeys } from '../tiered/layout/deletion-notes.ts';
 import { MalformedError } from '../base/byte-reader.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { TierConfig } from '../config/tier-config.ts';
@@ -60,7 +61,7 @@ export interface BackupSurvey extends BackupState {
  * would replace the only copy of its data by an empty backup. `catalogId` is the topic id of `__remote_log_metadata`.
  */
 export function backupName(clusterId: string, catalogId: Uuid): string {
-  return `${clusterId.replace(/[^\w-]/g, '_').slice(0, 64)}.${catalogId}`;
+  return `${clusterIdInKeys(clusterId)}.${catalogId}`;
 }
 
 /** The start of the keys of all backups in a store. */

@@ -14,7 +14,7 @@ export const UNKNOWN_SEGMENTS: NamedSegments = { segmentIds: null, tieredEndOffs
 
 /** The remote segments of a log for its next entry. `lineage` is `undefined` if the log is not tiered. */
 export function namedSegments(
-  lineage: Pick<Lineage, 'segments'> | 'not-loaded' | undefined,
+  lineage: Pick<Lineage, 'segments' | 'firstMissingFrom'> | 'not-loaded' | undefined,
   { logStartOffset, baseOffset }: { readonly logStartOffset: Offset; readonly baseOffset: Offset },
   previous?: PartitionEntry,
 ): NamedSegments {
@@ -24,8 +24,12 @@ export function namedSegments(
     return { segmentIds: previous.segmentIds, tieredEndOffset: previous.tieredEndOffset };
   }
   const segments = lineage?.segments.filter(({ endOffset }) => endOffset >= logStartOffset) ?? [];
+  // The catalog may have lost segments that the store still has. The earlier names stay as long as there is a gap.
+  const hasGap = lineage !== undefined && lineage.firstMissingFrom(logStartOffset) < baseOffset;
+  const earlier = hasGap && previous !== undefined ? previous.segmentIds : [];
+  if (earlier === null) return UNKNOWN_SEGMENTS;
   return {
-    segmentIds: segments.map(({ id }) => id),
+    segmentIds: [...new Set([...earlier, ...segments.map(({ id }) => id)])],
     tieredEndOffset: segments.reduce<Offset>((end, { endOffset }) => max64(end, add64(endOffset, 1)), -1),
   };
 }

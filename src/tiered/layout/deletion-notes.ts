@@ -38,6 +38,11 @@ export interface Deleted {
   readonly segment?: RemoteSegment | undefined;
 }
 
+/** The start of the names of a cluster's backups. A cluster id from Apache Kafka can be any text. */
+export function clusterIdInKeys(clusterId: string): string {
+  return clusterId.replace(/[^\w-]/g, '_').slice(0, 64);
+}
+
 export async function writeNote(
   objects: ObjectStore,
   keyPrefix: string,

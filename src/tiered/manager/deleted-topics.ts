@@ -3,7 +3,7 @@ import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { PartitionDeletion, type PartitionSegments } from '../catalog/segment-catalog.ts';
 import type { TopicIdPartition } from '../remote-segment.ts';
 import type { SeenTopics } from './seen-topics.ts';
-import { graceMs, roundMs, type TierContext } from './tier-context.ts';
+import { graceMs, roundMs, surveyMs, type TierContext } from './tier-context.ts';
 import type { UnknownTopic } from './tier-status.ts';
 
 /** Brokers of a higher rank wait as long as those of this rank. */
@@ -34,6 +34,10 @@ export class DeletedTopics {
   private removals = new Map<string, PartitionRemoval>();
   /** The unknown topics of the latest look. A topic may be missing once if the metadata lags behind the catalog. */
   private missing: ReadonlySet<Uuid> = new Set();
+  /** The partitions of unknown topics whose objects are gone. They stay in the catalog, and are not reported. */
+  private readonly emptied = new WeakSet<PartitionSegments>();
+  /** Monotonic clock. */
+  private nextSurveyMs = 0;
 
   constructor(context: TierContext, seen: SeenTopics, image: () => MetadataImage) {
     this.context = context;
@@ -61,7 +65,8 @@ export class DeletedTopics {
       removals.set(key, this.removals.get(key) ?? first());
     }
     this.removals = removals;
-    this.report(unknown);
+    this.report(unknown.filter(each => !this.emptied.has(each)));
+    if (unknown.length > 0 && nowMs >= this.nextSurveyMs) void this.survey(unknown);
     return [...removals.values()].filter(({ dueMs }) => dueMs <= nowMs);
   }
 
@@ -102,6 +107,21 @@ export class DeletedTopics {
       bytes,
     });
     return true;
+  }
+
+  private async survey(unknown: readonly PartitionSegments[]): Promise<void> {
+    const { context, emptied } = this;
+    this.nextSurveyMs = Number.POSITIVE_INFINITY;
+    try {
+      for (const each of unknown) {
+        const lost = await context.store.findLost(each.segments, false);
+        if (lost.size === each.segments.length) emptied.add(each);
+        else emptied.delete(each);
+      }
+    } catch {
+      // The check of the store reports its failures.
+    }
+    this.nextSurveyMs = context.runtime.clock.monotonicMs() + surveyMs(context);
   }
 
   private isDeleting(partition: TopicIdPartition): boolean {

@@ -9,6 +9,9 @@ import { KafkaError } from '../../protocol/errors.ts';
 import type { Timer } from '../../runtime/runtime.ts';
 import type { RemoteReader } from '../read/remote-reader.ts';
 import { ReplicaRemoteLog } from '../read/replica-remote-log.ts';
+import { tierConfigOf } from '../../config/tier-config.ts';
+import { clusterIdInKeys, listNotes } from '../layout/deletion-notes.ts';
+import type { RemoteSegment } from '../remote-segment.ts';
 import { CopyQuota } from './copy-quota.ts';
 import { DeletedTopics, type PartitionRemoval } from './deleted-topics.ts';
 import { FailureReporter } from './failure-reporter.ts';
@@ -29,7 +32,6 @@ import { WorkQueue } from './work-queue.ts';
 const LOOKS_PER_TURN = 256;
 
 export interface RemoteLogManagerOptions extends Omit<TierContext, 'totals' | 'readDeletions'> {
-  readonly readDeletions?: TierContext['readDeletions'];
   readonly reader: RemoteReader;
   readonly replicas: {
     partitions(): Iterable<TierReplica>;
@@ -84,7 +86,7 @@ export class RemoteLogManager {
       deletedSegments: 0,
       deleteErrors: 0,
     };
-    const context = { readDeletions: async () => () => false, ...options, totals };
+    const context = { ...options, totals, readDeletions: () => readDeletions(options) };
     this.options = options;
     this.context = context;
     this.quota = new CopyQuota(runtime, config);
@@ -352,6 +354,14 @@ export class RemoteLogManager {
     };
     return new WorkQueue(runtime, { config, parallelism, work });
   }
+}
+
+/** The notes of other clusters do not count: a cluster that was restored to an earlier time uses such segments. */
+async function readDeletions({ store, config, clusterId }: RemoteLogManagerOptions) {
+  const notes = await listNotes(store.objects, tierConfigOf(config())!.keyPrefix);
+  const own = notes.filter(({ backup }) => backup.startsWith(`${clusterIdInKeys(clusterId)}.`));
+  const ids = new Set(own.map(({ segment }) => segment?.id));
+  return ({ id }: RemoteSegment): boolean => ids.has(id);
 }
 
 /** The topics that `delta` changes, each with the partitions that it concerns. Without a delta, all. */

@@ -17,7 +17,7 @@ beforeEach(() => {
 });
 
 function naming(backedUp: PartitionEntry, segments: RemoteSegment[]): PartitionEntry {
-  return { ...backedUp, ...namedSegments({ segments }, backedUp) };
+  return { ...backedUp, ...namedSegments({ segments, firstMissingFrom: from => from }, backedUp) };
 }
 
 async function planOf(backedUp: PartitionEntry | undefined) {

@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest';
+import { backupName } from '../../../../src/backup/backup-folder.ts';
+import { writeNote } from '../../../../src/tiered/layout/deletion-notes.ts';
 import { SegmentState } from '../../../../src/tiered/remote-segment.ts';
-import { BATCH_BYTES, TieredCluster, texts } from './manager-fixture.ts';
+import { BATCH_BYTES, PARTITION, TieredCluster, texts } from './manager-fixture.ts';
 
 const LOCAL_TIERED = `remote.log.storage.manager.class.name=org.apache.kafka.server.log.remote.storage.LocalTieredStorage
 rsm.config.dir=/tier`;
@@ -81,9 +83,17 @@ describe('a catalog that has lost segments is rebuilt from the store', () => {
 });
 
 describe('the rebuild leaves out', () => {
-  test('deleted segments, also on a leader whose log starts too low', async () => {
+  test('the segments that this cluster has deleted, also on a leader whose log starts too low', async () => {
     const cluster = await remoteOnly();
-    cluster.keptIds.add(cluster.segments[0]!.id);
+    for (const [slot, clusterId] of [cluster.clusterId, 'ancestor'].entries()) {
+      const deleted = { partition: PARTITION, segment: cluster.segments[slot]! };
+      await writeNote(
+        cluster.bucket,
+        '',
+        { backup: backupName(clusterId, PARTITION.topicId), afterPoint: 0 },
+        deleted,
+      );
+    }
     cluster.catalog.lose();
     await cluster.rounds(2);
     expect(cluster.finished).toEqual(ALL.slice(1));

@@ -128,5 +128,8 @@ describe('the objects of a topic', () => {
     expect(cluster.lines.entries.slice(before).map(({ message }) => message)).toEqual([
       expect.stringContaining('they are kept'),
     ]);
+    cluster.bucket.objects.clear();
+    await cluster.rounds(22);
+    expect(cluster.managers.get(1)!.unknownTopics).toEqual([]);
   });
 });

@@ -36,8 +36,6 @@ export class TieredCluster extends TestCluster {
   readonly lines = new MemoryLogger();
   readonly managers = new Map<number, RemoteLogManager>();
   readonly stores = new Map<number, SegmentStore>();
-  /** The segments that count as deleted, although their objects are in the store. */
-  readonly keptIds = new Set<string>();
   isReadOnly = false;
   hasSession = true;
   clusterId = 'b2RyYWRlay10ZXN0LWNsdQ';
@@ -109,7 +107,6 @@ export class TieredCluster extends TestCluster {
       clusterId: this.clusterId,
       directory: '/data',
       replicas: replicaManager,
-      readDeletions: async () => segment => this.keptIds.has(segment.id),
       hasSession: () => this.hasSession,
       cleanUp: log => logManager.cleanupTieredLog(log),
     });
