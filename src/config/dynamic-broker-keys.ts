@@ -6,6 +6,9 @@ import { atLeast } from './validators.ts';
 /** The cluster-wide key that names the backup from which a cluster was restored. Taking the store over removes it. */
 export const RESTORED_FROM_KEY = 'backup.restored.from';
 
+/** The value with which a take-over deletes {@link RESTORED_FROM_KEY}. Other tools send no value with a deletion. */
+export const TAKE_OVER_VALUE = 'take-over';
+
 /** The keys that a restore sets to protect data. A legacy AlterConfigs that omits one of them does not remove it. */
 export const KEPT_BY_LEGACY_ALTER: ReadonlySet<string> = new Set([RESTORED_FROM_KEY]);
 
@@ -40,7 +43,7 @@ export const DYNAMIC_BROKER_KEYS: ReadonlyMap<string, KeyDefinition> = new Map(
       null,
       'MEDIUM',
       'Set by odradek cluster restore. While it is set, the cluster writes and deletes nothing in the store; odradek ' +
-        'cluster take-over removes it.',
+        'cluster take-over removes it, and nothing else does.',
     ),
   ].map(key => [key.name, { ...key, updateMode: 'cluster-wide' }]),
 );

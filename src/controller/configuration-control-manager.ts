@@ -1,5 +1,10 @@
 import { hasReference } from '../config/config-references.ts';
-import { KEPT_BY_LEGACY_ALTER, LISTENER_SET_KEYS } from '../config/dynamic-broker-keys.ts';
+import {
+  KEPT_BY_LEGACY_ALTER,
+  LISTENER_SET_KEYS,
+  RESTORED_FROM_KEY,
+  TAKE_OVER_VALUE,
+} from '../config/dynamic-broker-keys.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { LogConfig } from '../config/log-config.ts';
 import { logConfigOf, topicDefaultText } from '../config/topic-config.ts';
@@ -115,6 +120,7 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
     }
     const changed = new Set(alterations.map(alteration => alteration.name));
     if (resource.type === ConfigResourceType.BROKER) {
+      if (resource.name === '' && old.has(RESTORED_FROM_KEY)) checkTakeOver(alterations, isForwarded);
       if (this.concernsOwnNode(image, resource.name)) {
         // AlterConfigs resends all values, even ones that Apache Kafka 3 stored. A reference may resolve differently
         // now.
@@ -362,6 +368,22 @@ function checkNothingCordoned(
   if (elements(values.get(key) ?? null).every(directory => cordoned.includes(directory))) return;
   const text = `${key}: only broker ${brokerName} knows its log directories: send the request to that broker`;
   throw new KafkaError(Errors.INVALID_CONFIG, text);
+}
+
+/** Whether an alteration is the last step of a take-over. */
+export function isTakeOver({ name, value }: Pick<ConfigAlteration, 'name' | 'value'>): boolean {
+  return name === RESTORED_FROM_KEY && value === TAKE_OVER_VALUE;
+}
+
+/** Only a take-over ends the read-only state. The broker that forwards it has found the cluster's claim in the store. */
+function checkTakeOver(alterations: readonly ConfigAlteration[], isForwarded: boolean): void {
+  const alteration = alterations.find(({ name }) => name === RESTORED_FROM_KEY);
+  if (alteration?.operation !== ConfigOperation.DELETE || (isForwarded && isTakeOver(alteration))) return;
+  throw new KafkaError(
+    Errors.INVALID_CONFIG,
+    `${RESTORED_FROM_KEY} keeps this restored cluster from deleting records of the original. Only 'odradek cluster ` +
+      "take-over', with the configuration file of a broker that has the store, removes it",
+  );
 }
 
 function checkAlterations(alterations: readonly ConfigAlteration[]): void {

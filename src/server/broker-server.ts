@@ -226,6 +226,7 @@ export class BrokerServer {
       this.tier = new tierModule.RunningTier(services, this.tierConfig!, {
         newClient: (purpose, maxFrameBytes) => this.interBrokerClient(purpose, maxFrameBytes),
         hasSession: () => lifecycle.hasSession,
+        incarnationId: this.identity.incarnationId,
       });
     }
     // Connections are accepted from now on, but not served until the start is complete.
@@ -451,8 +452,15 @@ export class BrokerServer {
     }, this.limitedLogger);
     const handlers = new HandlerTable([...brokerHandlers, ...ownHandlers]);
     const quotas = new QuotaManagers(runtime.clock, logger, staticConfig, connectionRateLimits(staticConfig));
-    const configCheck = new BrokerConfigCheck(nodeId, this.options.tls, dynamicConfig, metadata);
     const tier = () => this.tier;
+    const isStoreClaimed = async () => (await tier()?.isStoreClaimed()) === true;
+    const configCheck = new BrokerConfigCheck(
+      nodeId,
+      this.options.tls,
+      dynamicConfig,
+      metadata,
+      isStoreClaimed,
+    );
     const services: BrokerServices = {
       runtime,
       logger,

@@ -1,3 +1,4 @@
+import { RESTORED_FROM_KEY, TAKE_OVER_VALUE } from '../../config/dynamic-broker-keys.ts';
 import type { HostAndPort } from '../connection/network-client.ts';
 import { Errors } from '../../protocol/errors.ts';
 import {
@@ -163,6 +164,18 @@ export function applySettings(client: ClusterClient, settings: readonly ConfigSe
     resource.changes.set(key, value);
   }
   return alterResources(client, [...resources.values()]);
+}
+
+/** The last step of a take-over. A broker refuses it unless the store names its cluster as the owner. */
+export async function endReadOnlyState(client: ClusterClient): Promise<void> {
+  const configs = [{ name: RESTORED_FROM_KEY, configOperation: DELETE, value: TAKE_OVER_VALUE }];
+  const { responses } = await client.ask(
+    'end the read-only state',
+    { request: IncrementalAlterConfigsRequest, response: IncrementalAlterConfigsResponse },
+    { resources: [{ resourceType: ConfigType.broker, resourceName: '', configs }], validateOnly: false },
+    () => undefined,
+  );
+  for (const response of responses) failOn('end the read-only state', response);
 }
 
 async function alterResources(

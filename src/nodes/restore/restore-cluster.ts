@@ -63,7 +63,7 @@ export async function restoreCluster(
   disk: Disk,
   source: RestoreSource,
   options: RestoreOptions,
-): Promise<Restored> {
+): Promise<Restored & Pick<NewCluster, 'catalogId'>> {
   const { image, newestMs } = source;
   const { catalogPlans, reader, ...state } = await planRestore(source, options);
   const { plans, oldestMs, cut } = state;
@@ -106,7 +106,14 @@ export async function restoreCluster(
     checkpoint(LOG_START_OFFSET_CHECKPOINT, ({ plan }) => plan.logStartOffset);
     checkpoint(HIGH_WATERMARK_CHECKPOINT, ({ endOffset }) => endOffset);
   }
-  return { source, clusterId: cluster.clusterId, ...state, samples, sizeInBytes };
+  return {
+    source,
+    clusterId: cluster.clusterId,
+    catalogId: cluster.catalogId,
+    ...state,
+    samples,
+    sizeInBytes,
+  };
 }
 
 /**

@@ -19,7 +19,7 @@ import { StoreError } from '../../tiered/store/object-store.ts';
 import type { SupervisedNode } from '../supervised-node.ts';
 import { findNewPartitions } from './new-partitions.ts';
 
-/** The store that a broker's configuration names. It refuses writes and deletions. */
+/** The store that a broker's configuration names. It refuses writes and deletions, unless it was opened for them. */
 export interface BackupStore {
   readonly runtime: Runtime;
   readonly segments: SegmentStore;
@@ -68,12 +68,13 @@ export async function withBackupStore<Result>(
   runtime: Runtime,
   nodes: readonly SupervisedNode[],
   use: (store: BackupStore) => Promise<Result>,
+  { isWritable = false } = {},
 ): Promise<Result> {
   const node = nodes.find(({ config }) => config.processRoles.has('broker'));
   if (node === undefined) throw new ToolError('none of the configuration files is that of a broker');
   const tier = tierConfigOf(node.config);
   if (tier === undefined) throw new ToolError(`${node.path} names no store: ${whyNoTier(node.config)}`);
-  const segments = openSegmentStore(runtime, tier, { isReadOnly: () => true });
+  const segments = openSegmentStore(runtime, tier, { isReadOnly: () => !isWritable });
   try {
     return await use({ runtime, segments, root: backupRootOf(tier), node });
   } catch (error) {

@@ -5,7 +5,7 @@ import {
 } from '../../config/dynamic-broker-config.ts';
 import { hasReference } from '../../config/config-references.ts';
 import { BAD_REFERENCED_VALUE } from '../../config/dynamic-values.ts';
-import { ConfigurationControlManager } from '../../controller/configuration-control-manager.ts';
+import { ConfigurationControlManager, isTakeOver } from '../../controller/configuration-control-manager.ts';
 import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { ApiKeys } from '../../protocol/api-keys.ts';
@@ -29,10 +29,19 @@ export class BrokerConfigCheck {
   private readonly tls: TlsStores;
   private readonly config: DynamicBrokerConfig;
   private readonly metadata: () => MetadataImage;
+  /** Whether the store names this cluster as its owner. */
+  private readonly isStoreClaimed: () => Promise<boolean>;
   /** The controller's rules, with this broker's file. Its records are never written. */
   private readonly rules: ConfigurationControlManager;
 
-  constructor(nodeId: number, tls: TlsStores, config: DynamicBrokerConfig, metadata: () => MetadataImage) {
+  constructor(
+    nodeId: number,
+    tls: TlsStores,
+    config: DynamicBrokerConfig,
+    metadata: () => MetadataImage,
+    isStoreClaimed: () => Promise<boolean>,
+  ) {
+    this.isStoreClaimed = isStoreClaimed;
     this.nodeId = nodeId;
     this.tls = tls;
     this.config = config;
@@ -71,7 +80,9 @@ export class BrokerConfigCheck {
 
   private async check(apiKey: number, resource: Resource): Promise<void> {
     if (!isBroker(resource)) return;
-    const { records, response } = this.tryOut(apiKey, resource);
+    const isClaimed = resource.configs.some(isTakeOver) && (await this.isStoreClaimed());
+    const configs = resource.configs.filter(each => !(isClaimed && isTakeOver(each)));
+    const { records, response } = this.tryOut(apiKey, { ...resource, configs });
     const { errorCode, errorMessage } = response[0]!;
     if (errorCode !== Errors.NONE) throw new KafkaError(errorCode, errorMessage ?? undefined);
     if (!this.changesListener(resource)) return;

@@ -10,6 +10,7 @@ import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
+import { Errors, KafkaError } from '../../protocol/errors.ts';
 import type { TopicCatalog } from '../../tiered/catalog/topic-catalog.ts';
 import { openSegmentStore } from '../../tiered/layout/open-segment-store.ts';
 import type { SegmentStore } from '../../tiered/layout/segment-store.ts';
@@ -17,10 +18,15 @@ import type { Lineage } from '../../tiered/lineage.ts';
 import { RemoteLogManager } from '../../tiered/manager/remote-log-manager.ts';
 import { StoreWatch } from '../../tiered/manager/store-watch.ts';
 import type { PartitionTierStatus, TierTotals, UnknownTopic } from '../../tiered/manager/tier-status.ts';
+import { OwnerRecords } from '../../tiered/owner/owner-records.ts';
+import type { StoreOwnership } from '../../tiered/owner/store-ownership.ts';
 import { RemoteReader } from '../../tiered/read/remote-reader.ts';
+import type { Permit } from '../../tiered/store/read-only-guard.ts';
+import { checkFolderOf } from '../../tiered/store/store-check.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import { type BrokerBackup, createBackup } from './backup-of-broker.ts';
 import { createSegmentCatalog } from './catalog-of-broker.ts';
+import { createOwnership } from './ownership-of-broker.ts';
 import type { BrokerTier } from './tier-services.ts';
 
 export interface RunningTierOptions {
@@ -28,6 +34,7 @@ export interface RunningTierOptions {
   readonly newClient: (purpose: string, maxFrameBytes: number) => NetworkClient;
   /** Whether the controller has answered within the broker's session. */
   readonly hasSession: () => boolean;
+  readonly incarnationId: string;
 }
 
 /**
@@ -39,6 +46,8 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
   readonly name = 'tier';
   readonly store: SegmentStore;
   readonly catalog: TopicCatalog;
+  readonly ownership: StoreOwnership;
+  readonly incarnationId: string;
   private readonly services: BrokerServices;
   private readonly reader: RemoteReader;
   private readonly keeper: SegmentKeeper;
@@ -50,15 +59,27 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
   constructor(
     services: BrokerServices,
     tierConfig: TierConfig,
-    { newClient, hasSession }: RunningTierOptions,
+    { newClient, hasSession, incarnationId }: RunningTierOptions,
   ) {
     const { runtime, logManager } = services;
     const logger = services.logger.child('tier');
     const config = () => services.config;
-    const isReadOnly = () => this.isReadOnly;
+    const isReadOnly = () => this.isReadOnly || this.ownership.isFenced;
     const directory = services.config.metadataLogDir;
     const catalog = createSegmentCatalog(services, { newClient, hasBackup: hasBackupKey(services.config) });
-    const store = openSegmentStore(runtime, tierConfig, { isReadOnly, broker: { catalog, directory } });
+    // The check of the store and the records of the owner hold no data, and need no permit.
+    const permit: Permit = async (change, key) => {
+      if (!key.startsWith(checkFolderOf(tierConfig.keyPrefix))) await this.ownership.permit(change);
+    };
+    const broker = { catalog, directory };
+    const store = openSegmentStore(runtime, tierConfig, {
+      isReadOnly: () => this.isReadOnly,
+      permit,
+      broker,
+    });
+    const records = new OwnerRecords(store.objects, tierConfig.keyPrefix);
+    this.ownership = createOwnership(services, { records, catalog, incarnationId, hasSession });
+    this.incarnationId = incarnationId;
     this.services = services;
     this.store = store;
     this.catalog = catalog;
@@ -113,6 +134,16 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
     return this.manager.unknownTopics;
   }
 
+  /** Whether a take-over has given the store to this cluster. Rejects with `KafkaError`. */
+  isStoreClaimed(): Promise<boolean> {
+    return this.ownership.isClaimed().catch(() => {
+      throw new KafkaError(
+        Errors.KAFKA_STORAGE_ERROR,
+        'the broker cannot read its store: see odradek why tier',
+      );
+    });
+  }
+
   statusOf(log: UnifiedLog): PartitionTierStatus | undefined {
     return this.manager.statusOf(log);
   }
@@ -129,12 +160,14 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
   onMetadataUpdate(delta: MetadataDelta, image: MetadataImage): void {
     this.catalog.onMetadataUpdate(delta, image);
     this.manager.onMetadataUpdate(delta, image);
+    this.ownership.onMetadataUpdate();
     this.storeWatch.onMetadataUpdate();
   }
 
   /** Call it when the controller has unfenced the broker. */
   start(): void {
     this.catalog.start();
+    this.ownership.start();
     this.storeWatch.start();
     this.manager.start();
     this.keeper.start();
@@ -148,6 +181,7 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
     this.keeper.close();
     this.storeWatch.close();
     this.reader.close();
+    this.ownership.close();
     this.store.objects.close();
     await this.catalog.close();
   }

@@ -4,6 +4,7 @@ import type { SegmentCatalog } from '../../tiered/catalog/segment-catalog.ts';
 import type { SegmentStore } from '../../tiered/layout/segment-store.ts';
 import type { Lineage } from '../../tiered/lineage.ts';
 import type { PartitionTierStatus, TierTotals, UnknownTopic } from '../../tiered/manager/tier-status.ts';
+import type { StoreOwnership } from '../../tiered/owner/store-ownership.ts';
 import type { RemoteReader } from '../../tiered/read/remote-reader.ts';
 
 /** The tiered storage of a running broker, for request handlers, metrics and the backup. */
@@ -17,6 +18,9 @@ export interface BrokerTier {
   readonly storeProblem: string | undefined;
   /** Whether the broker writes and deletes nothing in the store, because its cluster was restored from there. */
   readonly isReadOnly: boolean;
+  readonly ownership: Pick<StoreOwnership, 'problem' | 'chain'>;
+  /** The id of this process. */
+  readonly incarnationId: string;
   /** For leaders and followers. `undefined` if the topic is not tiered and has no remote segments. */
   statusOf(log: UnifiedLog): PartitionTierStatus | undefined;
   /** The finished remote segments that agree with a replica; `undefined` until the broker has read them. */

@@ -4,7 +4,7 @@ import type { SegmentCatalog } from '../catalog/segment-catalog.ts';
 import { DirectoryStore } from '../store/directory-store.ts';
 import { MountGuard } from '../store/mount-guard.ts';
 import type { ObjectStore } from '../store/object-store.ts';
-import { guardedStore } from '../store/read-only-guard.ts';
+import { guardedStore, type Permit } from '../store/read-only-guard.ts';
 import { S3Store } from '../store/s3-store.ts';
 import { checkFolderOf } from '../store/store-check.ts';
 import { AivenLayout } from './aiven-layout.ts';
@@ -21,6 +21,8 @@ export interface StoreRuntime extends Runtime {
 export interface SegmentStoreOptions {
   /** While it returns true, the store refuses writes and deletions. */
   readonly isReadOnly: () => boolean;
+  /** Is asked before each write and deletion. */
+  readonly permit?: Permit;
   /** A broker's catalog and its own directory, with which a directory store is told from an empty mount point. */
   readonly broker?: { readonly catalog: SegmentCatalog; readonly directory: string };
 }
@@ -29,7 +31,7 @@ export interface SegmentStoreOptions {
 export function openSegmentStore(
   runtime: StoreRuntime,
   { store, keyPrefix, layout }: TierConfig,
-  { isReadOnly, broker }: SegmentStoreOptions,
+  { isReadOnly, permit, broker }: SegmentStoreOptions,
 ): SegmentStore {
   const inLayout = (objects: ObjectStore): SegmentStore =>
     layout.kind === 'aiven'
@@ -46,7 +48,7 @@ export function openSegmentStore(
     (store.kind === 's3'
       ? new S3Store(runtime, store, [backupPrefixOf({ keyPrefix }), checkFolderOf(keyPrefix)])
       : openDirectory(store.root));
-  return inLayout(guardedStore(opened, isReadOnly));
+  return inLayout(guardedStore(opened, isReadOnly, permit));
 }
 
 /** The start of the keys of the backup. No partition has a key that starts so. */

@@ -36,7 +36,7 @@ export class SegmentExpirer {
     const { log } = term;
     const { unreadableKeys } = log.config;
     if (this.context.isReadOnly()) {
-      return 'The cluster was restored from this store and has not taken it over: nothing is copied or deleted there.';
+      return 'The store has another owner, and this cluster has not taken it over: nothing is copied or deleted there.';
     }
     if (unreadableKeys.length > 0) {
       return `Nothing is deleted in the tier until ${unreadableKeys.join(' and ')} of the topic has a valid value.`;

@@ -1,7 +1,11 @@
 import type { Timer } from '../../runtime/runtime.ts';
+import { tokenIntervalMs } from '../owner/token-chain.ts';
 import { checkStore } from '../store/store-check.ts';
 import type { TierContext } from './tier-context.ts';
 import { backoffMs } from './work-queue.ts';
+
+/** The time between two checks that pass, in intervals of the broker's tokens: 30 s by default. */
+const CHECK_INTERVALS = 3;
 
 export interface StoreWatchOptions
   extends Pick<TierContext, 'runtime' | 'logger' | 'config' | 'store' | 'brokerId' | 'isReadOnly'> {
@@ -9,8 +13,8 @@ export interface StoreWatchOptions
 }
 
 /**
- * Checks the store in the background when the broker starts, and again when a restored cluster takes it over. A check
- * that fails is repeated until it passes. The other work does not wait for it: copying needs no right to delete.
+ * Checks the store in the background for as long as the broker runs, so that an idle broker notices an outage too. The
+ * other work does not wait for a check: copying needs no right to delete.
  */
 export class StoreWatch {
   /** The failures of the latest check, as sentences. */
@@ -77,8 +81,10 @@ export class StoreWatch {
     }
     this.logged = kinds;
     this.failures = errors.length === 0 ? 0 : this.failures + 1;
+    const usualMs = CHECK_INTERVALS * tokenIntervalMs(config());
+    const delayMs =
+      errors.length === 0 ? usualMs : Math.min(usualMs, backoffMs(runtime, config(), this.failures));
+    this.timer = runtime.timers.after(delayMs, () => void this.check());
     if (errors.length === 0) this.onMetadataUpdate();
-    else
-      this.timer = runtime.timers.after(backoffMs(runtime, config(), this.failures), () => void this.check());
   }
 }

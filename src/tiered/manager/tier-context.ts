@@ -20,7 +20,7 @@ export interface TierContext {
   readonly config: () => KafkaConfig;
   readonly store: SegmentStore;
   readonly catalog: SegmentCatalog;
-  /** Whether the store belongs to the cluster from which this one was restored. */
+  /** Whether the store belongs to another cluster: this one is restored and has not taken it over, or is fenced. */
   readonly isReadOnly: () => boolean;
   /** Whether the controller has answered within the broker's session. Otherwise the metadata may be old. */
   readonly hasSession: () => boolean;

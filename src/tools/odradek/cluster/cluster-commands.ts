@@ -131,7 +131,7 @@ const restore = command({
 
 const takeOver = command({
   usage: 'take-over <configs..>',
-  summary: 'let a restored cluster that is running write and delete in the store',
+  summary: 'make a running cluster that is restored or fenced the owner of its store',
   positionals: {
     configs: {
       type: 'string',
@@ -141,7 +141,7 @@ const takeOver = command({
     },
   },
   options: STORE_OPTIONS,
-  run: async (context, args) => (await import('./restore.ts')).takeOver(context, args),
+  run: async (context, args) => (await import('./take-over.ts')).takeOver(context, args),
 });
 
 const points = command({

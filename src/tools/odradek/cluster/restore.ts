@@ -1,9 +1,7 @@
 import { join, resolve } from 'node:path';
-import { BackupFolder, backupName } from '../../../backup/backup-folder.ts';
-import { RESTORED_FROM_KEY } from '../../../backup/store-read-only.ts';
+import { backupName } from '../../../backup/backup-folder.ts';
 import { durationText, parseTime } from '../../../base/time-text.ts';
 import { randomUuid } from '../../../base/uuid.ts';
-import { alterConfigs, ConfigType, ownSettings } from '../../../client/admin/configs.ts';
 import { listTopics } from '../../../client/admin/topics.ts';
 import { describeCluster } from '../../../client/cluster/cluster-nodes.ts';
 import { InternalTopic } from '../../../metadata/topic-name.ts';
@@ -14,20 +12,13 @@ import { restoreCluster } from '../../../nodes/restore/restore-cluster.ts';
 import { STALE_MS } from '../../../nodes/restore/sound-cut.ts';
 import { hasLosses, reportOf } from '../../../nodes/restore/restore-report.ts';
 import { type BackupStore, readSource, withBackupStore } from '../../../nodes/restore/restore-source.ts';
-import { isStillWritten, recentRelativesOf } from '../../../nodes/restore/take-over.ts';
 import { makeTemporaryDirectory } from '../../../runtime/node/temporary-directory.ts';
 import { isSystemError } from '../../../runtime/system-error.ts';
 import { printJson } from '../../frame/output.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
-import { type AdminArguments, withCluster } from '../../frame/with-cluster.ts';
+import { withCluster } from '../../frame/with-cluster.ts';
 import { printComparison, printReport, restoreProgress } from './restore-output.ts';
-
-export interface StoreArguments extends AdminArguments {
-  /** Configuration files, or directories of them. */
-  readonly configs: readonly string[];
-  readonly override: readonly string[];
-  readonly force: boolean;
-}
+import { beginTakeOver, type StoreArguments } from './take-over.ts';
 
 export interface RestoreArguments extends StoreArguments {
   readonly node: readonly string[];
@@ -51,10 +42,14 @@ export async function restore(context: ToolContext, args: RestoreArguments): Pro
   const configured = readNodes(context, args.configs, args.override);
   // The paths of the store and the key may differ between machines, so the file of a local broker is preferred.
   const local = configured.filter(({ config }) => args.node.includes(String(config.nodeId)));
-  return await withBackupStore(context.runtime, [...local, ...configured], store =>
-    args.rehearse
-      ? rehearse(context, store, args, untilMs)
-      : restoreNodes(context, store, newNodesOf(configured), args, untilMs),
+  return await withBackupStore(
+    context.runtime,
+    [...local, ...configured],
+    store =>
+      args.rehearse
+        ? rehearse(context, store, args, untilMs)
+        : restoreNodes(context, store, newNodesOf(configured), args, untilMs),
+    { isWritable: args.takeOver },
   );
 }
 
@@ -77,12 +72,20 @@ async function restoreNodes(
     const provisionalId = randomId();
     for (const directories of local) await directories.begin(provisionalId, randomId);
     const source = await readSource(store, { from: args.from, untilMs, skipsDamaged: args.skipDamaged });
-    if (args.takeOver && !args.force) await refuseOtherWriters(context, source.folder, store.root);
+    const topicIds = [...source.image.topics.topics()].map(({ id }) => id);
+    const claim = args.takeOver
+      ? await beginTakeOver(context, store, {
+          original: source.folder,
+          topicIds,
+          brokers: [],
+          force: args.force,
+        })
+      : undefined;
     const options = { nodes, local, takesOver: args.takeOver, skipsDamaged: args.skipDamaged };
-    const report = reportOf(
-      await restoreCluster(disk, source, { ...options, onProgress: restoreProgress(context) }),
-    );
+    const restored = await restoreCluster(disk, source, { ...options, onProgress: restoreProgress(context) });
+    const report = reportOf(restored);
     for (const directories of local) await directories.flush();
+    await claim?.complete(restored.clusterId, [restored.catalogId]);
     for (const directories of local) directories.finish();
     const nodeIds = local.map(({ node }) => node.nodeId);
     if (args.json) printJson(context, { ...report, nodes: nodeIds, hasTakenOver: args.takeOver });
@@ -170,51 +173,4 @@ async function rehearse(
       await disk.removeTree(place);
     }
   });
-}
-
-/** `odradek cluster take-over`: lets a running restored cluster write to the store. */
-export async function takeOver(context: ToolContext, args: StoreArguments): Promise<number> {
-  const configured = readNodes(context, args.configs, args.override);
-  await withCluster(context, args, async client => {
-    const [setting] = await ownSettings(client, [{ type: ConfigType.broker, name: '' }], [RESTORED_FROM_KEY]);
-    const name = setting?.value;
-    if (name === undefined || name === null) {
-      context.print('This cluster writes to its store already.');
-      return;
-    }
-    await withBackupStore(context.runtime, configured, async ({ segments, root }) => {
-      if (args.force) return;
-      const folder = new BackupFolder(segments.objects, root, name);
-      if ((await folder.listManifests()).length === 0) {
-        throw new ToolError(
-          `${folder.placeOf(root + name)} is not there, so it is not known whether the original cluster still runs. ` +
-            "Give the configuration of one of this cluster's brokers, or go on with --force",
-        );
-      }
-      await refuseOtherWriters(context, folder, root);
-    });
-    await alterConfigs(client, ConfigType.broker, '', new Map([[RESTORED_FROM_KEY, null]]));
-    context.print('The cluster now copies to the store, deletes there, and makes a backup of its own.');
-  });
-  return 0;
-}
-
-/** Throws {@link ToolError} if the cluster of `original`, or another cluster with its topics, writes to the store. */
-async function refuseOtherWriters(context: ToolContext, original: BackupFolder, root: string): Promise<void> {
-  const { runtime } = context;
-  for (const folder of [original, ...(await recentRelativesOf(runtime, original, root))]) {
-    const cluster =
-      folder === original
-        ? 'the original cluster'
-        : `another cluster with these topics (backup ${folder.name})`;
-    const onWait = (ms: number): void =>
-      context.complain(
-        `Watching for up to ${durationText(ms)} whether ${cluster} still writes; --force skips this`,
-      );
-    if (!(await isStillWritten(runtime, folder, onWait))) continue;
-    throw new ToolError(
-      `${cluster} still writes to ${folder.store.name}. Both clusters would delete segments that the other one ` +
-        'needs, so the store is not taken over. Stop that cluster, then run this again',
-    );
-  }
 }

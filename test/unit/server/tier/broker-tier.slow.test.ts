@@ -172,18 +172,22 @@ describe('a cluster with a tier', () => {
     expect(await cluster.read('again')).toEqual(['new']);
   });
 
-  test('names a store that is missing at the start of a broker, until it is back', async () => {
+  test('names a store that goes away, also after the start of a broker, until it is back', async () => {
     await cluster.create('local', [2], { 'local.retention.ms': -1 });
     await cluster.write('local', numbers(0, 5));
     const problem = async () => (await describeTier(cluster.client))[1]?.state?.storeProblem;
     const errors = () =>
-      cluster.logger.entries.filter(({ message }) => message.includes('check of the store'));
+      cluster.logger.entries.filter(
+        ({ message, fields }) => message.includes('check of the store') && fields.node === 2,
+      );
     const bringBack = cluster.takeStoreAway();
+    await expect.poll(problem).toContain(cluster.nodes.tierDirectory);
+    const errorsBefore = errors().length;
     await cluster.nodes.brokers[1]!.restart();
     await expect.poll(problem).toContain(cluster.nodes.tierDirectory);
     expect(await cluster.offsetAt('local', EARLIEST)).toBe(0);
     expect(await cluster.read('local')).toEqual(numbers(0, 5));
-    expect(errors()).toMatchObject([{ level: 'error', fields: { node: 2 } }]);
+    expect(errors().slice(errorsBefore)).toMatchObject([{ level: 'error' }]);
     bringBack();
     await expect.poll(problem).toBeNull();
   });

@@ -22,7 +22,7 @@ test('a missing right is named once a restored cluster takes the store over, log
   watch.start();
   await runtime.pass(60_000);
   watch.onMetadataUpdate();
-  expect([watch.problem, bucket.count('list'), bucket.count('put')]).toEqual([undefined, 1, 0]);
+  expect([watch.problem, bucket.count('list'), bucket.count('put')]).toEqual([undefined, 2, 0]);
 
   isReadOnly = false;
   watch.onMetadataUpdate();
@@ -32,5 +32,31 @@ test('a missing right is named once a restored cluster takes the store over, log
 
   bucket.fault = () => undefined;
   await runtime.pass(60_000);
-  expect([watch.problem, runtime.pendingTimers]).toEqual([undefined, 0]);
+  expect(watch.problem).toBeUndefined();
+  watch.close();
+  expect(runtime.pendingTimers).toBe(0);
 });
+
+test.each([false, true])(
+  'an idle broker notices an outage after its start, and its end (read-only: %s)',
+  async isReadOnly => {
+    const [runtime, logger, bucket, config] = [
+      new ManualRuntime(),
+      new MemoryLogger(),
+      new MemoryStore(),
+      brokerConfig(),
+    ];
+    const watch = new StoreWatch({
+      ...{ runtime, logger, brokerId: 1, keyPrefix: '', config: () => config, isReadOnly: () => isReadOnly },
+      store: new AivenLayout(bucket, '', 1024),
+    });
+    watch.start();
+    await runtime.pass(3_600_000);
+    bucket.fault = () => ({ fail: 'unavailable' });
+    await runtime.pass(30_000);
+    expect(watch.problem).toContain('unavailable');
+    bucket.fault = () => undefined;
+    await runtime.pass(30_000);
+    expect(watch.problem).toBeUndefined();
+  },
+);

@@ -1,0 +1,105 @@
+import { BackupFolder } from '../../../backup/backup-folder.ts';
+import { RESTORED_FROM_KEY } from '../../../backup/store-read-only.ts';
+import { durationText } from '../../../base/time-text.ts';
+import { ConfigType, endReadOnlyState, ownSettings } from '../../../client/admin/configs.ts';
+import { listTopics } from '../../../client/admin/topics.ts';
+import { describeCluster } from '../../../client/cluster/cluster-nodes.ts';
+import { tierConfigOf } from '../../../config/tier-config.ts';
+import { readNodes } from '../../../nodes/configuration-files.ts';
+import { type BackupStore, withBackupStore } from '../../../nodes/restore/restore-source.ts';
+import { type ClaimingBroker, StoreClaim } from '../../../nodes/restore/store-claim.ts';
+import { isStillWritten, recentRelativesOf } from '../../../nodes/restore/take-over.ts';
+import { OwnerRecords } from '../../../tiered/owner/owner-records.ts';
+import { tokenIntervalMs } from '../../../tiered/owner/token-chain.ts';
+import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
+import { type AdminArguments, withCluster } from '../../frame/with-cluster.ts';
+
+/** A broker's request for a token may take this long. */
+const TOKEN_DELAY_MS = 1_000;
+
+export interface StoreArguments extends AdminArguments {
+  /** Configuration files, or directories of them. */
+  readonly configs: readonly string[];
+  readonly override: readonly string[];
+  readonly force: boolean;
+}
+
+export interface TakeOverOptions {
+  /** The backup from which the cluster was restored, if it has not taken the store over before. */
+  readonly original: BackupFolder | undefined;
+  readonly topicIds: readonly string[];
+  readonly brokers: readonly ClaimingBroker[];
+  readonly force: boolean;
+}
+
+/** `odradek cluster take-over`: makes a running cluster, which is restored or fenced, the owner of its store. */
+export async function takeOver(context: ToolContext, args: StoreArguments): Promise<number> {
+  const configured = readNodes(context, args.configs, args.override);
+  await withCluster(context, args, async client => {
+    const [setting] = await ownSettings(client, [{ type: ConfigType.broker, name: '' }], [RESTORED_FROM_KEY]);
+    const name = setting?.value ?? undefined;
+    if (name === undefined) {
+      context.print('This cluster writes to its store already.');
+      return;
+    }
+    const { clusterId } = await describeCluster(client);
+    const topicIds = (await listTopics(client)).map(({ id }) => id);
+    const brokers: ClaimingBroker[] = [];
+    const claimIn = async (store: BackupStore): Promise<void> => {
+      const original =
+        name === undefined ? undefined : new BackupFolder(store.segments.objects, store.root, name);
+      if (!args.force && (await original?.listManifests())?.length === 0) {
+        throw new ToolError(
+          `${original!.placeOf(store.root + name)} is not there, so it is not known whether the original cluster still ` +
+            "runs. Give the configuration of one of this cluster's brokers, or go on with --force",
+        );
+      }
+      const claim = await beginTakeOver(context, store, { original, topicIds, brokers, force: args.force });
+      await claim.complete(clusterId);
+    };
+    await withBackupStore(context.runtime, configured, claimIn, { isWritable: true });
+    if (name !== undefined) await endReadOnlyState(client);
+    context.print('The cluster now copies to the store, deletes there, and makes a backup of its own.');
+  });
+  return 0;
+}
+
+/** Throws {@link ToolError} if another cluster with these topics writes to the store, unless `force` is set. */
+export async function beginTakeOver(
+  context: ToolContext,
+  { segments, root, node }: BackupStore,
+  { original, topicIds, brokers, force }: TakeOverOptions,
+): Promise<StoreClaim> {
+  const { runtime } = context;
+  const records = new OwnerRecords(segments.objects, tierConfigOf(node.config)!.keyPrefix);
+  // The cluster may have deleted topics that the original still has. The name ends with the id of the original's catalog.
+  const entries = (await original?.survey())?.entries.values() ?? [];
+  const inherited = [
+    ...Array.from(entries, ({ topicId }) => topicId),
+    ...(original?.name.split('.').slice(1) ?? []),
+  ];
+  const claim = await StoreClaim.begin(runtime, records, [...topicIds, ...inherited], brokers);
+  if (force) return claim;
+  const refuseIf = async (cluster: string, watch: (onWait: (ms: number) => void) => Promise<boolean>) => {
+    const onWait = (ms: number): void =>
+      context.complain(
+        `Watching for up to ${durationText(ms)} whether ${cluster} still writes; --force skips this`,
+      );
+    if (!(await watch(onWait))) return;
+    throw new ToolError(
+      `${cluster} still writes to ${segments.objects.name}. A take-over would end its tier and its backup, so the ` +
+        'store is not taken over. Stop that cluster, then run this again',
+    );
+  };
+  // Brokers of earlier versions write backups, and no tokens.
+  for (const folder of original ? [original, ...(await recentRelativesOf(runtime, original, root))] : []) {
+    const cluster =
+      folder === original
+        ? 'the original cluster'
+        : `another cluster with these topics (backup ${folder.name})`;
+    await refuseIf(cluster, onWait => isStillWritten(runtime, folder, onWait));
+  }
+  const watchMs = 2 * tokenIntervalMs(node.config) + TOKEN_DELAY_MS;
+  await refuseIf('another cluster with these topics', onWait => claim.isOwnerRunning(watchMs, onWait));
+  return claim;
+}
