@@ -1,25 +1,15 @@
-import { keepSettingsOf } from './point-keeping.ts';
 import { mapLimited } from '../base/slots.ts';
-import { logDirectoryName } from '../log/log-file-names.ts';
-import { type Loss, LostRecords } from './lost-records.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
-import { isInternalTopic } from '../metadata/topic-name.ts';
-import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { BackupContext } from './backup-context.ts';
-import { type BackupObject, type BackupSurvey, isNewer } from './backup-folder.ts';
-import {
-  encodeManifest,
-  entryKey,
-  failedEntry,
-  type PartitionEntry,
-  realEntry,
-  SEALED,
-  sizeOfPieces,
-} from './backup-format.ts';
+import type { BackupObject, BackupSurvey } from './backup-folder.ts';
+import { encodeManifest, entryKey, type PartitionEntry, SEALED, sizeOfPieces } from './backup-format.ts';
 import { levelOfRound } from './copy-plan.ts';
 import type { Capture, Leaderships } from './leaderships.ts';
 import { lostObjects, type ObjectPart } from './lost-objects.ts';
+import { LostRecords } from './lost-records.ts';
+import { type Gap, NextEntries, type Surveyed } from './next-entries.ts';
 import { type LedPartition, PartitionCopier } from './partition-copier.ts';
+import { keepSettingsOf } from './point-keeping.ts';
 import { endsWithin } from './time-limit.ts';
 import { UnpublishedPieces } from './unpublished-pieces.ts';
 import { Uploads } from './uploads.ts';
@@ -28,13 +18,6 @@ const COPIES_AT_ONCE = 4;
 /** After this time a round goes on without the partitions that need a survey. */
 const SURVEY_WAIT_MS = 3_000;
 const SURVEYS_AT_ONCE = 3;
-
-/** The reason why a manifest does not cover all that its broker leads. */
-interface Gap {
-  readonly problem: string;
-  /** Whether it comes with starts and elections, and the next round will probably close it. */
-  readonly isUsual: boolean;
-}
 
 /** The outcome of a round that has written its manifest. */
 export interface RoundResult {
@@ -61,14 +44,13 @@ export class BackupRounds {
   private round: number | undefined;
   /** While a round runs: the objects of earlier rounds that it may use. */
   private reusable: readonly ObjectPart[] | undefined;
-  /** The entries of the last manifest. An entry stays after the broker's leadership, until a later leader has one. */
+  /** The entries of the last manifest. */
   private entries = new Map<string, PartitionEntry>();
   private metadata: (ObjectPart & { readonly image: MetadataImage }) | undefined;
-  /** The last survey: the newest entries of other brokers, and the epochs in which this broker led at its start. */
-  private surveyed = {
+  private surveyed: Surveyed & { readonly number: number } = {
     number: 0,
-    entries: new Map() as BackupSurvey['entries'],
-    epochs: new Map<string, number>(),
+    entries: new Map(),
+    epochs: new Map(),
   };
   private surveysBegun = 0;
   private surveysRunning = 0;
@@ -148,17 +130,14 @@ export class BackupRounds {
     }
   }
 
-  private async write(
-    round: number,
-    { led, confirmedMs }: Capture,
-    unsurveyed: string,
-  ): Promise<RoundResult> {
+  private async write(round: number, capture: Capture, unsurveyed: string): Promise<RoundResult> {
     const { context, uploads, unpublished, missing } = this;
     const { runtime, folder, pause } = context;
+    const { led } = capture;
     const image = context.metadata();
     const capturedMs = runtime.clock.wallMs();
     const capturedAtMs = runtime.clock.monotonicMs();
-    const gaps = this.gapsAtCapture(led);
+    const gapsAtCapture = this.gapsAtCapture(led);
     unpublished.keep(({ object }) => !missing.has(object));
     unpublished.keepFor(led);
     this.reusable = unpublished.all;
@@ -173,38 +152,19 @@ export class BackupRounds {
       lineageOf: log => context.lineageOf(log),
       compactionOf: log => context.holds.compactionOf(log),
     });
-    const { surveyed } = this;
-    const isCurrent = ([key, entry]: [string, PartitionEntry]): boolean => {
-      const newest = surveyed.entries.get(key);
-      return image.topics.topicById(entry.topicId) !== undefined && !(newest && isNewer(newest, entry));
-    };
-    const entries = new Map([...this.entries].filter(isCurrent));
-    const losses: Loss[] = [];
-    await mapLimited(led, COPIES_AT_ONCE, async each => {
-      const key = entryKey(each);
-      const previous = realEntry(entries.get(key)) ?? realEntry(surveyed.entries.get(key));
-      try {
-        if (previous?.leaderEpoch !== each.leaderEpoch && surveyed.epochs.get(key) !== each.leaderEpoch)
-          throw new KafkaError(Errors.REPLICA_NOT_AVAILABLE, unsurveyed);
-        if ((surveyed.entries.get(key)?.leaderEpoch ?? -1) > each.leaderEpoch)
-          throw new KafkaError(
-            Errors.NOT_LEADER_OR_FOLLOWER,
-            'another broker has backed it up in a later leader epoch',
-          );
-        const isLoss = previous !== undefined && this.lostRecords.isLoss(previous, each.log);
-        const isLeftOut = this.isLeftOut(each.log.topicPartition.topic);
-        const entry = isLeftOut ? copier.leftOut(each) : await copier.copy(each, previous);
-        if (isLoss) losses.push({ led: each, previous });
-        entries.set(key, { ...entry, capturedMs: Math.min(capturedMs, confirmedMs) });
-      } catch (error) {
-        if (!(error instanceof KafkaError)) throw error;
-        if (previous === undefined) entries.set(key, failedEntry(each));
-        if (this.leads(each)) gaps.push(gapOf(each, error));
-      }
-      await pause();
+    const { surveyed, lostRecords } = this;
+    const next = new NextEntries(context, {
+      capture,
+      copier,
+      lostRecords,
+      before: this.entries,
+      surveyed,
+      unsurveyed,
     });
+    await mapLimited(led, COPIES_AT_ONCE, each => next.add(each).then(pause));
+    const { entries, losses } = next;
     await copier.flush();
-    if (losses.length > 0) await this.lostRecords.keep(losses);
+    if (losses.length > 0) await lostRecords.keep(losses);
 
     const metadata = await this.storeMetadata(round, image);
     const intervalMs = context.config.int('backup.interval.ms');
@@ -224,6 +184,7 @@ export class BackupRounds {
     this.entries = entries;
     this.metadata = metadata;
     this.damage = this.damageOf(led);
+    const gaps = [...gapsAtCapture, ...next.gaps];
     if (this.damage !== undefined) gaps.push({ problem: this.damage, isUsual: true });
     const sizeInBytes = sizeOfPieces(led.flatMap(each => entries.get(entryKey(each))?.pieces ?? []));
     return { capturedAtMs, sizeInBytes, gap: gaps.find(({ isUsual }) => !isUsual) ?? gaps[0] };
@@ -256,12 +217,6 @@ export class BackupRounds {
     return gaps;
   }
 
-  /** Also true in a later leader epoch. */
-  private leads({ topicId, partition, isStillLed }: LedPartition): boolean {
-    const { metadata, brokerId } = this.context;
-    return isStillLed() || metadata().topics.topicById(topicId)?.partitions[partition]?.leader === brokerId;
-  }
-
   private ownParts(): ObjectPart[] {
     const published = [...this.entries.values()].flatMap(({ pieces }) => pieces);
     return [...published, ...this.unpublished.all, ...(this.metadata === undefined ? [] : [this.metadata])];
@@ -284,25 +239,6 @@ export class BackupRounds {
     const manifest = survey.manifests.find(({ object }) => object.brokerId === brokerId);
     this.entries = new Map(manifest?.entries.map(entry => [entryKey(entry), entry]));
   }
-
-  private isLeftOut(topic: string): boolean {
-    const matches = (pattern: string): boolean =>
-      pattern.endsWith('*') ? topic.startsWith(pattern.slice(0, -1)) : topic === pattern;
-    return !isInternalTopic(topic) && this.context.config.list('backup.exclude.topics').some(matches);
-  }
-}
-
-function gapOf({ log }: LedPartition, { code, message }: KafkaError): Gap {
-  const name = logDirectoryName(log.topicPartition);
-  // Retention has deleted records during the copy, the catalog is being read, or the leader epoch has changed.
-  const usual: number[] = [
-    Errors.OFFSET_OUT_OF_RANGE,
-    Errors.REPLICA_NOT_AVAILABLE,
-    Errors.NOT_LEADER_OR_FOLLOWER,
-  ];
-  return usual.includes(code)
-    ? { problem: `${name} is not covered: ${message}`, isUsual: true }
-    : { problem: `the backup cannot read ${name}: ${message}`, isUsual: false };
 }
 
 /** Most new images differ only in their offset, and share all parts with the image before. */

@@ -11,6 +11,8 @@ export interface Capture {
   readonly led: readonly LedPartition[];
   /** The wall clock when the broker last knew that it leads. All records that were committed by then are captured. */
   readonly confirmedMs: number;
+  /** Whether the broker is stopping. */
+  readonly isLast: boolean;
 }
 
 interface Leadership extends Pick<LedPartition, 'leaderEpoch' | 'log'> {
@@ -78,7 +80,7 @@ export class Leaderships {
           (endedAt !== undefined || (hosted.isLeader && hosted.leaderEpoch === leaderEpoch)),
       }),
     );
-    return { led, confirmedMs: this.confirm() };
+    return { led, confirmedMs: this.confirm(), isLast: this.closing !== undefined };
   }
 
   /** The names of the partitions that the metadata gives to this broker, and that have no open log here. */

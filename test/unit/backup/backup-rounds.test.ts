@@ -66,6 +66,22 @@ describe('a complete backup', () => {
     expect((await site.entry())!.capturedMs).toBeLessThanOrEqual(cutOffMs);
   });
 
+  test('is not claimed by a new leader whose high watermark is below the start of its epoch', async () => {
+    const before = site.start(1, [(await site.replica()).lead(0).write(['a'])]);
+    await site.pass(5);
+    before.writer.close();
+    const { capturedMs } = (await site.entry())!;
+    const replica = (await site.replica()).lead(0).write(['a', 'b', 'c']).lead(1);
+    replica.log.updateHighWatermark(2);
+    const { writer } = site.start(2, [replica]);
+    await site.pass(35);
+    expect([await site.restored(), (await site.entry())!.capturedMs]).toEqual([['a', 'b'], capturedMs]);
+    expect(writer.status.problem).toMatch(/^orders-0 may lack records/);
+    replica.log.updateHighWatermark(3);
+    await site.pass(30);
+    expect([await site.restored(), writer.status.problem]).toEqual([['a', 'b', 'c'], undefined]);
+  });
+
   test('is not claimed while a restore would take the entry of a later leader', async () => {
     site.start(2, [(await site.replica()).lead(5).write(['a'])]);
     await site.pass(5);
@@ -149,6 +165,18 @@ describe('a stop', () => {
     expect(await stopMs(writer.stop())).toBe(0);
     expect([await site.restored(0), await site.restored(1)]).toEqual([['a', 'last'], ['last']]);
     expect(site.logged).toEqual([]);
+  });
+
+  test('of a leader that has only just taken over does not hide the last round of its predecessor', async () => {
+    const [leading, following] = [(await site.replica()).lead(0), (await site.replica()).lead(0)];
+    following.isLeader = false;
+    const [first, second] = [site.start(1, [leading]), site.start(2, [following])];
+    await site.pass(5);
+    for (const replica of [leading, following]) replica.write(['a', 'b']);
+    following.lead(1).log.updateHighWatermark(1);
+    await stopMs(second.writer.stop());
+    await stopMs(first.writer.stop());
+    expect(await site.restored()).toEqual(['a', 'b']);
   });
 
   test('lets a running round end before the last one', async () => {
