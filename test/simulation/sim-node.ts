@@ -3,6 +3,7 @@ import { loadKafkaConfig } from '../../src/config/config-loader.ts';
 import type { KafkaConfig } from '../../src/config/kafka-config.ts';
 import type { LogEnvironment } from '../../src/log/log-environment.ts';
 import { FeatureName } from '../../src/metadata/features.ts';
+import type { Runtime } from '../../src/runtime/runtime.ts';
 import { KafkaRaftServer } from '../../src/server/kafka-raft-server.ts';
 import { formatStorage, type InitialVoters } from '../../src/nodes/format/storage-formatter.ts';
 import type { NodeServer } from './node-server.ts';
@@ -10,7 +11,6 @@ import type { SimDisk } from './sim-disk.ts';
 import { SimLogger } from './sim-logger.ts';
 import type { SimProcess } from './sim-process.ts';
 import type { SimNode } from './simulation-types.ts';
-import type { SimStore } from './tier/sim-store.ts';
 import type { NodeOptions, WorldOptions } from './world-options.ts';
 
 export const BROKER_PORT = 9092;
@@ -20,13 +20,20 @@ export function hostOfNode(id: number): string {
   return `10.0.0.${id}`;
 }
 
+/** The store of a tier. */
+export interface NodeStore {
+  /** Returns the runtime of a process that has just started, with the store in it. */
+  attach(process: SimProcess, runtime: Runtime): Runtime;
+}
+
 /** What all nodes of a cluster agree on before the first start. */
 export interface ClusterIdentity {
-  readonly clusterId: Uuid;
+  /** A restore replaces it before the first start. */
+  clusterId: Uuid;
   /** By node id: the directory of its metadata log. */
   readonly directoryIds: ReadonlyMap<number, Uuid>;
   /** The store of a tiered cluster. */
-  readonly store: SimStore | undefined;
+  readonly store: NodeStore | undefined;
 }
 
 /** What a node tells the world. */
@@ -41,6 +48,8 @@ export class ClusterNode implements SimNode {
   readonly id: number;
   readonly isBroker: boolean;
   readonly isController: boolean;
+  /** The lines of its configuration file. */
+  readonly properties: ReadonlyMap<string, string>;
   readonly config: KafkaConfig;
   readonly process: SimProcess;
   readonly disk: SimDisk;
@@ -82,7 +91,10 @@ export class ClusterNode implements SimNode {
     this.world = world;
     this.identity = identity;
     this.events = events;
-    this.config = configOf(options, world);
+    this.properties = propertiesOf(options, world);
+    const overrides = [...this.properties];
+    const input = { file: undefined, overrides, workingDirectory: '/', hostName: process.host };
+    this.config = loadKafkaConfig(input).config;
   }
 
   get host(): string {
@@ -96,9 +108,7 @@ export class ClusterNode implements SimNode {
   /** Starts the process, on a formatted disk. {@link NodeEvents} say what becomes of it. */
   start(): void {
     const own = this.process.start();
-    const { store } = this.identity;
-    const runtime =
-      store === undefined ? own : { ...own, objectStore: () => store.connect(this.process, own.timers) };
+    const runtime = this.identity.store?.attach(this.process, own) ?? own;
     const { incarnation } = this.process;
     const isCurrent = (): boolean => this.process.isCurrent(incarnation);
     const logger = new SimLogger(this.process.scheduler, this.process.name, isCurrent);
@@ -196,7 +206,7 @@ export class ClusterNode implements SimNode {
   }
 }
 
-function configOf(node: NodeOptions, world: WorldOptions): KafkaConfig {
+function propertiesOf(node: NodeOptions, world: WorldOptions): Map<string, string> {
   const properties = new Map(world.properties);
   for (const [key, value] of world.nodeProperties?.get(node.id) ?? []) {
     if (value === undefined) properties.delete(key);
@@ -223,6 +233,5 @@ function configOf(node: NodeOptions, world: WorldOptions): KafkaConfig {
   properties.set('log.dirs', node.logDirs.join(','));
   properties.set('metadata.log.dir', node.metadataLogDir);
   if (node.rack !== undefined) properties.set('broker.rack', node.rack);
-  const input = { file: undefined, overrides: [...properties], workingDirectory: '/', hostName: host };
-  return loadKafkaConfig(input).config;
+  return properties;
 }

@@ -5,7 +5,8 @@ import { ProcessNetwork, type SimNetwork } from './sim-network.ts';
 import type { SimRandom } from './sim-random.ts';
 import type { SimEvent, SimScheduler } from './sim-scheduler.ts';
 
-const WALL_START_MS = 1_700_000_000_000;
+/** The time on a right clock at the start of a run. */
+export const WALL_START_MS = 1_700_000_000_000;
 /** A turn of the event loop takes this long at least, so that a loop of turns is not a loop without time. */
 const TURN_MS = 0.02;
 /** The descriptors of Node itself: the standard streams and the event loop. */

@@ -1,12 +1,15 @@
 import { mutants } from './mutants/index.ts';
-import { runSeed } from './run-seed.ts';
+import { type RunOptions, runSeed, type SeedResult } from './run-seed.ts';
+
+/** The kinds of seeds. One number gives another run in each kind. */
+export type SeedKind = 'plain' | 'tiered' | 'backup';
 
 /** One seed to run. */
 export interface SeedTask {
   readonly seed: number;
   /** Run it twice and compare the digests. */
   readonly verify: boolean;
-  readonly tiered: boolean;
+  readonly kind: SeedKind;
 }
 
 /** What becomes of it; plain data. */
@@ -22,15 +25,24 @@ export interface SeedReport {
   readonly ms: number;
 }
 
+export async function runSeedOfKind(
+  seed: number,
+  kind: SeedKind,
+  options: Pick<RunOptions, 'onTrace'> = {},
+): Promise<SeedResult> {
+  if (kind === 'backup') return (await import('./backup/run-backup-seed.ts')).runBackupSeed(seed, options);
+  return runSeed(seed, { ...options, tiered: kind === 'tiered' });
+}
+
 /** Runs a seed, and once more if it is to be verified. */
-export async function runTask({ seed, verify, tiered }: SeedTask): Promise<SeedReport> {
+export async function runTask({ seed, verify, kind }: SeedTask): Promise<SeedReport> {
   const before = process.cpuUsage();
-  const result = await runSeed(seed, { tiered });
+  const result = await runSeedOfKind(seed, kind);
   const { user, system } = process.cpuUsage(before);
   const ms = (user + system) / 1000;
   const violations = [...result.violations];
   if (verify) {
-    const again = await runSeed(seed, { tiered });
+    const again = await runSeedOfKind(seed, kind);
     if (again.digest !== result.digest) {
       const message = `the second run has another digest: ${result.digest} and ${again.digest}`;
       violations.push({ invariant: 'determinism', message });

@@ -2,19 +2,25 @@ import { type ChildProcess, execFileSync, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { mutants } from './mutants/index.ts';
-import { runSeed } from './run-seed.ts';
-import { applyMutant, runTask, type SeedReport, type SeedTask } from './simulate-worker.ts';
+import {
+  applyMutant,
+  runSeedOfKind,
+  runTask,
+  type SeedKind,
+  type SeedReport,
+  type SeedTask,
+} from './simulate-worker.ts';
 
 /*
  * npm run simulate -- --seeds 1..300      runs these seeds in two processes
  *                     --seed 17           replays one in this process, and prints its timeline
  *                     --minutes 10        runs new seeds for so long
  *                     --tiered            with any of these: clusters with tiered storage (tier/)
+ *                     --backup            or clusters that are lost, and restored from their backup (backup/)
  *                     --scale             measures the controller of a large cluster instead (scale/scale.ts)
  * See docs/SIMULATION.md.
  */
 
-const WORKERS = 2;
 /** A seed that takes longer, in real ms, loops without virtual time passing. */
 const SEED_LIMIT_MS = 180_000;
 /** A process is replaced after so many seeds. */
@@ -101,13 +107,19 @@ const WANTED_TIERED = [
   'a log gave up its remote part',
   'a deleted partition was swept',
 ];
-/** A campaign of so many seeds, without a defect, fails if it has not reached all of {@link WANTED}. */
-const SEEDS_TO_REACH_ALL = 300;
+/** As {@link WANTED}, for backup seeds. */
+const WANTED_BACKUP = ['fault kill'];
+/** A campaign of `seeds` seeds or more, without a defect, fails if it has not reached all of `states`. */
+const GOALS: Readonly<Record<SeedKind, { states: readonly string[]; seeds: number }>> = {
+  plain: { states: WANTED, seeds: 300 },
+  tiered: { states: WANTED_TIERED, seeds: 300 },
+  backup: { states: WANTED_BACKUP, seeds: 60 },
+};
 
 /** What a seed runs with. */
 interface Variant {
   readonly mutant: string | undefined;
-  readonly tiered: boolean;
+  readonly kind: SeedKind;
 }
 
 interface Options extends Variant {
@@ -117,6 +129,7 @@ interface Options extends Variant {
   readonly stopOnFailure: boolean;
   readonly json: boolean;
   readonly untilMs: number;
+  readonly workers: number;
 }
 
 function write(line: string): void {
@@ -133,12 +146,12 @@ function commit(): string {
   }
 }
 
-function printFailure(report: SeedReport, { mutant, tiered }: Variant): void {
+function printFailure(report: SeedReport, { mutant, kind }: Variant): void {
   const { seed, violations, timeline } = report;
   write(`\nseed ${seed}@${commit()} FAILED`);
   for (const { invariant, message } of violations.slice(0, 5)) write(`  ${invariant}: ${message}`);
   for (const line of timeline) write(`  ${line}`);
-  const flags = `${tiered ? ' --tiered' : ''}${mutant === undefined ? '' : ` --mutant ${mutant}`}`;
+  const flags = `${kind === 'plain' ? '' : ` --${kind}`}${mutant === undefined ? '' : ` --mutant ${mutant}`}`;
   write(`  replay: npm run simulate -- --seed ${seed}${flags}\n`);
 }
 
@@ -195,7 +208,7 @@ class Worker {
 
 /** Runs the seeds; gives how many failed. */
 async function campaign(options: Options): Promise<number> {
-  const { seeds, verify, mutant, tiered, stopOnFailure, json, untilMs } = options;
+  const { seeds, verify, mutant, kind, stopOnFailure, json, untilMs } = options;
   const beganMs = performance.now();
   const reached = new Map<string, number>();
   const reports: SeedReport[] = [];
@@ -205,7 +218,7 @@ async function campaign(options: Options): Promise<number> {
     const worker = new Worker(mutant);
     for (const seed of queue) {
       if (performance.now() - beganMs > untilMs || (stopOnFailure && failures.length > 0)) break;
-      const report = await worker.run({ seed, tiered, verify: verify > 0 && seed % verify === 0 });
+      const report = await worker.run({ seed, kind, verify: verify > 0 && seed % verify === 0 });
       reports.push(report);
       for (const [name, count] of report.reached) reached.set(name, (reached.get(name) ?? 0) + count);
       if (report.violations.length > 0) failures.push(report);
@@ -229,7 +242,7 @@ async function campaign(options: Options): Promise<number> {
     }
     worker.stop();
   };
-  await Promise.all(Array.from({ length: WORKERS }, work));
+  await Promise.all(Array.from({ length: options.workers }, work));
   if (json) return failures.length;
 
   const seconds = (performance.now() - beganMs) / 1000;
@@ -241,7 +254,7 @@ async function campaign(options: Options): Promise<number> {
       .map(([name, count]) => `${name} ${count}`)
       .join(', ')}`,
   );
-  const missed = (tiered ? WANTED_TIERED : WANTED).filter(name => !reached.has(name));
+  const missed = GOALS[kind].states.filter(name => !reached.has(name));
   for (const name of missed) write(`NEVER REACHED: ${name}`);
   write(
     `${reports.length} seeds in ${seconds.toFixed(0)} s (${(total(({ ms }) => ms) / reports.length).toFixed(0)} ms ` +
@@ -252,7 +265,7 @@ async function campaign(options: Options): Promise<number> {
   write(failures.length === 0 ? 'no seed failed' : `${failures.length} failed: ${names.join(', ')}`);
   // What the summary of .ci/run counts.
   write(`Tests  ${failures.length} failed | ${reports.length - failures.length} passed (${reports.length})`);
-  if (missed.length === 0 || mutant !== undefined || reports.length < SEEDS_TO_REACH_ALL)
+  if (missed.length === 0 || mutant !== undefined || reports.length < GOALS[kind].seeds)
     return failures.length;
   write(
     `${missed.length} states that this campaign is for were never reached: it has tested less than it should`,
@@ -263,7 +276,7 @@ async function campaign(options: Options): Promise<number> {
 /** Runs one seed here and prints all of it. With `twice`, says where a second run goes another way. */
 async function replay(
   seed: number,
-  { mutant, tiered }: Variant,
+  { mutant, kind }: Variant,
   twice: boolean,
   trace: boolean,
 ): Promise<number> {
@@ -271,9 +284,9 @@ async function replay(
   if (twice || trace) {
     const first: string[] = [];
     const second: string[] = [];
-    await runSeed(seed, { tiered, onTrace: item => (trace ? write(item) : first.push(item)) });
+    await runSeedOfKind(seed, kind, { onTrace: item => (trace ? write(item) : first.push(item)) });
     if (!twice) return 0;
-    await runSeed(seed, { tiered, onTrace: item => second.push(item) });
+    await runSeedOfKind(seed, kind, { onTrace: item => second.push(item) });
     const at = first.findIndex((item, index) => item !== second[index]);
     write(at < 0 ? `equal: ${first.length} items` : `the runs part at item ${at} of ${first.length}`);
     if (at >= 0) {
@@ -283,9 +296,9 @@ async function replay(
     }
     return at < 0 ? 0 : 1;
   }
-  const report = await runTask({ seed, tiered, verify: false });
+  const report = await runTask({ seed, kind, verify: false });
   const { digest, events, virtualMs, ms } = report;
-  if (report.violations.length > 0) printFailure(report, { mutant, tiered });
+  if (report.violations.length > 0) printFailure(report, { mutant, kind });
   write(
     `seed ${seed}: digest ${digest}, ${events} events, ${Math.round(virtualMs)} virtual ms, ${Math.round(ms)} ms`,
   );
@@ -316,6 +329,8 @@ async function main(): Promise<number> {
       mutant: { type: 'string' },
       'stop-on-failure': { type: 'boolean', default: false },
       tiered: { type: 'boolean', default: false },
+      backup: { type: 'boolean', default: false },
+      workers: { type: 'string', default: '2' },
       json: { type: 'boolean', default: false },
       twice: { type: 'boolean', default: false },
       trace: { type: 'boolean', default: false },
@@ -323,7 +338,8 @@ async function main(): Promise<number> {
     },
   });
   const { mutant } = values;
-  const variant = { mutant, tiered: values.tiered || mutants.get(mutant ?? '')?.needsTier === true };
+  const asked = (['backup', 'tiered'] as const).find(kind => values[kind]);
+  const variant: Variant = { mutant, kind: asked ?? mutants.get(mutant ?? '')?.needs ?? 'plain' };
   if (values.seed !== undefined) return replay(Number(values.seed), variant, values.twice, values.trace);
   const minutes = values.minutes === undefined ? undefined : Number(values.minutes);
   const first = Math.floor(Math.random() * 1e9);
@@ -336,6 +352,7 @@ async function main(): Promise<number> {
     ...variant,
     stopOnFailure: values['stop-on-failure'],
     json: values.json,
+    workers: Number(values.workers),
     untilMs: minutes === undefined ? Number.POSITIVE_INFINITY : minutes * 60_000,
   });
   if (!values['must-fail']) return failed === 0 ? 0 : 1;

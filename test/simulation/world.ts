@@ -4,7 +4,7 @@ import type { MetadataImage } from '../../src/metadata/metadata-image.ts';
 import type { Runtime } from '../../src/runtime/runtime.ts';
 import { SimDisk } from './sim-disk.ts';
 import { SimNetwork } from './sim-network.ts';
-import { BROKER_PORT, ClusterNode, hostOfNode } from './sim-node.ts';
+import { BROKER_PORT, type ClusterIdentity, ClusterNode, hostOfNode, type NodeStore } from './sim-node.ts';
 import { SimProcess } from './sim-process.ts';
 import { SimRandom } from './sim-random.ts';
 import { SimScheduler } from './sim-scheduler.ts';
@@ -17,6 +17,15 @@ type NodeChange = 'crashed' | 'damaged' | 'powerLost' | 'started' | 'wiped';
 /** The real time of a disk's files at the start of a world: only differences of such times mean something. */
 const FILE_TIME_MS = 1_700_000_000_000;
 
+/** The parts that several clusters of one run share. Each cluster has a network of its own. */
+export interface Site {
+  readonly scheduler: SimScheduler;
+  readonly store: NodeStore;
+  readonly reached: Map<string, number>;
+  /** The start of the names of this cluster's nodes. */
+  readonly prefix: string;
+}
+
 /** A cluster of production servers and its clients, in virtual time. */
 export class World implements WorldView {
   readonly seed: number;
@@ -26,12 +35,15 @@ export class World implements WorldView {
   readonly nodes: readonly ClusterNode[];
   /** The bucket of a tiered cluster. */
   readonly store: SimStore | undefined;
+  readonly identity: ClusterIdentity;
   readonly clientHosts: string[] = [];
   phase: Phase = 'safety';
   /** The first thing that was wrong. */
   failure: Violation | undefined;
   /** How often interesting states were reached. */
-  readonly reached = new Map<string, number>();
+  readonly reached: Map<string, number>;
+  /** While it is set, no node starts. */
+  isSwitchedOff = false;
   /** Called when a process has ended by itself; it starts again if this gives a delay in ms. */
   restartDelayMs: (node: ClusterNode) => number | undefined = () => 0;
   private readonly random: SimRandom;
@@ -40,11 +52,12 @@ export class World implements WorldView {
   private readonly tickListeners: ((process: SimProcess | undefined) => void)[] = [];
   private readonly changeListeners: ((node: SimNode, change: NodeChange) => void)[] = [];
 
-  constructor(seed: number, options?: WorldOptions) {
+  constructor(seed: number, options?: WorldOptions, site?: Site) {
     this.seed = seed;
     this.random = new SimRandom(seed, 'world');
     this.options = options ?? drawOptions(this.random.fork('options'));
-    this.scheduler = new SimScheduler(seed);
+    this.scheduler = site?.scheduler ?? new SimScheduler(seed);
+    this.reached = site?.reached ?? new Map();
     const { latencyMaxMs, systemBufferBytes, partialReads } = this.options;
     this.network = new SimNetwork(this.scheduler, this.random.fork('network'), {
       latencyMinMs: 0.1,
@@ -54,24 +67,23 @@ export class World implements WorldView {
     });
     const random = this.random.fork('identity');
     const uuid = (): Uuid => randomUuid(size => random.bytes(size));
-    this.store = this.options.isTiered === true ? new SimStore(this) : undefined;
-    const identity = {
-      store: this.store,
+    this.store = this.options.isTiered === true && site === undefined ? new SimStore(this) : undefined;
+    this.identity = {
+      store: site?.store ?? this.store,
       clusterId: uuid(),
       directoryIds: new Map(this.options.nodes.map(node => [node.id, uuid()])),
     };
-    this.nodes = this.options.nodes.map(node => this.createNode(node, identity));
+    this.nodes = this.options.nodes.map(node => this.createNode(node, site?.prefix ?? ''));
+    const { afterEvent: ofOthers } = this.scheduler;
     this.scheduler.afterEvent = () => {
+      ofOthers?.();
       const process = this.processes.get(this.scheduler.current);
       for (const listener of this.tickListeners) listener(process);
     };
   }
 
-  private createNode(
-    options: NodeOptions,
-    identity: ConstructorParameters<typeof ClusterNode>[4],
-  ): ClusterNode {
-    const name = `node-${options.id}`;
+  private createNode(options: NodeOptions, prefix: string): ClusterNode {
+    const name = `${prefix}node-${options.id}`;
     const disk = new SimDisk(this.random.fork(`${name} disk`), () => FILE_TIME_MS + Math.floor(this.nowMs));
     const process = this.createProcess(
       name,
@@ -83,7 +95,7 @@ export class World implements WorldView {
     process.descriptorLimit = this.options.descriptorLimit;
     process.onNoDescriptor = path =>
       this.violation({ invariant: 'descriptors', message: `${name} has no descriptor left to open ${path}` });
-    return new ClusterNode(process, disk, options, this.options, identity, {
+    return new ClusterNode(process, disk, options, this.options, this.identity, {
       onUp: node => {
         this.note(`${name} is up after start ${node.process.incarnation}`);
         node.diedUnnoticed = false;
@@ -153,6 +165,13 @@ export class World implements WorldView {
     return runtime;
   }
 
+  /** Starts the process of an operator's machine, which has a disk. */
+  addMachine(name: string): { process: SimProcess; runtime: Runtime } {
+    const disk = new SimDisk(this.randomFor(`${name} disk`), () => FILE_TIME_MS + Math.floor(this.nowMs));
+    const process = this.createProcess(name, `10.0.2.${this.processes.size}`, disk, 1, 0);
+    return { process, runtime: process.start() };
+  }
+
   randomFor(name: string): SimRandom {
     return new SimRandom(this.seed, `for ${name}`);
   }
@@ -196,7 +215,7 @@ export class World implements WorldView {
   // What happens to nodes.
 
   start(node: ClusterNode): void {
-    if (node.process.isAlive) return;
+    if (node.process.isAlive || this.isSwitchedOff) return;
     this.note(`${node.process.name} starts`);
     node.start();
     // What is damaged is cut off by its start, with all behind it.

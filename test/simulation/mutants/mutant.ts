@@ -5,8 +5,8 @@ export interface Mutant {
   readonly description: string;
   /** The invariants that ought to show it; others may do so as well. */
   readonly caughtBy: readonly string[];
-  /** Only tiered seeds can show it. */
-  readonly needsTier?: boolean;
+  /** Only seeds of this kind can show it. */
+  readonly needs?: 'tiered' | 'backup';
   /** Puts the defect in, for all nodes of this process; returns how it is taken out again. */
   apply(): () => void;
 }

@@ -44,7 +44,7 @@ async function hunt(mutant: Mutant, firstSeed: number, seeds: number): Promise<O
           const [first] = (message as SeedReport).violations;
           finish(first === undefined ? undefined : `${first.invariant}: ${first.message}`);
         });
-        child.send({ seed: firstSeed + count - 1, verify: false, tiered: mutant.needsTier === true });
+        child.send({ seed: firstSeed + count - 1, verify: false, kind: mutant.needs ?? 'plain' });
       });
       if (shown !== undefined) return { mutant, seedsToKill: count, shown };
     }

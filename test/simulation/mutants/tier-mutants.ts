@@ -7,14 +7,14 @@ export const tierMutants: readonly Mutant[] = [
     name: 'uncopied-segments-deleted',
     description: 'Local retention does not ask whether a segment is in the tier.',
     caughtBy: ['S13'],
-    needsTier: true,
+    needs: 'tiered',
     apply: () => patch(ReplicaRemoteLog, 'isCopied', () => () => true),
   },
   {
     name: 'remote-aborts-forgotten',
     description: 'A read from the tier names no aborted transactions.',
     caughtBy: ['T5'],
-    needsTier: true,
+    needs: 'tiered',
     apply: () =>
       patch(
         ReplicaRemoteLog,

@@ -1,4 +1,5 @@
-import type { Timers } from '../../../src/runtime/runtime.ts';
+import type { Runtime, Timers } from '../../../src/runtime/runtime.ts';
+import type { StoreRuntime } from '../../../src/tiered/layout/open-segment-store.ts';
 import type { ObjectStore } from '../../../src/tiered/store/object-store.ts';
 import { MemoryStore, type StoreFault, type StoreRequest } from '../../support/memory-store.ts';
 import type { SimProcess } from '../sim-process.ts';
@@ -58,8 +59,12 @@ export class SimStore {
     world.sometimes(`fault ${kind}`);
   }
 
+  attach(process: SimProcess, runtime: Runtime): StoreRuntime {
+    return { ...runtime, objectStore: () => this.connect(process, runtime.timers) };
+  }
+
   /** The client of the running process. Its requests end with that process. */
-  connect(process: SimProcess, timers: Timers): ObjectStore {
+  private connect(process: SimProcess, timers: Timers): ObjectStore {
     const { incarnation } = process;
     const connection = this.bucket.connect(timers);
     connection.fault = request =>

@@ -1,0 +1,108 @@
+import type { ClusterClient } from '../clients/cluster-client.ts';
+import { Faults } from '../faults.ts';
+import type { World } from '../world.ts';
+import { Ledger } from './ledger.ts';
+import { type LedgerClient, PlainWriter, TopicKeeper, TransactionWriter } from './ledger-clients.ts';
+import type { Stage } from './stage.ts';
+
+/** The groups of the writers of {@link ClusterLife}. */
+export const GROUPS = ['plain', 'txn-0', 'txn-1'];
+/** A restore undoes the commits of up to so many ms before the oldest backup, to be safe against wrong clocks. */
+const CUT_MS = 6_000;
+/** Time for a broker to notice that a fault has ended, and to finish the round that the fault has held up. */
+const SETTLE_MS = 3_000;
+
+/** A cluster that writes a backup, with its clients, its faults and its ledger. */
+export class ClusterLife {
+  readonly name: string;
+  readonly world: World;
+  readonly ledger: Ledger;
+  /** When it first ran, and when it last ended. */
+  readonly bornMs: number;
+  endedMs = Infinity;
+  /** Set if its last rounds were undisturbed: its backup must be complete until this time. */
+  completeMs: number | undefined;
+  private readonly stage: Stage;
+  private connections: ClusterClient[] = [];
+  private clients: LedgerClient[] = [];
+  private running: Promise<unknown> = Promise.resolve();
+  private faults: Faults | undefined;
+
+  constructor(stage: Stage, name: string, world: World) {
+    this.stage = stage;
+    this.name = name;
+    this.world = world;
+    this.ledger = new Ledger(name);
+    this.bornMs = stage.wallMs;
+  }
+
+  /** Starts the nodes that are down, and the clients. */
+  start(): void {
+    const { stage, world, ledger } = this;
+    const { options } = stage;
+    world.isSwitchedOff = false;
+    this.endedMs = Infinity;
+    this.completeMs = undefined;
+    for (const node of world.nodes) world.start(node);
+    const connect = (role: string): ClusterClient => {
+      const connection = stage.client(world, `${this.name}/${role}`);
+      this.connections.push(connection);
+      return connection;
+    };
+    this.clients = [
+      new TopicKeeper(connect('keeper'), ledger, options),
+      new PlainWriter(connect('plain'), ledger, options),
+      ...options.transactions.map(
+        (version, index) => new TransactionWriter(connect(`txn-${index}`), ledger, options, version),
+      ),
+    ];
+    this.running = Promise.all(this.clients.map(client => client.run())).catch(error =>
+      world.uncaught('a client', error),
+    );
+  }
+
+  /** Begins the faults of the cluster and of its store. */
+  disturb(): void {
+    this.faults = new Faults(this.world);
+    this.faults.start();
+    this.stage.store.disturb(this.world);
+  }
+
+  /**
+   * Ends the cluster at once, amid its faults, or after some undisturbed rounds of its backup, during which the clients
+   * may rest. Its disks keep all that the cluster promises to keep.
+   */
+  async end(how: 'suddenly' | 'in calm' | 'at rest'): Promise<void> {
+    const { stage, world } = this;
+    const { intervalMs, pace } = stage.options;
+    if (how !== 'suddenly') {
+      this.heal();
+      await stage.untilWhole(world);
+      if (how === 'at rest') {
+        for (const client of this.clients) client.stop();
+        await stage.finish(this.running, () => 'the writers have not finished', pace * 30_000);
+      }
+      const calmMs = stage.wallMs;
+      await stage.pass(pace * SETTLE_MS + 2 * intervalMs);
+      // The controller may give a partition back to its preferred leader, so the last round alone may not cover it.
+      this.completeMs = how === 'at rest' ? calmMs : stage.wallMs - 3 * intervalMs - CUT_MS;
+    }
+    stage.note(`cluster ${this.name} ends ${how}`);
+    stage.sometimes(`a cluster ended ${how}`);
+    switchOff(world);
+    this.heal();
+    for (const connection of this.connections.splice(0)) connection.close();
+    this.endedMs = stage.wallMs;
+  }
+
+  private heal(): void {
+    this.faults?.heal();
+    this.faults = undefined;
+    this.world.phase = 'liveness';
+  }
+}
+
+export function switchOff(world: World): void {
+  world.isSwitchedOff = true;
+  for (const node of world.nodes) world.kill(node);
+}

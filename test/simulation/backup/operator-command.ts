@@ -1,0 +1,49 @@
+import { ToolError } from '../../../src/base/tool-error.ts';
+import type { Runtime } from '../../../src/runtime/runtime.ts';
+import { commandNamed, quickArguments } from '../../../src/tools/frame/command.ts';
+import { CLUSTER_COMMANDS } from '../../../src/tools/odradek/cluster/cluster-commands.ts';
+import type { World } from '../world.ts';
+// The commands import these modules when they need them. Virtual time would run on during a real import.
+import '../../../src/client/admin/metadata-propagation.ts';
+import '../../../src/server/tier/broker-tier.ts';
+import '../../../src/tools/odradek/cluster/restore.ts';
+
+const CONFIGS = '/etc/odradek';
+
+export interface CommandResult {
+  readonly output: string;
+  /** The message with which the command has failed. */
+  readonly refusal: string | undefined;
+}
+
+/** Runs `odradek cluster <name> <the files of the cluster's nodes> <args>` on a simulated machine. */
+export async function runClusterCommand(
+  runtime: Runtime,
+  world: World,
+  name: string,
+  args: readonly string[],
+): Promise<CommandResult> {
+  runtime.disk.makeDirectorySync(CONFIGS);
+  for (const { id, properties } of world.nodes) {
+    const lines = Array.from(properties, ([key, value]) => `${key}=${value}\n`);
+    runtime.disk.replaceFileSync(`${CONFIGS}/${id}.properties`, Buffer.from(lines.join('')));
+  }
+  let output = '';
+  const context = {
+    runtime,
+    workingDirectory: '/',
+    hostName: 'operator',
+    environment: {},
+    terminal: false,
+    print: (line: string) => void (output += `${line}\n`),
+    complain: (line: string) => world.note(`${name}: ${line}`),
+  };
+  const command = commandNamed(CLUSTER_COMMANDS, name)!;
+  try {
+    await command.run(context, quickArguments(command, [CONFIGS, ...args]) as never, () => {});
+    return { output, refusal: undefined };
+  } catch (error) {
+    if (!(error instanceof ToolError)) throw error;
+    return { output, refusal: error.message };
+  }
+}

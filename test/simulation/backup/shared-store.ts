@@ -1,0 +1,164 @@
+import type { Disk, Runtime } from '../../../src/runtime/runtime.ts';
+import type { StoreRuntime } from '../../../src/tiered/layout/open-segment-store.ts';
+import { MemoryStore, type StoreFault } from '../../support/memory-store.ts';
+import { MountedDisk, SimDisk } from '../sim-disk.ts';
+import type { NodeStore } from '../sim-node.ts';
+import { type SimProcess, WALL_START_MS } from '../sim-process.ts';
+import type { SimRandom } from '../sim-random.ts';
+import type { SimScheduler } from '../sim-scheduler.ts';
+import type { World } from '../world.ts';
+
+export const STORE_ROOT = '/store';
+
+/**
+ * | fault | effect |
+ * |---|---|
+ * | `storeAway` | every request fails |
+ * | `storeFlaky` | a request fails, or takes effect and loses its answer, or works |
+ * | `storeSlow` | a request takes up to a second |
+ * | `slowUpload` | an upload takes up to two seconds |
+ * | `storeFull` | every upload fails |
+ */
+const STORE_FAULTS = [
+  'storeAway',
+  'storeFlaky',
+  'storeSlow',
+  'storeSlow',
+  'slowUpload',
+  'storeFull',
+] as const;
+const LOOK_MS = 250;
+const NEVER = new Promise<void>(() => {});
+
+interface ActiveFault {
+  readonly kind: (typeof STORE_FAULTS)[number];
+  readonly world: World;
+  readonly processes: readonly SimProcess[];
+  readonly untilMs: number;
+}
+
+/**
+ * The store of all clusters of a backup seed: a bucket in memory, or a disk that every machine has mounted, on which
+ * the production code of the directory store runs.
+ */
+export class SharedStore implements NodeStore {
+  private readonly scheduler: SimScheduler;
+  private readonly random: SimRandom;
+  private readonly pace: number;
+  private readonly place: MemoryStore | SimDisk;
+  private readonly latencyMaxMs: number;
+  private readonly faults = new Map<World, ActiveFault>();
+
+  constructor(scheduler: SimScheduler, random: SimRandom, kind: 'bucket' | 'directory', pace: number) {
+    this.scheduler = scheduler;
+    this.random = random;
+    this.pace = pace;
+    this.latencyMaxMs = random.scaled(2, 30);
+    this.place =
+      kind === 'bucket'
+        ? new MemoryStore()
+        : new SimDisk(random, () => WALL_START_MS + Math.floor(scheduler.nowMs));
+    if (this.place instanceof SimDisk) this.place.storage.makeDirectorySync(STORE_ROOT);
+  }
+
+  /** Gives the nodes of a cluster faults of the store, until its safety phase ends. */
+  disturb(world: World): void {
+    const { random, pace, scheduler } = this;
+    const chance = random.pick([0.03, 0.1, 0.3]);
+    world.onPeriod(pace * LOOK_MS, () => {
+      const isBusy = scheduler.nowMs < (this.faults.get(world)?.untilMs ?? 0);
+      if (world.phase !== 'safety' || isBusy || !random.chance(chance)) return;
+      const kind = random.pick(STORE_FAULTS);
+      const nodes = random.chance(0.5) ? [random.pick(world.nodes)] : world.nodes;
+      const processes = nodes.map(({ process }) => process);
+      const ms = pace * random.scaled(300, 6_000);
+      this.faults.set(world, { kind, world, processes, untilMs: scheduler.nowMs + ms });
+      world.note(`${kind} for ${processes.map(({ name }) => name).join(' ')}, for ${Math.round(ms)} ms`);
+      world.sometimes(`fault ${kind}`);
+    });
+  }
+
+  attach(process: SimProcess, runtime: Runtime): StoreRuntime {
+    const { place } = this;
+    if (place instanceof SimDisk) return { ...runtime, disk: this.mount(process, runtime, place) };
+    const { incarnation } = process;
+    const objectStore = (): MemoryStore => {
+      const connection = place.connect(runtime.timers);
+      connection.fault = ({ operation }) =>
+        process.isCurrent(incarnation) ? this.faultOf(process, operation === 'put') : { until: NEVER };
+      return connection;
+    };
+    return { ...runtime, objectStore };
+  }
+
+  /** The keys of all objects, sorted. */
+  keys(): string[] {
+    const { place } = this;
+    if (place instanceof MemoryStore) return place.keys();
+    return place
+      .paths()
+      .flatMap(path => (path.includes('/.uploads/') ? [] : path.slice(STORE_ROOT.length + 1)));
+  }
+
+  remove(key: string): void {
+    const { place } = this;
+    if (place instanceof MemoryStore) place.objects.delete(key);
+    else place.storage.removeFileSync(`${STORE_ROOT}/${key}`);
+  }
+
+  /** Replaces the content of an object by the result of `change`. */
+  rewrite(key: string, change: (content: Buffer) => Buffer): void {
+    const { place } = this;
+    const path = `${STORE_ROOT}/${key}`;
+    if (place instanceof MemoryStore) place.objects.set(key, change(Buffer.from(place.objects.get(key)!)));
+    else place.storage.setContent(path, change(Buffer.from(place.contentOf(path))));
+  }
+
+  private faultOf(process: SimProcess, isUpload: boolean): StoreFault & { readonly delayMs: number } {
+    const { random, scheduler } = this;
+    const { kind } =
+      [...this.faults.values()].find(
+        ({ world, processes, untilMs }) =>
+          world.phase === 'safety' && scheduler.nowMs < untilMs && processes.includes(process),
+      ) ?? {};
+    if (kind === 'storeSlow') return { delayMs: Math.sqrt(this.pace) * random.scaled(100, 1_000) };
+    if (kind === 'slowUpload' && isUpload) return { delayMs: this.pace * random.scaled(300, 2_000) };
+    const delayMs = this.place instanceof SimDisk ? 0 : random.scaled(0.5, this.latencyMaxMs);
+    if (
+      kind === 'storeAway' ||
+      (kind === 'storeFull' && isUpload) ||
+      (kind === 'storeFlaky' && random.chance(0.15))
+    )
+      return { delayMs, fail: 'unavailable' };
+    return { delayMs, loseAnswer: kind === 'storeFlaky' && random.chance(0.2) };
+  }
+
+  /** The disk of a process, with the shared disk below {@link STORE_ROOT}. */
+  private mount(process: SimProcess, { disk: own, timers }: Runtime, place: SimDisk): Disk {
+    const shared = new MountedDisk(process, place, process.incarnation);
+    const failure = (path: string): Error => Object.assign(new Error(`EIO: ${path}`), { code: 'EIO' });
+    const disturbed = async (path: string, isUpload: boolean, call: () => unknown): Promise<unknown> => {
+      const { delayMs, fail, loseAnswer } = this.faultOf(process, isUpload);
+      if (delayMs > 0) await new Promise<void>(resolve => timers.after(delayMs, resolve));
+      if (fail !== undefined) throw failure(path);
+      const result = await call();
+      if (loseAnswer && result === undefined) throw failure(path);
+      return result;
+    };
+    return new Proxy(own, {
+      get: (_, name: string) => {
+        const member: unknown = Reflect.get(own, name);
+        if (typeof member !== 'function') return member;
+        return (...args: unknown[]) => {
+          const [path] = args;
+          if (typeof path !== 'string' || !`${path}/`.startsWith(`${STORE_ROOT}/`))
+            return member.apply(own, args);
+          const call = (): unknown => member.apply(shared, args);
+          return ['open', 'rename', 'removeTree'].includes(name)
+            ? disturbed(path, name === 'rename', call)
+            : call();
+        };
+      },
+    });
+  }
+}
