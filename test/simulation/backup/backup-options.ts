@@ -26,7 +26,9 @@ export interface BackupOptions {
   /** For each transactional writer, the version of the protocol that it speaks. */
   readonly transactions: readonly (1 | 2)[];
   readonly topics: readonly TopicDraft[];
-  readonly keys: number;
+  /** The size at which a round writes an object. With small objects, a round reads logs between its uploads. */
+ readonly objectBytes: number;
+ readonly keys: number;
   readonly tombstones: number;
 }
 
@@ -85,7 +87,8 @@ export function drawBackupOptions(random: SimRandom): BackupOptions {
     skewMs: random.chance(0.6) ? 0 : transactions.includes(1) ? 2 : 900,
     transactions,
     topics: [draft(INPUT_TOPIC, 'both'), ...others.filter(() => random.chance(0.7))],
-    keys: random.pick([4, 12, 40]),
+    objectBytes: random.pick([1_000, 1_000, 6_000, 8 * 1024 * 1024]),
+ keys: random.pick([4, 12, 40]),
     tombstones: random.pick([0, 0.1, 0.3]),
   };
 }

@@ -1,3 +1,4 @@
+import { copySizes } from '../../../src/backup/partition-copier.ts';
 import { prepareCodecs } from '../../../src/compression/codecs.ts';
 import type { RunOptions, SeedResult } from '../run-seed.ts';
 import type { Violation } from '../simulation-types.ts';
@@ -25,7 +26,9 @@ export async function runBackupSeed(
     if (node?.process.isAlive !== false) worlds[0]!.uncaught(scheduler.current, error);
   };
   process.on('unhandledRejection', onRejection);
-  let violations: readonly Violation[] = [];
+  const usualSizes = { ...copySizes };
+ Object.assign(copySizes, { objectBytes: options.objectBytes, sealedMinBytes: options.objectBytes / 2 });
+ let violations: readonly Violation[] = [];
   try {
     await new Story(stage).play();
   } catch (error) {
@@ -35,6 +38,7 @@ export async function runBackupSeed(
         : [{ invariant: 'X10', message: String((error as Error).stack) }];
   } finally {
     process.off('unhandledRejection', onRejection);
+ Object.assign(copySizes, usualSizes);
   }
   const { topics, ...rest } = options;
   return {

@@ -1,3 +1,4 @@
+import { backupMutants } from './backup-mutants.ts';
 import { controllerMutants } from './controller-mutants.ts';
 import { groupMutants } from './group-mutants.ts';
 import { logMutants } from './log-mutants.ts';
@@ -18,6 +19,7 @@ const list: readonly Mutant[] = [
   ...groupMutants,
   ...shareMutants,
   ...tierMutants,
+  ...backupMutants,
   ...serverMutants,
 ];
 

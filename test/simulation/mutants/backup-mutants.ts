@@ -1,0 +1,67 @@
+import { CleanerHolds } from '../../../src/backup/cleaner-holds.ts';
+import { OwnSegments } from '../../../src/nodes/restore/own-segments.ts';
+import { Lineage } from '../../../src/tiered/lineage.ts';
+import { type Inner, type Mutant, patch } from './mutant.ts';
+
+function all(...undos: (() => void)[]): () => void {
+  return () => {
+    for (const undo of undos) undo();
+  };
+}
+
+/** An entry of the backup says that its log was never compacted, so a restore cannot notice the loss. */
+function hideCompaction(): () => void {
+  return patch(
+    CleanerHolds,
+    'compactionOf',
+    original =>
+      function (this: Inner, log: Inner) {
+        return { ...original.call(this, log), upperBound: 0, isSettled: true, isOverrun: false };
+      },
+  );
+}
+
+/** Defects of the backup and the restore. Only seeds with `--backup` can find them. */
+export const backupMutants: readonly Mutant[] = [
+  {
+    name: 'compacted-by-undone-commits',
+    description: 'The cleaner removes values for the sake of commits that a restore then aborts.',
+    caughtBy: ['restore-loss'],
+    needs: 'backup',
+    apply: () =>
+      all(
+        patch(CleanerHolds, 'settledOffset', () => (log: Inner) => log.lastStableOffset),
+        hideCompaction(),
+      ),
+  },
+  {
+    name: 'compacted-during-upload',
+    description: 'The cleaner removes values that a running round has still to read.',
+    caughtBy: ['restore-loss'],
+    needs: 'backup',
+    apply: () =>
+      all(
+        patch(CleanerHolds, 'captureOf', () => () => undefined),
+        hideCompaction(),
+      ),
+  },
+  {
+    name: 'foreign-segments-restored',
+    description: 'A restore takes any remote segment that fits the leader epochs, also one of another cluster.',
+    caughtBy: ['restore-surplus'],
+    needs: 'backup',
+    apply: () =>
+      all(
+        patch(OwnSegments, 'byEpoch', () => (segments: Inner) => [...segments]),
+        patch(
+          OwnSegments,
+          'ofEntry',
+          () =>
+            async function (this: Inner, segments: Inner) {
+              const { entry } = this;
+              return entry ? new Lineage(segments, { epochs: entry.epochs, logEndOffset: entry.endOffset }).segments : [];
+            },
+        ),
+      ),
+  },
+];
