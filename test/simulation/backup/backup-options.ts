@@ -27,14 +27,13 @@ export interface BackupOptions {
   readonly transactions: readonly (1 | 2)[];
   readonly topics: readonly TopicDraft[];
   /** The size at which a round writes an object. With small objects, a round reads logs between its uploads. */
- readonly objectBytes: number;
- readonly keys: number;
+  readonly objectBytes: number;
+  readonly keys: number;
   readonly tombstones: number;
 }
 
 /** The tiered topic that is deleted and created again. */
 export const PASSING_TOPIC = 'passing';
-
 
 /** A jump of a clock and damage to a log are beyond the promises of a backup. The others need clients that these seeds lack. */
 const LEFT_OUT: readonly FaultKind[] = [
@@ -88,7 +87,7 @@ export function drawBackupOptions(random: SimRandom): BackupOptions {
     transactions,
     topics: [draft(INPUT_TOPIC, 'both'), ...others.filter(() => random.chance(0.7))],
     objectBytes: random.pick([1_000, 1_000, 6_000, 8 * 1024 * 1024]),
- keys: random.pick([4, 12, 40]),
+    keys: random.pick([4, 12, 40]),
     tombstones: random.pick([0, 0.1, 0.3]),
   };
 }

@@ -20,7 +20,8 @@ export interface LostRange {
   readonly partition: string;
   readonly firstOffset: number;
   /** `null` for the end of the original's log. */
- readonly lastOffset: number | null;
+  readonly lastOffset: number | null;
+  readonly reason?: string;
 }
 
 /** The fields of `odradek cluster restore --json` that the checker reads. */
@@ -37,8 +38,8 @@ export interface Report {
   readonly missingStarts: readonly LostRange[];
   readonly doubtfulTransactions: readonly string[];
   readonly damaged: readonly string[];
- readonly lost: readonly LostRange[];
- readonly overCompacted?: readonly string[];
+  readonly lost: readonly LostRange[];
+  readonly overCompacted: readonly string[];
 }
 
 /** What the simulator has done to the cluster and its store. */
@@ -70,7 +71,7 @@ class Comparison {
   private readonly report: Report;
   private readonly reading: Reading;
   private readonly circumstances: Circumstances;
-  
+
   /** By the id of a record or a commit. */
   private readonly writes = new Map<string, Write>();
   /** By the id of a record that was read. */
@@ -83,7 +84,7 @@ class Comparison {
     this.report = report;
     this.reading = reading;
     this.circumstances = circumstances;
-    
+
     for (const write of ledger.writes) {
       for (const { id } of write.records) this.writes.set(id, write);
       if (write.commit !== undefined) this.writes.set(write.commit.id, write);
@@ -137,10 +138,12 @@ class Comparison {
     );
   }
 
-  private isLost(name: string, offset: number | undefined): boolean {
-    return this.report.lost.some(
+  /** Whether the report names an offset as lost. An unknown offset may lie in any range. */
+  private isLost(name: string, offset: number | undefined, ranges = this.report.lost): boolean {
+    return ranges.some(
       ({ partition, firstOffset, lastOffset }) =>
-        partition === name && (offset === undefined || (firstOffset <= offset && offset <= (lastOffset ?? Infinity))),
+        partition === name &&
+        (offset === undefined || (firstOffset <= offset && offset <= (lastOffset ?? Infinity))),
     );
   }
 
@@ -199,6 +202,10 @@ class Comparison {
 
   private *checkReadRecords(partition: ReadPartition): Iterable<Violation> {
     const name = nameOf(partition);
+    // Damage and compaction can spare some records of a range.
+    const whollyLost = this.report.lost.filter(
+      ({ reason }) => reason !== 'damaged' && reason !== 'compacted',
+    );
     for (const { id, offset, key, value } of partition.records) {
       const sent = this.writes.get(id)?.records.find(record => record.id === id);
       const isSame =
@@ -212,7 +219,7 @@ class Comparison {
         this.whyWrong(id, name) ?? (isSame ? undefined : 'it was written with another place or content');
       if (problem !== undefined)
         yield { invariant: 'restore-surplus', message: `${name} has ${id} at offset ${offset}: ${problem}` };
-      if (this.isLost(name, offset))
+      if (this.isLost(name, offset, whollyLost))
         yield {
           invariant: 'false-alarm',
           message: `the report names offset ${offset} of ${name} as lost, but it is there`,
@@ -223,7 +230,7 @@ class Comparison {
   private *checkDueRecords(read: ReadPartition): Iterable<Violation> {
     const name = nameOf(read);
     const topic = this.ledger.topics.get(read.topicId);
-    if (topic === undefined || this.report.overCompacted?.includes(name)) return;
+    if (topic === undefined) return;
     const trims = topic.trims.filter(
       ({ partition, sentMs }) => partition === read.partition && this.isInTime(sentMs),
     );
@@ -272,8 +279,8 @@ class Comparison {
     const { ledger, reading } = this;
     const input = reading.partitions.find(({ topic, partition }) => topic === INPUT_TOPIC && partition === 0);
     for (const { id, group, offset } of reading.commits) {
-      const wanted = Math.min(this.writes.get(id)?.commit?.offset ?? 0, input?.endOffset ?? Infinity);
       const most = this.writes.get(id)?.commit?.offset ?? 0;
+      const wanted = Math.min(most, input?.endOffset ?? Infinity);
       // The restore may add markers behind the end to which it has lowered the offset.
       const lowest = Math.min(most, (input?.records.at(-1)?.offset ?? -1) + 1);
       const problem =
@@ -287,7 +294,7 @@ class Comparison {
           message: `${group} has the offset ${offset} of ${id}: ${problem}`,
         };
     }
-    if (this.isLost(OFFSETS_PARTITION, undefined) || this.report.overCompacted?.includes(OFFSETS_PARTITION)) return;
+    if (this.isLost(OFFSETS_PARTITION, undefined)) return;
     for (const [index, write] of ledger.writes.entries()) {
       const due = write.commit && this.whyDue(write, OFFSETS_PARTITION);
       if (due === undefined) continue;
@@ -315,7 +322,8 @@ class Comparison {
     for (const field of ['damaged', 'gaps', 'missingStarts'] as const)
       if (report[field].length > 0) yield alarm(field, 'nobody has damaged or removed an object');
     if (completeMs === undefined) return;
-    for (const field of ['notCovered', 'stale', 'doubtfulTransactions', 'overCompacted', 'lost'] as const) if (report[field]?.length) yield alarm(field, 'the last rounds were undisturbed');
+    for (const field of ['notCovered', 'stale', 'doubtfulTransactions', 'overCompacted', 'lost'] as const)
+      if (report[field].length > 0) yield alarm(field, 'the last rounds were undisturbed');
     if (Date.parse(report.completeUntil) < completeMs)
       yield alarm('completeUntil', `undisturbed rounds have covered ${new Date(completeMs).toISOString()}`);
   }

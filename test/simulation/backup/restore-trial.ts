@@ -3,7 +3,7 @@ import type { World } from '../world.ts';
 import { PASSING_TOPIC } from './backup-options.ts';
 import { type ClusterLife, GROUPS } from './cluster-life.ts';
 import type { Reading } from './ledger.ts';
-import { type CommandResult, runClusterCommand } from './operator-command.ts';
+import { type CommandResult, hasVerify, runClusterCommand } from './operator-command.ts';
 import { ClusterReader } from './read-cluster.ts';
 import { checkRestore, type Report } from './restore-checker.ts';
 import { SeedFailure, type Stage } from './stage.ts';
@@ -65,6 +65,8 @@ async function restoreNodes(stage: Stage, world: World, order: RestoreOrder): Pr
   const args = ['--json', `--from=${of.world.identity.clusterId}`];
   if (untilMs !== undefined) args.push(`--until=${new Date(untilMs).toISOString()}`);
   if (order.takesOver) args.push('--take-over');
+  // Only this option makes a restore read the remote segments.
+  if ((isHarmed || stage.random.chance(0.2)) && hasVerify()) args.push('--verify');
   const reports: Report[] = [];
   for (const node of world.nodes) {
     if (stage.random.chance(0.1)) await interrupt(stage, world, node, args);
@@ -86,13 +88,19 @@ async function restoreNodes(stage: Stage, world: World, order: RestoreOrder): Pr
     } else throw new SeedFailure([{ invariant: 'restore-refused', message: refusal }]);
   }
   for (const [field, value] of Object.entries(reports[0]!))
-    if (!Array.isArray(value) || value.length > 0) stage.note(`report: ${field} ${JSON.stringify(value)}`);
+    if (typeof value === 'string' || (field !== 'logs' && Array.isArray(value) && value.length > 0))
+      stage.note(`report: ${field} ${JSON.stringify(value)}`);
   if (reports.some(({ clusterId }) => clusterId !== reports[0]!.clusterId))
     throw new SeedFailure([
       { invariant: 'restore-refused', message: 'the machines have got different cluster ids' },
     ]);
   // Each machine names only the damage that it has met.
-  return { ...reports[0]!, damaged: reports.flatMap(({ damaged }) => damaged), lost: reports.flatMap(({ lost }) => lost), doubtfulTransactions: reports.flatMap(({ doubtfulTransactions }) => doubtfulTransactions) };
+  return {
+    ...reports[0]!,
+    damaged: reports.flatMap(({ damaged }) => damaged),
+    lost: reports.flatMap(({ lost }) => lost),
+    doubtfulTransactions: reports.flatMap(({ doubtfulTransactions }) => doubtfulTransactions),
+  };
 }
 
 function begin(

@@ -27,8 +27,8 @@ export async function runBackupSeed(
   };
   process.on('unhandledRejection', onRejection);
   const usualSizes = { ...copySizes };
- Object.assign(copySizes, { objectBytes: options.objectBytes, sealedMinBytes: options.objectBytes / 2 });
- let violations: readonly Violation[] = [];
+  Object.assign(copySizes, { objectBytes: options.objectBytes, sealedMinBytes: options.objectBytes / 2 });
+  let violations: readonly Violation[] = [];
   try {
     await new Story(stage).play();
   } catch (error) {
@@ -38,7 +38,7 @@ export async function runBackupSeed(
         : [{ invariant: 'X10', message: String((error as Error).stack) }];
   } finally {
     process.off('unhandledRejection', onRejection);
- Object.assign(copySizes, usualSizes);
+    Object.assign(copySizes, usualSizes);
   }
   const { topics, ...rest } = options;
   return {

@@ -1,4 +1,5 @@
 import { CleanerHolds } from '../../../src/backup/cleaner-holds.ts';
+import { CompactionCheck } from '../../../src/nodes/restore/compaction-check.ts';
 import { OwnSegments } from '../../../src/nodes/restore/own-segments.ts';
 import { Lineage } from '../../../src/tiered/lineage.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';
@@ -7,18 +8,6 @@ function all(...undos: (() => void)[]): () => void {
   return () => {
     for (const undo of undos) undo();
   };
-}
-
-/** An entry of the backup says that its log was never compacted, so a restore cannot notice the loss. */
-function hideCompaction(): () => void {
-  return patch(
-    CleanerHolds,
-    'compactionOf',
-    original =>
-      function (this: Inner, log: Inner) {
-        return { ...original.call(this, log), upperBound: 0, isSettled: true, isOverrun: false };
-      },
-  );
 }
 
 /** Defects of the backup and the restore. Only seeds with `--backup` can find them. */
@@ -31,7 +20,7 @@ export const backupMutants: readonly Mutant[] = [
     apply: () =>
       all(
         patch(CleanerHolds, 'settledOffset', () => (log: Inner) => log.lastStableOffset),
-        hideCompaction(),
+        patch(CompactionCheck, 'check', () => async () => undefined),
       ),
   },
   {
@@ -41,13 +30,21 @@ export const backupMutants: readonly Mutant[] = [
     needs: 'backup',
     apply: () =>
       all(
-        patch(CleanerHolds, 'captureOf', () => () => undefined),
-        hideCompaction(),
+        patch(
+          CleanerHolds,
+          'limitOf',
+          () =>
+            function (this: Inner, log: Inner) {
+              return this.settledOffset(log);
+            },
+        ),
+        patch(CleanerHolds, 'onCleaning', () => () => {}),
       ),
   },
   {
     name: 'foreign-segments-restored',
-    description: 'A restore takes any remote segment that fits the leader epochs, also one of another cluster.',
+    description:
+      'A restore takes any remote segment that fits the leader epochs, also one of another cluster.',
     caughtBy: ['restore-surplus'],
     needs: 'backup',
     apply: () =>
@@ -59,7 +56,9 @@ export const backupMutants: readonly Mutant[] = [
           () =>
             async function (this: Inner, segments: Inner) {
               const { entry } = this;
-              return entry ? new Lineage(segments, { epochs: entry.epochs, logEndOffset: entry.endOffset }).segments : [];
+              return entry
+                ? new Lineage(segments, { epochs: entry.epochs, logEndOffset: entry.endOffset }).segments
+                : [];
             },
         ),
       ),
