@@ -201,6 +201,24 @@ test('a file system that takes 25 s for each step fails no call, however long th
   expect([(await calls)[0].equals(content), target.equals(content)]).toEqual([true, true]);
 });
 
+test('an upload that was given up while its file was being closed does not replace a later one', async () => {
+  const { runtime, disk, store } = inMemory();
+  await store.put('a/x', CONTENT);
+  // The steps are open, write, sync and close.
+  let steps = 0;
+  disk.hangs = () => ++steps === 4;
+  // The removal of the upload's file races with its rename. Here it loses.
+  disk.fault = operation => (operation === 'remove' ? { code: 'EIO' } : undefined);
+  const failure = failureOf(store.put('a/x', Buffer.from('older')));
+  await runtime.settle();
+  await runtime.pass(60_000);
+  expect(await failure).toContain('has not answered');
+  await new DirectoryStore(runtime, '/tier').put('a/x', Buffer.from('newer'));
+  disk.release();
+  await runtime.settle();
+  expect(String(await store.get('a/x', 7))).toBe('newer');
+});
+
 test('closing ends an upload, and leaves no file open', async () => {
   const { runtime, disk, store } = inMemory();
   const source = { sizeInBytes: 1, read: async () => store.close() };
