@@ -155,6 +155,13 @@ groups:
         annotations:
           summary: "The cluster has lost committed records, and only the backup has them"
           description: "odradek why tier names the partitions, the time to restore, and the command that lets the records go."
+      - alert: KafkaTierFenced
+        expr: odradek_tier_fenced > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The store of {{ $labels.instance }} names another owner"
+          description: "The broker copies, deletes and backs up nothing, and its disks fill. odradek why tier says what to do."
       - alert: KafkaBackupTooOld
         expr: odradek_backup_age_seconds > 120
         for: 5m

@@ -100,6 +100,14 @@ function* reasonsOfBroker({ state, error }: BrokerTierReport, suggest: Suggest):
       advice: `The catalog is a topic. See whether it lacks a broker: ${suggest('odradek why isr', ['__remote_log_metadata'])}`,
     };
   }
+  if (state.ownerProblem !== null) {
+    yield {
+      answer: `the broker is fenced off the store, and keeps its local segments: ${state.ownerProblem}`,
+      advice:
+        'Only one cluster with these topics can own the store (docs/BACKUP.md). If it is to be this one, stop the other ' +
+        `one, and run with the file of a broker: ${suggest('odradek cluster take-over', ['server.properties'])}`,
+    };
+  }
   if (state.isReadOnly) {
     yield {
       answer: 'the cluster was restored from the store, and copies, deletes and backs up nothing there',
@@ -138,7 +146,8 @@ function* partitionReasons(
   const segments = sum(lagging, each => each.copyLagSegments);
   const answer = `Copying is ${sizeText(sum(lagging, each => each.copyLagBytes))} in ${segments} segments behind: ${namesOf(lagging)}.`;
   const isExplained =
-    worst.problem !== null || tiers.some(each => each.isReadOnly || each.storeProblem !== null);
+    worst.problem !== null ||
+    tiers.some(each => each.isReadOnly || (each.storeProblem ?? each.ownerProblem) !== null);
   const advice =
     'Segments wait for remote.copy.lag.ms and remote.copy.lag.bytes of the topic, for the quota ' +
     'remote.log.manager.copy.max.bytes.per.second, and for open transactions: ' +

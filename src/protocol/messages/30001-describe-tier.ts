@@ -82,6 +82,11 @@ export const DescribeTierResponse = message(
       ),
       '0+',
     ),
+    /** Why the broker deletes nothing in the store: it names another owner, or its owner cannot be read. */
+    ownerProblem: f('string', '0+', { nullable: '0+', default: null, tag: 10, tagged: '0+' }),
+    /** The name of the broker's tokens in the store, and the id of its process. A take-over needs both. */
+    ownerChain: f('string', '0+', { nullable: '0+', default: null, tag: 11, tagged: '0+' }),
+    incarnationId: f('uuid', '0+', { tag: 12, tagged: '0+' }),
   },
 );
 export type DescribeTierResponse = Infer<typeof DescribeTierResponse>;

@@ -48,6 +48,8 @@ export const describeTier = defineHandler({
       catalogProblem: shown(tier.catalog.problem),
       readProblem: shown(tier.readerStats.lastError),
       isReadOnly: tier.isReadOnly,
+      ownerProblem: shown(tier.ownership.problem),
+      ...(seesCluster ? { ownerChain: tier.ownership.chain ?? null, incarnationId: tier.incarnationId } : {}),
       ...(backup.state === 'on'
         ? {
             backupAgeMs: Math.round(backup.ageMs),

@@ -77,6 +77,11 @@ function writeHealth(page: MetricPage, tier: BrokerTier): void {
     'Whether a restored cluster has not taken the store over.',
     tier.isReadOnly,
   );
+  gauge(
+    'odradek_tier_fenced',
+    'Whether the store names another owner, or its owner is damaged.',
+    tier.ownership.problem !== undefined,
+  );
   gauge('odradek_tier_cache_bytes', 'Remote records and indexes in memory.', readerStats.cacheBytes);
   gauge('odradek_tier_running_reads', 'Reads that wait for the store.', readerStats.running);
   gauge(

@@ -104,6 +104,7 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
       reader: this.reader,
       replicas: services.replicaManager,
       hasSession,
+      trustsCopies: () => this.ownership.trustsCopies,
       cleanUp: log => logManager.cleanupTieredLog(log),
     });
     this.backupWriter = createBackup(services, this, tierConfig);

@@ -39,6 +39,8 @@ export interface RemoteLogManagerOptions extends Omit<TierContext, 'totals' | 'r
   };
   /** Deletes the local segments of a tiered log that are below its start, or copied and beyond the local retention. */
   readonly cleanUp: (log: UnifiedLog) => Promise<void>;
+  /** False while another owner of the store may delete remote segments. Their local copies then stay. */
+  readonly trustsCopies?: () => boolean;
   readonly clusterId: string;
   /** The directory of the file in which the broker remembers its tiered topics. */
   readonly directory: string;
@@ -145,7 +147,13 @@ export class RemoteLogManager {
         if (replica !== undefined) this.lookSoon(replica);
       };
       const source = { clock: runtime.clock, store, catalog, onWanted };
-      remote = new ReplicaRemoteLog(log, source, reader, segment => this.fence.isInDoubt(segment));
+      const trustsCopies = this.options.trustsCopies ?? (() => true);
+      remote = new ReplicaRemoteLog(
+        log,
+        source,
+        reader,
+        each => !trustsCopies() || this.fence.isInDoubt(each),
+      );
       this.remotes.set(log, remote);
     }
     return remote;

@@ -2,7 +2,9 @@ import { BackupFolder } from '../../../backup/backup-folder.ts';
 import { RESTORED_FROM_KEY } from '../../../backup/store-read-only.ts';
 import { durationText } from '../../../base/time-text.ts';
 import { ConfigType, endReadOnlyState, ownSettings } from '../../../client/admin/configs.ts';
+import { describeTier } from '../../../client/admin/tier.ts';
 import { listTopics } from '../../../client/admin/topics.ts';
+import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
 import { describeCluster } from '../../../client/cluster/cluster-nodes.ts';
 import { tierConfigOf } from '../../../config/tier-config.ts';
 import { readNodes } from '../../../nodes/configuration-files.ts';
@@ -10,10 +12,11 @@ import { type BackupStore, withBackupStore } from '../../../nodes/restore/restor
 import { type ClaimingBroker, StoreClaim } from '../../../nodes/restore/store-claim.ts';
 import { isStillWritten, recentRelativesOf } from '../../../nodes/restore/take-over.ts';
 import { OwnerRecords } from '../../../tiered/owner/owner-records.ts';
-import { tokenIntervalMs } from '../../../tiered/owner/token-chain.ts';
+import { TOKEN_INTERVAL_MAX_MS, tokenIntervalMs } from '../../../tiered/owner/token-chain.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { type AdminArguments, withCluster } from '../../frame/with-cluster.ts';
 
+const POLL_MS = 200;
 /** A broker's request for a token may take this long. */
 const TOKEN_DELAY_MS = 1_000;
 
@@ -38,13 +41,17 @@ export async function takeOver(context: ToolContext, args: StoreArguments): Prom
   await withCluster(context, args, async client => {
     const [setting] = await ownSettings(client, [{ type: ConfigType.broker, name: '' }], [RESTORED_FROM_KEY]);
     const name = setting?.value ?? undefined;
-    if (name === undefined) {
+    const reports = await describeTier(client);
+    const states = reports.flatMap(({ state }) => state ?? []);
+    if (name === undefined && !args.force && states.every(({ ownerProblem }) => ownerProblem === null)) {
       context.print('This cluster writes to its store already.');
       return;
     }
     const { clusterId } = await describeCluster(client);
     const topicIds = (await listTopics(client)).map(({ id }) => id);
-    const brokers: ClaimingBroker[] = [];
+    const brokers = states.flatMap(({ ownerChain: chain, incarnationId }) =>
+      chain === null ? [] : [{ chain, incarnationId }],
+    );
     const claimIn = async (store: BackupStore): Promise<void> => {
       const original =
         name === undefined ? undefined : new BackupFolder(store.segments.objects, store.root, name);
@@ -59,6 +66,7 @@ export async function takeOver(context: ToolContext, args: StoreArguments): Prom
     };
     await withBackupStore(context.runtime, configured, claimIn, { isWritable: true });
     if (name !== undefined) await endReadOnlyState(client);
+    await awaitOwnership(context, client);
     context.print('The cluster now copies to the store, deletes there, and makes a backup of its own.');
   });
   return 0;
@@ -102,4 +110,17 @@ export async function beginTakeOver(
   const watchMs = 2 * tokenIntervalMs(node.config) + TOKEN_DELAY_MS;
   await refuseIf('another cluster with these topics', onWait => claim.isOwnerRunning(watchMs, onWait));
   return claim;
+}
+
+/** Waits until the brokers have seen the take-over. */
+async function awaitOwnership({ runtime: { clock } }: ToolContext, client: ClusterClient): Promise<void> {
+  for (const endMs = clock.monotonicMs() + 3 * TOKEN_INTERVAL_MAX_MS; ; await client.pause(POLL_MS)) {
+    const fenced = (await describeTier(client)).find(({ state }) => (state?.ownerProblem ?? null) !== null);
+    if (fenced === undefined) return;
+    if (clock.monotonicMs() < endMs) continue;
+    throw new ToolError(
+      `broker ${fenced.broker} has not seen the take-over: ${fenced.state!.ownerProblem}. Check that the configuration ` +
+        "file names the brokers' store, and that they reach it. Then run this again",
+    );
+  }
 }
