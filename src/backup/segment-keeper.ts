@@ -17,11 +17,12 @@ import {
 import type { SegmentStore } from '../tiered/layout/segment-store.ts';
 import { type RemoteSegment, SegmentState } from '../tiered/remote-segment.ts';
 import { StoreError } from '../tiered/store/object-store.ts';
+import { abandonedSegments } from './abandoned-segments.ts';
 import { BackupFolder, backupName, isDamage, listBackups } from './backup-folder.ts';
 import { entryKey, type PartitionEntry, realEntry } from './backup-format.ts';
 import { BackupHistory } from './backup-history.ts';
-import { hasBackupKey } from './backup-key.ts';
-import { startOfRun } from './point-format.ts';
+import { backupKeyOf, hasBackupKey } from './backup-key.ts';
+import { type Point, startOfRun } from './point-format.ts';
 import { keepSettingsOf, periodOf } from './point-keeping.ts';
 import { SweepTimer } from './sweep-timer.ts';
 
@@ -66,6 +67,8 @@ export class SegmentKeeper {
   private hasNotes: boolean | undefined;
   private writtenNotes = 0;
   private folder: BackupFolder | undefined;
+  /** The replaced backups whose abandoned segments have notes. */
+  private readonly searched = new Set<string>();
   private lastPoint: string | undefined;
   private skips = 0;
   /** The newest manifests of the cluster's backup, and the monotonic time since which they are the newest. */
@@ -113,7 +116,9 @@ export class SegmentKeeper {
     const folder = this.ownFolder();
     if (folder === undefined || !this.mayWrite() || (!this.hasKey && this.hasNotes === false)) return;
     this.hasSeenBackup = false;
-    if (this.hasNotes && (await this.isTurnOfAnother(folder))) return;
+    const last = this.hasKey || this.hasNotes ? (await folder.listPoints()).points.at(-1) : undefined;
+    if (this.isTurnOfAnother(last)) return;
+    if (this.hasKey && last !== undefined) await this.noteAbandoned(folder, last);
     const { writtenNotes } = this;
     const notes = await listNotes(store.objects, keyPrefix);
     this.hasNotes = notes.length > 0 || this.writtenNotes > writtenNotes;
@@ -146,6 +151,30 @@ export class SegmentKeeper {
       this.options.logger.info('removed deleted segments that no restore point needs', {
         deletions: removed,
       });
+  }
+
+  /** Deletes in the name of the replaced backups that have begun to age. Their points keep these segments. */
+  private async noteAbandoned(folder: BackupFolder, last: Point): Promise<void> {
+    const { runtime, config, store, catalog, keyPrefix, metadata } = this.options;
+    for (const { name, sinceClockMs } of (await folder.readPoint(last))?.replaced ?? []) {
+      // The cluster's own earlier backup names segments that a new catalog has yet to find.
+      const isOwn = name.split('.')[0] === folder.name.split('.')[0];
+      if (sinceClockMs < 0 || isOwn || this.searched.has(name)) continue;
+      const noted = new Set((await listNotes(store.objects, keyPrefix)).map(({ segment }) => segment?.id));
+      const cluster = {
+        store,
+        catalog,
+        key: backupKeyOf(runtime.disk, config)!,
+        image: metadata(),
+        pause: this.pause,
+      };
+      for await (const deleted of abandonedSegments(folder.sibling(name), cluster)) {
+        if (!this.mayWrite()) return;
+        if (!noted.has(deleted.segment!.id))
+          await writeNote(store.objects, keyPrefix, { backup: name, afterPoint: 0 }, deleted);
+      }
+      this.searched.add(name);
+    }
   }
 
   private async delete(deleted: Deleted): Promise<void> {
@@ -241,8 +270,7 @@ export class SegmentKeeper {
     return survey.objects.length > 0 && (names === '' || nowMs - this.newest.sinceMs < historyMs);
   }
 
-  private async isTurnOfAnother(folder: BackupFolder): Promise<boolean> {
-    const last = (await folder.listPoints()).points.at(-1);
+  private isTurnOfAnother(last: Point | undefined): boolean {
     const isNew = this.lastPoint !== undefined && last !== undefined && last.key !== this.lastPoint;
     this.lastPoint = last?.key;
     this.skips =

@@ -205,7 +205,10 @@ test('a sweep of a week of history reads only a few manifests', async () => {
   await cluster.run(8 * DAY, 3 * HOUR);
   const before = world.store.requests.length;
   await cluster.run(HOUR, HOUR);
-  const requests = world.store.requests.slice(before);
-  expect(requests.filter(({ operation }) => operation === 'get').length).toBeLessThanOrEqual(4);
-  expect(requests.filter(({ operation }) => operation === 'list').length).toBeLessThanOrEqual(6);
+  const count = (operation: string, part: string): number =>
+    world.store.requests.slice(before).filter(each => each.operation === operation && each.key.includes(part))
+      .length;
+  expect([count('get', '/manifests/'), count('list', '/manifests/'), count('list', '/objects/')]).toEqual([
+    3, 1, 1,
+  ]);
 });

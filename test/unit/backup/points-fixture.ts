@@ -21,7 +21,8 @@ export const DAY = 24 * HOUR;
 export const ROOT = 'odradek/backup/';
 export const ORDERS = { topicId: TOPIC_ID, topic: 'orders', partition: 0 };
 export const ORDERS_RECORDS = [TOPIC_RECORD, ledBy(1)];
-const KEY = `backup.key=${'k'.repeat(32)}\nremote.log.storage.system.enable=true\nremote.log.storage.url=/tier\n`;
+export const SECRET = 'k'.repeat(32);
+const KEY = `backup.key=${SECRET}\nremote.log.storage.system.enable=true\nremote.log.storage.url=/tier\n`;
 
 /** A store and a clock. The wall clock can jump. */
 export class World {

@@ -1,10 +1,12 @@
 import { beforeEach, expect, test } from 'vitest';
 import { listBackups } from '../../../src/backup/backup-folder.ts';
 import { REPLACES_KEY } from '../../../src/backup/replaced-backups.ts';
+import { BackupKey } from '../../../src/backup/backup-key.ts';
 import { listRestorePoints, pinState } from '../../../src/backup/restore-points.ts';
 import { metadataRecord } from '../../../src/metadata/metadata-record.ts';
 import { listNotes } from '../../../src/tiered/layout/deletion-notes.ts';
-import { DAY, HOUR, MINUTE, ORDERS_RECORDS, ROOT, SweptCluster, World } from './points-fixture.ts';
+import { noPause } from './backup-samples.ts';
+import { DAY, HOUR, MINUTE, ORDERS_RECORDS, ROOT, SECRET, SweptCluster, World } from './points-fixture.ts';
 
 const STEP = 10 * MINUTE;
 const OTHER_CATALOG = 'AAAAAAAAAAAAAAAAAAAAAg';
@@ -98,6 +100,27 @@ test("the original's note does not remove a segment that the restored cluster's 
   await second.run(4 * HOUR, 2 * STEP, () => second.publish(1, [], { baseOffset: 100, endOffset: 100 }));
   expect([first.names(), world.has(segment)]).toEqual([[], true]);
 });
+
+test.each(['has', 'lacks'])(
+  'later segments of the original go with its backup, if the restored cluster %s the topic',
+  async verb => {
+    const [early, late] = [await first.tier(0), await first.tier(1)];
+    await first.run(STEP, STEP);
+    const metadata = await new BackupKey(SECRET).encrypt(first.image, world.runtime.random, noPause);
+    await world.store.put(first.folder.objectKey('1-1-9'), metadata);
+    const second = restoredFrom(first, 'second');
+    if (verb === 'has') second.catalog.addFinished(early);
+    else second.records = second.records.slice(ORDERS_RECORDS.length);
+    await second.run(HOUR, 2 * STEP);
+    expect(world.has(late)).toBe(true);
+    await second.run(2 * HOUR, 2 * STEP);
+    expect([world.has(early), world.has(late), await listNotes(world.store, '')]).toEqual([
+      verb === 'has',
+      false,
+      [],
+    ]);
+  },
+);
 
 test('a cluster whose catalog has a new id removes its earlier backup', async () => {
   await first.run(STEP, STEP);
