@@ -97,7 +97,7 @@ export class BackupWriter {
   /** Makes a last round, within a few seconds, and closes the writer. Never rejects. */
   async stop(): Promise<void> {
     this.beginStop();
-    if (this.state === 'stopping' && this.work !== undefined) {
+    if (this.state === 'stopping' && this.currentWork() !== undefined) {
       const limitMs = this.hasFailed ? HOPELESS_LAST_ROUND_MS : LAST_ROUND_MS;
       const hasEnded = await endsWithin(this.runtime.timers, limitMs, this.runLast());
       const problem = hasEnded ? this.roundProblem : `it has not ended within ${durationText(limitMs)}`;

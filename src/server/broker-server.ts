@@ -268,6 +268,7 @@ export class BrokerServer {
     if (parts === undefined) return;
     const { services, lifecycle, assignments, socketServer, transactionChannels, channels } = parts;
     const { shareState, endOffsets } = parts;
+    this.tier?.beginStop();
     // From now on, clients that bootstrap reach the other brokers of the machine.
     await parts.bootstrapListeners.close();
     if (this.staticConfig.boolean('controlled.shutdown.enable')) {

@@ -6,17 +6,14 @@ import type { TierConfig } from '../../config/tier-config.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import type { BrokerTier } from './tier-services.ts';
 
-export type BrokerBackup = Pick<
-  BackupWriter,
-  'status' | 'start' | 'beginStop' | 'onMetadataUpdate' | 'stop' | 'close'
->;
+export type BrokerBackup = Pick<BackupWriter, 'status' | 'start' | 'beginStop' | 'onMetadataUpdate' | 'stop'>;
 
 /** Makes the backup of a broker, without I/O with the store. Throws `ToolError` if the key is unusable. */
 export function createBackup(
   services: BrokerServices,
   tier: Pick<BrokerTier, 'store' | 'lineageOf'>,
   tierConfig: TierConfig,
-  hasSession: () => boolean = () => true,
+  hasSession: () => boolean,
 ): BrokerBackup {
   const { runtime, config } = services;
   const logger = services.logger.child('backup');
@@ -28,7 +25,6 @@ export function createBackup(
         logger.info('the cluster cannot be restored from its store: set backup.key.file to back it up'),
       beginStop: () => {},
       onMetadataUpdate: () => {},
-      close: () => {},
       stop: async () => {},
     };
   }

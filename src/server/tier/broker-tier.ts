@@ -38,9 +38,9 @@ export interface RunningTierOptions {
 }
 
 /**
- * Joins the parts of tiered storage for one broker. A broker without a tier never loads this module. Neither the
- * start nor the stop of a broker waits for the store. A broker whose store fails is still ready: it serves its local
- * records, and all brokers share the store, so none of them would serve better.
+ * Joins the parts of tiered storage for one broker. A broker without a tier never loads this module. The start of a
+ * broker does not wait for the store, and its stop only for a few seconds. A broker whose store fails is still ready:
+ * it serves its local records, and all brokers share the store, so none of them would serve better.
  */
 export class RunningTier implements BrokerTier, MetadataPublisher {
   readonly name = 'tier';
@@ -107,7 +107,7 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
       trustsCopies: () => this.ownership.trustsCopies,
       cleanUp: log => logManager.cleanupTieredLog(log),
     });
-    this.backupWriter = createBackup(services, this, tierConfig);
+    this.backupWriter = createBackup(services, this, tierConfig, hasSession);
   }
 
   get backup(): BackupStatus {
@@ -163,6 +163,7 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
     this.manager.onMetadataUpdate(delta, image);
     this.ownership.onMetadataUpdate();
     this.storeWatch.onMetadataUpdate();
+    this.backupWriter.onMetadataUpdate();
   }
 
   /** Call it when the controller has unfenced the broker. */
@@ -175,9 +176,14 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
     this.backupWriter.start();
   }
 
-  /** Must have ended before the replica manager stops. */
+  /** Call it before the controlled shutdown. */
+  beginStop(): void {
+    this.backupWriter.beginStop();
+  }
+
+  /** Call it when the broker takes no more records. It must have ended before the replica manager stops. */
   async stop(): Promise<void> {
-    this.backupWriter.close();
+    await this.backupWriter.stop();
     this.manager.close();
     this.keeper.close();
     this.storeWatch.close();
