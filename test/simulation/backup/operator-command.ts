@@ -7,6 +7,7 @@ import type { World } from '../world.ts';
 import '../../../src/client/admin/metadata-propagation.ts';
 import '../../../src/server/tier/broker-tier.ts';
 import '../../../src/tools/odradek/cluster/restore.ts';
+import '../../../src/tools/odradek/cluster/take-over.ts';
 
 const CONFIGS = '/etc/odradek';
 
