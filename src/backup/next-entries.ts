@@ -97,9 +97,11 @@ export class NextEntries {
     const behind = 'its new leader does not know yet which records are committed';
     // A last entry of that kind would hide, for good, the last entry of a leader that is stopping too.
     if (isBehind && isFirst && capture.isLast) throw new KafkaError(Errors.REPLICA_NOT_AVAILABLE, behind);
-    const entry = this.isLeftOut(log.topicPartition.topic)
-      ? copier.leftOut(led)
-      : await copier.copy(led, previous);
+    const isLeftOut = this.isLeftOut(log.topicPartition.topic);
+    // Without an earlier entry there is no time until which the records are known to be complete.
+    if (isBehind && previous === undefined && !isLeftOut)
+      throw new KafkaError(Errors.REPLICA_NOT_AVAILABLE, behind);
+    const entry = isLeftOut ? copier.leftOut(led) : await copier.copy(led, previous);
     if (isLoss) this.losses.push({ led, previous });
     const isOld = isBehind && !entry.isLeftOut;
     const knownMs = Math.min(capture.confirmedMs, (isOld ? previous?.capturedMs : undefined) ?? Infinity);

@@ -67,7 +67,9 @@ export class PartitionCopier {
   async copy(led: LedPartition, previous: PartitionEntry | undefined): Promise<PartitionEntry> {
     const { round } = this;
     const { log, highWatermark } = led;
+    // A deletion of records during the copy moves the log start, and cuts the epochs with it.
     const { logStartOffset } = log;
+    const epochs = [...log.epochEntries];
     const isTransactional = hasTransactions(log);
     const lineage = this.lineageOf(log);
     if (lineage === 'not-loaded' && previous === undefined && log.segments.size > 1)
@@ -103,6 +105,7 @@ export class PartitionCopier {
       logStartOffset,
       baseOffset,
       endOffset,
+      epochs,
       pieces: [...plan.kept, ...copied.pieces],
       cleanedTo,
       ...namedSegments(lineage, { logStartOffset, baseOffset }, previous),

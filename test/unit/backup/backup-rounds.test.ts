@@ -82,6 +82,30 @@ describe('a complete backup', () => {
     expect([await site.restored(), writer.status.problem]).toEqual([['a', 'b', 'c'], undefined]);
   });
 
+  test('is not claimed by such a leader if no leader before it has made a backup', async () => {
+    const replica = (await site.replica()).lead(0).write(['a', 'b', 'c']).lead(1);
+    replica.log.updateHighWatermark(2);
+    site.start(2, [replica]);
+    await site.pass(35);
+    expect((await site.entry())!.capturedMs).toBe(0);
+    replica.log.updateHighWatermark(3);
+    await site.pass(30);
+    expect(await site.restored()).toEqual(['a', 'b', 'c']);
+  });
+
+  test('has the leader epochs from its log start on, even if records are deleted during the copy', async () => {
+    const replica = (await site.replica()).lead(0).write(['a', 'b', 'c']);
+    const read = replica.log.read.bind(replica.log);
+    replica.log.read = (...args) => {
+      const result = read(...args);
+      replica.log.maybeIncrementLogStartOffset(2, 'DeleteRecords');
+      return result;
+    };
+    site.start(1, [replica]);
+    await site.pass(5);
+    expect(await site.entry()).toMatchObject({ logStartOffset: 0, epochs: [{ epoch: 0, startOffset: 0 }] });
+  });
+
   test('is not claimed while a restore would take the entry of a later leader', async () => {
     site.start(2, [(await site.replica()).lead(5).write(['a'])]);
     await site.pass(5);
