@@ -123,6 +123,16 @@ const restore = command({
       default: false,
       describe: 'Restore into a temporary place, and compare with the running cluster',
     },
+    verify: {
+      type: 'boolean',
+      default: false,
+      describe: 'Read and check every remote segment that the restore needs',
+    },
+    start: {
+      type: 'boolean',
+      default: false,
+      describe: 'With --rehearse: start the restored node on loopback, and read from it',
+    },
     json: JSON_OPTION,
     ...STORE_OPTIONS,
   },

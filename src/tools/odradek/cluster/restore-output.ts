@@ -1,6 +1,8 @@
 import type { LiveComparison } from '../../../nodes/restore/live-comparison.ts';
 import type { RestoreProgress } from '../../../nodes/restore/restore-cluster.ts';
 import type { Loss, RestoreReport } from '../../../nodes/restore/restore-report.ts';
+import type { Verification } from '../../../nodes/restore/segment-verification.ts';
+import type { TrialReads } from '../../../nodes/restore/trial-reads.ts';
 import { printLines, printTable } from '../../frame/output.ts';
 import { bytesText } from '../../frame/text-table.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
@@ -8,18 +10,27 @@ import type { ToolContext } from '../../frame/tool-context.ts';
 const PERIOD_MS = 2_000;
 const ITEMS_SHOWN = 10;
 
+type Progress = Omit<RestoreProgress, 'step'> & { readonly step: RestoreProgress['step'] | 'verification' };
+
 /** Prints progress every two seconds, to the standard error output so that it does not mix with JSON. */
-export function restoreProgress(context: ToolContext): (progress: RestoreProgress) => void {
+export function restoreProgress(context: ToolContext): (progress: Progress) => void {
   const { clock } = context.runtime;
   let nextMs = clock.monotonicMs() + PERIOD_MS;
   return ({ step, done, total }) => {
     if (clock.monotonicMs() < nextMs) return;
     nextMs = clock.monotonicMs() + PERIOD_MS;
     if (step === 'records') context.complain(`Restored ${bytesText(done)} of ${bytesText(total)}`);
+    else if (step === 'verification')
+      context.complain(`Verified ${bytesText(done)} of ${bytesText(total)} of remote segments`);
     else if (step === 'history') context.complain(`Looked for the topic in ${done} of ${total} backups`);
     else if (step === 'offsets') context.complain(`Restored ${done} of at most ${total} records`);
     else context.complain(`Read the ${step} of ${done} of ${total} partitions`);
   };
+}
+
+export function verificationProgress(context: ToolContext): (done: number, total: number) => void {
+  const onProgress = restoreProgress(context);
+  return (done, total) => onProgress({ step: 'verification', done, total });
 }
 
 export function printReport(context: ToolContext, report: RestoreReport): void {
@@ -69,6 +80,25 @@ export function printReport(context: ToolContext, report: RestoreReport): void {
     context.print(
       `${unusedSegments} remote segments do not fit the restored logs. They stay in the store, unused.`,
     );
+}
+
+export function printVerification(context: ToolContext, verification: Verification): void {
+  const { readSegments, readBytes, unreadSegments, unreadBytes } = verification;
+  if (unreadSegments > 0) {
+    context.print(
+      `Read a sample of ${readSegments} remote segments (${bytesText(readBytes)}). Not read: ${unreadSegments} ` +
+        `(${bytesText(unreadBytes)}), of which only the sizes of the objects were checked. --verify reads all.`,
+    );
+  } else if (readSegments > 0)
+    context.print(`Read all ${readSegments} remote segments (${bytesText(readBytes)}).`);
+}
+
+export function printTrial(context: ToolContext, { readPartitions, groups, problems }: TrialReads): void {
+  if (problems.length === 0)
+    context.print(
+      `Started the restored node: it has served both ends of ${readPartitions} partitions, and ${groups} groups.`,
+    );
+  printList(context, 'Problems of the restored node', problems);
 }
 
 export function printComparison(context: ToolContext, live: LiveComparison): void {

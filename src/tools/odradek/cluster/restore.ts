@@ -1,33 +1,24 @@
-import { join, resolve } from 'node:path';
-import { backupName } from '../../../backup/backup-folder.ts';
-import { durationText, parseTime } from '../../../base/time-text.ts';
+import { parseTime } from '../../../base/time-text.ts';
 import { randomUuid } from '../../../base/uuid.ts';
-import { listTopics } from '../../../client/admin/topics.ts';
-import { describeCluster } from '../../../client/cluster/cluster-nodes.ts';
-import { InternalTopic } from '../../../metadata/topic-name.ts';
 import { readNodes } from '../../../nodes/configuration-files.ts';
-import { compareWithLive } from '../../../nodes/restore/live-comparison.ts';
 import { type NewNode, NodeDirectories, newNodesOf } from '../../../nodes/restore/new-nodes.ts';
 import { restoreCluster } from '../../../nodes/restore/restore-cluster.ts';
-import { STALE_MS } from '../../../nodes/restore/sound-cut.ts';
-import { hasLosses, reportOf } from '../../../nodes/restore/restore-report.ts';
+import { reportOf } from '../../../nodes/restore/restore-report.ts';
 import { type BackupStore, readSource, withBackupStore } from '../../../nodes/restore/restore-source.ts';
-import { makeTemporaryDirectory } from '../../../runtime/node/temporary-directory.ts';
+import { verifySegments } from '../../../nodes/restore/segment-verification.ts';
 import { isSystemError } from '../../../runtime/system-error.ts';
 import { printJson } from '../../frame/output.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
-import { withCluster } from '../../frame/with-cluster.ts';
-import { printComparison, printReport, restoreProgress } from './restore-output.ts';
+import { type RehearsalArguments, rehearse } from './rehearsal.ts';
+import { printReport, printVerification, restoreProgress, verificationProgress } from './restore-output.ts';
 import { beginTakeOver, type StoreArguments } from './take-over.ts';
 
-export interface RestoreArguments extends StoreArguments {
+export interface RestoreArguments extends StoreArguments, RehearsalArguments {
   readonly node: readonly string[];
-  readonly from: string | undefined;
   readonly until: string | undefined;
   readonly takeOver: boolean;
   readonly rehearse: boolean;
   readonly skipDamaged: boolean;
-  readonly json: boolean;
 }
 
 /** `odradek cluster restore`. Resolves to the exit code. */
@@ -36,6 +27,8 @@ export async function restore(context: ToolContext, args: RestoreArguments): Pro
     throw new ToolError(
       '--rehearse restores all partitions into a temporary place: leave out --take-over and --node',
     );
+  if (args.start && !args.rehearse)
+    throw new ToolError('--start belongs to --rehearse. After a restore, start the nodes as usual');
   const untilMs = args.until === undefined ? undefined : parseTime(args.until);
   if (args.until !== undefined && untilMs === undefined)
     throw new ToolError(`--until ${args.until}: it must be a time such as 2026-01-31T08:00:30Z`);
@@ -83,14 +76,18 @@ async function restoreNodes(
       : undefined;
     const options = { nodes, local, takesOver: args.takeOver, skipsDamaged: args.skipDamaged };
     const restored = await restoreCluster(disk, source, { ...options, onProgress: restoreProgress(context) });
+    const reading = { isFull: true, random, onProgress: verificationProgress(context) };
+    const verification = args.verify ? await verifySegments(source, restored.plans, reading) : undefined;
     const report = reportOf(restored);
     for (const directories of local) await directories.flush();
     await claim?.complete(restored.clusterId, [restored.catalogId]);
     for (const directories of local) directories.finish();
     const nodeIds = local.map(({ node }) => node.nodeId);
-    if (args.json) printJson(context, { ...report, nodes: nodeIds, hasTakenOver: args.takeOver });
+    if (args.json)
+      printJson(context, { ...report, verification, nodes: nodeIds, hasTakenOver: args.takeOver });
     else {
       printReport(context, report);
+      if (verification !== undefined) printVerification(context, verification);
       context.print(`Restored node ${nodeIds.join(', ')}. The new cluster id is ${report.clusterId}.`);
       if (local.length < nodes.length)
         context.print('Restore the other nodes before you start any. They must get the same cluster id.');
@@ -108,69 +105,4 @@ async function restoreNodes(
   } finally {
     for (const directories of local) directories.unlock();
   }
-}
-
-async function rehearse(
-  context: ToolContext,
-  store: BackupStore,
-  args: RestoreArguments,
-  untilMs: number | undefined,
-): Promise<number> {
-  const { disk, clock } = context.runtime;
-  const temporary = resolve(context.workingDirectory, context.environment.TMPDIR || '/tmp');
-  if (disk.statSync(temporary)?.isDirectory !== true)
-    throw new ToolError(
-      `${temporary}: there is no such directory. Set TMPDIR to one with room for the backup`,
-    );
-  return await withCluster(context, args, async client => {
-    const catalog = (await listTopics(client)).find(({ name }) => name === InternalTopic.REMOTE_LOG_METADATA);
-    const from = args.from ?? backupName((await describeCluster(client)).clusterId, catalog?.id ?? '');
-    const startedMs = clock.wallMs();
-    const source = await readSource(store, { from, untilMs, skipsDamaged: true });
-    const place = makeTemporaryDirectory(join(temporary, 'odradek-rehearsal-'));
-    const node = {
-      nodeId: 0,
-      isBroker: true,
-      rack: null,
-      host: '',
-      addresses: '',
-      voterEndpoints: undefined,
-    };
-    const directories = new NodeDirectories(disk, { ...node, logDirs: [place], metadataLogDir: place });
-    try {
-      const options = {
-        nodes: [directories.node],
-        local: [directories],
-        takesOver: false,
-        skipsDamaged: true,
-      };
-      const restored = await restoreCluster(disk, source, {
-        ...options,
-        onProgress: restoreProgress(context),
-      });
-      const tookMs = clock.wallMs() - startedMs;
-      const report = reportOf(restored);
-      const live = await compareWithLive(client, restored);
-      const ageMs = Math.max(0, startedMs - restored.oldestMs);
-      const isOld = untilMs === undefined && ageMs > STALE_MS;
-      const isGood = !hasLosses(report) && live.differences.length === 0 && !isOld;
-      if (args.json) printJson(context, { ...report, live, ageMs, tookMs, isGood });
-      else {
-        printReport(context, report);
-        printComparison(context, live);
-        context.print(
-          `The backup was ${durationText(ageMs)} old${isOld ? ', which is too old' : ''}. The restore took ${durationText(tookMs)}.`,
-        );
-        context.print(isGood ? 'The rehearsal has passed.' : 'The rehearsal has failed.');
-      }
-      return isGood ? 0 : 1;
-    } catch (error) {
-      if (!isSystemError(error)) throw error;
-      throw new ToolError(
-        `${(error as Error).message}\nThe rehearsal needs room for one copy of the backup: set TMPDIR to such a place`,
-      );
-    } finally {
-      await disk.removeTree(place);
-    }
-  });
 }

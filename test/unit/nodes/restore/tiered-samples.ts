@@ -27,6 +27,8 @@ interface SegmentSample {
   readonly producers?: readonly ProducerStateEntry[];
   /** The value of each record. */
   readonly value?: string;
+  /** The batches, in place of one for each offset. */
+  readonly log?: Buffer;
   readonly changedMs?: number;
   readonly indexes?: Partial<SegmentIndexFiles>;
 }
@@ -40,17 +42,19 @@ export class SampleTier {
   /** Stores a segment with one batch for each offset. */
   async add(startOffset: number, nextOffset: number, sample: SegmentSample = {}): Promise<RemoteSegment> {
     const { epochs = FIRST_EPOCH, producers = [], value = 'own', changedMs = NOW_MS } = sample;
-    const log = Buffer.concat(
-      Array.from({ length: nextOffset - startOffset }, (_, index) => {
-        const baseOffset = startOffset + index;
-        const builder = new RecordBatchBuilder({
-          baseOffset,
-          partitionLeaderEpoch: epochAt(epochs, baseOffset)!,
-        });
-        builder.append({ timestamp: NOW_MS, key: null, value: Buffer.from(value) });
-        return builder.build();
-      }),
-    );
+    const log =
+      sample.log ??
+      Buffer.concat(
+        Array.from({ length: nextOffset - startOffset }, (_, index) => {
+          const baseOffset = startOffset + index;
+          const builder = new RecordBatchBuilder({
+            baseOffset,
+            partitionLeaderEpoch: epochAt(epochs, baseOffset)!,
+          });
+          builder.append({ timestamp: NOW_MS, key: null, value: Buffer.from(value) });
+          return builder.build();
+        }),
+      );
     const known = epochs.filter(each => each.startOffset < nextOffset);
     const segment: RemoteSegment = {
       partition: PARTITION,
