@@ -2,6 +2,7 @@ import { crc32c } from '../base/crc32c.ts';
 import { formatTime } from '../base/time-text.ts';
 import { logDirectoryName } from '../log/log-file-names.ts';
 import type { BackupContext } from './backup-context.ts';
+import type { BackupFolder } from './backup-folder.ts';
 import { entryKey, type PartitionEntry } from './backup-format.ts';
 import { isInLog, type PlannedLog } from './copy-plan.ts';
 import type { LedPartition } from './partition-copier.ts';
@@ -21,7 +22,7 @@ export interface Loss {
 /** Keeps the only copy of records that the cluster has lost, as with a disk or an unclean election. */
 export class LostRecords {
   private readonly context: BackupContext;
-  /** For each pin that a broker has made, by its key, a sentence for the operator. */
+  /** For each pin that a broker has made, by its label, a sentence for the operator. */
   private readonly pins = new Map<string, string>();
 
   constructor(context: BackupContext) {
@@ -41,7 +42,7 @@ export class LostRecords {
 
   /** Pins the newest state of the backup. It must succeed before a manifest replaces the entries. */
   async keep(losses: readonly Loss[]): Promise<void> {
-    const { folder, pause, mayWrite, logger } = this.context;
+    const { folder, pause, mayWrite } = this.context;
     const sorted = losses
       .map(({ led, previous }) => ({ name: logDirectoryName(led.log.topicPartition), previous }))
       .sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -58,30 +59,51 @@ export class LostRecords {
     if (!mayWrite()) throw new Error('the broker may not write to the store any more');
     const pin = await pinState(folder, label, reason, { pause });
     if (pin === undefined) throw new Error(`${reason}, and the backup has no manifest that could keep them`);
-    if (!this.pins.has(pin.key)) logger.error(lossText(pin, reason));
-    this.pins.set(pin.key, lossText(pin, reason));
+    this.note(keptStateOf(pin, reason));
   }
 
   /** Reads the pins of all brokers, so that the alarm outlasts restarts and elections, and ends with the release. */
   async refresh(): Promise<void> {
-    const { folder, logger } = this.context;
     const released = new Set(this.pins.keys());
-    for (const pin of await folder.listPins()) {
-      if (!pin.label.startsWith(LABEL_START) || released.delete(pin.key)) continue;
-      const text = lossText(pin, (await folder.readPoint(pin))?.reason);
-      if (!this.pins.has(pin.key)) logger.error(text);
-      this.pins.set(pin.key, text);
+    for (const state of await listKeptStates(this.context.folder)) {
+      released.delete(state.label);
+      this.note(state);
     }
-    for (const key of released) this.pins.delete(key);
+    for (const label of released) this.pins.delete(label);
+  }
+
+  private note(state: KeptState): void {
+    if (!this.pins.has(state.label)) this.context.logger.error(lossText(state));
+    this.pins.set(state.label, lossText(state));
   }
 }
 
+/** A state that a broker has pinned, for the report of a restore. */
+export interface KeptState {
+  readonly label: string;
+  /** The time for `--until`. */
+  readonly until: string;
+  readonly reason: string;
+}
+
+export async function listKeptStates(folder: BackupFolder): Promise<KeptState[]> {
+  const states: KeptState[] = [];
+  for (const pin of await folder.listPins()) {
+    if (pin.label.startsWith(LABEL_START))
+      states.push(keptStateOf(pin, (await folder.readPoint(pin))?.reason));
+  }
+  return states;
+}
+
+function keptStateOf({ label, timeMs }: Pin, reason = 'the cluster has lost committed records'): KeptState {
+  return { label, until: formatTime(timeMs), reason };
+}
+
 /** Tells the operator about a pin that a broker has made. */
-function lossText({ label, timeMs }: Pin, reason: string | undefined): string {
-  const until = `--until ${formatTime(timeMs)}`;
+function lossText({ label, until, reason }: KeptState): string {
   return (
-    `${reason ?? 'the cluster has lost committed records'}. The backup keeps its state from before the loss. ` +
-    `To bring a topic back from it, run 'odradek topic restore TOPIC server.properties --as NEW ${until}'. ` +
+    `${reason}. The backup keeps its state from before the loss. ` +
+    `To bring a topic back from it, run 'odradek topic restore TOPIC server.properties --as NEW --until ${until}'. ` +
     `To let it go, run 'odradek cluster points server.properties --release ${label}'`
   );
 }

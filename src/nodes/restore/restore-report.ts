@@ -54,6 +54,8 @@ export function reportOf({ source, clusterId, plans, oldestMs, cut, overCompacte
     /** Compaction may have removed the values that keys of these partitions had at the reported time. */
     overCompacted: [...overCompacted.keys()].sort(),
     damaged: [...source.damaged].sort(),
+    /** Records that the original had lost already. Only a restore with the `until` of their state has them. */
+    keptStates: source.keptStates ?? [],
     lost: lossesOf({ plans, oldestMs, overCompacted }, source.lost),
     /** Each partition, without the markers and the corrected offsets that the restore adds at its end. */
     logs: plans.map(({ name, partition, logStartOffset, endOffset, coverage, capturedMs }) => ({

@@ -7,6 +7,7 @@ import {
 } from '../../backup/backup-folder.ts';
 import { entryKey, type Manifest, OBJECT_MAX_BYTES } from '../../backup/backup-format.ts';
 import { type BackupKey, backupKeyOf, WrongKeyError } from '../../backup/backup-key.ts';
+import { type KeptState, listKeptStates } from '../../backup/lost-records.ts';
 import { compare64, type Offset } from '../../base/int64.ts';
 import { formatTime } from '../../base/time-text.ts';
 import { ToolError } from '../../base/tool-error.ts';
@@ -45,6 +46,8 @@ export interface RestoreSource {
   readonly lost: LostRange[];
   /** For each partition that is too new to have an entry, a time until which it had no records, by `entryKey`. */
   readonly emptyUntil: ReadonlyMap<string, number>;
+  /** The states that the backup keeps because the cluster has lost their records. */
+  readonly keptStates?: readonly KeptState[];
 }
 
 export interface LostRange {
@@ -120,6 +123,7 @@ export async function readSource(
     isEarlier: untilMs !== undefined,
     damaged,
     lost: metadata.lost,
+    keptStates: await listKeptStates(folder),
     emptyUntil: await findNewPartitions(survey, metadata, imageOf),
   };
 }
