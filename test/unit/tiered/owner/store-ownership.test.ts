@@ -166,6 +166,17 @@ describe('a take-over', () => {
     await expectFenced(copies[won.indexOf(false)]!, 'has taken the store over');
   });
 
+  test('by a restore succeeds on each of its machines, at once or one after the other', async () => {
+    const original = start();
+    const begin = () => StoreClaim.begin(runtime, new OwnerRecords(bucket, ''), ['orders'], []);
+    const [first, second, third] = [await begin(), await begin(), await begin()];
+    await Promise.all([first.complete('copy'), second.complete('copy'), pass(2 * LEASE_MS)]);
+    await Promise.all([third.complete('copy'), pass(2 * LEASE_MS)]);
+    expect(bucket.keys().filter(key => key.includes('/claims/'))).toHaveLength(1);
+    await expectOwner(startCopy('copy'));
+    await expectFenced(original, 'the cluster copy');
+  });
+
   test('sees an owner that runs and makes no backups, and not one that has stopped', async () => {
     const [original, copy] = [start(), start(clusterOf('copy', 'new-catalog', 'catalog', 'orders'))];
     const watch = async () => {

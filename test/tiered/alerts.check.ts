@@ -1,0 +1,386 @@
+import {
+  appendFileSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { Kafka, logLevel, Partitioners } from 'kafkajs';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { alterConfigs, ConfigType } from '../../src/client/admin/configs.ts';
+import { createTopics } from '../../src/client/admin/topics.ts';
+import type { ClusterClient } from '../../src/client/cluster/cluster-client.ts';
+import { commitOffsets } from '../../src/client/cluster/group-offsets.ts';
+import { RecordReader } from '../../src/client/consumer/record-reader.ts';
+import { RecordProducer } from '../../src/client/producer/record-producer.ts';
+import { NodeClock } from '../../src/runtime/node/node-clock.ts';
+import { NodeDisk } from '../../src/runtime/node/node-disk.ts';
+import type { KafkaRaftServer } from '../../src/server/kafka-raft-server.ts';
+import { CertificateAuthority } from '../support/certificate-authority.ts';
+import { freePort, freePorts } from '../support/free-ports.ts';
+import { awaitBackup, BACKUP_KEY, filesIn, manifestsIn, RestoreSite } from '../support/restore-site.ts';
+import { Prometheus } from './prometheus.ts';
+import { useStaticQuorum } from './static-quorum.ts';
+
+/*
+ * Each shipped alert: its trouble is caused on real nodes, and a real Prometheus finds its expression false before and
+ * true after. Two things are not real: the clocks jump where a trouble takes minutes or days, and a file system has the
+ * size DISK_BYTES. The troubles of one `describe` build on each other.
+ */
+
+const MINUTE_MS = 60_000;
+const DAY_MS = 86_400_000;
+const DISK_BYTES = 2 ** 40;
+const TIERED = { 'remote.storage.enable': 'true', 'local.retention.ms': '1', 'retention.ms': '-1' };
+
+const site = new RestoreSite();
+const ballast = join(site.root, 'ballast');
+const covered: string[] = [];
+let prometheus: Prometheus;
+/** The ports for the metrics of three nodes, and of one that Prometheus waits for longer. */
+let ports: number[];
+let patientPort: number;
+/** The ports of the running nodes. */
+let running: number[] = [];
+let client: ClusterClient;
+let skippedMs = 0;
+
+interface Trouble {
+  /** Runs before the alerts must be false. */
+  prepare?(): Promise<unknown> | unknown;
+  cause?(): Promise<unknown> | unknown;
+  /** Is repeated until the alerts are true. */
+  goOn?(): Promise<unknown> | unknown;
+  /** After it the alerts must be false again. */
+  mend?(): Promise<unknown> | unknown;
+}
+
+function trouble(what: string, alerts: readonly string[], { prepare, cause, goOn, mend }: Trouble): void {
+  covered.push(...alerts);
+  test(`${what}: ${alerts.join(', ')}`, async () => {
+    await prepare?.();
+    await prometheus.expectFalse(alerts, running);
+    await cause?.();
+    const look = async (): Promise<string[]> => {
+      await goOn?.();
+      return prometheus.trueOf(alerts);
+    };
+    await expect.poll(look, { interval: 100 }).toEqual(alerts);
+    if (mend === undefined) return;
+    await mend();
+    await prometheus.expectFalse(alerts, running);
+  });
+}
+
+/** Writes the files `<name>/1.properties` and so on, one for each port, and returns the brokers' addresses. */
+async function configure(
+  name: string,
+  metricsPorts: readonly number[],
+  lines: readonly string[],
+): Promise<string> {
+  const files = metricsPorts.map((_, index) => `${name}/${index + 1}.properties`);
+  const address = await site.configure(files, `${name}-data`, lines);
+  for (const [index, file] of files.entries()) {
+    useStaticQuorum(join(site.root, file));
+    appendFileSync(join(site.root, file), `metrics.listener=127.0.0.1:${metricsPorts[index]}\n`);
+  }
+  return address;
+}
+
+async function start(name: string, metricsPorts: readonly number[], lines: readonly string[]) {
+  const address = await configure(name, metricsPorts, lines);
+  site.format(name);
+  const servers = await site.start(name);
+  running = [...metricsPorts];
+  client = site.connect(address);
+  return { address, servers };
+}
+
+function storeSettings(store: string): string[] {
+  mkdirSync(store, { recursive: true });
+  return [
+    'remote.log.storage.system.enable=true',
+    `remote.log.storage.url=${store}`,
+    `backup.key=${BACKUP_KEY}`,
+    'remote.log.manager.task.retry.backoff.max.ms=500',
+  ];
+}
+
+async function create(name: string, configs: Record<string, string> = {}, replicas = [1]): Promise<void> {
+  await createTopics(client, [{ name, assignment: [replicas], configs: new Map(Object.entries(configs)) }]);
+}
+
+async function write(topic: string, bytes = 1): Promise<void> {
+  await new RecordProducer(client, topic).send([
+    { key: null, value: Buffer.alloc(bytes), timestamp: Date.now() },
+  ]);
+}
+
+async function succeed(line: string): Promise<void> {
+  const { exitCode, stdout, stderr } = await site.run(line);
+  expect(exitCode, stdout + stderr).toBe(0);
+}
+
+beforeAll(async () => {
+  // A spy would record each of the many calls. This file has a process of its own.
+  NodeClock.prototype.wallMs = () => Date.now() + skippedMs;
+  NodeClock.prototype.monotonicMs = () => performance.now() + skippedMs;
+  writeFileSync(ballast, '');
+  NodeDisk.prototype.spaceSync = path => {
+    statSync(path);
+    return { totalBytes: DISK_BYTES, usableBytes: DISK_BYTES - statSync(ballast).size };
+  };
+  [patientPort, ...ports] = (await freePorts(4)) as [number, ...number[]];
+  prometheus = await Prometheus.start(join(site.root, 'prometheus'), [
+    { name: 'kafka', intervalMs: 500, ports },
+    { name: 'patient', intervalMs: 2_000, ports: [patientPort] },
+  ]);
+});
+
+afterAll(async () => {
+  await prometheus?.close();
+  await site.close();
+});
+
+test('every shipped alert has a trouble in this file', () => {
+  expect(covered.toSorted()).toEqual([...prometheus.alerts.keys()].sort());
+});
+
+describe('three nodes', () => {
+  let servers: KafkaRaftServer[];
+  const stop = async (id: number): Promise<void> => {
+    running = running.filter(port => port !== ports[id - 1]);
+    await servers[id - 1]!.stop();
+  };
+
+  beforeAll(async () => {
+    ({ servers } = await start('three', ports, [
+      ...storeSettings(join(site.root, 'store-of-three')),
+      'rlmm.config.remote.log.metadata.topic.num.partitions=3',
+      'rlmm.config.remote.log.metadata.topic.replication.factor=1',
+      'rlmm.config.remote.log.metadata.topic.min.isr=1',
+      'broker.session.timeout.ms=3000',
+      'request.timeout.ms=3000',
+    ]));
+    await create('careful', { 'min.insync.replicas': '3' }, [1, 2, 3]);
+    await create('single', {}, [3]);
+    await create('unclean', { 'unclean.leader.election.enable': 'true' }, [1, 3]);
+  });
+  afterAll(() => site.stop());
+
+  trouble(
+    'one stops',
+    [
+      'KafkaNodeDown',
+      'KafkaPartitionsWithoutLeader',
+      'KafkaUnderMinIsr',
+      'KafkaUnderReplicated',
+      'KafkaTierCatalogLate',
+    ],
+    { prepare: () => awaitBackup(join(site.root, 'store-of-three'), [1, 2, 3]), cause: () => stop(3) },
+  );
+
+  trouble('a second one stops', ['KafkaNoActiveController'], {
+    prepare: () => write('unclean'),
+    cause: () => stop(1),
+  });
+
+  trouble('the replica that is behind returns first', ['KafkaUncleanElection'], {
+    cause: () => site.start('three/3.properties'),
+  });
+
+  trouble('all stop', ['KafkaAllNodesDown'], { cause: () => site.stop() });
+});
+
+describe('a node with a busy event loop', () => {
+  beforeAll(() => start('busy', [patientPort], []));
+  afterAll(() => site.stop());
+
+  trouble('its process is held up', ['KafkaEventLoopBlocked'], {
+    goOn: () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 600),
+  });
+});
+
+describe('a node with a store', () => {
+  const store = join(site.root, 'store');
+  const takeStoreAway = (): void => renameSync(store, `${store}-away`);
+  const bringStoreBack = (): void => renameSync(`${store}-away`, store);
+  const segmentsOf = (topic: string) =>
+    filesIn(store).filter(path => new RegExp(`/store/${topic}-.*\\.log$`).test(path));
+  const setQuota = (value: string | null) =>
+    alterConfigs(
+      client,
+      ConfigType.broker,
+      '',
+      new Map([['remote.log.manager.copy.max.bytes.per.second', value]]),
+    );
+  let server: KafkaRaftServer;
+
+  beforeAll(async () => {
+    const lines = [
+      ...storeSettings(store),
+      'backup.exclude.topics=flood',
+      'broker.session.timeout.ms=3600000',
+    ];
+    server = (await start('tiered', [ports[0]!], lines)).servers[0]!;
+    await create('events', TIERED);
+    await write('events');
+    await vi.waitUntil(
+      () => server.services!.replicaManager.partition('events', 0)!.log!.localLogStartOffset === 1,
+      60_000,
+    );
+  });
+  afterAll(() => site.stop());
+
+  trouble('records come faster than the quota lets them be copied', ['KafkaTierCopyLagGrows'], {
+    prepare: () =>
+      create('flood', { ...TIERED, 'segment.bytes': '33554432', 'max.message.bytes': '33554432' }),
+    cause: () => setQuota('1'),
+    goOn: () => write('flood', 4_000_000),
+  });
+
+  trouble('the store goes away under an idle broker', ['KafkaTierStoreFailing'], {
+    prepare: async () => {
+      await alterConfigs(client, ConfigType.topic, 'flood', new Map([['retention.ms', '1']]));
+      await setQuota(null);
+    },
+    cause: takeStoreAway,
+    mend: bringStoreBack,
+  });
+
+  trouble('the store is away for minutes', ['KafkaTierPartitionsFailing', 'KafkaBackupTooOld'], {
+    cause: async () => {
+      takeStoreAway();
+      await write('events');
+      skippedMs += 3 * MINUTE_MS;
+    },
+    mend: bringStoreBack,
+  });
+
+  trouble('a remote segment is lost', ['KafkaTierReadsFailing'], {
+    cause: () => rmSync(segmentsOf('events')[0]!),
+    goOn: () =>
+      new RecordReader(client, [{ topic: 'events', partition: 0, offset: 0 }], {}).poll(100).catch(() => {}),
+  });
+
+  trouble('a partition with one replica loses its files', ['KafkaBackupKeepsLostRecords'], {
+    prepare: async () => {
+      await create('precious');
+      await write('precious');
+      const sinceMs = Date.now() + skippedMs;
+      await expect.poll(() => manifestsIn(store).some(({ capturedMs }) => capturedMs > sinceMs)).toBe(true);
+    },
+    cause: async () => {
+      await server.stop();
+      rmSync(join(site.root, 'tiered-data/1/precious-0'), { recursive: true });
+      await site.start('tiered');
+    },
+  });
+
+  trouble('a restored copy starts', ['KafkaTierReadOnly'], {
+    cause: async () => {
+      await configure('copy', [ports[1]!], storeSettings(store));
+      await succeed('odradek cluster restore copy');
+      await site.start('copy');
+    },
+  });
+
+  trouble('another cluster takes the store over', ['KafkaTierFenced'], {
+    cause: async () => {
+      await configure('heir', [ports[2]!], storeSettings(store));
+      await succeed('odradek cluster restore heir --take-over --force');
+    },
+  });
+});
+
+describe('a node with clients', () => {
+  let address: string;
+  let saslPort: number;
+
+  beforeAll(async () => {
+    const authority = new CertificateAuthority();
+    const notAfter = new Date(Date.now() + 30 * DAY_MS);
+    const { certificate, privateKey } = authority.issue({
+      subject: [['CN', 'node']],
+      hosts: ['127.0.0.1'],
+      notAfter,
+    });
+    writeFileSync(join(site.root, 'node.pem'), privateKey + certificate);
+    address = await configure(
+      'plain',
+      [ports[0]!],
+      [
+        'log.dirs=first-disk,second-disk',
+        'broker.session.timeout.ms=36000000',
+        'transaction.max.timeout.ms=7200000',
+        'connection.failed.authentication.delay.ms=0',
+        'sasl.enabled.mechanisms=PLAIN',
+        'listener.name.sasl_plaintext.plain.sasl.jaas.config=' +
+          'org.apache.kafka.common.security.plain.PlainLoginModule required user_ann="new";',
+        'ssl.keystore.type=PEM',
+        'ssl.keystore.location=node.pem',
+      ],
+    );
+    saslPort = await freePort();
+    const listeners = `SSL://127.0.0.1:${await freePort()},SASL_PLAINTEXT://127.0.0.1:${saslPort},`;
+    const file = join(site.root, 'plain/1.properties');
+    writeFileSync(file, readFileSync(file, 'utf8').replace(/^listeners=/m, `$&${listeners}`));
+    site.format('plain');
+    await site.start('plain');
+    running = [ports[0]!];
+    client = site.connect(address);
+    await create('orders');
+  });
+
+  // The file is sparse, and takes no room.
+  trouble('the disk fills fast', ['KafkaDiskFull'], { cause: () => truncateSync(ballast, DISK_BYTES / 2) });
+
+  trouble('the disk has little room left', ['KafkaDiskNearlyFull'], {
+    cause: () => truncateSync(ballast, Math.round(0.95 * DISK_BYTES)),
+    mend: () => truncateSync(ballast, 0),
+  });
+
+  const logIn = (): Promise<unknown> => {
+    const sasl = { mechanism: 'plain', username: 'ann', password: 'old' } as const;
+    const options = { brokers: [`127.0.0.1:${saslPort}`], sasl, retry: { retries: 0 } };
+    const admin = new Kafka({ ...options, logLevel: logLevel.NOTHING }).admin();
+    return admin.connect().catch(() => admin.disconnect());
+  };
+  trouble('clients keep trying an old password', ['KafkaFailedLogins'], {
+    goOn: () => Promise.all(Array.from({ length: 100 }, logIn)),
+  });
+
+  trouble('a group stops reading', ['KafkaGroupLag'], {
+    prepare: async () => {
+      await write('orders');
+      await commitOffsets(client, 'readers', [{ topic: 'orders', partition: 0, offset: 0 }]);
+    },
+    goOn: () => (skippedMs += MINUTE_MS / 2),
+  });
+
+  trouble('a producer leaves its transaction open', ['KafkaTransactionOpenForLong'], {
+    prepare: async () => {
+      const producer = new Kafka({ brokers: [address], logLevel: logLevel.NOTHING }).producer({
+        transactionalId: 'slow',
+        transactionTimeout: 7_200_000,
+        createPartitioner: Partitioners.DefaultPartitioner,
+      });
+      await producer.connect();
+      await (await producer.transaction()).send({ topic: 'orders', messages: [{ value: 'open' }] });
+      await producer.disconnect();
+    },
+    cause: () => (skippedMs += 61 * MINUTE_MS),
+  });
+
+  trouble('a disk vanishes', ['KafkaLogDirectoryFailed'], {
+    cause: () => renameSync(join(site.root, 'second-disk'), join(site.root, 'second-disk-away')),
+  });
+
+  trouble('weeks pass without a new certificate', ['KafkaCertificateExpires'], {
+    cause: () => (skippedMs += 20 * DAY_MS),
+  });
+});
