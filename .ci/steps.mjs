@@ -177,7 +177,12 @@ const FULL = [
     name: 'tiered',
     summary: `the tier with S3 servers and with Apache Kafka, the restore, and ${TIERED_SIMULATION_SEEDS} seeds of the simulator`,
     limitMinutes: 25,
-    concerns: [...BROKER, ...sources('nodes'), ...tests('tiered', 'simulation', 'released')],
+    concerns: [
+      ...BROKER,
+      ...sources('nodes'),
+      'config/prometheus-rules.yml',
+      ...tests('tiered', 'simulation', 'released'),
+    ],
     ...checks({ paths: ['test/tiered/'] }, (run, seed) =>
       simulate(run, seed, TIERED_SIMULATION_SEEDS, '--tiered'),
     ),
