@@ -46,8 +46,8 @@ export class OwnSegments {
   }
 
   /**
-   * The segments whose last leader epoch no other cluster can have used. Each restore skips epochs, so the epochs of an
-   * original are its own. Two clusters that were restored from one backup skip to the same epoch.
+   * The segments that are not deleted, and whose last leader epoch no other cluster can have used. Each restore skips
+   * epochs, so an original's are its own. Two clusters that were restored from one backup skip to the same epoch.
    */
   byEpoch(all: readonly RemoteSegment[]): RemoteSegment[] {
     const { knownEpoch } = this;
@@ -56,7 +56,8 @@ export class OwnSegments {
       epoch => epoch >= SKIPPED_LEADER_EPOCHS,
     );
     if (mayBeRestored) return [];
-    return all.filter(each => lastEpochOf(each) <= Math.max(knownEpoch, SKIPPED_LEADER_EPOCHS - 1));
+    const highest = Math.max(knownEpoch, SKIPPED_LEADER_EPOCHS - 1);
+    return all.filter(each => lastEpochOf(each) <= highest && !this.source.deleted.has(each.id));
   }
 
   /**

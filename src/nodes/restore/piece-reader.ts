@@ -22,7 +22,7 @@ export class PieceReader {
   }
 
   /** The result must not be changed. It is empty for a damaged piece that is skipped. Throws {@link ToolError}. */
-  async read(partition: string, piece: Piece): Promise<Buffer> {
+  async read(partition: string, piece: Piece, isInTransaction = false): Promise<Buffer> {
     const { folder, damaged, lost } = this.source;
     const key = folder.objectKey(piece.object);
     try {
@@ -42,7 +42,7 @@ export class PieceReader {
         );
       }
       damaged.add(problem);
-      lost.push({ partition, from: piece.startOffset, to: piece.endOffset });
+      lost.push({ partition, from: piece.startOffset, to: piece.endOffset, isInTransaction });
       return Buffer.alloc(0);
     }
   }

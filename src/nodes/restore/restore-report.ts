@@ -1,5 +1,6 @@
 import { add64, compare64, max64, type Offset } from '../../base/int64.ts';
 import { formatTime } from '../../base/time-text.ts';
+import { InternalTopic } from '../../metadata/topic-name.ts';
 import type { PartitionPlan } from './partition-plan.ts';
 import type { Restored } from './restore-cluster.ts';
 import type { LostRange } from './restore-source.ts';
@@ -50,7 +51,7 @@ export function reportOf({ source, clusterId, plans, oldestMs, cut, overCompacte
         ? []
         : [{ partition: name, firstOffset: missingFrom, lastOffset: add64(logStartOffset, -1) }],
     ),
-    doubtfulTransactions: [...cut.doubtful].sort(),
+    doubtfulTransactions: [...new Set([...cut.doubtful, ...withLostMarkers(plans, source.lost)])].sort(),
     /** Compaction may have removed the values that keys of these partitions had at the reported time. */
     overCompacted: [...overCompacted.keys()].sort(),
     damaged: [...source.damaged].sort(),
@@ -68,6 +69,19 @@ export function reportOf({ source, clusterId, plans, oldestMs, cut, overCompacte
       abortedCommits: [...(cut.partitions.get(name)?.aborts ?? [])].sort(compare64),
     })),
   };
+}
+
+/** The partitions whose transactions may have the wrong outcome, because markers or decisions may be lost. */
+function withLostMarkers(plans: readonly PartitionPlan[], damaged: readonly LostRange[]): string[] {
+  const names = new Set(damaged.map(({ partition }) => partition));
+  const lacksDecisions = [...names].some(name => name.startsWith(`${InternalTopic.TRANSACTION_STATE}-`));
+  const doubtful = plans.filter(({ name, gaps, segments, isTransactional }) => {
+    if (isTransactional && lacksDecisions) return true;
+    const hasTransactions = isTransactional || segments.some(({ isTxnIndexEmpty }) => !isTxnIndexEmpty);
+    return hasTransactions && (gaps.length > 0 || names.has(name));
+  });
+  const split = damaged.filter(({ isInTransaction }) => isInTransaction);
+  return [...doubtful.map(({ name }) => name), ...split.map(({ partition }) => partition)];
 }
 
 function lossesOf(

@@ -11,6 +11,7 @@ import { type KeptState, listKeptStates } from '../../backup/lost-records.ts';
 import { compare64, type Offset } from '../../base/int64.ts';
 import { formatTime } from '../../base/time-text.ts';
 import { ToolError } from '../../base/tool-error.ts';
+import type { Uuid } from '../../base/uuid.ts';
 import { tierConfigOf, whyNoTier } from '../../config/tier-config.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
@@ -18,6 +19,7 @@ import { openSegmentStore } from '../../tiered/layout/open-segment-store.ts';
 import type { SegmentStore } from '../../tiered/layout/segment-store.ts';
 import { StoreError } from '../../tiered/store/object-store.ts';
 import type { SupervisedNode } from '../supervised-node.ts';
+import { deletedSegments, withLaterCopies } from './later-changes.ts';
 import { findNewPartitions } from './new-partitions.ts';
 
 /** The store that a broker's configuration names. It refuses writes and deletions, unless it was opened for them. */
@@ -46,6 +48,8 @@ export interface RestoreSource {
   readonly lost: LostRange[];
   /** For each partition that is too new to have an entry, a time until which it had no records, by `entryKey`. */
   readonly emptyUntil: ReadonlyMap<string, number>;
+  /** The ids of the remote segments that the cluster had deleted by then, and that the store still has. */
+  readonly deleted: ReadonlySet<Uuid>;
   /** The states that the backup keeps because the cluster has lost their records. */
   readonly keptStates?: readonly KeptState[];
 }
@@ -56,6 +60,8 @@ export interface LostRange {
   readonly from: Offset;
   /** Exclusive; `undefined` for all later offsets. */
   readonly to: Offset | undefined;
+  /** Whether a transaction is known to be open at `from`. Its marker may be among the lost records. */
+  readonly isInTransaction?: boolean;
 }
 
 export interface SourceChoice {
@@ -117,12 +123,13 @@ export async function readSource(
     segments,
     folder,
     backups: [...backups.keys()].sort(),
-    survey,
+    survey: untilMs === undefined ? survey : withLaterCopies(survey, await folder.survey()),
     image: metadata.image,
     newestMs: Math.max(...survey.manifests.map(({ capturedMs }) => capturedMs)),
     isEarlier: untilMs !== undefined,
     damaged,
     lost: metadata.lost,
+    deleted: await deletedSegments(folder, tierConfigOf(node.config)!.keyPrefix, untilMs),
     keptStates: await listKeptStates(folder),
     emptyUntil: await findNewPartitions(survey, metadata, imageOf),
   };

@@ -45,7 +45,7 @@ export async function writeRestoredLog(
   );
   let last: BatchSample | undefined;
   for (const piece of plan.pieces) {
-    for (const stored of storedBatchesOf(await reader.read(plan.name, piece))) {
+    for (const stored of storedBatchesOf(await reader.read(plan.name, piece, open.size > 0))) {
       if (stored.lastOffset < files.nextOffset) continue;
       const { producerId, producerEpoch } = stored;
       let batch: RecordBatch = stored;

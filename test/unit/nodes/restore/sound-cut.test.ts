@@ -39,6 +39,7 @@ async function restore({ store, folder }: BackedUpLog, { oldestMs, topic = 'orde
     isEarlier: false,
     damaged: new Set(),
     lost: [],
+    deleted: new Set(),
     emptyUntil: new Map(),
   };
   const state = await planRestore(source, { skipsDamaged: false, onProgress: () => {} });

@@ -107,6 +107,7 @@ export class SampleTier {
       isEarlier: false,
       damaged: new Set(),
       lost: [],
+      deleted: new Set(),
       emptyUntil: new Map(),
       ...more,
     };
