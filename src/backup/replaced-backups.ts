@@ -1,3 +1,4 @@
+import { REPLACES_KEY } from '../config/dynamic-broker-keys.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { BackupContext } from './backup-context.ts';
 import { type BackupFolder, listBackups } from './backup-folder.ts';
@@ -12,9 +13,6 @@ import {
 } from './point-format.ts';
 import { keptPoints } from './point-keeping.ts';
 import { removeUnkept } from './unkept-objects.ts';
-
-/** The cluster-wide key that names the backup from which a cluster was restored. It stays after the take-over. */
-export const REPLACES_KEY = 'backup.replaces';
 
 /** The state of the cluster's own backup. */
 export interface OwnBackup {

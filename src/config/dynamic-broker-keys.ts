@@ -1,6 +1,6 @@
 import { INT64_MAX } from '../base/int64.ts';
 import { BROKER_KEYS, OAUTHBEARER_KEYS, recognizeBrokerKey } from './broker-keys.ts';
-import { type KeyDefinition, long, string } from './key-definition.ts';
+import { boolean, type KeyDefinition, long, string } from './key-definition.ts';
 import { atLeast } from './validators.ts';
 
 /** The cluster-wide key that names the backup from which a cluster was restored. Taking the store over removes it. */
@@ -9,8 +9,23 @@ export const RESTORED_FROM_KEY = 'backup.restored.from';
 /** The value with which a take-over deletes {@link RESTORED_FROM_KEY}. Other tools send no value with a deletion. */
 export const TAKE_OVER_VALUE = 'take-over';
 
+/** The cluster-wide key that names the same backup, and stays after the take-over. */
+export const REPLACES_KEY = 'backup.replaces';
+
+/** The cluster-wide key with which a restore pauses retention. */
+export const RETENTION_PAUSED_KEY = 'backup.retention.paused';
+
+/** Whether a value of `backup.retention.paused` is set and not `false`. */
+export function pausesRetention(value: string | null | undefined): boolean {
+  return (value ?? 'false').trim().toLowerCase() !== 'false';
+}
+
 /** The keys that a restore sets to protect data. A legacy AlterConfigs that omits one of them does not remove it. */
-export const KEPT_BY_LEGACY_ALTER: ReadonlySet<string> = new Set([RESTORED_FROM_KEY]);
+export const KEPT_BY_LEGACY_ALTER: ReadonlySet<string> = new Set([
+  RESTORED_FROM_KEY,
+  REPLACES_KEY,
+  RETENTION_PAUSED_KEY,
+]);
 
 const RATE = { check: atLeast(0) };
 
@@ -44,6 +59,20 @@ export const DYNAMIC_BROKER_KEYS: ReadonlyMap<string, KeyDefinition> = new Map(
       'MEDIUM',
       'Set by odradek cluster restore. While it is set, the cluster writes and deletes nothing in the store; odradek ' +
         'cluster take-over removes it, and nothing else does.',
+    ),
+    string(
+      REPLACES_KEY,
+      null,
+      'MEDIUM',
+      'Set by odradek cluster restore: the backup from which the cluster was restored. After the take-over its restore ' +
+        'points age, and the brokers remove it in the end.',
+    ),
+    boolean(
+      RETENTION_PAUSED_KEY,
+      false,
+      'MEDIUM',
+      'Set by odradek cluster restore. While it is true, neither records nor group offsets expire; odradek cluster ' +
+        'resume-retention removes it.',
     ),
   ].map(key => [key.name, { ...key, updateMode: 'cluster-wide' }]),
 );

@@ -30,6 +30,8 @@ interface Clearance {
  */
 export class RetentionHolds<Log extends HeldLog = HeldLog> {
   firstHeld: FirstHeldOffset = () => undefined;
+  /** While it returns true, retention deletes nothing, also in a log directory that is short of space. */
+  isPaused = (): boolean => false;
   private readonly clearances = new WeakMap<Log, Clearance>();
   private readonly onCleared: (log: Log) => void;
 
@@ -40,6 +42,7 @@ export class RetentionHolds<Log extends HeldLog = HeldLog> {
 
   /** The offset below which retention may delete now. The records below `due` are beyond their retention. */
   allowedUpTo(log: Log, due: Offset): Offset {
+    if (this.isPaused()) return min64(due, log.logStartOffset);
     if (log.isShortOfSpace || due <= log.logStartOffset) return due;
     const known = this.clearances.get(log);
     const clearance = known?.life === log.life ? known : { life: log.life, upTo: 0, isAsking: false };

@@ -22,6 +22,7 @@ import { BatchOffloader } from '../log/append/batch-offloader.ts';
 import { LogManager } from '../log/directories/log-manager.ts';
 import { FeatureName } from '../metadata/features.ts';
 import { MetadataImage } from '../metadata/metadata-image.ts';
+import { isRetentionPaused } from '../metadata/retention-pause.ts';
 import { InternalTopic } from '../metadata/topic-name.ts';
 import { ApiKeys } from '../protocol/api-keys.ts';
 import { AlterPartitionRequest, AlterPartitionResponse } from '../protocol/messages/56-alter-partition.ts';
@@ -406,8 +407,10 @@ export class BrokerServer {
       client: this.interBrokerClient('end-offsets', END_OFFSETS_FRAME_MAX_BYTES),
       requestTimeoutMs: () => requestTimeoutMs,
     });
+    const isExpiryPaused = () => isRetentionPaused(metadata());
+    logManager.retentionHolds.isPaused = isExpiryPaused;
     const groupCoordinator = new GroupCoordinator(runtime, logger, {
-      config: groupCoordinatorConfigOf(staticConfig),
+      config: { ...groupCoordinatorConfigOf(staticConfig), isExpiryPaused },
       consumerConfig: currentConsumerGroupConfig(() => dynamicConfig.current),
       shareConfig: currentShareGroupConfig(() => dynamicConfig.current),
       sharePersister: shareState.ofGroupCoordinator,

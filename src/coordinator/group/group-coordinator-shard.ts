@@ -277,7 +277,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, Sha
   /** Removes expired offsets, and empty groups without offsets. */
   private cleanup(): Result {
     const records: GroupRecord[] = [];
-    for (const { groupId, type } of this.groups.all()) {
+    for (const { groupId, type } of this.config.isExpiryPaused?.() ? [] : this.groups.all()) {
       // The start offsets of share groups are not kept here, and do not expire.
       if (type === 'share') continue;
       if (this.offsets.cleanupExpired(groupId, records)) this.groups.maybeDelete(groupId, records);

@@ -1,4 +1,5 @@
 import { durationText } from '../../base/time-text.ts';
+import { hasPausedRetention } from '../../client/admin/retention-pause.ts';
 import { type BrokerTierReport, describeTier } from '../../client/admin/tier.ts';
 import { describeTopics } from '../../client/admin/topics.ts';
 import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
@@ -32,7 +33,18 @@ export async function whyTier(
 ): Promise<Explanation> {
   // Rejects for a topic that does not exist.
   if (topic !== undefined) await describeTopics(client, [topic]);
-  return explainTier(await describeTier(client, topic), topic, suggest, sizeText);
+  const { answers, advice } = explainTier(await describeTier(client, topic), topic, suggest, sizeText);
+  if (!(await hasPausedRetention(client))) return { answers, advice };
+  return {
+    answers: [
+      'Retention is paused since the restore: no records or group offsets expire, and the disks fill.',
+      ...answers,
+    ],
+    advice: [
+      `When the applications have read the old records, run: ${suggest('odradek cluster resume-retention', [])}`,
+      ...advice,
+    ],
+  };
 }
 
 export function explainTier(

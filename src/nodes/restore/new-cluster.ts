@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
-import { RESTORED_FROM_KEY } from '../../backup/store-read-only.ts';
 import { add64, max64 } from '../../base/int64.ts';
 import { randomUuid, type Uuid } from '../../base/uuid.ts';
+import { REPLACES_KEY, RESTORED_FROM_KEY, RETENTION_PAUSED_KEY } from '../../config/dynamic-broker-keys.ts';
 import { ReplicaPlacer } from '../../controller/replica-placer.ts';
 import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
@@ -92,9 +92,12 @@ export function planCluster(
     );
     return partition === 0 ? [metadataRecord('TopicRecord', { name: topic, topicId }), record] : [record];
   });
-  const records = [...metadataRecords(image, topics, takesOver ? undefined : source.folder.name)].map(
-    encodeMetadataRecord,
-  );
+  const settings = new Map([
+    [REPLACES_KEY, source.folder.name],
+    [RETENTION_PAUSED_KEY, 'true'],
+  ]);
+  if (!takesOver) settings.set(RESTORED_FROM_KEY, source.folder.name);
+  const records = [...metadataRecords(image, topics, settings)].map(encodeMetadataRecord);
   const batches = Array.from({ length: Math.ceil(records.length / RECORDS_PER_BATCH) }, (_, index) =>
     records.slice(index * RECORDS_PER_BATCH, (index + 1) * RECORDS_PER_BATCH),
   );
@@ -118,11 +121,11 @@ export function planCluster(
   };
 }
 
-/** The records of the image without the nodes of the original cluster and their settings. */
+/** The records of the image without the nodes of the original cluster and their settings. `settings` are cluster-wide. */
 function* metadataRecords(
   image: MetadataImage,
   topics: readonly MetadataRecord[],
-  restoredFrom: string | undefined,
+  settings: ReadonlyMap<string, string>,
 ): Iterable<MetadataRecord> {
   const { metadataVersion } = image.features;
   yield* image.features.records();
@@ -131,11 +134,11 @@ function* metadataRecords(
     if (record.type !== 'ConfigRecord') continue;
     const { resourceType, resourceName, name } = record.data;
     const isOfOneBroker = resourceType === ConfigResourceType.BROKER && resourceName !== '';
-    if (!isOfOneBroker && !THROTTLE_KEYS.includes(name)) yield record;
+    if (!isOfOneBroker && !THROTTLE_KEYS.includes(name) && !settings.has(name)) yield record;
   }
-  if (restoredFrom !== undefined) {
+  for (const [name, value] of settings) {
     const resource = { resourceType: ConfigResourceType.BROKER, resourceName: '' };
-    yield metadataRecord('ConfigRecord', { ...resource, name: RESTORED_FROM_KEY, value: restoredFrom });
+    yield metadataRecord('ConfigRecord', { ...resource, name, value });
   }
   yield* image.clientQuotas.records();
   const nextProducerId = add64(max64(image.producerIds.nextProducerId, 0), SKIPPED_PRODUCER_IDS);

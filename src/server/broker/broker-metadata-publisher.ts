@@ -10,6 +10,7 @@ import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
+import { isRetentionPaused } from '../../metadata/retention-pause.ts';
 import { InternalTopic, isInternalTopic } from '../../metadata/topic-name.ts';
 import type { TopicImage } from '../../metadata/topics-image.ts';
 import type { TopicsDelta } from '../../metadata/topics-delta.ts';
@@ -36,6 +37,7 @@ export class BrokerMetadataPublisher implements MetadataPublisher {
   private readonly dynamicConfig: DynamicBrokerConfig;
   private readonly targets: BrokerMetadataTargets;
   private isFirst = true;
+  private wasRetentionPaused = false;
 
   constructor(logger: Logger, dynamicConfig: DynamicBrokerConfig, targets: BrokerMetadataTargets) {
     this.logger = logger;
@@ -132,6 +134,18 @@ export class BrokerMetadataPublisher implements MetadataPublisher {
     const { nodeId, logManager } = this.targets;
     applyDynamicConfig(this.logger, this.dynamicConfig, nodeId, image);
     logManager.updateAllConfigs();
+    this.reportRetentionPause(isRetentionPaused(image));
+  }
+
+  private reportRetentionPause(isPaused: boolean): void {
+    if (isPaused === this.wasRetentionPaused) return;
+    this.wasRetentionPaused = isPaused;
+    if (!isPaused) this.logger.info('retention goes on');
+    else {
+      this.logger.warn(
+        "retention is paused: no records or group offsets expire, and the disks fill, until 'odradek cluster resume-retention'",
+      );
+    }
   }
 
   private updateReplicas(delta: TopicsDelta, image: MetadataImage): void {

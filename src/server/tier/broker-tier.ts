@@ -112,7 +112,8 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
 
   get backup(): BackupStatus {
     const { status } = this.backupWriter;
-    return { ...status, problem: status.problem ?? this.keeper.problem };
+    const { problem } = this.keeper;
+    return problem === undefined ? status : { ...status, warnings: [...status.warnings, problem] };
   }
 
   get totals(): TierTotals {

@@ -1,8 +1,8 @@
 import { beforeEach, expect, test } from 'vitest';
 import { listBackups } from '../../../src/backup/backup-folder.ts';
-import { REPLACES_KEY } from '../../../src/backup/replaced-backups.ts';
 import { BackupKey } from '../../../src/backup/backup-key.ts';
 import { listRestorePoints, pinState } from '../../../src/backup/restore-points.ts';
+import { REPLACES_KEY } from '../../../src/config/dynamic-broker-keys.ts';
 import { metadataRecord } from '../../../src/metadata/metadata-record.ts';
 import { listNotes } from '../../../src/tiered/layout/deletion-notes.ts';
 import { noPause } from './backup-samples.ts';

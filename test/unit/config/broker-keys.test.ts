@@ -35,7 +35,13 @@ function cells(type: string, defaultText: string): string[] {
   return [type, defaultText.startsWith('java.lang.Object@') ? '(none)' : defaultText];
 }
 
-const OWN_DYNAMIC_KEYS = ['log.dirs.min.free.bytes', 'backup.restored.from'];
+const OWN_DYNAMIC_KEYS = [
+  'log.dirs.min.free.bytes',
+  'backup.restored.from',
+  'backup.max.bytes.per.second',
+  'backup.replaces',
+  'backup.retention.paused',
+];
 
 test('the keys of groups are those of Apache Kafka, with its types, and one more', () => {
   const ours = [...GROUP_RESOURCE_KEYS.values()].map(({ name, type }) => [name, [type]]);

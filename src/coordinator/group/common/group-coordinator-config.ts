@@ -12,6 +12,8 @@ export interface GroupCoordinatorConfig {
   readonly offsetsRetentionMs: number;
   /** `offsets.retention.check.interval.ms`. */
   readonly offsetsRetentionCheckIntervalMs: number;
+  /** While it returns true, neither offsets nor groups expire. */
+  readonly isExpiryPaused?: () => boolean;
   /** `offsets.commit.timeout.ms`. It applies to every write of the coordinator. */
   readonly offsetCommitTimeoutMs: number;
   /** `group.coordinator.append.linger.ms`. */

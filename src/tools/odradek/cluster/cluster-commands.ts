@@ -176,6 +176,13 @@ const points = command({
   run: async (context, args) => (await import('./points.ts')).points(context, args),
 });
 
+const resumeRetention = command({
+  usage: 'resume-retention',
+  summary: 'let records and group offsets of a restored cluster expire again',
+  options: ADMIN_OPTIONS,
+  run: async (context, args) => (await import('./resume-retention.ts')).resume(context, args),
+});
+
 export const CLUSTER_COMMANDS: readonly Command[] = [
   start,
   status,
@@ -184,4 +191,5 @@ export const CLUSTER_COMMANDS: readonly Command[] = [
   points,
   restore,
   takeOver,
+  resumeRetention,
 ];

@@ -84,13 +84,22 @@ async function restoreNodes(
     for (const directories of local) directories.finish();
     const nodeIds = local.map(({ node }) => node.nodeId);
     if (args.json)
-      printJson(context, { ...report, verification, nodes: nodeIds, hasTakenOver: args.takeOver });
+      printJson(context, {
+        ...report,
+        verification,
+        nodes: nodeIds,
+        hasTakenOver: args.takeOver,
+        isRetentionPaused: true,
+      });
     else {
       printReport(context, report);
       if (verification !== undefined) printVerification(context, verification);
       context.print(`Restored node ${nodeIds.join(', ')}. The new cluster id is ${report.clusterId}.`);
       if (local.length < nodes.length)
         context.print('Restore the other nodes before you start any. They must get the same cluster id.');
+      context.print(
+        "Retention is paused: no records or group offsets expire until 'odradek cluster resume-retention'.",
+      );
       if (!args.takeOver)
         context.print(
           "The cluster writes nothing to the store, and has no backup, until 'odradek cluster take-over'.",
