@@ -80,6 +80,12 @@ const PartitionEntry = message('PartitionEntry', FORM, {
    * It is 0 if compaction has not touched the pieces, and -1 if that is not known.
    */
   cleanedTo: f('int64', '0+', { default: -1, tag: 0, tagged: '0+' }),
+  /** The log starts before the recent calls of DeleteRecords, lowest first. See earlier-starts.ts. */
+  earlierStarts: f(
+    array(struct('EarlierStart', { offset: f('int64', '0+'), untilMs: f('float64', '0+') })),
+    '0+',
+    { tag: 1, tagged: '0+' },
+  ),
   /** The finished remote segments of the log; `null` if they are not known. See named-segments.ts. */
   segmentIds: f(array('uuid'), '0+', { nullable: '0+', default: null, tag: 10, tagged: '0+' }),
   /** The offset after the last of these segments; -1 if there is none. */
@@ -124,6 +130,7 @@ export function failedEntry({
     isLeftOut: false,
     isTransactional: false,
     cleanedTo: 0,
+    earlierStarts: [],
     segmentIds: null,
     tieredEndOffset: -1,
     ...empty,

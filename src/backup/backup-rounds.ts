@@ -150,7 +150,7 @@ export class BackupRounds {
       put: (name, content) => uploads.putRecords(name, content).then(() => unpublished.confirm(name)),
       pause,
       lineageOf: log => context.lineageOf(log),
-      compactionOf: log => context.holds.compactionOf(log),
+      holds: context.holds,
     });
     const { surveyed, lostRecords } = this;
     const next = new NextEntries(context, {

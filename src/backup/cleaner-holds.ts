@@ -5,6 +5,7 @@ import type { UnifiedLog } from '../log/unified-log.ts';
 import { InternalTopic } from '../metadata/topic-name.ts';
 import type { Clock } from '../runtime/runtime.ts';
 import { type Compaction, hasTransactions, RECENT_MS } from './copy-plan.ts';
+import type { CapturedStart } from './earlier-starts.ts';
 
 /** As a rule, a restore turns a log back by less than one interval and this time. */
 export const SETTLE_MARGIN_MS = 20_000;
@@ -27,6 +28,9 @@ interface Capture {
   /** The limit of the cleaner during the round. */
   readonly limit: Offset;
   readonly isSettled: boolean;
+  readonly start: CapturedStart;
+  /** The log start in the backup when the round began. */
+  readonly backedUpStart: Offset;
   isOverrun: boolean;
 }
 
@@ -38,6 +42,7 @@ interface Capture {
  * - During a round the limit of each led log stands still, and no tombstone or marker is removed: the round may have
  *   read the older records already.
  * - While rounds succeed, the cleaner does not pass the end of the backup, so that the next round can go on from there.
+ *   Likewise, the segments that DeleteRecords has given up stay until a round has seen the new log start.
  *
  * A failed round ends the last two rules, and a log directory that is short of space ends all. Each entry
  * says how far its log was cleaned, so a restore does not depend on these rules for the truth of its report.
@@ -75,17 +80,33 @@ export class CleanerHolds implements CleanerGuard {
     if (capture !== undefined && upTo > capture.limit) capture.isOverrun = true;
   }
 
+  firstKeptDeleted(log: UnifiedLog): Offset | undefined {
+    const capture = log.isTiered || log.isShortOfSpace ? undefined : this.captureOf(log);
+    return this.endedMs === undefined ? capture?.backedUpStart : capture?.start.offset;
+  }
+
   /** Call it in the turn in which the round reads the high watermarks of `logs`. */
   beginRound(logs: Iterable<UnifiedLog>): void {
     const captures = new WeakMap<UnifiedLog, Capture>();
     for (const log of logs) {
-      const { life, highWatermark } = log;
+      const { life, highWatermark, logStartOffset: offset, startMovedMs: movedMs } = log;
+      const last = this.captureOf(log);
       const isCompacted = allowsCompaction(log.config);
       // A log that becomes compacted during the round is not cleaned before its end.
       const settled = isCompacted ? this.settledOffset(log) : 0;
-      const limit = min64(settled, this.captureOf(log)?.highWatermark ?? settled);
+      const limit = min64(settled, last?.highWatermark ?? settled);
       const isSettled = this.upperBound(log) <= settled || !isCompacted;
-      captures.set(log, { life, highWatermark, limit, isSettled, isOverrun: false });
+      const firstOffset = log.segments.first!.baseOffset;
+      const isNew = firstOffset === 0 && last === undefined && !this.hasLapsed;
+      const start = {
+        offset,
+        movedMs,
+        epochs: [...log.epochEntries],
+        isDeleted: offset > firstOffset,
+        isNew,
+      };
+      const backedUpStart = last?.start.offset ?? (isNew ? 0 : offset);
+      captures.set(log, { life, highWatermark, limit, isSettled, start, backedUpStart, isOverrun: false });
     }
     this.captures = captures;
     this.endedMs = undefined;
@@ -107,6 +128,11 @@ export class CleanerHolds implements CleanerGuard {
     };
   }
 
+  /** For a log of the running round; `undefined` if it was truncated since. */
+  startOf(log: UnifiedLog): CapturedStart | undefined {
+    return this.captureOf(log)?.start;
+  }
+
   /** A follower can get records that an earlier leader has cleaned, by rules that are not known here. */
   private upperBound(log: UnifiedLog): Offset {
     const { inheritedTo, cleanedTo } = this.watch(log);
@@ -115,9 +141,12 @@ export class CleanerHolds implements CleanerGuard {
 
   private captureOf(log: UnifiedLog): Capture | undefined {
     const capture = this.captures.get(log);
-    // The rounds can stop without a failure, as when the store becomes read-only.
-    const hasLapsed = this.endedMs !== undefined && this.clock.monotonicMs() - this.endedMs > RECENT_MS;
-    return hasLapsed || capture?.life !== log.life ? undefined : capture;
+    return this.hasLapsed || capture?.life !== log.life ? undefined : capture;
+  }
+
+  /** The rounds can also stop without a failure, as when the store becomes read-only. */
+  private get hasLapsed(): boolean {
+    return this.endedMs !== undefined && this.clock.monotonicMs() - this.endedMs > RECENT_MS;
   }
 
   /** A restore is not expected to undo a record below this offset. */

@@ -43,11 +43,23 @@ export interface Compaction {
   readonly isOverrun: boolean;
 }
 
+/** The range of an untiered log, with the recently deleted records that its backup keeps. */
+export interface DeletedRecords {
+  /** The log start when the round began, unless retention has passed it since. */
+  readonly baseOffset: Offset;
+  /** The backup should have the records from here on. */
+  readonly keptFrom: Offset;
+  /** The disk has them from here on. */
+  readonly readableFrom: Offset;
+}
+
 export interface CopyRequest {
   readonly log: PlannedLog;
   readonly compaction: Pick<Compaction, 'knownTo' | 'isSettled'>;
   /** The finished remote segments; `undefined` if the topic is not tiered. */
   readonly lineage: Pick<Lineage, 'chain' | 'firstMissingFrom'> | 'not-loaded' | undefined;
+  /** `undefined` if the topic is tiered. `isSameEpoch`: whether this leader has written `previous`. */
+  readonly deleted?: (DeletedRecords & { readonly isSameEpoch: boolean }) | undefined;
   readonly highWatermark: Offset;
   readonly isTransactional: boolean;
   /** The last entry for the partition, from any leader. */
@@ -68,20 +80,24 @@ export interface CopyPlan {
 
 /** Decides what a round copies from a log. Pieces are merged by copying their records from the log again. */
 export function planCopy(request: CopyRequest): CopyPlan {
-  const { log, compaction, previous, missing, level } = request;
+  const { log, compaction, deleted, previous, missing, level } = request;
   const old = previous?.pieces ?? [];
   const agreeing = leading(old, piece => isInLog(piece.endOffset, previous!, log));
   const usable = leading(agreeing, ({ object }) => !missing.has(object));
   // The high watermark of a new leader can be below records that the leader before it has committed.
   const committed = max64(request.highWatermark, usable.at(-1)?.endOffset ?? 0);
-  const baseOffset = baseOf(request, usable, committed);
-  const needed = usable.filter(({ endOffset }) => endOffset > baseOffset);
-  let kept = needed[0] !== undefined && needed[0].startOffset <= baseOffset ? needed : [];
+  const baseOffset = deleted?.baseOffset ?? baseOf(request, usable, committed);
+  const { keptFrom, readableFrom } = deleted ?? { keptFrom: baseOffset, readableFrom: baseOffset };
+  const needed = usable.filter(({ endOffset }) => endOffset > keptFrom);
+  const neededTo = needed.at(-1)?.endOffset ?? -1;
+  // Below the log start, no leader epoch shows that the pieces of an earlier leader are from this log.
+  const isJoined = neededTo > log.logStartOffset || deleted?.isSameEpoch !== false;
+  let kept = isJoined && neededTo >= readableFrom && needed[0]!.startOffset <= readableFrom ? needed : [];
 
   const isMerged = (piece: Piece): boolean =>
     piece.level !== SEALED &&
     (piece.level < level || level === TOP_LEVEL) &&
-    max64(piece.startOffset, baseOffset) >= log.localLogStartOffset;
+    max64(piece.startOffset, keptFrom) >= (deleted?.readableFrom ?? log.localLogStartOffset);
   // Until the compaction is settled, the records in the store are safer than those in the log.
   if (compaction.isSettled || kept.filter(({ level }) => level !== SEALED).length > 2 * UNMERGED_MAX) {
     // A cleaned part of the log may have lost a tombstone or a marker that the pieces before it need.
@@ -92,7 +108,7 @@ export function planCopy(request: CopyRequest): CopyPlan {
   return {
     baseOffset,
     kept,
-    from: kept.at(-1)?.endOffset ?? baseOffset,
+    from: kept.at(-1)?.endOffset ?? readableFrom,
     endOffset: max64(committed, baseOffset),
   };
 }

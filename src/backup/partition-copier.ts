@@ -6,7 +6,9 @@ import { Errors, KafkaError } from '../protocol/errors.ts';
 import { storedBatchesOf } from '../record/stored-batch.ts';
 import type { Lineage } from '../tiered/lineage.ts';
 import { type PartitionEntry, type Piece, SEALED } from './backup-format.ts';
-import { type Compaction, type CopyPlan, hasTransactions, planCopy, TOP_LEVEL } from './copy-plan.ts';
+import { type CopyPlan, hasTransactions, planCopy, TOP_LEVEL } from './copy-plan.ts';
+import type { CleanerHolds } from './cleaner-holds.ts';
+import { startsOf } from './earlier-starts.ts';
 import { namedSegments } from './named-segments.ts';
 import { followsGap } from './offset-gaps.ts';
 import type { Batches, UnpublishedPieces } from './unpublished-pieces.ts';
@@ -42,7 +44,7 @@ export interface CopyRound {
   nextName(): string;
   put(name: string, content: Buffer): Promise<void>;
   lineageOf(log: UnifiedLog): Lineage | undefined;
-  compactionOf(log: UnifiedLog): Compaction;
+  readonly holds: Pick<CleanerHolds, 'compactionOf' | 'startOf'>;
   pause(): Promise<void>;
 }
 
@@ -68,8 +70,10 @@ export class PartitionCopier {
     const { round } = this;
     const { log, highWatermark } = led;
     // A deletion of records during the copy moves the log start, and cuts the epochs with it.
-    const { logStartOffset } = log;
-    const epochs = [...log.epochEntries];
+    const start = log.isTiered ? undefined : round.holds.startOf(log);
+    const starts = start && startsOf(start, log.segments.first!.baseOffset, previous, round.capturedMs);
+    const logStartOffset = starts?.baseOffset ?? log.logStartOffset;
+    const epochs = [...(start?.epochs ?? log.epochEntries)];
     const isTransactional = hasTransactions(log);
     const lineage = this.lineageOf(log);
     if (lineage === 'not-loaded' && previous === undefined && log.segments.size > 1)
@@ -78,9 +82,10 @@ export class PartitionCopier {
         'it is not known yet which segments are in the tier',
       );
     const request = { log, lineage, highWatermark, isTransactional, previous, missing: round.missing };
-    const compaction = round.compactionOf(log);
+    const compaction = round.holds.compactionOf(log);
+    const deleted = starts && { ...starts, isSameEpoch: previous?.leaderEpoch === led.leaderEpoch };
     const planAt = (level: number): CopyPlan =>
-      planCopy({ ...request, compaction, level, nowMs: round.capturedMs });
+      planCopy({ ...request, compaction, deleted, level, nowMs: round.capturedMs });
     let plan = planAt(round.level);
     let chunk = await this.read(log, plan.from, plan.endOffset);
     const isLarge = chunk.bytes.length >= copySizes.sealedMinBytes;
@@ -91,7 +96,7 @@ export class PartitionCopier {
     }
     let copied = await this.copyFrom(chunk, led, plan);
     if (copied === undefined) {
-      plan = { ...plan, kept: [], from: plan.baseOffset };
+      plan = { ...plan, kept: [], from: starts?.readableFrom ?? plan.baseOffset };
       copied = (await this.copyFrom(await this.read(log, plan.from, plan.endOffset), led, plan))!;
     }
     const cleanedTo = copied.hasGap ? this.cleanedTo(log) : plan.kept.length > 0 ? previous!.cleanedTo : 0;
@@ -108,6 +113,7 @@ export class PartitionCopier {
       epochs,
       pieces: [...plan.kept, ...copied.pieces],
       cleanedTo,
+      earlierStarts: starts?.earlierStarts ?? [],
       ...namedSegments(lineage, { logStartOffset, baseOffset }, previous),
     };
   }
@@ -127,6 +133,7 @@ export class PartitionCopier {
       epochs: [...log.epochEntries],
       pieces: [],
       cleanedTo: 0,
+      earlierStarts: [],
       ...namedSegments(this.lineageOf(log), {
         logStartOffset: log.logStartOffset,
         baseOffset: highWatermark,
@@ -164,7 +171,7 @@ export class PartitionCopier {
 
   /** Call it after the last read of a copy that has gaps. */
   private cleanedTo(log: UnifiedLog): Offset {
-    const { upperBound, isOverrun } = this.round.compactionOf(log);
+    const { upperBound, isOverrun } = this.round.holds.compactionOf(log);
     if (isOverrun) throw new KafkaError(Errors.REPLICA_NOT_AVAILABLE, 'it was compacted during the copy');
     return upperBound;
   }
@@ -233,10 +240,12 @@ export class PartitionCopier {
 async function readBatches(log: UnifiedLog, startOffset: Offset, maxOffset: Offset): Promise<Buffer> {
   const request = { startOffset, maxOffset, maxBytes: READ_BYTES, minOneMessage: true, onlyCommitted: false };
   const { localLogStartOffset, remote } = log;
-  const isRemote = startOffset < localLogStartOffset && remote !== undefined;
+  const isRemote = startOffset < localLogStartOffset && log.isTiered && remote !== undefined;
   const { slices } = isRemote
     ? ((await remote.read(request)) ?? log.read(localLogStartOffset, READ_BYTES, 'logEnd', true))
-    : log.read(startOffset, READ_BYTES, 'logEnd', true);
+    : startOffset < log.logStartOffset
+      ? log.readDeleted(startOffset, READ_BYTES)
+      : log.read(startOffset, READ_BYTES, 'logEnd', true);
   const loaded: Buffer[] = [];
   for (const slice of slices) loaded.push(await slice.load());
   const bytes = Buffer.concat(loaded);

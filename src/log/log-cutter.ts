@@ -33,6 +33,8 @@ export interface CutLog extends RetainedLog {
  * producer state, leader epochs and checkpoints accordingly.
  */
 export class LogCutter {
+  /** When this process has last raised the log start offset, on the wall clock. */
+  startMovedMs: number | undefined;
   private readonly environment: LogEnvironment;
   private readonly log: CutLog;
   private readonly local: LocalLog;
@@ -194,6 +196,7 @@ export class LogCutter {
     log.leaderEpochCache.truncateFromStart(offset);
     offsets.incrementLogStartOffset(offset);
     this.startMovedBy = reason;
+    this.startMovedMs = this.environment.runtime.clock.wallMs();
     this.environment.logger.debug('log start offset moved', { log: log.directory, offset, reason });
     log.onLogStartOffsetIncremented();
     return true;

@@ -1,3 +1,4 @@
+import type { Offset } from '../base/int64.ts';
 import type { Logger } from '../base/logger.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { Runtime } from '../runtime/runtime.ts';
@@ -38,6 +39,8 @@ export interface LogEnvironment extends SegmentEnvironment {
   readonly writeCleanerCheckpoint?: (logDirectory: string) => Promise<void>;
   /** Writes the recovery points of a log directory. Resolves when they are on disk. */
   readonly writeRecoveryPoints?: (logDirectory: string) => Promise<void>;
+  /** See `CleanerGuard.firstKeptDeleted`. */
+  firstKeptDeleted?(log: object): Offset | undefined;
   readonly retentionHolds?: Pick<RetentionHolds, 'allowedUpTo'>;
   /** `undefined` if the broker has no tiered storage. */
   readonly tier?: TierEnvironment | undefined;

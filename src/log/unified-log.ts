@@ -1,5 +1,5 @@
 import { invariant } from '../base/assert.ts';
-import type { LeaderEpoch, Offset, ProducerId, Timestamp } from '../base/int64.ts';
+import { min64, type LeaderEpoch, type Offset, type ProducerId, type Timestamp } from '../base/int64.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { LogConfig } from '../config/log-config.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
@@ -148,6 +148,11 @@ export class UnifiedLog implements LocalLogOwner {
   /** The first offset on this disk. It is above `logStartOffset` only in a tiered log. */
   get localLogStartOffset(): Offset {
     return this.offsets.localLogStartOffset;
+  }
+
+  /** When this process has last raised `logStartOffset`, on the wall clock. */
+  get startMovedMs(): number | undefined {
+    return this.cutter.startMovedMs;
   }
 
   /** The offset after the last written record; with `log.durability=fsync`, after the last synced one. */
@@ -300,6 +305,11 @@ export class UnifiedLog implements LocalLogOwner {
     return this.queries.read(startOffset, maxBytes, isolation, minOneMessage);
   }
 
+  /** Reads from below the log start, for the backup. Throws OFFSET_OUT_OF_RANGE if the segment is gone. */
+  readDeleted(startOffset: Offset, maxBytes: number): Pick<FetchDataInfo, 'slices'> {
+    return this.queries.readDeleted(startOffset, maxBytes);
+  }
+
   /**
    * The position of `offset` in its segment: exact if the batch is in the tail cache, else that of an index entry
    * before it.
@@ -432,7 +442,9 @@ export class UnifiedLog implements LocalLogOwner {
 
   /** The offset below which retention may delete now, if the records below `due` are beyond it: see `RetentionHolds`. */
   retentionAllowedUpTo(due: Offset): Offset {
-    return this.environment.retentionHolds?.allowedUpTo(this, due) ?? due;
+    const allowed = this.environment.retentionHolds?.allowedUpTo(this, due) ?? due;
+    if (allowed > this.logStartOffset) return allowed;
+    return min64(allowed, this.environment.firstKeptDeleted?.(this) ?? allowed);
   }
 
   // Tiered storage.

@@ -152,6 +152,7 @@ export class LogManager {
       writeRecoveryPoints: logDir => this.checkpointOf('writeRecoveryPoints', logDir),
       tier: options.hasTier === true ? this.createTier() : undefined,
       retentionHolds: this.retentionHolds,
+      firstKeptDeleted: (log: UnifiedLog) => this.cleanerGuard?.firstKeptDeleted(log),
       verifyChecksumsOnRead: options.verifyChecksumsOnRead ?? false,
     };
     this.directories = new LogDirectories(

@@ -79,6 +79,14 @@ export class LogQueries {
     return { fetchOffset, slices, sizeInBytes, abortedTransactions: aborted };
   }
 
+  /** See `UnifiedLog.readDeleted`. */
+  readDeleted(startOffset: Offset, maxBytes: number): Pick<FetchDataInfo, 'slices'> {
+    const { local } = this;
+    local.checkOnline();
+    if (startOffset < local.segments.first!.baseOffset) this.offsets.checkInRange(startOffset);
+    return local.reader.plan(startOffset, maxBytes, local.logEndOffset, true, false);
+  }
+
   /** See `UnifiedLog.offsetMetadata`. */
   offsetMetadata(offset: Offset): LogOffsetMetadata {
     const { local } = this;

@@ -14,11 +14,20 @@ export interface Loss {
   readonly firstOffset: Offset;
   /** `null` if it is not known where the original ended. */
   readonly lastOffset: Offset | null;
-  readonly reason: 'missing-start' | 'gap' | 'damaged' | 'not-covered' | 'stale' | 'left-out' | 'compacted';
+  readonly reason:
+    | 'missing-start'
+    | 'gap'
+    | 'damaged'
+    | 'not-covered'
+    | 'stale'
+    | 'left-out'
+    | 'compacted'
+    | 'deleted';
 }
 
 /** A restore as the operator sees it. */
-export function reportOf({ source, clusterId, plans, oldestMs, cut, overCompacted, sizeInBytes }: Restored) {
+export function reportOf({ source, clusterId, plans, oldestMs, cut, sizeInBytes, ...state }: Restored) {
+  const { overCompacted, deletedFrom } = state;
   const names = (holds: (plan: PartitionPlan) => boolean): string[] =>
     plans.filter(holds).map(({ name }) => name);
   const sum = (countOf: (plan: PartitionPlan) => number): number =>
@@ -57,7 +66,7 @@ export function reportOf({ source, clusterId, plans, oldestMs, cut, overCompacte
     damaged: [...source.damaged].sort(),
     /** Records that the original had lost already. Only a restore with the `until` of their state has them. */
     keptStates: source.keptStates ?? [],
-    lost: lossesOf({ plans, oldestMs, overCompacted }, source.lost),
+    lost: lossesOf({ plans, oldestMs, overCompacted, deletedFrom }, source.lost),
     /** Each partition, without the markers and the corrected offsets that the restore adds at its end. */
     logs: plans.map(({ name, partition, logStartOffset, endOffset, coverage, capturedMs }) => ({
       partition: name,
@@ -85,7 +94,7 @@ function withLostMarkers(plans: readonly PartitionPlan[], damaged: readonly Lost
 }
 
 function lossesOf(
-  { plans, oldestMs, overCompacted }: Omit<SoundCut, 'cut'>,
+  { plans, oldestMs, overCompacted, deletedFrom }: Omit<SoundCut, 'cut'>,
   damaged: readonly LostRange[],
 ): Loss[] {
   const losses = new Map<string, Loss>();
@@ -106,6 +115,7 @@ function lossesOf(
   } of plans) {
     if (missingFrom !== undefined) add('missing-start', name, missingFrom, logStartOffset);
     for (const { from, to } of gaps) add('gap', name, from, to);
+    add('deleted', name, deletedFrom.get(name) ?? logStartOffset, logStartOffset);
     add('compacted', name, logStartOffset, overCompacted.get(name)?.undoneFrom ?? logStartOffset);
     if (coverage === 'covered') {
       if (capturedMs < oldestMs) add('stale', name, endOffset);
@@ -130,6 +140,7 @@ function lossesOf(
 
 /** Whether the report names anything that the backup should have and lacks. */
 export function hasLosses({
+  lost,
   notCovered,
   stale,
   gaps,
@@ -137,7 +148,8 @@ export function hasLosses({
   overCompacted,
   damaged,
 }: RestoreReport): boolean {
-  return [notCovered, stale, gaps, doubtfulTransactions, overCompacted, damaged].some(
+  const deleted = lost.filter(({ reason }) => reason === 'deleted');
+  return [notCovered, stale, gaps, doubtfulTransactions, overCompacted, deleted, damaged].some(
     ({ length }) => length > 0,
   );
 }

@@ -6,14 +6,15 @@ import {
   type PartitionEntry,
   realEntry,
 } from '../../backup/backup-format.ts';
-import { add64, type Offset } from '../../base/int64.ts';
+import { startAt } from '../../backup/earlier-starts.ts';
+import { add64, max64, min64, type Offset } from '../../base/int64.ts';
 import { mapLimited } from '../../base/slots.ts';
 import { epochAt } from '../../tiered/lineage.ts';
 import { CompactionCheck, type OverCompaction } from './compaction-check.ts';
 import { type PartitionPlan, planPartition } from './partition-plan.ts';
 import type { PieceReader } from './piece-reader.ts';
 import type { RestoreSource } from './restore-source.ts';
-import { cutTransactions, type TransactionCut } from './transaction-cut.ts';
+import { CLOCK_SKEW_MS, cutTransactions, type TransactionCut } from './transaction-cut.ts';
 import { readTransactionHistory } from './transaction-history.ts';
 
 /** A partition whose backup is older than the newest by more than this is stale. */
@@ -31,6 +32,8 @@ export interface SoundCut {
   readonly cut: TransactionCut;
   /** By name, the partitions in which compaction may have removed needed records below `undoneFrom`. */
   readonly overCompacted: ReadonlyMap<string, { readonly undoneFrom: Offset }>;
+  /** By name, the log starts of the restored time, where the backup lacks records that were deleted after it. */
+  readonly deletedFrom: ReadonlyMap<string, Offset>;
 }
 
 /**
@@ -52,8 +55,8 @@ export async function cutSoundly(
     attempt = await cutOf(next.source, next.plans, reader, () => {});
     if (attempt.overCompacted.size < best.overCompacted.size) best = attempt;
   }
-  const { plans, oldestMs, cut, overCompacted } = best;
-  return { plans, oldestMs, cut, overCompacted };
+  const { plans, oldestMs, cut, overCompacted, deletedFrom } = best;
+  return { plans, oldestMs, cut, overCompacted, deletedFrom };
 }
 
 interface Planned {
@@ -68,22 +71,46 @@ interface Attempt extends Planned, SoundCut {
 
 async function cutOf(
   source: RestoreSource,
-  plans: readonly PartitionPlan[],
+  planned: readonly PartitionPlan[],
   reader: PieceReader,
   onRead: () => void,
 ): Promise<Attempt> {
   const { newestMs } = source;
-  const oldestMs = plans
+  const oldestMs = planned
     .filter(({ coverage, capturedMs }) => coverage === 'covered' && newestMs - capturedMs <= STALE_MS)
     .reduce((oldest, { capturedMs }) => Math.min(oldest, capturedMs), newestMs);
-  const cut = cutTransactions(await readTransactionHistory(plans, reader, oldestMs, onRead));
+  const widest = startingAt(source, planned, -Infinity).plans;
+  const cut = cutTransactions(await readTransactionHistory(widest, reader, oldestMs, onRead));
+  const hasOneClock = oldestMs === newestMs;
+  const startMs = Math.min(oldestMs, cut.cutMs) - (hasOneClock ? 0 : CLOCK_SKEW_MS);
+  const { plans, deletedFrom } = startingAt(source, planned, startMs);
   const compaction = new CompactionCheck(source, reader, oldestMs, cut);
   const overCompacted = new Map<string, OverCompaction>();
   await mapLimited(plans, PARTITIONS_AT_ONCE, async plan => {
     const found = await compaction.check(plan);
     if (found !== undefined) overCompacted.set(plan.name, found);
   });
-  return { source, plans, oldestMs, cut, overCompacted };
+  return { source, plans, oldestMs, cut, overCompacted, deletedFrom };
+}
+
+/** Gives the untiered logs the records back that DeleteRecords has removed after `timeMs`. */
+function startingAt({ survey }: RestoreSource, planned: readonly PartitionPlan[], timeMs: number) {
+  const deletedFrom = new Map<string, Offset>();
+  const plans = planned.map((plan): PartitionPlan => {
+    const entry = survey.entries.get(entryKey(plan.partition));
+    if (entry === undefined || entry.earlierStarts.length === 0 || plan.segments.length > 0) return plan;
+    const wanted = startAt(entry, timeMs);
+    const start = max64(wanted, min64(entry.pieces[0]?.startOffset ?? entry.baseOffset, entry.baseOffset));
+    if (start > wanted) deletedFrom.set(plan.name, wanted);
+    const pieces = entry.pieces.filter(({ endOffset }) => endOffset > start);
+    // The log has dropped the epochs of the deleted records.
+    const [first, ...later] = entry.epochs;
+    const epochs = (
+      first === undefined ? [] : [{ ...first, startOffset: min64(first.startOffset, start) }, ...later]
+    ).filter(({ startOffset }) => startOffset < plan.endOffset);
+    return { ...plan, logStartOffset: start, baseOffset: start, pieces, epochs };
+  });
+  return { plans, deletedFrom };
 }
 
 /** Plans the partitions of `replaced` again, with these entries. */

@@ -27,6 +27,7 @@ export function entry(pieces: Piece[], more: Partial<PartitionEntry> = {}): Part
     epochs: [{ epoch: 0, startOffset: 0 }],
     pieces,
     cleanedTo: 0,
+    earlierStarts: [],
     segmentIds: null,
     tieredEndOffset: -1,
     ...more,

@@ -120,7 +120,8 @@ test('a full store is swept although every round fails, and the backup goes on',
   const { writer } = site.start(1, [replica], { properties: 'backup.history.ms=120000' });
   await site.pass(20);
   replica.log.maybeIncrementLogStartOffset(TEXTS.length, 'test');
-  await site.pass(30);
+  // The backup keeps deleted records for 150 s.
+  await site.pass(180);
   fillsAt(site.storedBytes);
   replica.write(['after']);
   await site.pass(60);

@@ -70,6 +70,11 @@ export function printReport(context: ToolContext, report: RestoreReport): void {
     'Keys of these partitions may lack their values, because compaction has used later records',
     report.overCompacted,
   );
+  printList(
+    context,
+    'These offsets were deleted after that time, and the backup lacks them',
+    report.lost.filter(({ reason }) => reason === 'deleted').map(rangeText),
+  );
   printList(context, 'Damaged, and not used', report.damaged);
   printList(
     context,

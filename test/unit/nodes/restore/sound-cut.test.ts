@@ -1,8 +1,8 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { entryKey, type PartitionEntry } from '../../../../src/backup/backup-format.ts';
 import { metadataRecord } from '../../../../src/metadata/metadata-record.ts';
 import { planRestore } from '../../../../src/nodes/restore/restore-cluster.ts';
-import { hasLosses, reportOf } from '../../../../src/nodes/restore/restore-report.ts';
+import { hasLosses, type RestoreReport, reportOf } from '../../../../src/nodes/restore/restore-report.ts';
 import type { RestoreSource } from '../../../../src/nodes/restore/restore-source.ts';
 import { AivenLayout } from '../../../../src/tiered/layout/aiven-layout.ts';
 import { type BackedUpLog, backedUpLog } from '../../backup/backed-up-log.ts';
@@ -124,4 +124,78 @@ test('a log that was compacted by a transaction that is open at its end is a los
   await site.pass(1);
   expect((await restore(site, { change: { cleanedTo: 2 } })).report.overCompacted).toEqual([]);
   expect((await restore(site, { change: { cleanedTo: 3 } })).report.overCompacted).toEqual(['orders-0']);
+});
+
+describe('records that DeleteRecords has removed', () => {
+  /** `a` is backed up and `b` is not when both are deleted, 10 s after `oldestMs`. */
+  async function deleted(beforeRound: (site: BackedUpLog) => void = () => {}) {
+    const site = await backedUpLog({ cleanupPolicy: new Set(['delete']) });
+    site.write(['a', 'a']);
+    site.start();
+    await site.pass(5);
+    site.write(['b', 'b']);
+    const oldestMs = site.runtime.clock.wallMs();
+    await site.pass(10);
+    site.write(['c', 'c'], ['d', 'd']);
+    site.log.maybeIncrementLogStartOffset(3, 'a test');
+    beforeRound(site);
+    site.log.deleteOldSegments();
+    await site.pass(20);
+    return { site, oldestMs };
+  }
+  const startOf = ({ logs }: RestoreReport) =>
+    logs.find(({ partition }) => partition === 'orders-0')!.startOffset;
+
+  test('come back if the restored time is before that', async () => {
+    const { site, oldestMs } = await deleted();
+    site.log.deleteOldSegments();
+    expect(site.log.segments.first!.baseOffset).toBe(2);
+    await site.pass(60);
+    const { report, pieces } = await restore(site, { oldestMs });
+    expect([startOf(report), site.valuesIn(pieces), hasLosses(report)]).toEqual([
+      0,
+      ['a', 'b', 'c', 'd'],
+      false,
+    ]);
+  });
+
+  test('come back with a new leader too', async () => {
+    const { site, oldestMs } = await deleted(({ hosted }) => hosted.leaderEpoch++);
+    expect(site.valuesIn((await restore(site, { oldestMs })).pieces)).toEqual(['a', 'b', 'c', 'd']);
+  });
+
+  test('stay deleted if the restored time is after that, and leave the backup after 150 s', async () => {
+    const { site, oldestMs } = await deleted();
+    expect(startOf((await restore(site, { oldestMs: oldestMs + 13_000 })).report)).toBe(3);
+    await site.pass(150);
+    expect(await site.entry()).toMatchObject({ earlierStarts: [], pieces: [{ endOffset: 4 }] });
+  });
+
+  test('are a loss if a full disk has not kept them for the backup', async () => {
+    const { site, oldestMs } = await deleted(({ log }) =>
+      vi.spyOn(log, 'isShortOfSpace', 'get').mockReturnValue(true),
+    );
+    const { report } = await restore(site, { oldestMs });
+    expect(report.lost).toEqual([
+      { partition: 'orders-0', firstOffset: 0, lastOffset: 1, reason: 'deleted' },
+    ]);
+    expect(hasLosses(report)).toBe(true);
+  });
+
+  test('during a round are in its entry: the reason for their deletion may lie beyond its end', async () => {
+    const site = await backedUpLog({ cleanupPolicy: new Set(['delete']) });
+    site.write(['state', 'old']);
+    const { log } = site;
+    // The round has read the high watermark when it asks this.
+    vi.spyOn(log, 'isTiered', 'get').mockImplementationOnce(() => {
+      site.write(['state', 'new']);
+      log.maybeIncrementLogStartOffset(1, 'a test');
+      log.deleteOldSegments();
+      return false;
+    });
+    site.start();
+    await site.pass(1);
+    expect(await site.entry()).toMatchObject({ logStartOffset: 0, endOffset: 1 });
+    expect(await site.backedUp()).toEqual({ state: 'old' });
+  });
 });
