@@ -102,9 +102,9 @@ test('the only replica loses its records: the advice of why tier brings them bac
   };
 
   const rehearsal = await site.run(
-    `odradek cluster restore server.properties --rehearse --json -b ${cluster.bootstrapServers}`,
+    `odradek cluster restore server.properties --rehearse -b ${cluster.bootstrapServers}`,
   );
-  expect(JSON.parse(rehearsal.stdout).keptStates[0].reason).toMatch(/lost committed records of plain-0/);
+  expect(rehearsal.stdout).toMatch(/lost committed records of plain-0.*: --until \d+-/);
   for (const topic of ['plain', 'tiered']) {
     await run(commandsFor(topic).restore);
     expect([await keysIn(`${topic}-old`), await keysIn(topic)]).toEqual([

@@ -75,6 +75,11 @@ export function printReport(context: ToolContext, report: RestoreReport): void {
     'These offsets were deleted after that time, and the backup lacks them',
     report.lost.filter(({ reason }) => reason === 'deleted').map(rangeText),
   );
+  printList(
+    context,
+    'The backup keeps earlier states with records that the cluster has lost',
+    report.keptStates.map(({ reason, until }) => `${reason}: --until ${until}`),
+  );
   printList(context, 'Damaged, and not used', report.damaged);
   printList(
     context,
