@@ -85,7 +85,11 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
     this.catalog = catalog;
     this.reader = new RemoteReader(runtime, logger, { store, config });
     const shared = { runtime, logger, config, store, isReadOnly, brokerId: services.nodeId };
-    this.storeWatch = new StoreWatch({ ...shared, keyPrefix: tierConfig.keyPrefix });
+    this.storeWatch = new StoreWatch({
+      ...shared,
+      clusterId: services.clusterId,
+      keyPrefix: tierConfig.keyPrefix,
+    });
     this.keeper = new SegmentKeeper({
       ...shared,
       config: services.config,

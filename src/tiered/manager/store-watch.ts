@@ -1,4 +1,5 @@
 import type { Timer } from '../../runtime/runtime.ts';
+import { holderOf } from '../owner/owner-records.ts';
 import { tokenIntervalMs } from '../owner/token-chain.ts';
 import { checkStore } from '../store/store-check.ts';
 import type { TierContext } from './tier-context.ts';
@@ -10,6 +11,8 @@ const CHECK_INTERVALS = 3;
 export interface StoreWatchOptions
   extends Pick<TierContext, 'runtime' | 'logger' | 'config' | 'store' | 'brokerId' | 'isReadOnly'> {
   readonly keyPrefix: string;
+  /** Clusters that share a prefix must not remove each other's test objects. */
+  readonly clusterId: string;
 }
 
 /**
@@ -49,7 +52,7 @@ export class StoreWatch {
 
   private async check(): Promise<void> {
     if (this.isChecking || this.isClosed) return;
-    const { runtime, logger, config, store, keyPrefix, brokerId } = this.options;
+    const { runtime, logger, config, store, keyPrefix, brokerId, clusterId } = this.options;
     const isReadOnly = this.options.isReadOnly();
     this.timer?.cancel();
     this.wasReadOnly = isReadOnly;
@@ -60,7 +63,7 @@ export class StoreWatch {
     };
     const errors = await checkStore(store.objects, {
       keyPrefix,
-      nodeId: brokerId,
+      nodeId: `${brokerId}.${holderOf(clusterId)}`,
       isReadOnly,
       onWarning,
     }).catch((error: Error) => [{ failure: error.name, message: error.message }]);

@@ -4,7 +4,7 @@ export interface StoreCheckOptions {
   /** `TierConfig.keyPrefix`: rights may be limited to it. */
   readonly keyPrefix: string;
   /** Each node has its own test object. */
-  readonly nodeId: number;
+  readonly nodeId: number | string;
   /** If true, the check writes and deletes nothing. */
   readonly isReadOnly: boolean;
   /** Called for a missing right without which the store still works. */

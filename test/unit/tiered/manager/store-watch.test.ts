@@ -17,6 +17,7 @@ test('a missing right is named once a restored cluster takes the store over, log
   bucket.fault = ({ operation }) => (operation === 'remove' ? { fail: 'denied' } : undefined);
   const watch = new StoreWatch({
     ...{ runtime, logger, brokerId: 1, keyPrefix: '', config: () => config, isReadOnly: () => isReadOnly },
+    clusterId: 'cluster',
     store: new AivenLayout(bucket, '', 1024),
   });
   watch.start();
@@ -48,6 +49,7 @@ test.each([false, true])(
     ];
     const watch = new StoreWatch({
       ...{ runtime, logger, brokerId: 1, keyPrefix: '', config: () => config, isReadOnly: () => isReadOnly },
+      clusterId: 'cluster',
       store: new AivenLayout(bucket, '', 1024),
     });
     watch.start();
@@ -60,3 +62,29 @@ test.each([false, true])(
     expect(watch.problem).toBeUndefined();
   },
 );
+
+test('the checks of two clusters in one prefix do not disturb each other', async () => {
+  const [runtime, logger, config] = [new ManualRuntime(), new MemoryLogger(), brokerConfig()];
+  const bucket = new MemoryStore();
+  const start = (clusterId: string, link: MemoryStore): void =>
+    new StoreWatch({
+      ...{
+        runtime,
+        logger,
+        clusterId,
+        brokerId: 1,
+        keyPrefix: '',
+        config: () => config,
+        isReadOnly: () => false,
+      },
+      store: new AivenLayout(link, '', 1024),
+    }).start();
+  const slow = bucket.connect();
+  const release = slow.hold(({ operation }) => operation === 'readRange');
+  start('first', slow);
+  start('second', bucket.connect());
+  await runtime.settle();
+  release();
+  await runtime.settle();
+  expect(logger.messages('error')).toEqual([]);
+});
