@@ -116,8 +116,7 @@ export class LogDirSpace {
     const resumeBytes = this.reserveBytes + Math.max(this.reserveBytes / 10, MARGIN_MIN_BYTES);
     if (this.reserveBytes > 0 && this.usableBytes < FULL_BYTES) this.enter('full');
     else if (this.current === 'ample' && this.usableBytes < this.reserveBytes) this.enter('low');
-    else if (this.current !== 'ample' && this.usableBytes + (spare?.heldBytes ?? 0) >= resumeBytes)
-      this.enter('ample');
+    else if (this.current !== 'ample' && this.usableBytes >= resumeBytes) this.enter('ample');
     else if (this.current === 'full' && this.usableBytes >= MARGIN_MIN_BYTES) this.enter('low');
     this.updateSpare();
   }
@@ -132,7 +131,9 @@ export class LogDirSpace {
   private updateSpare(): void {
     const isTight = this.current === 'full' || this.usableBytes < MARGIN_MIN_BYTES;
     this.isSpareSpent = this.current !== 'ample' && (this.isSpareSpent || isTight);
-    this.spare?.keep(this.current === 'low' && !this.isSpareSpent);
+    // The two limits differ, so that the file is not written again and again.
+    const limit = (this.spare?.isWanted === true ? 3 : 2) * this.reserveBytes;
+    this.spare?.keep(!this.isSpareSpent && this.usableBytes < limit);
   }
 
   private enter(state: SpaceState): void {

@@ -1,20 +1,19 @@
 import type { Runtime } from '../../runtime/runtime.ts';
 
 export const SPARE_ROOM_FILE = 'spare-room';
-const SPARE_BYTES = 4 * 1024 * 1024;
+const BLOCK_BYTES = 256 * 1024;
+const BLOCKS = 16;
 
 /**
  * A tiered log frees its disk only after small writes: to the catalog, checkpoints and snapshots. So a log directory
- * that runs short of space puts a part of its reserve into a file, where other writers cannot use it up, and removes
+ * that comes near its reserve puts 4 MiB into a file, where other writers cannot use it up, and removes
  * that file when the disk is full.
  */
 export class SpareRoom {
-  /** The bytes that the file holds. */
-  heldBytes = 0;
+  /** `undefined` until the first call of {@link keep}: an earlier process may have left the file. */
+  isWanted: boolean | undefined;
   private readonly runtime: Pick<Runtime, 'disk' | 'random'>;
   private readonly path: string;
-  /** `undefined` until the first call: an earlier process may have left the file. */
-  private isWanted: boolean | undefined;
   private work: Promise<void> = Promise.resolve();
 
   constructor(runtime: Pick<Runtime, 'disk' | 'random'>, directory: string) {
@@ -37,15 +36,13 @@ export class SpareRoom {
     const file = await disk.open(this.path, 'write');
     try {
       // Random, because a file system may compress.
-      await file.write([random.bytes(SPARE_BYTES)], 0);
-      this.heldBytes = SPARE_BYTES;
+      await file.write(new Array<Buffer>(BLOCKS).fill(random.bytes(BLOCK_BYTES)), 0);
     } finally {
       file.closeSync();
     }
   }
 
-  private async remove(): Promise<void> {
-    this.heldBytes = 0;
-    await this.runtime.disk.removeTree(this.path);
+  private remove(): Promise<void> {
+    return this.runtime.disk.removeTree(this.path);
   }
 }

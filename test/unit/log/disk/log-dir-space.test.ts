@@ -39,7 +39,7 @@ it('a broker with a tier has a reserve also if none is set, and room to write wh
   const runtime = new ManualRuntime();
   const { disk } = runtime;
   disk.makeDirectorySync('/data');
-  disk.capacityBytes = 18 * MIB;
+  disk.capacityBytes = 60 * MIB;
   const space = new LogDirSpace(disk, new MemoryLogger(), '/data', () => 0);
   space.keepRoomForTier(new SpareRoom(runtime, '/data'));
   const afterChange = async (bytes: number): Promise<[string, boolean]> => {
@@ -51,9 +51,9 @@ it('a broker with a tier has a reserve also if none is set, and room to write wh
     return [space.state, disk.statSync(`/data/${SPARE_ROOM_FILE}`) !== undefined];
   };
   expect(await afterChange(0)).toEqual(['ample', false]);
-  expect(await afterChange(-3 * MIB)).toEqual(['low', true]);
-  expect(await afterChange(3 * MIB)).toEqual(['ample', false]);
-  expect(await afterChange(-3 * MIB)).toEqual(['low', true]);
+  expect(await afterChange(-30 * MIB)).toEqual(['ample', true]);
+  expect(await afterChange(30 * MIB)).toEqual(['ample', false]);
+  expect(await afterChange(-45 * MIB)).toEqual(['low', true]);
   expect(await afterChange(-11 * MIB)).toEqual(['low', false]);
   expect(() => space.checkNotFull()).not.toThrow();
 });
