@@ -4,8 +4,9 @@ import type { SegmentCatalog } from './catalog/segment-catalog.ts';
 import type { SegmentStore } from './layout/segment-store.ts';
 import { type RemoteSegment, SegmentState, type TopicIdPartition } from './remote-segment.ts';
 
-/** A segment that was seen in the store counts as present for this long. */
+/** The time that a replica has from its check of a segment to the deletion of the local copy. */
 const RECENT_MS = 10_000;
+const SUSPICION_PAUSE_MS = 1_000;
 
 export interface EvidenceSource {
   readonly clock: Clock;
@@ -27,6 +28,9 @@ export class SegmentEvidence {
   /** Monotonic clock. */
   private readonly seenMs = new Map<Uuid, number>();
   private readonly wanted = new Map<Uuid, RemoteSegment>();
+  /** The wanted segments whose local copies are due. No other check confirms a segment. */
+  private readonly due = new Set<Uuid>();
+  private suspectedMs = Number.NEGATIVE_INFINITY;
 
   constructor(partition: TopicIdPartition, source: EvidenceSource) {
     this.partition = partition;
@@ -37,15 +41,23 @@ export class SegmentEvidence {
   isConfirmed(segment: RemoteSegment): boolean {
     const seenMs = this.seenMs.get(segment.id);
     if (seenMs !== undefined && this.source.clock.monotonicMs() - seenMs <= RECENT_MS) return true;
-    if (this.wanted.has(segment.id) || this.lost.has(segment.id)) return false;
-    this.wanted.set(segment.id, segment);
-    this.source.onWanted();
+    this.due.add(segment.id);
+    this.want(segment);
     return false;
   }
 
-  /** Has `segment` checked, unless that has happened lately. */
+  /** Has `segment` checked. Calls that follow each other closely are ignored. */
   suspect(segment: RemoteSegment): void {
-    this.isConfirmed(segment);
+    const nowMs = this.source.clock.monotonicMs();
+    if (nowMs - this.suspectedMs < SUSPICION_PAUSE_MS) return;
+    this.suspectedMs = nowMs;
+    this.want(segment);
+  }
+
+  private want(segment: RemoteSegment): void {
+    if (this.wanted.has(segment.id) || this.lost.has(segment.id)) return;
+    this.wanted.set(segment.id, segment);
+    this.source.onWanted();
   }
 
   /** Up to `limit` of the segments that wait for a check, the earliest request first. */
@@ -71,9 +83,11 @@ export class SegmentEvidence {
         this.seenMs.delete(id);
       } else if (isThorough) {
         lost.delete(id);
-        this.seenMs.set(id, nowMs);
+        if (this.due.has(id)) this.seenMs.set(id, nowMs);
       }
-      if (isThorough || reason !== undefined) this.wanted.delete(id);
+      if (!isThorough && reason === undefined) continue;
+      this.wanted.delete(id);
+      this.due.delete(id);
     }
     if (lost.size === 0 && this.lost.size === 0) return [];
     const stored = catalog.of(this.partition);

@@ -3,11 +3,11 @@ import { dirname } from 'node:path';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ConfigType } from '../../../../src/client/admin/configs.ts';
-import { deleteRecords } from '../../../../src/client/admin/delete-records.ts';
 import { listReassignments, reassign } from '../../../../src/client/admin/reassignments.ts';
 import { describeTier } from '../../../../src/client/admin/tier.ts';
 import { deleteTopics } from '../../../../src/client/admin/topics.ts';
 import { EARLIEST } from '../../../../src/client/cluster/list-offsets.ts';
+import { RecordReader } from '../../../../src/client/consumer/record-reader.ts';
 import { AcknowledgeType, ShareConsumer } from '../../../../src/client/consumer/share-consumer.ts';
 import { createCluster } from '../../../../src/cluster/create-cluster.ts';
 import { NodeRuntime } from '../../../../src/runtime/node/node-runtime.ts';
@@ -210,10 +210,13 @@ describe('a cluster with a tier', () => {
     mkdirSync(dirname(marker));
     writeFileSync(marker, '');
     await cluster.untilRemote('fresh');
-    await expect.poll(problemOf('lost')).toContain('delete the records below offset 5');
-    await deleteRecords(cluster.client, [{ topic: 'lost', partition: 0, offset: 5 }]);
     await cluster.untilRemote('lost');
-    for (const topic of ['fresh', 'lost']) expect(await cluster.read(topic)).toEqual(['new']);
+    const reader = new RecordReader(cluster.client, [{ topic: 'lost', partition: 0, offset: 0 }]);
+    await expect
+      .poll(() => reader.poll(50).then(problemOf('lost'), problemOf('lost')))
+      .toMatch(/lacks the offsets 0 to 4.*continue at offset 5/);
+    expect(await cluster.read('fresh')).toEqual(['new']);
+    expect(await cluster.read('lost', { from: 5 })).toEqual(['new']);
   });
 });
 

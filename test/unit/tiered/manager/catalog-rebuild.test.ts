@@ -166,7 +166,7 @@ describe('the rebuild leaves out', () => {
       const { id } = cluster.segments[1]!;
       await cluster.bucket.remove(cluster.bucket.keys().filter(key => key.includes(id)));
       if (isLost) cluster.catalog.lose(record => record.type !== 'deletion' && record.id === id);
-      await cluster.run(10_100);
+      await cluster.run(1_100);
       await cluster.fetchAt(1, 10);
       await cluster.rounds(3);
       expect((await cluster.fetchAt(1, 10)).texts).toEqual([]);

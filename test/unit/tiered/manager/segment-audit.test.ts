@@ -23,12 +23,10 @@ describe('a segment that the store has lost', () => {
     ]),
   )('is copied again before it leaves a disk, if its %s is %s', async (ending, damage) => {
     const cluster = await copied([1, 2]);
-    await cluster.run(damage === 'short' ? 10_100 : 0);
     const { objects } = cluster.bucket;
     const key = firstKey(cluster, ending);
     if (damage === 'missing') objects.delete(key);
     else objects.set(key, objects.get(key)!.subarray(0, -1));
-    await cluster.run(damage === 'short' ? 0 : 10_100);
     cluster.configure({ localRetentionMs: 0 });
     await cluster.rounds(4);
     expect([localStart(cluster, 1), localStart(cluster, 2)]).toEqual([20, 20]);
@@ -100,7 +98,7 @@ describe('a segment that the store has lost', () => {
   test('and that no disk has is named after a read, stops no copy, and counts again when it is put back', async () => {
     const cluster = await copied([1]);
     cluster.configure({ localRetentionMs: 0 });
-    await cluster.run(10_500);
+    await cluster.run(1_100);
     const before = new Map(cluster.bucket.objects);
     cluster.bucket.objects.clear();
     expect((await cluster.fetchAt(1, 0)).errorCode).toBe(Errors.KAFKA_STORAGE_ERROR);
@@ -118,9 +116,24 @@ describe('a segment that the store has lost', () => {
   });
 });
 
+test('a new replica whose first segment in the tier is lost starts after the next one', async () => {
+  const cluster = await TieredCluster.open([1, 2], { localRetentionMs: 0 });
+  await cluster.kill(2);
+  await cluster.writeSegments(1);
+  await cluster.elect(1, [1]);
+  await cluster.rounds(3);
+  expect(localStart(cluster, 1)).toBe(10);
+  cluster.bucket.objects.clear();
+  await cluster.restart(2);
+  await cluster.rounds(2);
+  expect(cluster.broker(2).log.logEndOffset).toBe(0);
+  await cluster.writeSegments(1);
+  await cluster.run(3_000);
+  expect(cluster.broker(2).log.logEndOffset).toBe(20);
+});
+
 test('no local segment goes while the store does not answer, and each replica then needs one list for all', async () => {
   const cluster = await copied([1, 2]);
-  await cluster.run(10_100);
   cluster.bucket.fault = () => ({ fail: 'unavailable' });
   cluster.configure({ localRetentionMs: 0 });
   await cluster.rounds(5);
