@@ -108,7 +108,31 @@ const WANTED_TIERED = [
   'a deleted partition was swept',
 ];
 /** As {@link WANTED}, for backup seeds. */
-const WANTED_BACKUP = ['fault kill'];
+const WANTED_BACKUP = [
+  'fault kill',
+  'fault storeAway',
+  'fault slowUpload',
+  'records were restored from a bucket',
+  'records were restored from a directory',
+  'an earlier state was restored',
+  'a copy was restored beside its original',
+  'several nodes were restored',
+  'a restored cluster read remote segments',
+  'a compacted log was restored',
+  'a deleted topic was restored',
+  'an offset of a group was restored',
+  'a restore undid commits of version 1',
+  'a restore undid commits of version 2',
+  'a restore undid commits beside a compacted topic',
+  'a restore was interrupted',
+  'a restore stopped at a damaged object',
+  'a report named lost offsets',
+  'a store was taken over by the restore',
+  'a store was taken over by the command',
+  'the original returned after a take-over',
+  'the original was restored after a take-over',
+  'a restored cluster was restored',
+];
 /** A campaign of `seeds` seeds or more, without a defect, fails if it has not reached all of `states`. */
 const GOALS: Readonly<Record<SeedKind, { states: readonly string[]; seeds: number }>> = {
   plain: { states: WANTED, seeds: 300 },

@@ -11,6 +11,7 @@ export const GROUPS = ['plain', 'txn-0', 'txn-1'];
 const CUT_MS = 6_000;
 /** Time for a broker to notice that a fault has ended, and to finish the round that the fault has held up. */
 const SETTLE_MS = 3_000;
+const STOP_MS = 60_000;
 
 /** A cluster that writes a backup, with its clients, its faults and its ledger. */
 export class ClusterLife {
@@ -70,22 +71,20 @@ export class ClusterLife {
 
   /**
    * Ends the cluster at once, amid its faults, or after some undisturbed rounds of its backup, during which the clients
-   * may rest. Its disks keep all that the cluster promises to keep.
+   * may rest, or by a clean stop. Its disks keep all that the cluster promises to keep.
    */
-  async end(how: 'suddenly' | 'in calm' | 'at rest'): Promise<void> {
+  async end(how: 'suddenly' | 'in calm' | 'at rest' | 'by a stop'): Promise<void> {
     const { stage, world } = this;
     const { intervalMs, pace } = stage.options;
     if (how !== 'suddenly') {
       this.heal();
       await stage.untilWhole(world);
-      if (how === 'at rest') {
-        for (const client of this.clients) client.stop();
-        await stage.finish(this.running, () => 'the writers have not finished', pace * 30_000);
-      }
+      if (how === 'at rest') await this.rest();
       const calmMs = stage.wallMs;
       await stage.pass(pace * SETTLE_MS + 2 * intervalMs);
       // The controller may give a partition back to its preferred leader, so the last round alone may not cover it.
       this.completeMs = how === 'at rest' ? calmMs : stage.wallMs - 3 * intervalMs - CUT_MS;
+      if (how === 'by a stop') await this.stop();
     }
     stage.note(`cluster ${this.name} ends ${how}`);
     stage.sometimes(`a cluster ended ${how}`);
@@ -93,6 +92,30 @@ export class ClusterLife {
     this.heal();
     for (const connection of this.connections.splice(0)) connection.close();
     this.endedMs = stage.wallMs;
+  }
+
+  private async rest(): Promise<void> {
+    for (const client of this.clients) client.stop();
+    await this.stage.finish(
+      this.running,
+      () => 'the writers have not finished',
+      this.stage.options.pace * 30_000,
+    );
+  }
+
+  /** Stops the nodes right after the last write. The nodes that are only brokers go first, as they need the quorum. */
+  private async stop(): Promise<void> {
+    const { stage, world } = this;
+    await this.rest();
+    const { transactions, skewMs } = stage.options;
+    // The markers of the last transactions may be written during the stop, or never.
+    this.completeMs = stage.wallMs - skewMs - 1 - (transactions.length > 0 ? CUT_MS : 0);
+    world.isSwitchedOff = true;
+    for (const isController of [false, true]) {
+      const nodes = world.nodes.filter(node => node.isController === isController);
+      for (const node of nodes) node.stop();
+      await stage.pass(STOP_MS, () => nodes.every(({ process }) => !process.isAlive));
+    }
   }
 
   private heal(): void {

@@ -11,10 +11,6 @@ import '../../../src/tools/odradek/cluster/take-over.ts';
 
 const CONFIGS = '/etc/odradek';
 
-export function hasVerify(): boolean {
-  return 'verify' in commandNamed(CLUSTER_COMMANDS, 'restore')!.options;
-}
-
 export interface CommandResult {
   readonly output: string;
   /** The message with which the command has failed. */

@@ -3,7 +3,7 @@ import type { World } from '../world.ts';
 import { PASSING_TOPIC } from './backup-options.ts';
 import { type ClusterLife, GROUPS } from './cluster-life.ts';
 import type { Reading } from './ledger.ts';
-import { type CommandResult, hasVerify, runClusterCommand } from './operator-command.ts';
+import { type CommandResult, runClusterCommand } from './operator-command.ts';
 import { ClusterReader } from './read-cluster.ts';
 import { checkRestore, type Report } from './restore-checker.ts';
 import { SeedFailure, type Stage } from './stage.ts';
@@ -66,7 +66,7 @@ async function restoreNodes(stage: Stage, world: World, order: RestoreOrder): Pr
   if (untilMs !== undefined) args.push(`--until=${new Date(untilMs).toISOString()}`);
   if (order.takesOver) args.push('--take-over');
   // Only this option makes a restore read the remote segments.
-  if ((isHarmed || stage.random.chance(0.2)) && hasVerify()) args.push('--verify');
+  if (isHarmed || stage.random.chance(0.2)) args.push('--verify');
   const reports: Report[] = [];
   for (const node of world.nodes) {
     if (stage.random.chance(0.1)) await interrupt(stage, world, node, args);
@@ -171,7 +171,7 @@ function* statesOf(
   if (report.undoesCommits && hasRecords('table')) yield 'a restore undid commits beside a compacted topic';
   if (report.notCovered.length > 0) yield 'a report named a partition as not covered';
   if (report.stale.length > 0) yield 'a report named a stale partition';
-  if (report.gaps.length + report.missingStarts.length > 0) yield 'a report named lost offsets';
+  if (report.lost.some(({ lastOffset }) => lastOffset !== null)) yield 'a report named lost offsets';
   const passing = partitions.find(({ topic }) => topic === PASSING_TOPIC);
   if (hasRecords(PASSING_TOPIC) && (of.ledger.topics.get(passing!.topicId)?.deletedMs ?? Infinity) < Infinity)
     yield 'a deleted topic was restored';

@@ -77,7 +77,17 @@ class Story {
     if (ending === 'damage' && random.chance(0.3)) this.harm();
     else if (random.chance(0.15)) await this.inspect({ of: original, nodesMax: 1 });
     await stage.pass(0.4 * safetyMs);
-    await original.end(random.pick(['suddenly', 'suddenly', 'suddenly', 'in calm', 'at rest'] as const));
+    await original.end(
+      random.pick([
+        'suddenly',
+        'suddenly',
+        'suddenly',
+        'suddenly',
+        'in calm',
+        'at rest',
+        'by a stop',
+      ] as const),
+    );
     if (ending === 'take-over') return this.takeOver(original);
     if (ending === 'damage') this.harm();
     await this.inspect({ of: original, nodesMax: random.pick([1, 1, 3]) });
