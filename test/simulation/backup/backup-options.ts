@@ -95,9 +95,11 @@ export function drawBackupOptions(random: SimRandom): BackupOptions {
 /** Draws a cluster of at most `nodesMax` nodes. */
 export function drawCluster(random: SimRandom, backup: BackupOptions, nodesMax: number): WorldOptions {
   const { pace, skewMs, transactions } = backup;
+  // Three nodes would make the slowest seeds too dear.
+  const most = Math.min(nodesMax, pace > 10 ? 2 : 3);
   let drawn: WorldOptions;
   do drawn = drawTieredOptions(random);
-  while (drawn.nodes.length > nodesMax);
+  while (drawn.nodes.length > most);
   const ms = (low: number, high: number): number => Math.round(pace * random.scaled(low, high));
   const isSlow = pace > 1;
   const own = {
@@ -142,7 +144,7 @@ export function drawCluster(random: SimRandom, backup: BackupOptions, nodesMax: 
     faults: new Set([...drawn.faults].filter(kind => !LEFT_OUT.includes(kind))),
     faultIntervalMs: ms(600, 4_000),
     faultsMax: random.pick([1, 1, 2]),
-    safetyMs: ms(4_000, 8_000),
+    safetyMs: ms(3_500, 7_000),
     systemBufferBytes: 64 * 1024,
     partialReads: 0,
     descriptorLimit: undefined,

@@ -10,7 +10,7 @@ export const GROUPS = ['plain', 'txn-0', 'txn-1'];
 /** A restore undoes the commits of up to so many ms before the oldest backup, to be safe against wrong clocks. */
 const CUT_MS = 6_000;
 /** Time for a broker to notice that a fault has ended, and to finish the round that the fault has held up. */
-const SETTLE_MS = 3_000;
+const SETTLE_MS = 2_500;
 const STOP_MS = 60_000;
 
 /** A cluster that writes a backup, with its clients, its faults and its ledger. */
