@@ -157,6 +157,8 @@ export interface Disk {
   readDirectory?(path: string): Promise<DiskEntry[]>;
   /** Removes a directory only if it is empty, as one step. Left out where empty directories do no harm. */
   removeEmptyDirectory?(path: string): Promise<void>;
+  /** Makes the whole file systems of these paths durable, and blocks meanwhile. Returns false if the system cannot. */
+  syncFileSystems?(paths: readonly string[]): boolean;
   /** Creates a directory and its missing parents. */
   makeDirectorySync(path: string): void;
   /** One new directory: ENOENT if its parent is missing, EEXIST if `path` exists. */

@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { ToolError } from '../../base/tool-error.ts';
 import type { Uuid } from '../../base/uuid.ts';
@@ -146,7 +145,7 @@ export class NodeDirectories {
 
   /** Makes all files durable, with one call for each file system where the system has one. */
   async flush(): Promise<void> {
-    if (spawnSync('sync', ['-f', ...this.paths], { stdio: 'ignore' }).status === 0) return;
+    if (this.disk.syncFileSystems?.(this.paths)) return;
     for (const path of this.paths) await this.syncTree(path);
   }
 

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
@@ -154,6 +155,10 @@ export class NodeDisk implements Disk {
   removeTree(path: string): Promise<void> {
     const remove = () => fs.promises.rm(path, { force: true, recursive: true });
     return spareDescriptors.open(remove, () => this.removeTreeSync(path));
+  }
+
+  syncFileSystems(paths: readonly string[]): boolean {
+    return spawnSync('sync', ['-f', ...paths], { stdio: 'ignore' }).status === 0;
   }
 
   removeEmptyDirectory(path: string): Promise<void> {
