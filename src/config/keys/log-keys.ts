@@ -35,7 +35,8 @@ export const LOG_KEYS: readonly KeyDefinition[] = [
     'Bytes that are kept free on the file system of each log directory. With less, records of producers are refused ' +
       'there with KAFKA_STORAGE_ERROR, which they retry, and followers fetch none, while reads, deletes, retention, ' +
       'offset commits and metadata go on; with a tenth more records are taken again. The default, 100 MiB, is ' +
-      'hours of those, and more than a busy broker writes between two looks. 0: nothing is kept free.',
+      'hours of those, and more than a busy broker writes between two looks. 0: nothing is kept free. A broker ' +
+      'with tiered storage keeps at least 16 MiB.',
     { check: atLeast(0) },
   ),
   int('log.segment.bytes', 1073741824, 'HIGH', 'Size in bytes of a segment file.', {
