@@ -148,7 +148,10 @@ test('after a wrong key the node refuses to start, and the right key restores it
 
 test('a missing object of records or of metadata is named, and stops the restore until it is back', async () => {
   await without(objectsWith('plain third'), async () => {
-    expect(await run(RESTORE, 1)).toMatch(/objects\/1-\d+-\d+ cannot be read.* of plain-0.*--skip-damaged/s);
+    // The commit of the group can share the object, and the coordinators' logs can be read first.
+    expect(await run(RESTORE, 1)).toMatch(
+      /objects\/1-\d+-\d+ cannot be read.* of (plain-0|__consumer_offsets-\d).*--skip-damaged/s,
+    );
   });
   await expectNoStart();
   await without(objectsWith('ODBK'), async () => {
