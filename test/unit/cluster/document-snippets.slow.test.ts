@@ -39,7 +39,7 @@ const isMigration = (place: string): boolean => place.startsWith('docs/MIGRATION
 /** test/unit/server/tier/operator-view.slow.test.ts runs these, on a broker with a tier. */
 const isOfTier = (place: string): boolean => place.startsWith('docs/TIERED-STORAGE.md');
 
-/** test/unit/nodes/restore/restore.slow.test.ts and test/unit/backup/backup-writer.slow.test.ts run these. */
+/** The slow tests of test/unit/nodes/restore and test/unit/backup run these. */
 const isOfBackup = (place: string): boolean => place.startsWith('docs/BACKUP.md');
 
 /** test/unit/tools/odradek/records/search-command.slow.test.ts runs these. */
@@ -124,7 +124,7 @@ describe('a snippet', { timeout: 200_000 }, () => {
         '${process.execPath}' '${projectRoot}/bin/odradek.mjs' "$@" -b ${cluster.bootstrapServers}
       }`;
     const texts = documentSnippets().flatMap(({ place, text }) =>
-      QUESTIONS.test(text) && !isRunbook(text) && !isOfTier(place) ? [text] : [],
+      QUESTIONS.test(text) && !isRunbook(text) && !isOfTier(place) && !isOfBackup(place) ? [text] : [],
     );
     expect(texts.length).toBeGreaterThan(3);
     let program = [odradek, ...texts].join('\n').replaceAll(/^bin\/odradek\.mjs /gm, 'odradek ');

@@ -1,6 +1,6 @@
 import { BackupFolder, listBackups } from '../../../backup/backup-folder.ts';
 import { isPinLabel, listRestorePoints, type PointList, pinState } from '../../../backup/restore-points.ts';
-import { durationText, formatTime, parseTime } from '../../../base/time-text.ts';
+import { durationText, formatTime } from '../../../base/time-text.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import { tierConfigOf } from '../../../config/tier-config.ts';
 import { readNodes } from '../../../nodes/configuration-files.ts';
@@ -8,6 +8,7 @@ import { type BackupStore, withBackupStore } from '../../../nodes/restore/restor
 import { openSegmentStore } from '../../../tiered/layout/open-segment-store.ts';
 import { printJson, printTable } from '../../frame/output.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
+import { untilMsOf } from './until-option.ts';
 
 export interface PointsArguments {
   readonly configs: readonly string[];
@@ -122,9 +123,7 @@ async function pin(
 ) {
   if (!isPinLabel(label))
     throw new ToolError(`--pin ${label}: a label has only letters, digits, '.', '_' and '-'`);
-  const untilMs = args.until === undefined ? Infinity : parseTime(args.until);
-  if (untilMs === undefined)
-    throw new ToolError(`--until ${args.until}: it must be a time such as 2026-01-31T08:00:30Z`);
+  const untilMs = untilMsOf(args.until) ?? Infinity;
   const folder = onlyOne(folders);
   if ((await folder.listPins()).some(each => each.label === label))
     throw new ToolError(`the backup has a pin ${label} already. Choose another label, or release that pin`);

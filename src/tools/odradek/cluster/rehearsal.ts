@@ -1,10 +1,6 @@
 import { join, resolve } from 'node:path';
-import { backupName } from '../../../backup/backup-folder.ts';
 import { durationText } from '../../../base/time-text.ts';
-import { listTopics } from '../../../client/admin/topics.ts';
-import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
-import { describeCluster } from '../../../client/cluster/cluster-nodes.ts';
-import { InternalTopic } from '../../../metadata/topic-name.ts';
+import { backupNameOf } from '../../../nodes/restore/live-backup.ts';
 import { compareWithLive, hasExpired } from '../../../nodes/restore/live-comparison.ts';
 import { NodeDirectories } from '../../../nodes/restore/new-nodes.ts';
 import { type Restored, restoreCluster } from '../../../nodes/restore/restore-cluster.ts';
@@ -102,11 +98,6 @@ export async function rehearse(
       await disk.removeTree(place);
     }
   });
-}
-
-async function backupNameOf(client: ClusterClient): Promise<string> {
-  const catalog = (await listTopics(client)).find(({ name }) => name === InternalTopic.REMOTE_LOG_METADATA);
-  return backupName((await describeCluster(client)).clusterId, catalog?.id ?? '');
 }
 
 async function tryNode(

@@ -1,4 +1,3 @@
-import { parseTime } from '../../../base/time-text.ts';
 import { randomUuid } from '../../../base/uuid.ts';
 import { readNodes } from '../../../nodes/configuration-files.ts';
 import { type NewNode, NodeDirectories, newNodesOf } from '../../../nodes/restore/new-nodes.ts';
@@ -12,6 +11,7 @@ import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { type RehearsalArguments, rehearse } from './rehearsal.ts';
 import { printReport, printVerification, restoreProgress, verificationProgress } from './restore-output.ts';
 import { beginTakeOver, type StoreArguments } from './take-over.ts';
+import { untilMsOf } from './until-option.ts';
 
 export interface RestoreArguments extends StoreArguments, RehearsalArguments {
   readonly node: readonly string[];
@@ -29,9 +29,7 @@ export async function restore(context: ToolContext, args: RestoreArguments): Pro
     );
   if (args.start && !args.rehearse)
     throw new ToolError('--start belongs to --rehearse. After a restore, start the nodes as usual');
-  const untilMs = args.until === undefined ? undefined : parseTime(args.until);
-  if (args.until !== undefined && untilMs === undefined)
-    throw new ToolError(`--until ${args.until}: it must be a time such as 2026-01-31T08:00:30Z`);
+  const untilMs = untilMsOf(args.until);
   const configured = readNodes(context, args.configs, args.override);
   // The paths of the store and the key may differ between machines, so the file of a local broker is preferred.
   const local = configured.filter(({ config }) => args.node.includes(String(config.nodeId)));
