@@ -113,7 +113,10 @@ beforeAll(async () => {
     await client.pause(5);
   }
   await vi.waitUntil(async () => (await keysIn('cleaned')).length === 3, 60_000);
-  await vi.waitUntil(() => remoteSegments().length === 2, 60_000);
+  // A copy that the catalog does not list as finished would be made again after the start, and count as recent.
+  const { tier, replicaManager } = server!.services!;
+  const { log } = [...replicaManager.partitions()].find(each => each.topicPartition.topic === 'events')!;
+  await vi.waitUntil(() => tier!.lineageOf(log!)?.chain.length === 2, 60_000);
   await site.stop();
   past.mockRestore();
 });
