@@ -17,6 +17,7 @@ import type { ClusterClient } from '../../src/client/cluster/cluster-client.ts';
 import { commitOffsets } from '../../src/client/cluster/group-offsets.ts';
 import { RecordReader } from '../../src/client/consumer/record-reader.ts';
 import { RecordProducer } from '../../src/client/producer/record-producer.ts';
+import { Errors, type KafkaError } from '../../src/protocol/errors.ts';
 import { NodeClock } from '../../src/runtime/node/node-clock.ts';
 import { NodeDisk } from '../../src/runtime/node/node-disk.ts';
 import type { KafkaRaftServer } from '../../src/server/kafka-raft-server.ts';
@@ -111,7 +112,11 @@ function storeSettings(store: string): string[] {
 }
 
 async function create(name: string, configs: Record<string, string> = {}, replicas = [1]): Promise<void> {
-  await createTopics(client, [{ name, assignment: [replicas], configs: new Map(Object.entries(configs)) }]);
+  const topic = { name, assignment: [replicas], configs: new Map(Object.entries(configs)) };
+  await createTopics(client, [topic]).catch((error: KafkaError) => {
+    // A request that is repeated after an election gets this answer.
+    if (error.code !== Errors.TOPIC_ALREADY_EXISTS) throw error;
+  });
 }
 
 async function write(topic: string, bytes = 1): Promise<void> {
