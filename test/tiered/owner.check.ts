@@ -133,7 +133,9 @@ test('an original that returns after a take-over says so, keeps its segments, an
   await copy.write('of the copy');
   await copy.untilRemote();
   const before = segments();
-  const ofOriginal = () => filesIn(store).filter(path => path.includes(`/${firstBackup}/`));
+  // The new owner writes the last restore point of the backup that it replaces.
+  const ofOriginal = () =>
+    filesIn(store).filter(path => path.includes(`/${firstBackup}/`) && !path.includes('/points/'));
   const backedUp = new Set(ofOriginal());
   await original.start();
   await expect
