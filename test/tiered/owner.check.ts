@@ -123,7 +123,7 @@ test('no change of the configuration ends the read-only state of a restored copy
   const { exitCode, stderr } = await site.run(`odradek ${removal} --bootstrap-server ${copy.address}`);
   expect([exitCode, stderr]).toEqual([1, expect.stringContaining("Only 'odradek cluster take-over'")]);
   await expect(endReadOnlyState(site.connect(copy.address))).rejects.toThrow('odradek cluster take-over');
-  expect(await copy.takeOver(1)).toContain('the original cluster still writes');
+  expect(await copy.takeOver(1)).toContain('still writes to');
   expect(copy.tier.isReadOnly).toBe(true);
 });
 
