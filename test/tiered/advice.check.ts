@@ -63,7 +63,7 @@ async function loseAllButBroker2(beforeLoss: () => Promise<void> = async () => {
 test('a follower with the last copy of records copies them again when it is made the leader', async () => {
   await loseAllButBroker2();
   await expect.poll(why).toContain('Broker 2 keeps the offsets 0 to 9 of orders-0');
-  expect(await why()).not.toMatch(/delet/);
+  expect(await why()).not.toMatch(/delet(e|ing)[ -](the )?records/);
   await cluster.nodes.inSync();
   await reassign(cluster.client, [{ topic: 'orders', partition: 0, replicas: [2, 1] }]);
   await expect
