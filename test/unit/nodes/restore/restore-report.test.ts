@@ -14,7 +14,13 @@ import { SampleTier } from './tiered-samples.ts';
 
 function report(source: RestoreSource, ...plans: PartitionPlan[]) {
   const cut = { cutMs: Infinity, partitions: new Map(), doubtful: new Set<string>() };
-  const rest = { clusterId: 'new', samples: new Map(), sizeInBytes: 0, overCompacted: new Map() };
+  const rest = {
+    clusterId: 'new',
+    samples: new Map(),
+    sizeInBytes: 0,
+    overCompacted: new Map(),
+    deletedFrom: new Map(),
+  };
   return reportOf({ source, plans, oldestMs: NOW_MS, cut, ...rest });
 }
 
