@@ -84,7 +84,7 @@ test('the only replica loses its records: the advice of why tier brings them bac
   const broker = cluster.brokers[0]!;
   await broker.stop();
   for (const name of ['plain-0', 'tiered-0']) rmSync(join(broker.directory, name), { recursive: true });
-  await broker.start();
+  await broker.restart();
   await send('plain', ['x', 'y', 'z']);
   await send('tiered', ['x', 'y', 'z']);
   // The history has passed once the manifests of this time are removed. A pin keeps only earlier ones.
