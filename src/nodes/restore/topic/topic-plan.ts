@@ -57,3 +57,13 @@ export function topicReportOf(plan: TopicPlan, clusterId: string): RestoreReport
     .reduce((sum, size) => sum + size, 0);
   return reportOf({ ...plan, clusterId, samples: new Map(), sizeInBytes });
 }
+
+/** Whether each partition gets a state that it really had. For a stale partition that is an older state. */
+export function isWhole(
+  report: Pick<RestoreReport, 'lost' | 'doubtfulTransactions' | 'overCompacted'>,
+): boolean {
+  const { lost, doubtfulTransactions, overCompacted } = report;
+  return (
+    lost.every(({ reason }) => reason === 'stale') && doubtfulTransactions.length + overCompacted.length === 0
+  );
+}

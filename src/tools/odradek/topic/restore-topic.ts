@@ -5,11 +5,10 @@ import { describeCluster } from '../../../client/cluster/cluster-nodes.ts';
 import { InternalTopic, isInternalTopic } from '../../../metadata/topic-name.ts';
 import { readNodes } from '../../../nodes/configuration-files.ts';
 import { backupNameOf } from '../../../nodes/restore/live-backup.ts';
-import { hasLosses } from '../../../nodes/restore/restore-report.ts';
 import { type BackupStore, withBackupStore } from '../../../nodes/restore/restore-source.ts';
 import { type RestoredTopic, restoreTopic } from '../../../nodes/restore/topic/restore-topic.ts';
 import { readSourceWith } from '../../../nodes/restore/topic/topic-history.ts';
-import { planTopic, topicReportOf } from '../../../nodes/restore/topic/topic-plan.ts';
+import { isWhole, planTopic, topicReportOf } from '../../../nodes/restore/topic/topic-plan.ts';
 import { printJson, printTable } from '../../frame/output.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { type AdminArguments, withCluster } from '../../frame/with-cluster.ts';
@@ -66,11 +65,11 @@ async function run(
   const plan = await planTopic(context.runtime.disk, source, topic, { skipsDamaged, onProgress });
   const { clusterId } = await describeCluster(client);
   const planned = topicReportOf(plan, clusterId);
-  if (!skipsDamaged && (hasLosses({ ...planned, damaged: [] }) || planned.lost.length > 0)) {
+  if (!skipsDamaged && !isWhole(planned)) {
     if (args.json) printJson(context, planned);
     else printReport(context, planned);
     throw new ToolError(
-      `the backup lacks a part of ${topic}, so nothing was restored. Try an earlier time with --until, or restore the rest: --skip-damaged`,
+      `the backup lacks a part of ${topic}, so nothing was restored. --skip-damaged restores all that it has; another time may be whole (--until)`,
     );
   }
   const restored = await restoreTopic(client, plan, {
