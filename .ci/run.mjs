@@ -1,7 +1,7 @@
 /*
  * Runs the checks of the project on a Debian machine that has Node, npm, Java, Maven, Python and Go; the checks fetch the
  * rest. No step is left out or tried again. The last line of the output is "N passed, N failed", and the exit code is 0
- * only if nothing failed. docs/CONTRIBUTING.md says when to run what.
+ * only if nothing failed. docs/contributors/CONTRIBUTING.md says when to run what.
  */
 import { execFileSync } from 'node:child_process';
 import { root, StepCommands } from './command.mjs';

@@ -135,14 +135,15 @@ const FULL = [
   },
   {
     name: 'reliability',
-    summary: 'each fault of docs/RELIABILITY.md once, in a phase that the seed selects, and the runbooks',
+    summary:
+      'each fault of docs/operators/RELIABILITY.md once, in a phase that the seed selects, and the runbooks',
     limitMinutes: 25,
     concerns: [
       ...CORE,
       ...sources('nodes', 'tools'),
       ...DRIVERS,
       ...tests('reliability'),
-      'docs/OPERATIONS.md',
+      'docs/operators/OPERATIONS.md',
     ],
     ...checks({ paths: ['test/reliability/'], env: { QUICK: '1' } }),
   },
@@ -150,7 +151,7 @@ const FULL = [
     name: 'migration',
     summary: 'a cluster of Apache Kafka moves to Odradek and back under load, in two scenarios',
     limitMinutes: 20,
-    concerns: [...PRODUCT, ...DRIVERS, ...tests('migration'), 'docs/MIGRATION.md'],
+    concerns: [...PRODUCT, ...DRIVERS, ...tests('migration'), 'docs/operators/MIGRATION.md'],
     ...checks({ paths: ['test/migration/'], env: { QUICK: '1' } }),
   },
   {

@@ -1,5 +1,5 @@
 # Alerts for a cluster of Odradek. In prometheus.yml: rule_files: [prometheus-rules.yml]
-# docs/METRICS.md says what each metric is.
+# docs/operators/METRICS.md says what each metric is.
 groups:
   - name: odradek
     rules:
@@ -11,7 +11,7 @@ groups:
         annotations:
           summary: "No node of the cluster gives metrics"
           description: "All nodes are down, or Prometheus does not reach them. No other alert can fire."
-      # The job is named as in docs/METRICS.md.
+      # The job is named as in docs/operators/METRICS.md.
       - alert: KafkaNodeDown
         expr: up{job="kafka"} < 1
         for: 5m
@@ -65,7 +65,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.logDirectory }} of {{ $labels.instance }} is full in {{ $value | humanizeDuration }}"
-          description: "As fast as it filled in the last hour. docs/OPERATIONS.md has what to do about a disk that fills up."
+          description: "As fast as it filled in the last hour. docs/operators/OPERATIONS.md has what to do about a disk that fills up."
       - alert: KafkaDiskNearlyFull
         expr: odradek_log_directory_free_bytes / odradek_log_directory_total_bytes < 0.1
         for: 5m
@@ -148,7 +148,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The restored cluster has not taken its store over"
-          description: "It copies no segments and makes no backups. docs/BACKUP.md says how to take the store over."
+          description: "It copies no segments and makes no backups. docs/operators/BACKUP.md says how to take the store over."
       - alert: KafkaBackupKeepsLostRecords
         expr: max(odradek_backup_kept_states) > 0
         labels: { severity: critical }

@@ -331,16 +331,16 @@ describe('all files', () => {
   });
 });
 
-test('every folder of test/ is a suite that docs/CONTRIBUTING.md explains', () => {
-  const page = readFileSync(join(root, 'docs/CONTRIBUTING.md'), 'utf8');
+test('every folder of test/ is a suite that docs/contributors/CONTRIBUTING.md explains', () => {
+  const page = readFileSync(join(root, 'docs/contributors/CONTRIBUTING.md'), 'utf8');
   const folders = readdirSync(join(root, 'test'), { withFileTypes: true }).filter(entry =>
     entry.isDirectory(),
   );
   expect(folders.map(({ name }) => name).filter(name => !page.includes(`| \`${name}/\``))).toEqual([]);
 });
 
-test('every invariant that the code cites is in docs/INVARIANTS.md', () => {
-  const page = readFileSync(join(root, 'docs/INVARIANTS.md'), 'utf8');
+test('every invariant that the code cites is in docs/contributors/INVARIANTS.md', () => {
+  const page = readFileSync(join(root, 'docs/contributors/INVARIANTS.md'), 'utf8');
   const cited = [...sources, ...tests].flatMap(({ text }) => text.match(/\b[SRMTGX][1-9]\d?\b/g) ?? []);
   expect([...new Set(cited)].filter(name => !page.includes(`| ${name} |`))).toEqual([]);
 });

@@ -10,7 +10,7 @@ image:
 clusterId: ""
 
 # Keys of server.properties for all nodes, overriding the keys in files/: { log.retention.ms: 86400000 } or --set
-# config.num.partitions=6. docs/CONFIGURATION.md lists all keys.
+# config.num.partitions=6. docs/reference/CONFIGURATION.md lists all keys.
 config:
   default.replication.factor: 3
   min.insync.replicas: 2

@@ -104,7 +104,7 @@ export class ConsoleServer {
       throw new ProblemError(
         'not-found',
         'The API has no such method and path.',
-        'docs/CONSOLE.md lists the routes.',
+        'docs/operators/CONSOLE.md lists the routes.',
       );
     }
     const session = this.sessions.find(this.secretOf(request));

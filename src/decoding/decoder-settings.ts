@@ -26,7 +26,7 @@ const KEYS = [
 ];
 
 /**
- * Makes the decoders that `properties` describe; docs/SEARCH.md lists the keys. `morePaths` are absolute paths of
+ * Makes the decoders that `properties` describe; docs/applications/SEARCH.md lists the keys. `morePaths` are absolute paths of
  * further schema files. Nothing is asked of the registry yet. Rejects with `ToolError`.
  */
 export async function decodersOf(
@@ -41,7 +41,8 @@ export async function decodersOf(
     if (topic !== undefined) topics.set(topic, { ...topics.get(topic), [`${part}Format`]: value });
     else if (!KEYS.includes(key) && !key.startsWith(TLS_PREFIX)) {
       const meant = nearest(key, KEYS);
-      const advice = meant === undefined ? 'docs/SEARCH.md lists the keys.' : `Did you mean ${meant}?`;
+      const advice =
+        meant === undefined ? 'docs/applications/SEARCH.md lists the keys.' : `Did you mean ${meant}?`;
       throw new ToolError(`${origin.name}: ${key} is not a key of the decoder settings. ${advice}`);
     }
   }

@@ -33,7 +33,7 @@ import type { VoterSet } from './voter-set.ts';
  *                               ├─> RaftReplica    epoch, state and log
  *                               └─> CurrentStep    orders and messages ─> Ready
  *
- * `quorum-state.ts` has the table of transitions, `docs/RAFT.md` describes the whole.
+ * `quorum-state.ts` has the table of transitions, `docs/contributors/RAFT.md` describes the whole.
  */
 export class RaftCore {
   readonly log: LogSummary;

@@ -11,7 +11,7 @@ import { type CaseResult, type FigureRow, rowsOf, storeResult } from './results.
 import { Rounds, say } from './rounds.ts';
 import { terminalTable } from './tables.ts';
 
-/** Compares this broker with Apache Kafka 4.4.0 on the same machine. docs/PERFORMANCE.md describes the method. */
+/** Compares this broker with Apache Kafka 4.4.0 on the same machine. docs/reference/PERFORMANCE.md describes the method. */
 const USAGE = `npm run bench -- [OPTION]...
   --only NAME        a case, a group, or a pattern such as 'lz4-*'; may be repeated
   --rounds N         default 5
@@ -21,7 +21,7 @@ const USAGE = `npm run bench -- [OPTION]...
   --broker NAME      only odradek or only apache-kafka
   --against release  beside the last release of Odradek instead of Apache Kafka
   --json             print the results as JSON
-  --tables           measure nothing; write the stored results into docs/PERFORMANCE.md
+  --tables           measure nothing; write the stored results into docs/reference/PERFORMANCE.md
 Results beside Apache Kafka are stored in .bench/results/, unless they are --quick.
 
 loads: the groups ${LOADS.join(', ')}

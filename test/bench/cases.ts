@@ -19,7 +19,7 @@ import { tierStart } from './tier-start-case.ts';
 import { tlsStorm } from './tls-storm-case.ts';
 import { consumeCommitted, transactionalIds, transactions } from './transaction-cases.ts';
 
-/** Each group is a table of docs/PERFORMANCE.md. Cases run in this order, so that neighbours can share warm brokers. */
+/** Each group is a table of docs/reference/PERFORMANCE.md. Cases run in this order, so that neighbours can share warm brokers. */
 export const GROUPS: Readonly<Record<string, readonly AnyBenchCase[]>> = {
   requests: REQUEST_CASES,
   codecs: CODEC_CASES,

@@ -7,7 +7,7 @@ import { storedResult } from './results.ts';
 import { say } from './rounds.ts';
 import { figureTable, loadTable, type Measured, slowerTable } from './tables.ts';
 
-const PAGE = 'docs/PERFORMANCE.md';
+const PAGE = 'docs/reference/PERFORMANCE.md';
 const BLOCK = /(<!-- bench: ([a-z-]+) -->\n).*?(<!-- end -->)/gs;
 /** The groups that have only loads of Produce requests. */
 const LOAD_GROUPS = ['requests', 'codecs'];
@@ -34,7 +34,7 @@ function tableOf(block: string): string | undefined {
     : `${table}\nNot measured: ${missing.map(({ name }) => `\`${name}\``).join(', ')}.`;
 }
 
-/** Replaces the tables between the markers of docs/PERFORMANCE.md with those of the stored results. */
+/** Replaces the tables between the markers of docs/reference/PERFORMANCE.md with those of the stored results. */
 export function writeTables(): void {
   const file = join(projectRoot, PAGE);
   const page = readFileSync(file, 'utf8').replace(BLOCK, (old, start: string, block: string, end: string) => {

@@ -1,7 +1,7 @@
 import type { AnyBenchCase } from './bench-case.ts';
 import { type CaseResult, type FigureRow, rowsOf, type Spread } from './results.ts';
 
-/** Results as tables: for the terminal, and for docs/PERFORMANCE.md. */
+/** Results as tables: for the terminal, and for docs/reference/PERFORMANCE.md. */
 
 export interface Measured {
   readonly bench: AnyBenchCase;

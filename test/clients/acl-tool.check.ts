@@ -34,7 +34,7 @@ const acls = (...args: string[]) => tool('AclCommand', args);
 const topics = (...args: string[]) => tool('TopicCommand', args);
 
 describe("Apache Kafka's kafka-acls", () => {
-  test('does what docs/AUTHORIZATION.md says, with the configuration that it gives', async () => {
+  test('does what docs/operators/AUTHORIZATION.md says, with the configuration that it gives', async () => {
     const lines = snippetWith('authorizer.class.name=').trim().split('\n');
     const properties = Object.fromEntries(
       lines.map(line => [line.slice(0, line.indexOf('=')), line.slice(line.indexOf('=') + 1)]),

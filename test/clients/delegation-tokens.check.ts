@@ -68,7 +68,7 @@ async function run(tool: string, file: string, ...args: string[]): Promise<strin
   return `${stdout}${stderr}`;
 }
 
-/** Logs kafkajs in as docs/AUTHENTICATION.md says, and lists the topics. */
+/** Logs kafkajs in as docs/operators/AUTHENTICATION.md says, and lists the topics. */
 async function topicsOfKafkajs(id: string, hmac: string): Promise<string[]> {
   const module = join(folder.path, 'delegation-token.mjs');
   writeFileSync(module, `${snippetWith('function delegationToken')}export { delegationToken };\n`);
@@ -115,7 +115,7 @@ test('a token is made, renewed, used by clients of each kind, and ended', async 
   });
   expect(go.stdout.trim()).toBe('ok');
   expect(await topicsOfKafkajs(id!, hmac!)).toContain(topic);
-  // librdkafka cannot say that the user is a token (docs/AUTHENTICATION.md).
+  // librdkafka cannot say that the user is a token (docs/operators/AUTHENTICATION.md).
   const program = join(projectRoot, 'test/clients/python/sasl.py');
   const login = [bootstrap, 'SCRAM-SHA-256', id!, hmac!, topic];
   const python = await runCommand(await fetchPython(), [program, ...login], {

@@ -77,7 +77,7 @@ test("the manual's steps take a host to another version", async () => {
       .replace('/var/lib/odradek', folder.path)
       .replace('/etc/odradek/', '')
       .replace('sudo -u odradek ', '');
-  const step = (pattern: RegExp): string => here(pattern.exec(textOf('docs/OPERATIONS.md'))![1]!);
+  const step = (pattern: RegExp): string => here(pattern.exec(textOf('docs/operators/OPERATIONS.md'))![1]!);
   const versions = async (): Promise<unknown[]> => {
     const { stdout } = await folder.run(`odradek cluster status -b ${folder.bootstrap} --json`);
     return (JSON.parse(stdout).brokers as { version: string | null }[]).map(({ version }) => version);

@@ -91,7 +91,7 @@ test("Java's tools use the cluster with the settings that were written", async (
   expect(stdout).toBe('hello\n');
 });
 
-test('a new user logs in by librdkafka, and has its rights, after the commands of docs/SECURITY.md', async () => {
+test('a new user logs in by librdkafka, and has its rights, after the commands of docs/operators/SECURITY.md', async () => {
   expect(await seenBy(clients.librdkafka)).toContain('events');
   await sh(snippetWith('--command-config secure/admin.conf --alter'));
   const login = { 'sasl.username': 'alice', 'sasl.password': 'secret' };

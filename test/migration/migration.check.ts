@@ -9,7 +9,7 @@ import { ALL_SCENARIOS, groupKindsOf, QUICK_SCENARIOS } from './scenarios.ts';
 import { Site } from './site.ts';
 
 /*
- * The whole move and the way back, with the commands of docs/MIGRATION.md, under load. QUICK=1 runs two scenarios.
+ * The whole move and the way back, with the commands of docs/operators/MIGRATION.md, under load. QUICK=1 runs two scenarios.
  * ONLY_APACHE=1 takes the same steps but starts Apache Kafka again each time, and so proves the check itself.
  */
 

@@ -17,7 +17,7 @@ import { sharedClasses } from '../support/shared-classes.ts';
 import type { Scenario } from './scenarios.ts';
 import { PLAIN, type Properties, secured } from './security.ts';
 
-/** The commands of docs/MIGRATION.md, each found by a part of its text. */
+/** The commands of docs/operators/MIGRATION.md, each found by a part of its text. */
 const COMMANDS = {
   checkCluster: 'odradek migrate check -b "$BROKERS"',
   checkNode: 'odradek migrate check -c "$CONFIG"',

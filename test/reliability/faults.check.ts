@@ -4,7 +4,7 @@ import { PHASES } from './phases.ts';
 import { Sandbox } from './sandbox.ts';
 
 /*
- * The promises of docs/RELIABILITY.md. `QUICK=1` runs each fault in one phase, which `SEED` selects. `ONLY` is a regular
+ * The promises of docs/operators/RELIABILITY.md. `QUICK=1` runs each fault in one phase, which `SEED` selects. `ONLY` is a regular
  * expression for the names of the cases.
  */
 

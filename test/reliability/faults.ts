@@ -167,7 +167,7 @@ function newestMetadataMs(node: ClusterNode): number {
 
 /**
  * Changes one bit of a record in a partition that the victim leads, and lets a new consumer read the partition. The
- * repair is that of docs/RELIABILITY.md: the broker starts without the damaged replica, and copies it from the leader.
+ * repair is that of docs/operators/RELIABILITY.md: the broker starts without the damaged replica, and copies it from the leader.
  */
 async function rot(bed: Testbed, victim: ClusterNode): Promise<Heal> {
   const { topic } = bed.traffic;

@@ -6,7 +6,7 @@ import type { Phase } from './phases.ts';
 import type { Outcome } from './sandbox-main.ts';
 import { Testbed } from './testbed.ts';
 
-/** The promise of docs/RELIABILITY.md. */
+/** The promise of docs/operators/RELIABILITY.md. */
 const SERVICE_LIMIT_MS = 30_000;
 /** Longer than a broker's session and than a follower may lag, so that the cluster has to react to the fault. */
 const FAULT_MIN_MS = 7_000;

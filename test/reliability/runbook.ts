@@ -13,7 +13,7 @@ export interface RunbookSetting {
 }
 
 /**
- * Runs the snippet of docs/OPERATIONS.md that begins with the comment `title`, line by line, on one node. `systemctl`
+ * Runs the snippet of docs/operators/OPERATIONS.md that begins with the comment `title`, line by line, on one node. `systemctl`
  * starts and stops the node's process. Returns the output.
  */
 export async function runRunbook(title: string, { node, clusterId, words }: RunbookSetting): Promise<string> {

@@ -12,7 +12,7 @@ import { runTool } from '../support/tool-runner.ts';
 import { flipBit } from './faults.ts';
 import { clusterIdOf, runRunbook } from './runbook.ts';
 
-/* The runbooks of docs/OPERATIONS.md, on voters 1 to 3, which are brokers too, and broker 4. */
+/* The runbooks of docs/operators/OPERATIONS.md, on voters 1 to 3, which are brokers too, and broker 4. */
 
 const VALUES = Array.from({ length: 30 }, (_, number) => `${number}`);
 

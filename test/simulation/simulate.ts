@@ -18,7 +18,7 @@ import {
  *                     --tiered            with any of these: clusters with tiered storage (tier/)
  *                     --backup            or clusters that are lost, and restored from their backup (backup/)
  *                     --scale             measures the controller of a large cluster instead (scale/scale.ts)
- * See docs/SIMULATION.md.
+ * See docs/contributors/SIMULATION.md.
  */
 
 /** A seed that takes longer, in real ms, loops without virtual time passing. */

@@ -9,7 +9,7 @@ import { runCommand } from './run-command.ts';
 /** The password of the stores that are no PEM. */
 export const STORE_PASSWORD = 'store-secret';
 
-/** Makes an authority and a certificate in `directory`, by the commands of docs/SECURITY.md. */
+/** Makes an authority and a certificate in `directory`, by the commands of docs/operators/SECURITY.md. */
 export async function makeCertificates(directory: string): Promise<void> {
   mkdirSync(directory, { recursive: true });
   const commands = snippetWith('openssl req -x509');

@@ -32,7 +32,7 @@ export const SECURITY_KEYS: readonly KeyDefinition[] = [
     'authorizer.class.name',
     '',
     'LOW',
-    'The class that decides who may do what. Empty: everybody may do everything. docs/AUTHORIZATION.md says more.',
+    'The class that decides who may do what. Empty: everybody may do everything. docs/operators/AUTHORIZATION.md says more.',
     { check: standardAuthorizer },
   ),
   string(
@@ -245,7 +245,7 @@ export const SECURITY_KEYS: readonly KeyDefinition[] = [
     'sasl.server.callback.handler.class',
     null,
     'MEDIUM',
-    "Of OAUTHBEARER only: Kafka's class that checks tokens, signed or unsecured. docs/AUTHENTICATION.md says more.",
+    "Of OAUTHBEARER only: Kafka's class that checks tokens, signed or unsecured. docs/operators/AUTHENTICATION.md says more.",
   ),
   className(
     'sasl.client.callback.handler.class',
@@ -258,7 +258,7 @@ export const SECURITY_KEYS: readonly KeyDefinition[] = [
     'sasl.login.callback.handler.class',
     null,
     'MEDIUM',
-    "Of OAUTHBEARER only: Kafka's class that gets tokens. docs/AUTHENTICATION.md says more.",
+    "Of OAUTHBEARER only: Kafka's class that gets tokens. docs/operators/AUTHENTICATION.md says more.",
   ),
   className('sasl.login.class', null, 'MEDIUM', 'The class that logs in.', NO_CLASS),
   int(

@@ -84,7 +84,7 @@ export function adviceFor(key: string, detail: string): string {
     return 'Kerberos: move its clients and nodes to SCRAM, OAUTHBEARER or client certificates, then remove GSSAPI.';
   }
   return PLUG_IN_KEY.test(key)
-    ? `Java plug-in: replace ${key} with a built-in feature while Apache Kafka still runs (docs/MIGRATION.md lists them).`
+    ? `Java plug-in: replace ${key} with a built-in feature while Apache Kafka still runs (docs/operators/MIGRATION.md lists them).`
     : `Change ${key === '' ? 'the configuration' : key} as its message says.`;
 }
 

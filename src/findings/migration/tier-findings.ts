@@ -27,6 +27,6 @@ export function tierFindings(names: readonly string[], config: KafkaConfig | und
   }
   const detail = `this broker would not serve ${someOf(names)}: ${reason}`;
   const advice =
-    'Use a store that docs/TIERED-STORAGE.md lists, or leave the brokers with replicas of these topics with Apache Kafka.';
+    'Use a store that docs/operators/TIERED-STORAGE.md lists, or leave the brokers with replicas of these topics with Apache Kafka.';
   return [{ result: 'blocker', subject, detail, names, advice }];
 }

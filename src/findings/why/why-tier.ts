@@ -95,7 +95,7 @@ function* reasonsOfBroker({ state, error }: BrokerTierReport, suggest: Suggest):
     yield {
       answer: `there is no tiered storage: ${state.noTierReason}`,
       advice:
-        'Set remote.log.storage.system.enable=true and remote.log.storage.url, and restart (docs/TIERED-STORAGE.md).',
+        'Set remote.log.storage.system.enable=true and remote.log.storage.url, and restart (docs/operators/TIERED-STORAGE.md).',
     };
   }
   if (state.storeProblem !== null) {
@@ -116,7 +116,7 @@ function* reasonsOfBroker({ state, error }: BrokerTierReport, suggest: Suggest):
     yield {
       answer: `the broker is fenced off the store, and keeps its local segments: ${state.ownerProblem}`,
       advice:
-        'Only one cluster with these topics can own the store (docs/BACKUP.md). If it is to be this one, stop the other ' +
+        'Only one cluster with these topics can own the store (docs/operators/BACKUP.md). If it is to be this one, stop the other ' +
         `one, and run with the file of a broker: ${suggest('odradek cluster take-over', ['server.properties'])}`,
     };
   }
@@ -227,7 +227,7 @@ function sizeSummary(
 
 function backupSummary(tiers: readonly DescribeTierResponse[]): string {
   const ages = tiers.map(({ backupAgeMs }) => Number(backupAgeMs)).filter(ageMs => ageMs >= 0);
-  if (ages.length === 0) return 'No backup is made (docs/BACKUP.md).';
+  if (ages.length === 0) return 'No backup is made (docs/operators/BACKUP.md).';
   const lacking =
     ages.length < tiers.length ? `, and ${tiers.length - ages.length} of the brokers make none` : '';
   return `The backup is ${durationText(Math.max(...ages))} old${lacking}.`;

@@ -87,7 +87,7 @@ async function checkBatches(segment: LogSegment, nextOffset: Offset): Promise<vo
   throw new KafkaError(
     Errors.CORRUPT_MESSAGE,
     `${segment.log.path} is damaged at position ${position}, so it is not copied: let another replica lead the ` +
-      'partition. If there is none, see docs/TIERED-STORAGE.md',
+      'partition. If there is none, see docs/operators/TIERED-STORAGE.md',
   );
 }
 

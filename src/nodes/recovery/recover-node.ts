@@ -77,7 +77,7 @@ function checkDirectories(disk: Disk, config: KafkaConfig, plan: RecoveryPlan): 
       continue;
     throw new ToolError(
       `${directory} has the cluster id ${clusterId}, but the saved nodes have ${plan.source.clusterId}. If this node ` +
-        'was recovered with other saved nodes, undo that first, as docs/OPERATIONS.md describes',
+        'was recovered with other saved nodes, undo that first, as docs/operators/OPERATIONS.md describes',
     );
   }
 }

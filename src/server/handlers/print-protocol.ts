@@ -5,7 +5,7 @@ import type { ServedApi } from '../network/served-api.ts';
 import { brokerHandlers, controllerHandlers } from './index.ts';
 
 /**
- * `docs/PROTOCOL.md`: every API of the protocol with its versions and whether this broker serves it, from the message
+ * `docs/reference/PROTOCOL.md`: every API of the protocol with its versions and whether this broker serves it, from the message
  * definitions and the table of handlers.
  */
 export function protocolDocument(

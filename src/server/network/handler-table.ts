@@ -2,7 +2,7 @@ import type { VersionRange } from '../../client/connection/network-client.ts';
 import type { Handler, ServedApi } from './served-api.ts';
 
 /**
- * The APIs of one kind of listener by key: the one source of dispatch, of ApiVersions and of `docs/PROTOCOL.md`. A node
+ * The APIs of one kind of listener by key: the one source of dispatch, of ApiVersions and of `docs/reference/PROTOCOL.md`. A node
  * has one table for its broker listeners and one for its controller listeners.
  */
 export class HandlerTable<Services> {

@@ -11,7 +11,7 @@ export interface Refusal {
   readonly isAdvertised: boolean;
 }
 
-/** A served API, as ApiVersions and `docs/PROTOCOL.md` describe it. */
+/** A served API, as ApiVersions and `docs/reference/PROTOCOL.md` describe it. */
 export interface ServedApi {
   readonly apiKey: number;
   readonly name: string;

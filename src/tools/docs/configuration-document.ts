@@ -3,7 +3,7 @@ import type { KeyDefinition } from '../../config/key-definition.ts';
 import { CATALOG_KEYS, STORE_KEYS } from '../../config/keys/store-keys.ts';
 import { TOPIC_KEYS } from '../../config/topic-keys.ts';
 
-/** `docs/CONFIGURATION.md`, printed from the definitions of the keys. */
+/** `docs/reference/CONFIGURATION.md`, printed from the definitions of the keys. */
 export function configurationDocument(): string {
   const groups = BROKER_KEY_GROUPS.map(({ title, keys }) => ({
     title,
@@ -55,7 +55,7 @@ export function configurationDocument(): string {
     '',
     "These keys have the names of Aiven's plug-in and of Apache Kafka's own classes. They count only in the file and on the",
     'command line, and their values are never shown. With `remote.log.storage.url`, a wrong value does not start. Without it',
-    'the broker starts with a warning, and does not serve tiered topics. [TIERED-STORAGE.md](TIERED-STORAGE.md) has examples.',
+    'the broker starts with a warning, and does not serve tiered topics. [TIERED-STORAGE.md](../operators/TIERED-STORAGE.md) has examples.',
     '',
     ...table([...prefixed('rsm.config.', STORE_KEYS), ...prefixed('rlmm.config.', CATALOG_KEYS)], brokerRow),
     '',

@@ -55,7 +55,7 @@ export async function runBackupSeed(
   };
 }
 
-/** The course of a backup seed. docs/SIMULATION.md tells it. */
+/** The course of a backup seed. docs/contributors/SIMULATION.md tells it. */
 class Story {
   private readonly stage: Stage;
   private isHarmed = false;

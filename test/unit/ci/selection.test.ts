@@ -33,7 +33,7 @@ describe('the steps for changed files', () => {
   const stepsFor = (...files: string[]) => selected(['changed', 'main'], files).names;
 
   test('are few for a page of the manual, or for one suite', () => {
-    expect(stepsFor('docs/RAFT.md')).toEqual(['test', 'lint', 'slow-tests', 'clients']);
+    expect(stepsFor('docs/contributors/RAFT.md')).toEqual(['test', 'lint', 'slow-tests', 'clients']);
     expect(stepsFor('test/stress/groups.check.ts')).toEqual(['test', 'lint', 'slow-tests', 'stress']);
   });
 

@@ -34,27 +34,27 @@ const isRunbook = (text: string): boolean =>
   /^# (Replace a|Do without a|Recovery, step|Change the replication factor)/.test(text);
 
 /** test/migration/site.ts runs these. */
-const isMigration = (place: string): boolean => place.startsWith('docs/MIGRATION.md');
+const isMigration = (place: string): boolean => place.startsWith('docs/operators/MIGRATION.md');
 
 /** test/unit/server/tier/operator-view.slow.test.ts runs these, on a broker with a tier. */
-const isOfTier = (place: string): boolean => place.startsWith('docs/TIERED-STORAGE.md');
+const isOfTier = (place: string): boolean => place.startsWith('docs/operators/TIERED-STORAGE.md');
 
 /** The slow tests of test/unit/nodes/restore and test/unit/backup run these. */
-const isOfBackup = (place: string): boolean => place.startsWith('docs/BACKUP.md');
+const isOfBackup = (place: string): boolean => place.startsWith('docs/operators/BACKUP.md');
 
 /** test/unit/tools/odradek/records/search-command.slow.test.ts runs these. */
-const isOfSearch = (place: string): boolean => place.startsWith('docs/SEARCH.md');
+const isOfSearch = (place: string): boolean => place.startsWith('docs/applications/SEARCH.md');
 
 test('each snippet is run by some test', () => {
   // The other snippets with these words are run by test/clients/document-snippets.check.ts.
   const elsewhere =
     /openssl |^security.protocol=SSL|^listeners=SSL|^authorizer\.class\.name=|kcat |kafka-(acls|configs|delegation-tokens|features)\.sh|^delegation\.token|odradek\.mjs cluster|new ProducerRecord|^jq /m;
-  // Those of docs/AUTHENTICATION.md are read by sasl-config.test.ts and oauth-config.test.ts of test/unit/config.
+  // Those of docs/operators/AUTHENTICATION.md are read by sasl-config.test.ts and oauth-config.test.ts of test/unit/config.
   const read =
     /^listeners=(PLAINTEXT|BROKERS):|^security\.protocol=SASL_PLAINTEXT|^(listener\.name\.tokens|sasl)\..*oauthbearer/m;
   // test/unit/server/stored-config.slow.test.ts starts a broker with these.
   const providers = /^config\.providers=/m;
-  // Those of docs/METRICS.md are what test/unit/server/metrics and test/clients/metrics.check.ts do.
+  // Those of docs/operators/METRICS.md are what test/unit/server/metrics and test/clients/metrics.check.ts do.
   const metrics = /^metrics\.listener=|\/readyz|^rule_files|kafka-client-metrics\.sh/m;
   // Needs packages that are not installed here: request-tracer.test.ts of test/unit/server/metrics has others in their place.
   const traces = /tracing\.mjs/;

@@ -186,7 +186,7 @@ test("a client's file gives a login with a token of a file, or an unsecured one"
   });
 });
 
-describe('an example of docs/AUTHENTICATION.md', () => {
+describe('an example of docs/operators/AUTHENTICATION.md', () => {
   const listener = snippetWith('listeners=PLAINTEXT://localhost:9092,TOKENS');
 
   test.each([

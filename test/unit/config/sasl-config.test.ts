@@ -150,7 +150,7 @@ listener.name.c.scram-sha-256.sasl.jaas.config=${SCRAM} username="node" password
   });
 });
 
-describe('an example of docs/AUTHENTICATION.md', () => {
+describe('an example of docs/operators/AUTHENTICATION.md', () => {
   test.each(['listeners=PLAINTEXT://localhost:9092,CLIENTS', 'listeners=BROKERS'])(
     'starts a node: %s',
     part => {

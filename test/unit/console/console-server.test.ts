@@ -260,8 +260,8 @@ describe('a wrong request', () => {
   });
 });
 
-test('docs/CONSOLE.md lists exactly the routes that there are', () => {
-  const page = readFileSync(join(projectRoot, 'docs/CONSOLE.md'), 'utf8');
+test('docs/operators/CONSOLE.md lists exactly the routes that there are', () => {
+  const page = readFileSync(join(projectRoot, 'docs/operators/CONSOLE.md'), 'utf8');
   const listed = Array.from(page.matchAll(/^\| `((?:GET|POST) \/api\/[a-z-]+)`/gm), ([, route]) => route);
   expect(listed).toEqual(NAMES);
 });

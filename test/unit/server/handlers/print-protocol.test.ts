@@ -7,9 +7,9 @@ import { apiVersions } from '../../../../src/server/handlers/18-api-versions.ts'
 import { createTopics } from '../../../../src/server/handlers/19-create-topics.ts';
 import { protocolDocument } from '../../../../src/server/handlers/print-protocol.ts';
 
-const page = join(import.meta.dirname, '../../../../docs/PROTOCOL.md');
+const page = join(import.meta.dirname, '../../../../docs/reference/PROTOCOL.md');
 
-describe('docs/PROTOCOL.md', () => {
+describe('docs/reference/PROTOCOL.md', () => {
   test('says what the code says (npm run docs prints it)', () => {
     expect(readFileSync(page, 'utf8')).toBe(protocolDocument());
   });

@@ -12,7 +12,7 @@ import { TestBroker } from '../../../support/test-broker.ts';
 import { runTool } from '../../../support/tool-runner.ts';
 import { scrape } from '../metrics/scrape.ts';
 
-/* The tier as an operator sees it: the snippets of docs/TIERED-STORAGE.md, the commands and the metrics. */
+/* The tier as an operator sees it: the snippets of docs/operators/TIERED-STORAGE.md, the commands and the metrics. */
 
 const PATIENCE = { timeout: 20_000, interval: 25 };
 const TIERED = '-c remote.storage.enable=true -c local.retention.ms=1 -c segment.ms=1';
@@ -21,7 +21,9 @@ const TOPIC_METRICS = 'kafka_server_brokertopicmetrics_';
 const folder = mkdtempSync(join(tmpdir(), 'odradek-tier-view-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-const snippets = documentSnippets().filter(({ place }) => place.startsWith('docs/TIERED-STORAGE.md'));
+const snippets = documentSnippets().filter(({ place }) =>
+  place.startsWith('docs/operators/TIERED-STORAGE.md'),
+);
 const linesOf = (text: string): string[] => text.split('\n').filter(line => /^[a-z]/.test(line));
 const [inDirectory, inBucket] = snippets
   .filter(({ language }) => language === 'properties')

@@ -4,6 +4,8 @@ import { expect, test } from 'vitest';
 import { configurationDocument } from '../../../../src/tools/docs/configuration-document.ts';
 import { projectRoot } from '../../../support/project.ts';
 
-test('docs/CONFIGURATION.md is what the code says (npm run docs prints it)', () => {
-  expect(readFileSync(join(projectRoot, 'docs/CONFIGURATION.md'), 'utf8')).toBe(configurationDocument());
+test('docs/reference/CONFIGURATION.md is what the code says (npm run docs prints it)', () => {
+  expect(readFileSync(join(projectRoot, 'docs/reference/CONFIGURATION.md'), 'utf8')).toBe(
+    configurationDocument(),
+  );
 });

@@ -39,7 +39,9 @@ afterAll(async () => {
 
 const linesIn = (language: string): string[] =>
   documentSnippets()
-    .filter(snippet => snippet.place.startsWith('docs/SEARCH.md') && snippet.language === language)
+    .filter(
+      snippet => snippet.place.startsWith('docs/applications/SEARCH.md') && snippet.language === language,
+    )
     .flatMap(({ text }) => text.trim().split('\n'));
 
 test.each(linesIn('sh'))('the manual finds a record with: %s', async line => {
