@@ -28,6 +28,8 @@ export interface BackupOptions {
   readonly topics: readonly TopicDraft[];
   /** The size at which a round writes an object. With small objects, a round reads logs between its uploads. */
   readonly objectBytes: number;
+  /** Most writes go to the compacted topic `keyed`, and most uploads are slow: its cleaner races with the rounds. */
+  readonly isRace: boolean;
   readonly keys: number;
   readonly tombstones: number;
 }
@@ -69,6 +71,7 @@ export function drawBackupOptions(random: SimRandom): BackupOptions {
       }),
     },
   });
+  const isRace = random.chance(0.2);
   const others = [
     draft('tiered', 'plain', 'tiered'),
     draft('keyed', 'plain', 'compacted'),
@@ -85,8 +88,12 @@ export function drawBackupOptions(random: SimRandom): BackupOptions {
     // The manual asks for clocks within 2 s of each other, and within 5 ms for the old protocol of transactions.
     skewMs: random.chance(0.6) ? 0 : transactions.includes(1) ? 2 : 900,
     transactions,
-    topics: [draft(INPUT_TOPIC, 'both'), ...others.filter(() => random.chance(0.7))],
-    objectBytes: random.pick([1_000, 1_000, 6_000, 8 * 1024 * 1024]),
+    topics: [
+      draft(INPUT_TOPIC, 'both'),
+      ...others.filter(({ name }) => random.chance(0.7) || (isRace && name === 'keyed')),
+    ],
+    isRace,
+    objectBytes: isRace ? 1_000 : random.pick([1_000, 1_000, 6_000, 8 * 1024 * 1024]),
     keys: random.pick([4, 12, 40]),
     tombstones: random.pick([0, 0.1, 0.3]),
   };
@@ -110,7 +117,7 @@ export function drawCluster(random: SimRandom, backup: BackupOptions, nodesMax: 
     'rlmm.config.remote.log.metadata.topic.num.partitions': 1,
     'remote.log.manager.task.interval.ms': ms(200, 600),
     'log.retention.check.interval.ms': ms(300, 2_000),
-    'log.cleaner.backoff.ms': ms(100, 800),
+    'log.cleaner.backoff.ms': backup.isRace ? ms(50, 200) : ms(100, 800),
     'auto.create.topics.enable': false,
     'transactional.id.expiration.ms': 604_800_000,
     'transaction.abort.timed.out.transaction.cleanup.interval.ms': ms(500, 2_000),

@@ -66,7 +66,7 @@ export class ClusterLife {
   disturb(): void {
     this.faults = new Faults(this.world);
     this.faults.start();
-    this.stage.store.disturb(this.world);
+    this.stage.store.disturb(this.world, this.stage.options.isRace);
   }
 
   /**

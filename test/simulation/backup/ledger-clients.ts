@@ -203,7 +203,10 @@ export class PlainWriter extends LedgerClient {
 
   protected async work(): Promise<boolean> {
     const { cluster, ledger, options } = this;
-    const topics = options.topics.filter(({ writes }) => writes !== 'transactions');
+    const isKeyed = options.isRace && cluster.random.chance(0.7);
+    const topics = options.topics.filter(({ name, writes }) =>
+      isKeyed ? name === 'keyed' : writes !== 'transactions',
+    );
     const partitions = this.partitionsOf(topics).filter(({ leader }) => leader >= 0);
     if (partitions.length === 0) return false;
     const write = ledger.begin(cluster.name, false);

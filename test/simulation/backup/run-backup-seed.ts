@@ -153,11 +153,23 @@ class Story {
     return restored !== undefined;
   }
 
-  /** A time of a cluster that has ended, to which the history of its backup goes back. */
+  /** A time of a cluster that has ended, to which the history of its backup goes back. Often it selects a slow round. */
   private earlierTime({ bornMs, endedMs }: ClusterLife): number {
-    const { random, options } = this.stage;
+    const { random, options, store } = this.stage;
     const spanMs = Math.min(0.8 * (endedMs - bornMs), options.historyMs - 2 * options.skewMs);
-    return endedMs - random.below(spanMs);
+    const rounds = store.keys().flatMap(key => {
+      const [, broker, time] = /^(.*\/manifests\/\d+)-\d+-(\d+)$/.exec(key) ?? [];
+      return Number(time) > endedMs - spanMs && Number(time) < endedMs
+        ? { broker, timeMs: Number(time) }
+        : [];
+    });
+    const lengthOf = ({ broker, timeMs }: (typeof rounds)[number]): number =>
+      Math.min(
+        endedMs,
+        ...rounds.filter(each => each.broker === broker && each.timeMs > timeMs).map(each => each.timeMs),
+      ) - timeMs;
+    const slow = rounds.filter(round => lengthOf(round) > 1.5 * options.intervalMs);
+    return slow.length > 0 && random.chance(0.6) ? random.pick(slow).timeMs : endedMs - random.below(spanMs);
   }
 
   /** Removes objects, cuts them short or changes a bit of them. Newer objects are more likely to be needed. */

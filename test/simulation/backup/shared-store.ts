@@ -23,7 +23,7 @@ const STORE_FAULTS = [
   'storeAway',
   'storeFlaky',
   'storeSlow',
-  'storeSlow',
+  'slowUpload',
   'slowUpload',
   'storeFull',
 ] as const;
@@ -62,13 +62,13 @@ export class SharedStore implements NodeStore {
   }
 
   /** Gives the nodes of a cluster faults of the store, until its safety phase ends. */
-  disturb(world: World): void {
+  disturb(world: World, prefersSlowUploads: boolean): void {
     const { random, pace, scheduler } = this;
-    const chance = random.pick([0.03, 0.1, 0.3]);
+    const chance = prefersSlowUploads ? 0.5 : random.pick([0.03, 0.1, 0.3]);
     world.onPeriod(pace * LOOK_MS, () => {
       const isBusy = scheduler.nowMs < (this.faults.get(world)?.untilMs ?? 0);
       if (world.phase !== 'safety' || isBusy || !random.chance(chance)) return;
-      const kind = random.pick(STORE_FAULTS);
+      const kind = prefersSlowUploads && random.chance(0.8) ? 'slowUpload' : random.pick(STORE_FAULTS);
       const nodes = random.chance(0.5) ? [random.pick(world.nodes)] : world.nodes;
       const processes = nodes.map(({ process }) => process);
       const ms = pace * random.scaled(300, 6_000);
