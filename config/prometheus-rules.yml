@@ -65,7 +65,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.logDirectory }} of {{ $labels.instance }} is full in {{ $value | humanizeDuration }}"
-          description: "As fast as it filled in the last hour. docs/operators/OPERATIONS.md has what to do about a disk that fills up."
+          description: "As fast as it filled in the last hour. docs/operators/DISKS.md has what to do about a disk that fills up."
       - alert: KafkaDiskNearlyFull
         expr: odradek_log_directory_free_bytes / odradek_log_directory_total_bytes < 0.1
         for: 5m

@@ -102,7 +102,7 @@ test.each([0, 1, 2, 3, 4])(
 
 test('the manual names every logger', async () => {
   cluster = await TestCluster.start({ roles: ['broker,controller'] });
-  const manual = readFileSync(join(import.meta.dirname, '../../../docs/operators/OPERATIONS.md'), 'utf8');
+  const manual = readFileSync(join(import.meta.dirname, '../../../docs/operators/SETTINGS.md'), 'utf8');
   const names = [...(await levelsOf(cluster.nodes[0]!.port, 1)).keys()];
   expect(names.filter(name => !manual.includes(`\`${name}\``))).toEqual([]);
 });
