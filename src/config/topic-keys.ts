@@ -39,25 +39,37 @@ const TOPIC_KEY_LIST: readonly TopicKeyDefinition[] = [
   like('flush.ms', 'log.flush.interval.ms', {
     defaultText: '9223372036854775807',
     validator: atLeast(0),
-    documentation: 'Longest time in ms before records are fsynced.',
+    documentation: 'The longest time in ms before new records are fsynced.',
   }),
   own(
-    list('follower.replication.throttled.replicas', '', 'MEDIUM', 'Replicas whose fetching is held back.', {
-      check: throttledReplicas,
-    }),
+    list(
+      'follower.replication.throttled.replicas',
+      '',
+      'MEDIUM',
+      'The replicas whose replication is throttled while they follow.',
+      {
+        check: throttledReplicas,
+      },
+    ),
   ),
   like('index.interval.bytes', 'log.index.interval.bytes'),
   own(
-    int('internal.segment.bytes', null, 'MEDIUM', 'As segment.bytes, without its lower limit. For tests.', {
-      internal: true,
-    }),
+    int(
+      'internal.segment.bytes',
+      null,
+      'MEDIUM',
+      'The same as segment.bytes, but without its lower limit. It is meant for tests.',
+      {
+        internal: true,
+      },
+    ),
   ),
   own(
     list(
       'leader.replication.throttled.replicas',
       '',
       'MEDIUM',
-      'Replicas whose being fetched from is held back.',
+      'The replicas whose replication is throttled while they lead.',
       {
         check: throttledReplicas,
       },
@@ -105,19 +117,19 @@ const TOPIC_KEY_LIST: readonly TopicKeyDefinition[] = [
   like('retention.ms', 'log.retention.ms', {
     defaultText: '604800000',
     validator: atLeast(-1),
-    documentation: 'Age in ms after which records may be deleted. -1: never.',
+    documentation: 'The age in ms after which records may be deleted; -1 means never.',
   }),
   like('segment.bytes', 'log.segment.bytes'),
   like('segment.index.bytes', 'log.index.size.max.bytes'),
   like('segment.jitter.ms', 'log.roll.jitter.ms', {
     defaultText: '0',
     validator: atLeast(0),
-    documentation: 'Most ms, chosen at random, by which a segment ends before segment.ms.',
+    documentation: 'Each segment ends earlier than segment.ms by a random time of up to this many ms.',
   }),
   like('segment.ms', 'log.roll.ms', {
     defaultText: '604800000',
     validator: atLeast(1),
-    documentation: 'Age in ms of a segment after which a new one begins.',
+    documentation: 'A new segment begins when the current one is this many ms old.',
   }),
   like('unclean.leader.election.enable', 'unclean.leader.election.enable'),
 ];

@@ -38,27 +38,35 @@ const DEAD_LETTER_TOPIC: Validator = {
 export const GROUP_RESOURCE_KEYS: ReadonlyMap<string, GroupKeyDefinition> = new Map([
   group(
     'group.consumer.session.timeout.ms',
-    ms('consumer.session.timeout.ms', 45000, 'Time in ms without a heartbeat after which a member is gone.'),
+    ms(
+      'consumer.session.timeout.ms',
+      45000,
+      'The time in ms without a heartbeat after which a member is removed.',
+    ),
   ),
   group(
     'group.consumer.heartbeat.interval.ms',
-    ms('consumer.heartbeat.interval.ms', 5000, 'Time in ms between two heartbeats of a member.'),
+    ms('consumer.heartbeat.interval.ms', 5000, 'The time in ms between two heartbeats of a member.'),
   ),
   group(
     'group.consumer.assignment.interval.ms',
-    count('consumer.assignment.interval.ms', 1000, 'Least time in ms between two assignments.'),
+    count('consumer.assignment.interval.ms', 1000, 'The shortest time in ms between two assignments.'),
   ),
   group(
     'group.share.session.timeout.ms',
-    ms('share.session.timeout.ms', 45000, 'Time in ms without a heartbeat after which a member is gone.'),
+    ms(
+      'share.session.timeout.ms',
+      45000,
+      'The time in ms without a heartbeat after which a member is removed.',
+    ),
   ),
   group(
     'group.share.heartbeat.interval.ms',
-    ms('share.heartbeat.interval.ms', 5000, 'Time in ms between two heartbeats of a member.'),
+    ms('share.heartbeat.interval.ms', 5000, 'The time in ms between two heartbeats of a member.'),
   ),
   group(
     'group.share.assignment.interval.ms',
-    count('share.assignment.interval.ms', 1000, 'Least time in ms between two assignments.'),
+    count('share.assignment.interval.ms', 1000, 'The shortest time in ms between two assignments.'),
   ),
   group(
     'group.share.record.lock.duration.ms',
@@ -66,7 +74,7 @@ export const GROUP_RESOURCE_KEYS: ReadonlyMap<string, GroupKeyDefinition> = new 
       'share.record.lock.duration.ms',
       30000,
       'MEDIUM',
-      'How long in ms a record stays with one consumer.',
+      'The time in ms that a consumer has to acknowledge a record before it is released.',
       {
         check: atLeast(1000),
       },
@@ -74,15 +82,27 @@ export const GROUP_RESOURCE_KEYS: ReadonlyMap<string, GroupKeyDefinition> = new 
   ),
   group(
     'group.share.delivery.count.limit',
-    int('share.delivery.count.limit', 5, 'MEDIUM', 'How often a record is delivered at most.', {
-      check: atLeast(2),
-    }),
+    int(
+      'share.delivery.count.limit',
+      5,
+      'MEDIUM',
+      'The maximum number of times that a record is delivered.',
+      {
+        check: atLeast(2),
+      },
+    ),
   ),
   group(
     'group.share.partition.max.record.locks',
-    int('share.partition.max.record.locks', 2000, 'MEDIUM', 'Records in delivery for a partition at most.', {
-      check: atLeast(100),
-    }),
+    int(
+      'share.partition.max.record.locks',
+      2000,
+      'MEDIUM',
+      'The maximum number of records of a partition that are in delivery at one time.',
+      {
+        check: atLeast(100),
+      },
+    ),
   ),
   group(
     undefined,
@@ -90,7 +110,7 @@ export const GROUP_RESOURCE_KEYS: ReadonlyMap<string, GroupKeyDefinition> = new 
       'share.auto.offset.reset',
       'latest',
       'MEDIUM',
-      'Where a share group begins: earliest, latest, by_duration:<ISO 8601>.',
+      'The position at which a share group begins: earliest, latest or by_duration:<ISO 8601>.',
       { check: OFFSET_RESET },
     ),
   ),
@@ -121,23 +141,31 @@ export const GROUP_RESOURCE_KEYS: ReadonlyMap<string, GroupKeyDefinition> = new 
   ),
   group(
     'group.streams.session.timeout.ms',
-    ms('streams.session.timeout.ms', 45000, 'Time in ms without a heartbeat after which a member is gone.'),
+    ms(
+      'streams.session.timeout.ms',
+      45000,
+      'The time in ms without a heartbeat after which a member is removed.',
+    ),
   ),
   group(
     'group.streams.heartbeat.interval.ms',
-    ms('streams.heartbeat.interval.ms', 5000, 'Time in ms between two heartbeats of a member.'),
+    ms('streams.heartbeat.interval.ms', 5000, 'The time in ms between two heartbeats of a member.'),
   ),
   group(
     'group.streams.assignment.interval.ms',
-    count('streams.assignment.interval.ms', 1000, 'Least time in ms between two assignments.'),
+    count('streams.assignment.interval.ms', 1000, 'The shortest time in ms between two assignments.'),
   ),
   group(
     'group.streams.num.standby.replicas',
-    count('streams.num.standby.replicas', 0, 'Standby replicas of each task.'),
+    count('streams.num.standby.replicas', 0, 'The number of standby replicas of each task.'),
   ),
   group(
     'group.streams.num.warmup.replicas',
-    count('streams.num.warmup.replicas', 0, 'Tasks whose state is copied to their next owners at a time.'),
+    count(
+      'streams.num.warmup.replicas',
+      0,
+      'The number of tasks whose state is copied to their next owners at one time.',
+    ),
   ),
   group(
     'group.streams.acceptable.recovery.lag',
@@ -145,7 +173,7 @@ export const GROUP_RESOURCE_KEYS: ReadonlyMap<string, GroupKeyDefinition> = new 
       'streams.acceptable.recovery.lag',
       10000,
       'MEDIUM',
-      'Records that a warm-up task may be behind to become active.',
+      'A warm-up task can become active when it is at most this many records behind.',
       { check: atLeast(0) },
     ),
   ),
@@ -153,7 +181,7 @@ export const GROUP_RESOURCE_KEYS: ReadonlyMap<string, GroupKeyDefinition> = new 
     ...ms(
       'streams.task.offset.interval.ms',
       60000,
-      'Time in ms between two reports of the offsets of tasks.',
+      'The time in ms between two reports of the offsets of tasks.',
     ),
     internal: true,
   }),
@@ -162,7 +190,11 @@ export const GROUP_RESOURCE_KEYS: ReadonlyMap<string, GroupKeyDefinition> = new 
   ),
   group(
     'group.streams.initial.rebalance.delay.ms',
-    count('streams.initial.rebalance.delay.ms', 3000, 'How long in ms a new group waits for more members.'),
+    count(
+      'streams.initial.rebalance.delay.ms',
+      3000,
+      'The time in ms that a new group waits for more members.',
+    ),
   ),
   group(
     'group.streams.assignors',
@@ -179,7 +211,7 @@ export const GROUP_RESOURCE_KEYS: ReadonlyMap<string, GroupKeyDefinition> = new 
       'streams.rack.aware.assignment.tags',
       '',
       'LOW',
-      'Tags of clients by which standby replicas are spread.',
+      'The client tags by which standby replicas are spread.',
       { check: distinct() },
     ),
   ),
@@ -189,7 +221,7 @@ export const GROUP_RESOURCE_KEYS: ReadonlyMap<string, GroupKeyDefinition> = new 
       'errors.deadletterqueue.topic.name',
       '',
       'MEDIUM',
-      'The dead-letter topic of a share group. Empty: it has none.',
+      'The dead-letter topic of a share group. If it is empty, the group has none.',
       { check: DEAD_LETTER_TOPIC },
     ),
   ),
@@ -199,7 +231,7 @@ export const GROUP_RESOURCE_KEYS: ReadonlyMap<string, GroupKeyDefinition> = new 
       'errors.deadletterqueue.copy.record.enable',
       false,
       'MEDIUM',
-      'Whether the dead-letter topic gets whole records, or only what is to say about them.',
+      'Whether the dead-letter topic gets whole records, or only a description of them.',
     ),
   ),
 ]);
@@ -207,10 +239,15 @@ export const GROUP_RESOURCE_KEYS: ReadonlyMap<string, GroupKeyDefinition> = new 
 /** The configuration of a subscription to the metrics of clients, by key (KIP-714). */
 export const CLIENT_METRICS_KEYS: ReadonlyMap<string, KeyDefinition> = new Map(
   [
-    int('interval.ms', 300000, 'MEDIUM', 'Time in ms between two reports of a client.', {
+    int('interval.ms', 300000, 'MEDIUM', 'The time in ms between two reports of a client.', {
       check: between(100, 3600000),
     }),
-    list('match', '', 'MEDIUM', 'Which clients: pairs of an attribute and a pattern.'),
-    list('metrics', '', 'MEDIUM', 'Beginnings of the names of the metrics; * for all.'),
+    list(
+      'match',
+      '',
+      'MEDIUM',
+      'The clients that the subscription applies to, as pairs of an attribute and a pattern.',
+    ),
+    list('metrics', '', 'MEDIUM', 'The prefixes of the names of the wanted metrics. * means all metrics.'),
   ].map(key => [key.name, { ...key, updateMode: 'cluster-wide' }]),
 );

@@ -7,8 +7,8 @@ export const BACKUP_KEYS: readonly KeyDefinition[] = [
     'backup.key',
     null,
     'MEDIUM',
-    'The secret, of at least 32 characters, that encrypts the metadata in the backup. With it or backup.key.file, ' +
-      'each broker backs up its partitions to the store of the tier.',
+    'The secret of at least 32 characters that encrypts the metadata in the backup. Setting it, or ' +
+      'backup.key.file, turns the backup on.',
   ),
   string('backup.key.file', null, 'MEDIUM', 'A file that holds backup.key.', { check: nonEmpty }),
   int('backup.interval.ms', 30000, 'LOW', 'The time in ms between two backups of a broker.', {
@@ -43,13 +43,14 @@ export const BACKUP_KEYS: readonly KeyDefinition[] = [
     'backup.max.bytes.per.second',
     LONG_MAX,
     'LOW',
-    'Most bytes of records a second that a broker uploads to its backup. It must be well above the rate of new records.',
+    "The limit on a broker's uploads of records to its backup, in bytes per second. Keep it well above the " +
+      'rate of new records.',
     { check: atLeast(1) },
   ),
   list(
     'backup.exclude.topics',
     '',
     'LOW',
-    'Topics whose records the backup leaves out. A name that ends with * stands for all names that begin so.',
+    'The topics whose records the backup leaves out. A * at the end of a name matches any ending.',
   ),
 ];

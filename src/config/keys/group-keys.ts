@@ -21,29 +21,31 @@ export const GROUP_KEYS: readonly KeyDefinition[] = [
     'group.min.session.timeout.ms',
     6000,
     'MEDIUM',
-    'The shortest session timeout, in ms, that a member may ask for.',
+    'The shortest session timeout in ms that a member of a classic group may ask for.',
   ),
   int(
     'group.max.session.timeout.ms',
     1800000,
     'MEDIUM',
-    'The longest session timeout, in ms, that a member may ask for.',
+    'The longest session timeout in ms that a member of a classic group may ask for.',
   ),
   int(
     'group.initial.rebalance.delay.ms',
     3000,
     'MEDIUM',
-    'Time in ms that an empty group waits for more members before its first rebalance.',
+    'The time in ms that an empty group waits for more members before its first rebalance.',
   ),
-  int('group.max.size', INT_MAX, 'MEDIUM', 'Most members of a group.', { check: atLeast(1) }),
+  int('group.max.size', INT_MAX, 'MEDIUM', 'The maximum number of members in a classic group.', {
+    check: atLeast(1),
+  }),
   list(
     'group.coordinator.rebalance.protocols',
     'classic,consumer,streams',
     'MEDIUM',
-    'The rebalance protocols that are served.',
+    'The rebalance protocols that groups may use.',
     { check: someOf(['consumer', 'classic', 'share', 'streams']) },
   ),
-  int('group.coordinator.threads', 4, 'HIGH', 'Threads of the group coordinator.', {
+  int('group.coordinator.threads', 4, 'HIGH', 'The number of threads of the group coordinator.', {
     check: atLeast(1),
     ...THREADS,
   }),
@@ -51,7 +53,7 @@ export const GROUP_KEYS: readonly KeyDefinition[] = [
     'group.coordinator.background.threads',
     2,
     'HIGH',
-    'Threads for background work of the group coordinator.',
+    'The number of threads for background work of the group coordinator.',
     {
       check: atLeast(1),
       ...THREADS,
@@ -61,14 +63,14 @@ export const GROUP_KEYS: readonly KeyDefinition[] = [
     'group.coordinator.append.linger.ms',
     -1,
     'MEDIUM',
-    'Time in ms that the coordinator gathers records before it writes them. -1: it decides by itself.',
+    'The time in ms for which the group coordinator gathers records before it writes them. With -1 it decides by itself.',
     { check: atLeast(-1) },
   ),
   int(
     'group.coordinator.cached.buffer.max.bytes',
     1048588,
     'MEDIUM',
-    'Bytes of the buffer for records that the coordinator keeps between writes.',
+    'The size in bytes of the buffer that the group coordinator keeps between writes.',
     { check: atLeast(524288), ...INTERNAL },
   ),
 
@@ -76,14 +78,14 @@ export const GROUP_KEYS: readonly KeyDefinition[] = [
     'offsets.topic.replication.factor',
     3,
     'HIGH',
-    'Replicas of the topic of committed offsets. If it is not set: as many as there are brokers, up to 3.',
+    'The number of replicas of __consumer_offsets. If it is not set, the topic gets one for each broker, up to 3.',
     { check: atLeast(1) },
   ),
   int(
     'offsets.topic.num.partitions',
     50,
     'HIGH',
-    'Partitions of the topic of committed offsets. Fixed once it is there.',
+    'The number of partitions with which __consumer_offsets is created.',
     {
       check: atLeast(1),
     },
@@ -92,7 +94,7 @@ export const GROUP_KEYS: readonly KeyDefinition[] = [
     'offsets.topic.segment.bytes',
     104857600,
     'HIGH',
-    'Size in bytes of a segment of the topic of committed offsets.',
+    'The size in bytes of a segment of __consumer_offsets.',
     {
       check: atLeast(1),
     },
@@ -101,14 +103,14 @@ export const GROUP_KEYS: readonly KeyDefinition[] = [
     'offsets.topic.compression.codec',
     0,
     'HIGH',
-    'Compression of the topic of committed offsets: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd.',
+    'The compression of __consumer_offsets: 0 is none, 1 gzip, 2 snappy, 3 lz4 and 4 zstd.',
     { check: between(0, 4) },
   ),
   int(
     'offsets.retention.minutes',
     10080,
     'HIGH',
-    'Time in minutes that the offsets of an empty group are kept.',
+    'The time in minutes that the offsets of an empty group are kept.',
     {
       check: atLeast(1),
     },
@@ -117,19 +119,25 @@ export const GROUP_KEYS: readonly KeyDefinition[] = [
     'offsets.retention.check.interval.ms',
     600000,
     'HIGH',
-    'Time in ms between two checks for offsets to remove.',
+    'The time in ms between two checks for expired offsets.',
     {
       check: atLeast(1),
     },
   ),
-  int('offsets.commit.timeout.ms', 5000, 'HIGH', 'Longest time in ms that a commit waits for its replicas.', {
-    check: atLeast(1),
-  }),
+  int(
+    'offsets.commit.timeout.ms',
+    5000,
+    'HIGH',
+    'The longest time in ms that a commit waits for its replicas.',
+    {
+      check: atLeast(1),
+    },
+  ),
   int(
     'offsets.load.buffer.size',
     5242880,
     'HIGH',
-    'Bytes read at a time when a coordinator loads its state.',
+    'The size in bytes of each read when a group coordinator loads its state.',
     {
       check: atLeast(1),
       ...INTERNAL,
@@ -139,14 +147,15 @@ export const GROUP_KEYS: readonly KeyDefinition[] = [
     'offset.metadata.max.bytes',
     4096,
     'HIGH',
-    'Most bytes of the text that comes with a committed offset.',
+    'The maximum size in bytes of the metadata text of a committed offset.',
   ),
 
   list(
     'group.consumer.assignors',
     'uniform,range',
     'MEDIUM',
-    'Server-side assignors, the default first: uniform and range. Names of Java classes are passed over.',
+    'The assignors that groups of the consumer protocol may use: uniform and range. The first is the ' +
+      'default, and names of Java classes are ignored.',
     {
       check: distinct(false),
     },
@@ -155,30 +164,37 @@ export const GROUP_KEYS: readonly KeyDefinition[] = [
     'group.consumer.migration.policy',
     'bidirectional',
     'MEDIUM',
-    'Whether a group with members may change to the consumer protocol (upgrade), to the classic one (downgrade).',
+    'The directions in which a group with members may change its protocol: upgrade is from classic to ' +
+      'consumer, and downgrade is back.',
     { check: oneOfIgnoringCase('disabled', 'downgrade', 'upgrade', 'bidirectional') },
   ),
-  int('group.consumer.max.size', INT_MAX, 'MEDIUM', 'Most members of a group of the consumer protocol.', {
-    check: atLeast(1),
-  }),
-  ...timings('consumer', 'of the consumer protocol', {}),
+  int(
+    'group.consumer.max.size',
+    INT_MAX,
+    'MEDIUM',
+    'The maximum number of members in a group of the consumer protocol.',
+    {
+      check: atLeast(1),
+    },
+  ),
+  ...timings('consumer', 'a member of the consumer protocol', {}),
   int(
     'group.consumer.regex.refresh.interval.ms',
     600000,
     'MEDIUM',
-    'Time in ms between two resolutions of a subscription by pattern.',
+    "The time in ms after which a subscription's pattern is matched against the topics again.",
     { check: atLeast(10000), internal: true },
   ),
 
-  int('group.streams.max.size', INT_MAX, 'MEDIUM', 'Most members of a streams group.', {
+  int('group.streams.max.size', INT_MAX, 'MEDIUM', 'The maximum number of members in a streams group.', {
     check: atLeast(1),
   }),
-  ...timings('streams', 'of a streams group', {}),
+  ...timings('streams', 'a member of a streams group', {}),
   int(
     'group.streams.initial.rebalance.delay.ms',
     3000,
     'MEDIUM',
-    'Time in ms before the first tasks are given out.',
+    'The time in ms that a new streams group waits for more members before it assigns tasks.',
     {
       check: atLeast(0),
     },
@@ -187,7 +203,7 @@ export const GROUP_KEYS: readonly KeyDefinition[] = [
     'group.streams.assignors',
     'sticky',
     'MEDIUM',
-    'Assignors of tasks: sticky. Names of Java classes are passed over.',
+    'The assignors that streams groups may use. Only sticky exists, and names of Java classes are ignored.',
     {
       check: distinct(false),
     },
@@ -196,51 +212,70 @@ export const GROUP_KEYS: readonly KeyDefinition[] = [
     'group.streams.rack.aware.assignment.tags',
     '',
     'LOW',
-    'Tags that clients of streams groups should have. The sticky assignor does not look at them, as in Apache Kafka.',
+    'The tags that clients of streams groups should have. The sticky assignor ignores them, as in Apache Kafka.',
     { check: distinct() },
   ),
   className(
     'group.streams.topology.description.plugin.class',
     null,
     'MEDIUM',
-    'Set to this class, the broker asks applications for a description of their topology, and keeps it in memory.',
+    'If this is set, the broker asks Streams applications for a description of their topology, and keeps it in memory.',
     { check: oneOf(TOPOLOGY_DESCRIPTIONS) },
   ),
-  int('group.streams.num.standby.replicas', 0, 'MEDIUM', 'Standby replicas of each task.', {
-    check: atLeast(0),
-  }),
-  int('group.streams.max.standby.replicas', 2, 'MEDIUM', 'Most standby replicas that a group may ask for.', {
-    check: atLeast(0),
-  }),
+  int(
+    'group.streams.num.standby.replicas',
+    0,
+    'MEDIUM',
+    'The number of standby replicas of each task of a streams group.',
+    {
+      check: atLeast(0),
+    },
+  ),
+  int(
+    'group.streams.max.standby.replicas',
+    2,
+    'MEDIUM',
+    'The highest streams.num.standby.replicas that a group may set.',
+    {
+      check: atLeast(0),
+    },
+  ),
   int(
     'group.streams.num.warmup.replicas',
     0,
     'MEDIUM',
-    'Tasks of a group whose state is copied to their next owners at a time. 0: tasks move at once.',
+    'The number of tasks of a streams group whose state is copied to their next owners at one time. With 0, ' +
+      'tasks move without a warm-up.',
     { check: atLeast(0) },
   ),
-  int('group.streams.max.warmup.replicas', 20, 'MEDIUM', 'Most warm-up tasks that a group may ask for.', {
-    check: atLeast(0),
-  }),
+  int(
+    'group.streams.max.warmup.replicas',
+    20,
+    'MEDIUM',
+    'The highest streams.num.warmup.replicas that a group may set.',
+    {
+      check: atLeast(0),
+    },
+  ),
   int(
     'group.streams.acceptable.recovery.lag',
     10000,
     'MEDIUM',
-    'Records that a warm-up task may be behind to become active.',
+    'A warm-up task can become active when it is at most this many records behind.',
     { check: atLeast(0) },
   ),
   int(
     'group.streams.task.offset.interval.ms',
     60000,
     'MEDIUM',
-    'Time in ms between two reports of the offsets of tasks.',
+    'The time in ms between two reports of a member about the offsets of its tasks.',
     { check: atLeast(1), internal: true },
   ),
   int(
     'group.streams.min.task.offset.interval.ms',
     15000,
     'MEDIUM',
-    'Shortest time in ms between those reports that a group may ask for.',
+    'The lowest streams.task.offset.interval.ms that a group may set.',
     { check: atLeast(1), internal: true },
   ),
   ...['consumer', 'share', 'streams'].map(kind => offloadKey(`group.${kind}.assignor.offload.enable`)),
@@ -257,63 +292,41 @@ export function offloadKey(name: string): KeyDefinition {
 /** The timing keys that consumer, streams and share groups have alike. */
 export function timings(
   kind: string,
-  whose: string,
+  member: string,
   status: { status?: KeyDefinition['status'] },
 ): KeyDefinition[] {
   const positive = { check: atLeast(1), ...status };
   const natural = { check: atLeast(0), ...status };
   const name = (rest: string): string => `group.${kind}.${rest}`;
+  const lowest = (rest: string): string => `The lowest ${kind}.${rest} that a group may set.`;
+  const highest = (rest: string): string => `The highest ${kind}.${rest} that a group may set.`;
   return [
-    int(name('session.timeout.ms'), 45000, 'MEDIUM', `Session timeout in ms of a member ${whose}.`, positive),
     int(
-      name('min.session.timeout.ms'),
+      name('session.timeout.ms'),
       45000,
       'MEDIUM',
-      `Shortest session timeout in ms ${whose}.`,
+      `The time in ms without a heartbeat after which ${member} is removed.`,
       positive,
     ),
-    int(name('max.session.timeout.ms'), 60000, 'MEDIUM', `Longest session timeout in ms ${whose}.`, positive),
+    int(name('min.session.timeout.ms'), 45000, 'MEDIUM', lowest('session.timeout.ms'), positive),
+    int(name('max.session.timeout.ms'), 60000, 'MEDIUM', highest('session.timeout.ms'), positive),
     int(
       name('heartbeat.interval.ms'),
       5000,
       'MEDIUM',
-      `Time in ms between heartbeats of a member ${whose}.`,
+      `The time in ms between two heartbeats of ${member}.`,
       positive,
     ),
-    int(
-      name('min.heartbeat.interval.ms'),
-      5000,
-      'MEDIUM',
-      `Shortest time in ms between heartbeats ${whose}.`,
-      positive,
-    ),
-    int(
-      name('max.heartbeat.interval.ms'),
-      15000,
-      'MEDIUM',
-      `Longest time in ms between heartbeats ${whose}.`,
-      positive,
-    ),
+    int(name('min.heartbeat.interval.ms'), 5000, 'MEDIUM', lowest('heartbeat.interval.ms'), positive),
+    int(name('max.heartbeat.interval.ms'), 15000, 'MEDIUM', highest('heartbeat.interval.ms'), positive),
     int(
       name('assignment.interval.ms'),
       1000,
       'MEDIUM',
-      `Shortest time in ms between assignments ${whose}.`,
+      `The shortest time in ms between two assignments in a ${kind} group.`,
       natural,
     ),
-    int(
-      name('min.assignment.interval.ms'),
-      0,
-      'MEDIUM',
-      `Lower limit in ms of that interval ${whose}.`,
-      natural,
-    ),
-    int(
-      name('max.assignment.interval.ms'),
-      15000,
-      'MEDIUM',
-      `Upper limit in ms of that interval ${whose}.`,
-      natural,
-    ),
+    int(name('min.assignment.interval.ms'), 0, 'MEDIUM', lowest('assignment.interval.ms'), natural),
+    int(name('max.assignment.interval.ms'), 15000, 'MEDIUM', highest('assignment.interval.ms'), natural),
   ];
 }

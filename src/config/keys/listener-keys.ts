@@ -10,25 +10,26 @@ export const LISTENER_KEYS: readonly KeyDefinition[] = [
     'listeners',
     'PLAINTEXT://:9092',
     'HIGH',
-    'Where to listen, each as NAME://host:port. No host, or 0.0.0.0, stands for all interfaces, with IPv4 and IPv6; port 0 for any free one.',
+    'The addresses on which the node listens, each as NAME://host:port. An empty host or 0.0.0.0 means all ' +
+      'interfaces, with IPv4 and IPv6, and port 0 means any free port.',
     { check: distinct(false) },
   ),
   list(
     'advertised.listeners',
     null,
     'HIGH',
-    'The addresses that clients and other nodes are told, each as NAME://host:port. Without it, those of listeners; ' +
-      'an empty host then becomes the name of this machine. auto: the same, but each client is told the address at ' +
-      'which it has reached this broker.',
+    'The addresses that clients and other nodes are told, each as NAME://host:port. The default is ' +
+      "listeners, with this machine's name for an empty host. The value auto is like the default, but tells " +
+      'each client the address at which it has reached this broker.',
   ),
   list(
     'bootstrap.listeners',
     null,
     'MEDIUM',
-    'Further addresses at which clients find the cluster, each as NAME://host:port with the NAME of one of listeners, ' +
-      'whose security it has. All brokers of a machine may have the same ones: a connection goes to one that runs ' +
-      '(Linux, Node 22.12 and later; else one broker has the port, and another takes it over when that one ends). ' +
-      'Clients are told the addresses of advertised.listeners.',
+    'Further addresses at which clients find the cluster, each as NAME://host:port. NAME is an entry of ' +
+      'listeners, whose security applies; clients are still told advertised.listeners. The brokers of one ' +
+      'machine may share these addresses. On Linux with Node 22.12 or later, a connection goes to any broker ' +
+      'that runs; elsewhere one broker has the port, and another takes it over when that one ends.',
   ),
   string(
     'listener.security.protocol.map',
@@ -40,7 +41,8 @@ export const LISTENER_KEYS: readonly KeyDefinition[] = [
     'inter.broker.listener.name',
     null,
     'MEDIUM',
-    'The listener that brokers use among themselves. Without it, the one named as security.inter.broker.protocol.',
+    'The listener that brokers use among themselves. The default is the listener whose name is the value of ' +
+      'security.inter.broker.protocol.',
   ),
   string(
     'security.inter.broker.protocol',
@@ -53,7 +55,7 @@ export const LISTENER_KEYS: readonly KeyDefinition[] = [
     'early.start.listeners',
     null,
     'HIGH',
-    'Listeners that open before the ACLs have been read. Without it, those of controllers.',
+    'The listeners that open before the ACLs have been read. The default is the controller listeners.',
     {
       status: noEffect(
         'the listeners of controllers always open at once, since the quorum forms through them, and those of brokers ' +
@@ -65,7 +67,7 @@ export const LISTENER_KEYS: readonly KeyDefinition[] = [
     'socket.listen.backlog.size',
     50,
     'MEDIUM',
-    'Connections that may wait to be accepted; 1024 if it is not set.',
+    'The number of connections that may wait to be accepted. If it is not set, the broker uses 1024.',
     {
       check: atLeast(1),
     },
@@ -74,21 +76,21 @@ export const LISTENER_KEYS: readonly KeyDefinition[] = [
     'socket.send.buffer.bytes',
     102400,
     'HIGH',
-    'Size in bytes of the send buffer of a connection.',
+    'The size in bytes of the send buffer of a connection.',
     OWN_BUFFERS,
   ),
   int(
     'socket.receive.buffer.bytes',
     102400,
     'HIGH',
-    'Size in bytes of the receive buffer of a connection.',
+    'The size in bytes of the receive buffer of a connection.',
     OWN_BUFFERS,
   ),
   int(
     'socket.request.max.bytes',
     104857600,
     'HIGH',
-    'Most bytes of one request. A longer one closes its connection.',
+    'The maximum size in bytes of a request. The broker closes a connection that sends a larger one.',
     {
       check: atLeast(1),
     },
@@ -97,46 +99,66 @@ export const LISTENER_KEYS: readonly KeyDefinition[] = [
     'socket.request.max.entries',
     100_000,
     'LOW',
-    'Most entries in all lists of one request: topics, partitions, groups and the like. A number in a list of ' +
-      'numbers counts as a fifth. A request with more is answered INVALID_REQUEST and has no effect.',
+    'The maximum number of entries, such as topics, partitions and groups, in all lists of one request. An ' +
+      'entry in a list of numbers counts as a fifth. A request with more gets INVALID_REQUEST and has no ' +
+      'effect.',
     // A lower limit could refuse follower fetches: the field that identifies a follower comes after the lists.
     { check: atLeast(100_000) },
   ),
-  int('max.connections', INT_MAX, 'MEDIUM', 'Most connections of the broker at a time.', {
+  int('max.connections', INT_MAX, 'MEDIUM', 'The maximum number of open connections to the broker.', {
     check: atLeast(0),
   }),
-  int('max.connections.per.ip', INT_MAX, 'MEDIUM', 'Most connections from one address at a time.', {
-    check: atLeast(0),
-  }),
+  int(
+    'max.connections.per.ip',
+    INT_MAX,
+    'MEDIUM',
+    'The maximum number of open connections from one address.',
+    {
+      check: atLeast(0),
+    },
+  ),
   string(
     'max.connections.per.ip.overrides',
     '',
     'MEDIUM',
-    'Other limits than max.connections.per.ip, each as address:connections.',
+    'Limits that replace max.connections.per.ip for single addresses, each as address:connections.',
   ),
-  int('max.connection.creation.rate', INT_MAX, 'MEDIUM', 'Most new connections a second.', {
-    check: atLeast(0),
-  }),
+  int(
+    'max.connection.creation.rate',
+    INT_MAX,
+    'MEDIUM',
+    'The maximum number of new connections per second.',
+    {
+      check: atLeast(0),
+    },
+  ),
   long(
     'connections.max.idle.ms',
     600000,
     'MEDIUM',
-    'Time in ms without a request after which a connection is closed.',
+    'The time in ms without a request after which a connection is closed.',
   ),
   int(
     'connection.failed.authentication.delay.ms',
     100,
     'LOW',
-    'Time in ms before a connection that failed to authenticate is closed. It doubles with each failure from the same address, up to 50 times as long, and 5 s at most.',
+    'The time in ms before a connection that failed to authenticate is closed. It doubles with each failure ' +
+      'from the same address, up to 50 times this value or 5 s.',
     { check: atLeast(0) },
   ),
-  int('num.network.threads', 3, 'HIGH', 'Threads that read requests and send answers.', {
+  int('num.network.threads', 3, 'HIGH', 'The number of threads that read requests and send responses.', {
     check: atLeast(1),
     ...THREADS,
   }),
-  int('num.io.threads', 8, 'HIGH', 'Threads that handle requests.', { check: atLeast(1), ...THREADS }),
-  int('background.threads', 10, 'HIGH', 'Threads for background work.', { check: atLeast(1), ...THREADS }),
-  int('queued.max.requests', 500, 'HIGH', 'Requests that may wait for a thread.', {
+  int('num.io.threads', 8, 'HIGH', 'The number of threads that handle requests.', {
+    check: atLeast(1),
+    ...THREADS,
+  }),
+  int('background.threads', 10, 'HIGH', 'The number of threads for background work.', {
+    check: atLeast(1),
+    ...THREADS,
+  }),
+  int('queued.max.requests', 500, 'HIGH', 'The number of requests that may wait for a thread.', {
     check: atLeast(1),
     status: noEffect(
       'requests do not wait for a thread: each connection has its own limit on requests in progress',
@@ -146,39 +168,45 @@ export const LISTENER_KEYS: readonly KeyDefinition[] = [
     'queued.max.request.bytes',
     -1,
     'MEDIUM',
-    'Bytes of requests in memory beyond which none is read. -1: no limit.',
+    'The broker reads no further request while it holds this many bytes of requests. -1 means no limit.',
     { status: noEffect('this version limits the requests of each connection, not of all together') },
   ),
   int(
     'request.timeout.ms',
     30000,
     'HIGH',
-    'Time in ms that a request of the broker itself waits for its answer.',
+    'The time in ms that the broker waits for the response to one of its own requests.',
   ),
   long(
     'socket.connection.setup.timeout.ms',
     10000,
     'MEDIUM',
-    'Time in ms that a connection from this node to another one may take.',
+    'The time in ms that this node may take to connect to another one.',
   ),
   long(
     'socket.connection.setup.timeout.max.ms',
     30000,
     'MEDIUM',
-    'The longest that socket.connection.setup.timeout.ms grows to after failures.',
+    'The limit in ms up to which socket.connection.setup.timeout.ms grows after failures.',
     NO_GROWTH,
   ),
-  int('fetch.max.bytes', 57671680, 'MEDIUM', 'Most bytes of the answer to one fetch.', {
+  int('fetch.max.bytes', 57671680, 'MEDIUM', 'The maximum size in bytes of the response to one fetch.', {
     check: atLeast(1024),
   }),
-  int('max.incremental.fetch.session.cache.slots', 1000, 'MEDIUM', 'Fetch sessions that are kept.', {
-    check: atLeast(0),
-  }),
+  int(
+    'max.incremental.fetch.session.cache.slots',
+    1000,
+    'MEDIUM',
+    'The number of fetch sessions that the broker keeps.',
+    {
+      check: atLeast(0),
+    },
+  ),
   int(
     'max.request.partition.size.limit',
     2000,
     'MEDIUM',
-    'Most partitions in the answer to one DescribeTopicPartitions request.',
+    'The maximum number of partitions in one DescribeTopicPartitions response.',
     { check: atLeast(1) },
   ),
 ];

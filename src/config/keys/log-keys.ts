@@ -18,72 +18,90 @@ const COMPRESSION_TYPES = ['uncompressed', 'zstd', 'lz4', 'snappy', 'gzip', 'pro
 /** Where and how records are stored. */
 export const LOG_KEYS: readonly KeyDefinition[] = [
   list('log.dir', '/tmp/kafka-logs', 'HIGH', 'The directory for records, if log.dirs is not given.'),
-  list('log.dirs', null, 'HIGH', 'The directories for records. Without it, log.dir.'),
-  list('cordoned.log.dirs', '', 'MEDIUM', 'Directories of log.dirs that get no new partitions; * for all.'),
+  list('log.dirs', null, 'HIGH', 'The directories for records. The default is log.dir.'),
+  list(
+    'cordoned.log.dirs',
+    '',
+    'MEDIUM',
+    'The directories of log.dirs that get no new partitions. * means all of them.',
+  ),
   string(
     'log.durability',
     'page-cache',
     'HIGH',
-    'When a write counts as done. page-cache: when the operating system has it, as in Apache Kafka, where replicas ' +
-      'protect from the loss of a machine. fsync: when it is on disk; the writes of one moment share one fsync.',
+    'The moment at which a write counts as done. With page-cache, the operating system has it, and replicas ' +
+      'protect against the loss of a machine, as in Apache Kafka. With fsync, it is on the disk; simultaneous ' +
+      'writes share one fsync.',
     { check: oneOf('page-cache', 'fsync') },
   ),
   long(
     'log.dirs.min.free.bytes',
     104857600,
     'HIGH',
-    'Bytes that are kept free on the file system of each log directory. With less, records of producers are refused ' +
-      'there with KAFKA_STORAGE_ERROR, which they retry, and followers fetch none, while reads, deletes, retention, ' +
-      'offset commits and metadata go on; with a tenth more records are taken again. The default, 100 MiB, is ' +
-      'hours of those, and more than a busy broker writes between two looks. 0: nothing is kept free. A broker ' +
+    'The space in bytes that is kept free on the file system of each log directory. With less, producers get ' +
+      'KAFKA_STORAGE_ERROR, which they retry, and followers fetch nothing, until a tenth more than this is ' +
+      'free. Reads, deletions, retention, offset commits and metadata go on: the default is enough for hours ' +
+      'of them, and is more than a busy broker writes between two checks. 0 keeps nothing free, but a broker ' +
       'with tiered storage keeps at least 16 MiB.',
     { check: atLeast(0) },
   ),
-  int('log.segment.bytes', 1073741824, 'HIGH', 'Size in bytes of a segment file.', {
+  int('log.segment.bytes', 1073741824, 'HIGH', 'The size in bytes of a segment file.', {
     check: atLeast(1048576),
   }),
   long(
     'log.roll.ms',
     null,
     'HIGH',
-    'Age in ms of a segment after which a new one begins. Without it, log.roll.hours.',
+    'A new segment begins when the current one is this many ms old. The default is log.roll.hours.',
   ),
-  int('log.roll.hours', 168, 'HIGH', 'Age in hours of a segment after which a new one begins.', {
+  int('log.roll.hours', 168, 'HIGH', 'A new segment begins when the current one is this many hours old.', {
     check: atLeast(1),
   }),
   long(
     'log.roll.jitter.ms',
     null,
     'HIGH',
-    'Most ms, chosen at random, by which a segment ends before log.roll.ms. Without it, log.roll.jitter.hours.',
+    'Each segment ends earlier than log.roll.ms by a random time of up to this many ms. The default is ' +
+      'log.roll.jitter.hours.',
   ),
-  int('log.roll.jitter.hours', 0, 'HIGH', 'Most hours, chosen at random, by which a segment ends earlier.', {
-    check: atLeast(0),
-  }),
+  int(
+    'log.roll.jitter.hours',
+    0,
+    'HIGH',
+    'Each segment ends earlier by a random time of up to this many hours.',
+    {
+      check: atLeast(0),
+    },
+  ),
   long(
     'log.retention.ms',
     null,
     'HIGH',
-    'Age in ms after which records may be deleted. -1: never. Without it, log.retention.minutes.',
+    'The age in ms after which records may be deleted; -1 means never. The default is log.retention.minutes.',
   ),
   int(
     'log.retention.minutes',
     null,
     'HIGH',
-    'Age in minutes after which records may be deleted. -1: never. Without it, log.retention.hours.',
+    'The age in minutes after which records may be deleted; -1 means never. The default is log.retention.hours.',
   ),
-  int('log.retention.hours', 168, 'HIGH', 'Age in hours after which records may be deleted. -1: never.'),
+  int(
+    'log.retention.hours',
+    168,
+    'HIGH',
+    'The age in hours after which records may be deleted; -1 means never.',
+  ),
   long(
     'log.retention.bytes',
     -1,
     'HIGH',
-    'Bytes of a partition beyond which its oldest segments are deleted. -1: no limit.',
+    'The size in bytes of a partition above which its oldest segments are deleted. -1 means no limit.',
   ),
   long(
     'log.retention.check.interval.ms',
     300000,
     'MEDIUM',
-    'Time in ms between two checks for old segments.',
+    'The time in ms between two checks for old segments.',
     {
       check: atLeast(1),
     },
@@ -92,7 +110,7 @@ export const LOG_KEYS: readonly KeyDefinition[] = [
     'log.initial.task.delay.ms',
     30000,
     'LOW',
-    'Time in ms after the start before the first of these checks.',
+    'The time in ms between the start and the first check for old segments.',
     {
       check: atLeast(0),
       internal: true,
@@ -103,8 +121,8 @@ export const LOG_KEYS: readonly KeyDefinition[] = [
     'log.cleanup.policy',
     'delete',
     'MEDIUM',
-    'What happens to old records: delete removes them, compact keeps the last one of each key. Both may be given, or ' +
-      'none to keep everything.',
+    'The treatment of old records: delete removes them, and compact keeps the last one of each key. Both may ' +
+      'be given; an empty list keeps everything.',
     {
       check: anyOf('compact', 'delete'),
     },
@@ -113,35 +131,49 @@ export const LOG_KEYS: readonly KeyDefinition[] = [
     'log.segment.delete.delay.ms',
     60000,
     'HIGH',
-    'Time in ms between the deletion of a segment and of its files.',
+    'The time in ms for which the files of a deleted segment stay on the disk.',
     {
       check: atLeast(0),
     },
   ),
-  int('log.index.size.max.bytes', 10485760, 'MEDIUM', 'Most bytes of an index file.', { check: atLeast(4) }),
-  int('log.index.interval.bytes', 4096, 'MEDIUM', 'Bytes of records between two entries of an index.', {
-    check: atLeast(0),
+  int('log.index.size.max.bytes', 10485760, 'MEDIUM', 'The maximum size in bytes of an index file.', {
+    check: atLeast(4),
   }),
-  long('log.flush.interval.messages', LONG_MAX, 'HIGH', 'Records of a partition after which it is fsynced.', {
-    check: atLeast(1),
-  }),
+  int(
+    'log.index.interval.bytes',
+    4096,
+    'MEDIUM',
+    'An index gets one entry for about this many bytes of records.',
+    {
+      check: atLeast(0),
+    },
+  ),
+  long(
+    'log.flush.interval.messages',
+    LONG_MAX,
+    'HIGH',
+    'A partition is fsynced when it has this many new records.',
+    {
+      check: atLeast(1),
+    },
+  ),
   long(
     'log.flush.interval.ms',
     null,
     'HIGH',
-    'Longest time in ms before records are fsynced. Without it, log.flush.scheduler.interval.ms.',
+    'The longest time in ms before new records are fsynced. The default is log.flush.scheduler.interval.ms.',
   ),
   long(
     'log.flush.scheduler.interval.ms',
     LONG_MAX,
     'HIGH',
-    'Time in ms between two checks for what must be fsynced.',
+    'The time in ms between two checks for logs that must be fsynced.',
   ),
   int(
     'log.flush.offset.checkpoint.interval.ms',
     60000,
     'HIGH',
-    'Time in ms between two writes of the recovery points.',
+    'The time in ms between two writes of the file with the recovery points of all logs.',
     {
       check: atLeast(0),
     },
@@ -150,7 +182,7 @@ export const LOG_KEYS: readonly KeyDefinition[] = [
     'log.flush.start.offset.checkpoint.interval.ms',
     60000,
     'HIGH',
-    'Time in ms between two writes of the first offsets of all logs.',
+    'The time in ms between two writes of the file with the start offsets of all logs.',
     { check: atLeast(0) },
   ),
   boolean('log.preallocate', false, 'MEDIUM', 'Whether a new segment takes its whole size on disk at once.', {
@@ -167,61 +199,70 @@ export const LOG_KEYS: readonly KeyDefinition[] = [
     'log.message.timestamp.before.max.ms',
     LONG_MAX,
     'MEDIUM',
-    "Most ms that a record's time may lie before the broker's.",
+    "A record is refused if its timestamp is more than this many ms behind the broker's clock. This applies " +
+      'only with CreateTime.',
     { check: atLeast(0) },
   ),
   long(
     'log.message.timestamp.after.max.ms',
     3600000,
     'MEDIUM',
-    "Most ms that a record's time may lie after the broker's.",
+    "A record is refused if its timestamp is more than this many ms ahead of the broker's clock. This " +
+      'applies only with CreateTime.',
     { check: atLeast(0) },
   ),
-  int('message.max.bytes', 1048588, 'HIGH', 'Most bytes of one record batch, after compression.', {
-    check: atLeast(0),
-  }),
+  int(
+    'message.max.bytes',
+    1048588,
+    'HIGH',
+    'The maximum size in bytes of a record batch, after compression.',
+    {
+      check: atLeast(0),
+    },
+  ),
   int(
     'max.decompressed.message.bytes',
     2147483639,
     'MEDIUM',
-    'Most bytes of one record in a compressed batch, once it is decompressed. A larger one is refused (INVALID_RECORD).',
+    'The maximum decompressed size in bytes of one record in a compressed batch. A larger record is refused ' +
+      'with INVALID_RECORD.',
     { check: between(1, 2147483639) },
   ),
   int(
     'batch.decompressed.max.bytes',
     134217728,
     'MEDIUM',
-    'Most bytes that the records of one compressed batch may take once they are decompressed. The broker decompresses ' +
-      'each batch to check it, a large one in a worker thread; this limit protects its memory.',
+    "The maximum decompressed size in bytes of all records of a batch. The limit protects the broker's " +
+      'memory, because it decompresses each batch to check it.',
     { check: between(16777216, 1073741824) },
   ),
   string(
     'compression.type',
     'producer',
     'HIGH',
-    'How record batches are compressed on disk: as the producer sent them (producer), or with one codec for all.',
+    'The codec of record batches on the disk. The value producer keeps the codec that the producer has used.',
     { check: oneOf(...COMPRESSION_TYPES) },
   ),
   int(
     'compression.gzip.level',
     -1,
     'MEDIUM',
-    'Level of gzip, if compression.type is gzip. -1: its default.',
+    "The compression level if compression.type is gzip. -1 means gzip's default.",
     {
       check: betweenOr(1, 9, -1),
     },
   ),
-  int('compression.lz4.level', 9, 'MEDIUM', 'Level of lz4, if compression.type is lz4.', {
+  int('compression.lz4.level', 9, 'MEDIUM', 'The compression level if compression.type is lz4.', {
     check: between(1, 17),
   }),
-  int('compression.zstd.level', 3, 'MEDIUM', 'Level of zstd, if compression.type is zstd.', {
+  int('compression.zstd.level', 3, 'MEDIUM', 'The compression level if compression.type is zstd.', {
     check: between(-131072, 22),
   }),
   int(
     'num.recovery.threads.per.data.dir',
     2,
     'HIGH',
-    'Threads for each directory at the start and the stop.',
+    'The number of threads that load and close the logs of each directory.',
     {
       check: atLeast(1),
       ...THREADS,
@@ -231,14 +272,14 @@ export const LOG_KEYS: readonly KeyDefinition[] = [
     'num.replica.alter.log.dirs.threads',
     null,
     'HIGH',
-    'Threads that move replicas between directories.',
+    'The number of threads that move replicas between directories.',
     THREADS,
   ),
   long(
     'log.dir.failure.timeout.ms',
     30000,
     'LOW',
-    'Time in ms after which a broker stops if it cannot tell the controller of a directory that failed.',
+    'The time in ms after which a broker stops if it cannot report a failed directory to the controller.',
     {
       check: atLeast(1),
       status: noEffect(
@@ -250,14 +291,16 @@ export const LOG_KEYS: readonly KeyDefinition[] = [
     'log.local.retention.ms',
     -2,
     'MEDIUM',
-    'Age in ms after which records that are in tiered storage leave the disk. -1: never. -2: as the total retention.',
+    'The age in ms after which records that are in tiered storage leave the disk. -1 means never, and -2 ' +
+      'means the same as the total retention.',
     { check: atLeast(-2) },
   ),
   long(
     'log.local.retention.bytes',
     -2,
     'MEDIUM',
-    'Bytes of a tiered partition that stay on the disk. -1: all. -2: as the total retention.',
+    'The number of bytes of a tiered partition that stay on the disk. -1 means all, and -2 means the same as ' +
+      'the total retention.',
     { check: atLeast(-2) },
   ),
   boolean('log.cleaner.enable', true, 'MEDIUM', 'Whether logs with the policy compact are compacted.', {}),
@@ -265,33 +308,52 @@ export const LOG_KEYS: readonly KeyDefinition[] = [
     'log.cleaner.threads',
     1,
     'MEDIUM',
-    'Logs that are compacted at the same time. Worker threads do it, one less than there are processors at most.',
+    'The number of logs that are compacted at the same time. The broker uses at most one worker thread fewer ' +
+      'than it has processors.',
     { check: atLeast(0) },
   ),
-  long('log.cleaner.backoff.ms', 15000, 'MEDIUM', 'Time in ms to wait when there is nothing to compact.', {
-    check: atLeast(0),
-  }),
+  long(
+    'log.cleaner.backoff.ms',
+    15000,
+    'MEDIUM',
+    'The time in ms that the cleaner waits when there is nothing to compact.',
+    {
+      check: atLeast(0),
+    },
+  ),
   long(
     'log.cleaner.dedupe.buffer.size',
     134217728,
     'MEDIUM',
-    'Bytes for the keys of logs in compaction, for all of log.cleaner.threads together: 12 for each key. What does not fit needs several rounds.',
+    'The memory in bytes for record keys, which all log.cleaner.threads share. Each key takes 12 bytes; a ' +
+      'log with more keys than fit needs several passes.',
   ),
-  int('log.cleaner.io.buffer.size', 524288, 'MEDIUM', 'Bytes for reading and writing in compaction.', {
-    check: atLeast(0),
-  }),
-  double('log.cleaner.io.buffer.load.factor', '0.9', 'MEDIUM', 'How full the memory for keys may get.'),
+  int(
+    'log.cleaner.io.buffer.size',
+    524288,
+    'MEDIUM',
+    'The size in bytes of the buffers with which compaction reads and writes.',
+    {
+      check: atLeast(0),
+    },
+  ),
+  double(
+    'log.cleaner.io.buffer.load.factor',
+    '0.9',
+    'MEDIUM',
+    'The fraction of log.cleaner.dedupe.buffer.size that keys may fill.',
+  ),
   double(
     'log.cleaner.io.max.bytes.per.second',
     DOUBLE_MAX,
     'MEDIUM',
-    'Most bytes a second that compaction reads and writes.',
+    'The limit on the reads and writes of compaction, in bytes per second.',
   ),
   double(
     'log.cleaner.min.cleanable.ratio',
     '0.5',
     'MEDIUM',
-    'Share of a log not yet compacted from which it is.',
+    'A log is compacted when more than this fraction of its bytes has not been compacted yet.',
     {
       check: between(0, 1),
     },
@@ -300,7 +362,7 @@ export const LOG_KEYS: readonly KeyDefinition[] = [
     'log.cleaner.delete.retention.ms',
     86400000,
     'MEDIUM',
-    'Time in ms that tombstones stay in a compacted log.',
+    'The time in ms that tombstones stay in a compacted log.',
     {
       check: atLeast(0),
     },
@@ -309,7 +371,7 @@ export const LOG_KEYS: readonly KeyDefinition[] = [
     'log.cleaner.min.compaction.lag.ms',
     0,
     'MEDIUM',
-    'Age in ms below which a record is not compacted away.',
+    'Compaction does not remove a record that is younger than this many ms.',
     {
       check: atLeast(0),
     },
@@ -318,14 +380,14 @@ export const LOG_KEYS: readonly KeyDefinition[] = [
     'log.cleaner.max.compaction.lag.ms',
     LONG_MAX,
     'MEDIUM',
-    'Age in ms above which a record takes part in compaction.',
+    'A log is due for compaction when it has an uncompacted record that is older than this many ms.',
     { check: atLeast(1) },
   ),
   int(
     'producer.id.expiration.ms',
     86400000,
     'LOW',
-    'Time in ms without a write after which a producer is forgotten.',
+    'The time in ms without a write after which a producer is forgotten.',
     {
       check: atLeast(1),
     },
@@ -334,7 +396,7 @@ export const LOG_KEYS: readonly KeyDefinition[] = [
     'producer.id.expiration.check.interval.ms',
     600000,
     'LOW',
-    'Time in ms between two checks for producers to forget.',
+    'The time in ms between two checks for expired producer ids.',
     { check: atLeast(1), internal: true },
   ),
 ];

@@ -4,50 +4,45 @@ import { CONTROLLER_TIMEOUT, INTERNAL, TURN } from './statuses.ts';
 
 /** The node's identity and the controller quorum. */
 export const NODE_KEYS: readonly KeyDefinition[] = [
-  list('process.roles', undefined, 'HIGH', 'What this node does: broker, controller, or both.', {
+  list('process.roles', undefined, 'HIGH', 'The roles of this node: broker, controller, or both.', {
     check: someOf(['broker', 'controller']),
   }),
-  int(
-    'node.id',
-    undefined,
-    'HIGH',
-    'The id of this node, different from that of every other node of the cluster.',
-    {
-      check: atLeast(0),
-    },
-  ),
+  int('node.id', undefined, 'HIGH', 'The id of this node. It must be unique in the cluster.', {
+    check: atLeast(0),
+  }),
   int('broker.id', -1, 'HIGH', 'The older name of node.id. If both are given they must be equal.'),
   string(
     'broker.rack',
     null,
     'MEDIUM',
-    'Where the broker stands, in any words; clients may prefer a near one.',
+    "The broker's location, such as a rack or a zone, as free text. Clients may prefer a broker that is near them.",
   ),
   int(
     'broker.heartbeat.interval.ms',
     2000,
     'MEDIUM',
-    'Time in ms between heartbeats of a broker to the controller.',
+    'The time in ms between heartbeats of a broker to the controller.',
   ),
   boolean(
     'broker.crash.detection.enable',
     true,
     'MEDIUM',
-    'Whether the active controller fences a broker that has missed two heartbeats and whose listeners refuse ' +
-      'connections, without waiting for the end of its session: its process has ended. Only controllers use it.',
+    'Whether the active controller fences a crashed broker before its session ends. A broker counts as ' +
+      'crashed if it has missed two heartbeats and its listeners refuse connections. Only controllers use this ' +
+      'key.',
   ),
   int(
     'broker.session.timeout.ms',
     9000,
     'MEDIUM',
-    'Time in ms without a heartbeat after which the controller fences a broker.',
+    'The time in ms without a heartbeat after which the controller fences a broker.',
   ),
   int(
     'initial.broker.registration.timeout.ms',
     60000,
     'MEDIUM',
-    'Time in ms for which the controller may refuse the registration of a starting broker before the broker gives up. ' +
-      'While no controller answers, the broker keeps trying.',
+    'The time in ms for which the controller may refuse the registration of a starting broker before the ' +
+      'broker gives up. While no controller answers, the broker keeps trying.',
   ),
   boolean(
     'controlled.shutdown.enable',
@@ -73,7 +68,7 @@ export const NODE_KEYS: readonly KeyDefinition[] = [
     'controller.quorum.bootstrap.servers',
     '',
     'HIGH',
-    'Addresses, each as host:port, at which a node asks for the quorum when it does not know it yet.',
+    'The addresses, each as host:port, at which a node looks for the controllers when it does not know them yet.',
   ),
   boolean(
     'controller.quorum.auto.join.enable',
@@ -85,36 +80,36 @@ export const NODE_KEYS: readonly KeyDefinition[] = [
     'controller.quorum.append.linger.ms',
     25,
     'MEDIUM',
-    'Time in ms that the leader of the quorum gathers records before it writes them.',
+    'The time in ms that the leader of the quorum gathers records before it writes them.',
     { check: atLeast(0), ...TURN },
   ),
   int(
     'controller.quorum.election.timeout.ms',
     1000,
     'HIGH',
-    'Time in ms without votes from a majority after which a candidate starts another election.',
+    'The time in ms without votes from a majority after which a candidate starts another election.',
     { check: atLeast(0) },
   ),
   int(
     'controller.quorum.election.backoff.max.ms',
     1000,
     'HIGH',
-    'The longest time in ms, chosen at random below it, between two elections that fail.',
+    'The upper limit in ms of the random pause after a failed election.',
     { check: atLeast(0) },
   ),
   int(
     'controller.quorum.fetch.timeout.ms',
     2000,
     'HIGH',
-    'Time in ms without an answer from the leader of the quorum after which a voter calls an election. A leader resigns ' +
-      'when it has had no requests from a majority for one and a half times as long.',
+    'The time in ms without an answer from the leader of the quorum after which a voter calls an election. A ' +
+      'leader resigns when it has had no requests from a majority for one and a half times as long.',
     { check: atLeast(0) },
   ),
   int(
     'controller.quorum.request.timeout.ms',
     2000,
     'MEDIUM',
-    'Time in ms to wait for an answer inside the quorum.',
+    'The time in ms that a node waits for a response from a member of the quorum.',
     {
       check: atLeast(0),
     },
@@ -123,19 +118,25 @@ export const NODE_KEYS: readonly KeyDefinition[] = [
     'controller.quorum.retry.backoff.ms',
     20,
     'LOW',
-    'Time in ms before a request inside the quorum is sent again.',
+    'The time in ms before a failed request to a member of the quorum is sent again.',
     {
       check: atLeast(0),
     },
   ),
-  int('controller.quorum.fetch.max.bytes', 1048576, 'LOW', 'Most bytes of one fetch from the metadata log.', {
-    check: atLeast(1),
-  }),
+  int(
+    'controller.quorum.fetch.max.bytes',
+    1048576,
+    'LOW',
+    'The maximum size in bytes of one fetch from the metadata log.',
+    {
+      check: atLeast(1),
+    },
+  ),
   int(
     'controller.quorum.fetch.snapshot.max.bytes',
     1048576,
     'LOW',
-    'Most bytes of one fetch from a snapshot.',
+    'The maximum size in bytes of one fetch from a metadata snapshot.',
     {
       check: atLeast(1),
     },
@@ -144,55 +145,62 @@ export const NODE_KEYS: readonly KeyDefinition[] = [
     'controller.socket.timeout.ms',
     30000,
     'MEDIUM',
-    'Time in ms that a broker waits for an answer of the controller.',
+    'The time in ms that a broker waits for a response from the controller.',
     CONTROLLER_TIMEOUT,
   ),
   string(
     'metadata.log.dir',
     null,
     'HIGH',
-    'The directory of the metadata log. Without it, the first of log.dirs.',
+    'The directory of the metadata log. The default is the first of log.dirs.',
   ),
-  int('metadata.log.segment.bytes', 1073741824, 'HIGH', 'Size in bytes of a segment of the metadata log.', {
-    check: atLeast(8388608),
-  }),
+  int(
+    'metadata.log.segment.bytes',
+    1073741824,
+    'HIGH',
+    'The size in bytes of a segment of the metadata log.',
+    {
+      check: atLeast(8388608),
+    },
+  ),
   long(
     'metadata.log.segment.ms',
     604800000,
     'HIGH',
-    'Age in ms after which a segment of the metadata log is closed.',
+    'The age in ms after which a segment of the metadata log is closed.',
   ),
   long(
     'metadata.log.max.record.bytes.between.snapshots',
     20971520,
     'HIGH',
-    'Bytes of new metadata records after which a snapshot is made.',
+    'A node writes a snapshot after this many bytes of new metadata records.',
     { check: atLeast(1) },
   ),
   long(
     'metadata.log.max.snapshot.interval.ms',
     3600000,
     'HIGH',
-    'Longest time in ms before a snapshot is made, if there are new records. 0: only by bytes.',
+    'A node writes a snapshot after this many ms if there are new metadata records. With 0, only their size counts.',
     { check: atLeast(0) },
   ),
   long(
     'metadata.max.retention.bytes',
     104857600,
     'HIGH',
-    'Bytes of the metadata log and its snapshots beyond which old ones are deleted, where a snapshot allows it.',
+    'The total size in bytes of the metadata log and its snapshots above which old parts are deleted, if a ' +
+      'later snapshot covers them.',
   ),
   long(
     'metadata.max.retention.ms',
     604800000,
     'HIGH',
-    'Age in ms beyond which old parts of the metadata log are deleted, where a snapshot allows it.',
+    'The age in ms after which parts of the metadata log are deleted, if a later snapshot covers them.',
   ),
   int(
     'metadata.max.idle.interval.ms',
     500,
     'LOW',
-    'Time in ms after which the controller writes an empty record if it has no other, unless it is the only node. 0: never.',
+    'The time in ms after which an idle controller writes an empty record, unless it is the only node. 0 means never.',
     { check: atLeast(0) },
   ),
   boolean(
@@ -205,21 +213,21 @@ export const NODE_KEYS: readonly KeyDefinition[] = [
     'leader.imbalance.check.interval.seconds',
     300,
     'HIGH',
-    'Time in seconds between two checks for leaders that are not the preferred ones.',
+    'The time in seconds between two checks for leaders that are not the preferred ones.',
     { check: atLeast(1) },
   ),
   long(
     'unclean.leader.election.interval.ms',
     300000,
     'MEDIUM',
-    'Time in ms between two checks for partitions that need an unclean election.',
+    'The time in ms between two checks for partitions that need an unclean election.',
     { check: atLeast(1), internal: true },
   ),
   int(
     'internal.metadata.log.segment.bytes',
     null,
     'LOW',
-    'As metadata.log.segment.bytes, without its lower limit.',
+    'The same as metadata.log.segment.bytes, but without its lower limit.',
     {
       internal: true,
     },
@@ -228,7 +236,7 @@ export const NODE_KEYS: readonly KeyDefinition[] = [
     'internal.metadata.max.batch.size.in.bytes',
     8388608,
     'LOW',
-    'Most bytes of one batch of metadata records.',
+    'The maximum size in bytes of one batch of metadata records.',
     {
       internal: true,
       ...INTERNAL,
@@ -238,24 +246,24 @@ export const NODE_KEYS: readonly KeyDefinition[] = [
     'internal.metadata.delete.delay.millis',
     60000,
     'LOW',
-    'Time in ms before files of the metadata log are removed.',
+    'The time in ms before files of the metadata log are removed.',
     { internal: true, ...INTERNAL },
   ),
   long(
     'controller.performance.always.log.threshold.ms',
     2000,
     'MEDIUM',
-    'A controller event that takes longer, in ms, is logged.',
+    'A controller event is logged if it takes longer than this many ms.',
     { check: atLeast(0), internal: true, ...INTERNAL },
   ),
   long(
     'controller.performance.sample.period.ms',
     60000,
     'MEDIUM',
-    'Time in ms between two lines about slow controller events.',
+    'The time in ms between two log lines about slow controller events.',
     { check: atLeast(100), internal: true, ...INTERNAL },
   ),
-  long('server.max.startup.time.ms', LONG_MAX, 'MEDIUM', 'Longest time in ms that a start may take.', {
+  long('server.max.startup.time.ms', LONG_MAX, 'MEDIUM', 'The longest time in ms that a start may take.', {
     check: atLeast(0),
     internal: true,
     ...INTERNAL,

@@ -8,7 +8,7 @@ export const OPERATION_KEYS: readonly KeyDefinition[] = [
     'metrics.listener',
     null,
     'MEDIUM',
-    'Where this node answers by HTTP to /metrics, /healthz and /readyz. Without a value it does not.',
+    'The address at which this node serves /metrics, /healthz and /readyz over HTTP. Without a value they are not served.',
     { check: metricsListener },
   ),
   className(
@@ -26,29 +26,59 @@ export const OPERATION_KEYS: readonly KeyDefinition[] = [
       'consumer_byte_rate and request_percentage by it. odradek host start --divide-quotas sets it.',
     { check: atLeast(1) },
   ),
-  int('quota.window.num', 11, 'LOW', 'Samples kept for quotas of clients.', {
+  int('quota.window.num', 11, 'LOW', 'The number of samples over which the quotas of clients are measured.', {
     check: atLeast(1),
   }),
-  int('quota.window.size.seconds', 1, 'LOW', 'Length in seconds of each of these samples.', {
-    check: atLeast(1),
-  }),
-  int('replication.quota.window.num', 11, 'LOW', 'Samples kept for quotas of replication.', {
-    check: atLeast(1),
-  }),
-  int('replication.quota.window.size.seconds', 1, 'LOW', 'Length in seconds of each of these samples.', {
-    check: atLeast(1),
-  }),
-  int('controller.quota.window.num', 11, 'LOW', 'Samples kept for quotas of changes to topics.', {
-    check: atLeast(1),
-  }),
-  int('controller.quota.window.size.seconds', 1, 'LOW', 'Length in seconds of each of these samples.', {
-    check: atLeast(1),
-  }),
+  int(
+    'quota.window.size.seconds',
+    1,
+    'LOW',
+    'The length in seconds of each sample for the quotas of clients.',
+    {
+      check: atLeast(1),
+    },
+  ),
+  int(
+    'replication.quota.window.num',
+    11,
+    'LOW',
+    'The number of samples over which the quotas of replication are measured.',
+    {
+      check: atLeast(1),
+    },
+  ),
+  int(
+    'replication.quota.window.size.seconds',
+    1,
+    'LOW',
+    'The length in seconds of each sample for the quotas of replication.',
+    {
+      check: atLeast(1),
+    },
+  ),
+  int(
+    'controller.quota.window.num',
+    11,
+    'LOW',
+    'The number of samples over which the quotas of changes to topics are measured.',
+    {
+      check: atLeast(1),
+    },
+  ),
+  int(
+    'controller.quota.window.size.seconds',
+    1,
+    'LOW',
+    'The length in seconds of each sample for the quotas of changes to topics.',
+    {
+      check: atLeast(1),
+    },
+  ),
   int(
     'alter.log.dirs.replication.quota.window.num',
     11,
     'LOW',
-    'Samples kept for quotas of moves between directories.',
+    'The number of samples over which the quota of moves between directories is measured.',
     {
       check: atLeast(1),
       ...NO_MOVE_QUOTA,
@@ -58,7 +88,7 @@ export const OPERATION_KEYS: readonly KeyDefinition[] = [
     'alter.log.dirs.replication.quota.window.size.seconds',
     1,
     'LOW',
-    'Length in seconds of each of these samples.',
+    'The length in seconds of each sample for the quota of moves between directories.',
     {
       check: atLeast(1),
       ...NO_MOVE_QUOTA,
@@ -68,11 +98,14 @@ export const OPERATION_KEYS: readonly KeyDefinition[] = [
     'metric.reporters',
     'org.apache.kafka.common.metrics.JmxReporter',
     'LOW',
-    'Classes that publish metrics.',
+    'The classes that publish metrics.',
     METRICS,
   ),
-  int('metrics.num.samples', 2, 'LOW', 'Samples kept for a metric.', { check: atLeast(1), ...METRICS }),
-  long('metrics.sample.window.ms', 30000, 'LOW', 'Length in ms of a sample.', {
+  int('metrics.num.samples', 2, 'LOW', 'The number of samples over which a metric is measured.', {
+    check: atLeast(1),
+    ...METRICS,
+  }),
+  long('metrics.sample.window.ms', 30000, 'LOW', 'The length in ms of each sample of a metric.', {
     check: atLeast(1),
     ...METRICS,
   }),
@@ -80,26 +113,32 @@ export const OPERATION_KEYS: readonly KeyDefinition[] = [
     'metrics.recording.level',
     'INFO',
     'LOW',
-    'How detailed metrics are: INFO, DEBUG or TRACE.',
+    'The level of detail of the metrics: INFO, DEBUG or TRACE.',
     METRICS,
   ),
-  list('kafka.metrics.reporters', '', 'LOW', 'Classes that publish metrics of the older kind.', METRICS),
-  int('kafka.metrics.polling.interval.secs', 10, 'LOW', 'Time in seconds between two of their reports.', {
-    check: atLeast(1),
-    ...METRICS,
-  }),
+  list('kafka.metrics.reporters', '', 'LOW', 'The classes that publish Yammer metrics.', METRICS),
+  int(
+    'kafka.metrics.polling.interval.secs',
+    10,
+    'LOW',
+    'The time in seconds between two reports of kafka.metrics.reporters.',
+    {
+      check: atLeast(1),
+      ...METRICS,
+    },
+  ),
   int(
     'telemetry.max.bytes',
     1048576,
     'LOW',
-    'Most bytes of the metrics that a client pushes at once, compressed and decompressed.',
+    'The maximum size in bytes of the metrics that a client pushes at once, both compressed and decompressed.',
     { check: atLeast(1) },
   ),
   list(
     'config.providers',
     '',
     'LOW',
-    'Names of sources for values that stand elsewhere, each with its class in config.providers.<name>.class. ' +
-      'env, file and directory need not be named.',
+    'The names of the sources to which values in this file may refer, each with its class in ' +
+      'config.providers.<name>.class. The sources env, file and directory need not be named.',
   ),
 ];

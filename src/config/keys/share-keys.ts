@@ -5,37 +5,61 @@ import { INTERNAL, NO_PURGATORY, ONE_ASSIGNOR, STATE_PERSISTER, THREADS } from '
 
 /** Share groups and the coordinator of their state. */
 export const SHARE_KEYS: readonly KeyDefinition[] = [
-  ...timings('share', 'of a share group', {}),
+  ...timings('share', 'a member of a share group', {}),
   list(
     'group.share.assignors',
     'simple',
     'MEDIUM',
-    'Server-side assignors of share groups, the default first.',
+    'The assignors that share groups may use. The first is the default.',
     {
       check: distinct(false),
       ...ONE_ASSIGNOR,
     },
   ),
-  int('group.share.max.size', 200, 'MEDIUM', 'Most members of a share group.', {
+  int('group.share.max.size', 200, 'MEDIUM', 'The maximum number of members in a share group.', {
     check: between(1, 1000),
   }),
-  int('group.share.max.share.sessions', 2000, 'MEDIUM', 'Share sessions that a broker keeps.', {
-    check: atLeast(1),
-  }),
-  int('group.share.delivery.count.limit', 5, 'MEDIUM', 'How often a record is delivered at most.', {
-    check: between(2, 10),
-  }),
-  int('group.share.min.delivery.count.limit', 2, 'MEDIUM', 'Lower limit of the delivery count of a group.', {
-    check: between(2, 5),
-  }),
-  int('group.share.max.delivery.count.limit', 10, 'MEDIUM', 'Upper limit of the delivery count of a group.', {
-    check: between(5, 25),
-  }),
+  int(
+    'group.share.max.share.sessions',
+    2000,
+    'MEDIUM',
+    'The maximum number of share sessions that a broker keeps.',
+    {
+      check: atLeast(1),
+    },
+  ),
+  int(
+    'group.share.delivery.count.limit',
+    5,
+    'MEDIUM',
+    'The maximum number of times that a share group delivers a record.',
+    {
+      check: between(2, 10),
+    },
+  ),
+  int(
+    'group.share.min.delivery.count.limit',
+    2,
+    'MEDIUM',
+    'The lowest share.delivery.count.limit that a group may set.',
+    {
+      check: between(2, 5),
+    },
+  ),
+  int(
+    'group.share.max.delivery.count.limit',
+    10,
+    'MEDIUM',
+    'The highest share.delivery.count.limit that a group may set.',
+    {
+      check: between(5, 25),
+    },
+  ),
   int(
     'group.share.record.lock.duration.ms',
     30000,
     'MEDIUM',
-    'Time in ms that a consumer has for a record.',
+    'The time in ms that a share consumer has to acknowledge a record before it is released.',
     {
       check: between(1000, 3600000),
     },
@@ -44,7 +68,7 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'group.share.min.record.lock.duration.ms',
     15000,
     'MEDIUM',
-    'Lower limit in ms of that time for a group.',
+    'The lowest share.record.lock.duration.ms that a group may set.',
     {
       check: between(1000, 30000),
     },
@@ -53,7 +77,7 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'group.share.max.record.lock.duration.ms',
     60000,
     'MEDIUM',
-    'Upper limit in ms of that time for a group.',
+    'The highest share.record.lock.duration.ms that a group may set.',
     {
       check: between(30000, 3600000),
     },
@@ -62,7 +86,7 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'group.share.partition.max.record.locks',
     2000,
     'MEDIUM',
-    'Records of a partition in delivery at a time.',
+    'The maximum number of records of a partition that a share group has in delivery at one time.',
     {
       check: between(100, 10000),
     },
@@ -71,7 +95,7 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'group.share.min.partition.max.record.locks',
     100,
     'MEDIUM',
-    'Lower limit of that number for a group.',
+    'The lowest share.partition.max.record.locks that a group may set.',
     {
       check: between(100, 2000),
     },
@@ -80,7 +104,7 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'group.share.max.partition.max.record.locks',
     4000,
     'MEDIUM',
-    'Upper limit of that number for a group.',
+    'The highest share.partition.max.record.locks that a group may set.',
     {
       check: between(2000, 10000),
     },
@@ -89,7 +113,7 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'group.share.initialize.retry.interval.ms',
     30000,
     'LOW',
-    'Time in ms that the start of a state may take before it is begun again.',
+    "The time in ms after which an unfinished initialization of a share group's partitions is started again.",
     {
       check: atLeast(1),
       internal: true,
@@ -106,14 +130,14 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'share.fetch.purgatory.purge.interval.requests',
     1000,
     'MEDIUM',
-    'Completed share fetches kept before a purge.',
+    'The number of completed share fetches that are kept before a purge.',
     NO_PURGATORY,
   ),
   short(
     'share.coordinator.state.topic.replication.factor',
     3,
     'HIGH',
-    'Replicas of the topic of share group state.',
+    'The number of replicas of __share_group_state.',
     {
       check: atLeast(1),
     },
@@ -122,19 +146,25 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'share.coordinator.state.topic.min.isr',
     2,
     'HIGH',
-    'In-sync replicas that a write to that topic needs.',
+    'The number of in-sync replicas that a write to __share_group_state needs.',
     {
       check: atLeast(1),
     },
   ),
-  int('share.coordinator.state.topic.num.partitions', 50, 'HIGH', 'Partitions of that topic.', {
-    check: atLeast(1),
-  }),
+  int(
+    'share.coordinator.state.topic.num.partitions',
+    50,
+    'HIGH',
+    'The number of partitions with which __share_group_state is created.',
+    {
+      check: atLeast(1),
+    },
+  ),
   int(
     'share.coordinator.state.topic.segment.bytes',
     104857600,
     'HIGH',
-    'Size in bytes of a segment of that topic.',
+    'The size in bytes of a segment of __share_group_state.',
     {
       check: atLeast(1),
     },
@@ -143,14 +173,14 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'share.coordinator.state.topic.compression.codec',
     0,
     'HIGH',
-    'Compression of that topic: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd.',
+    'The compression of __share_group_state: 0 is none, 1 gzip, 2 snappy, 3 lz4 and 4 zstd.',
     { check: between(0, 4) },
   ),
   int(
     'share.coordinator.state.topic.prune.interval.ms',
     300000,
     'LOW',
-    'Time in ms between two removals of its old records.',
+    'The time in ms between two removals of old records from __share_group_state.',
     {
       check: atLeast(1),
       internal: true,
@@ -160,7 +190,7 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'share.coordinator.cold.partition.snapshot.interval.ms',
     300000,
     'LOW',
-    'Time in ms between snapshots of idle partitions.',
+    "The time in ms between two snapshots of a share group's state for an idle partition.",
     {
       check: atLeast(1),
       internal: true,
@@ -170,7 +200,7 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'share.coordinator.snapshot.update.records.per.snapshot',
     500,
     'MEDIUM',
-    'Updates between two snapshots of a state.',
+    "The number of updates between two snapshots of a share group's state for a partition.",
     {
       check: between(0, 500),
     },
@@ -179,7 +209,7 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'share.coordinator.load.buffer.size',
     5242880,
     'HIGH',
-    'Bytes read at a time when a coordinator loads its state.',
+    'The size in bytes of each read when a share coordinator loads its state.',
     {
       check: atLeast(1),
       ...INTERNAL,
@@ -189,12 +219,12 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'share.coordinator.write.timeout.ms',
     5000,
     'HIGH',
-    'Longest time in ms that a write of state waits for its replicas.',
+    'The longest time in ms that a write to __share_group_state waits for its replicas.',
     {
       check: atLeast(1),
     },
   ),
-  int('share.coordinator.threads', 1, 'MEDIUM', 'Threads of the share coordinator.', {
+  int('share.coordinator.threads', 1, 'MEDIUM', 'The number of threads of the share coordinator.', {
     check: atLeast(1),
     ...THREADS,
   }),
@@ -202,7 +232,7 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'share.coordinator.append.linger.ms',
     -1,
     'MEDIUM',
-    'Time in ms that the coordinator gathers records. -1: it decides.',
+    'The time in ms for which the share coordinator gathers records before it writes them. With -1 it decides by itself.',
     {
       check: atLeast(-1),
     },
@@ -211,7 +241,7 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'share.coordinator.cached.buffer.max.bytes',
     1048588,
     'MEDIUM',
-    'Bytes of the buffer that the coordinator keeps.',
+    'The size in bytes of the buffer that the share coordinator keeps between writes.',
     {
       check: atLeast(524288),
       ...INTERNAL,
@@ -227,6 +257,6 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'errors.deadletterqueue.topic.name.prefix',
     'dlq.',
     'MEDIUM',
-    'What the names of dead-letter topics must begin with.',
+    'The name of a dead-letter topic must begin with this text.',
   ),
 ];

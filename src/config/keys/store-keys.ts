@@ -64,27 +64,35 @@ export const STORE_KEYS: readonly KeyDefinition[] = [
     },
   ),
   string('storage.s3.bucket.name', null, 'HIGH', 'The bucket of S3Storage.', { check: bucketName }),
-  string('storage.s3.region', null, 'HIGH', "The bucket's region. Default: AWS_REGION, or else us-east-1.", {
-    check: regionName,
-  }),
+  string(
+    'storage.s3.region',
+    null,
+    'HIGH',
+    "The bucket's region. The default is AWS_REGION, or else us-east-1.",
+    {
+      check: regionName,
+    },
+  ),
   string(
     'storage.s3.endpoint.url',
     null,
     'HIGH',
-    "The address of a store other than Amazon's. Default: AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL.",
+    "The address of a store other than Amazon's. The default is AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL.",
     { check: httpUrl },
   ),
   boolean(
     'storage.s3.path.style.access.enabled',
     null,
     'MEDIUM',
-    "Whether the bucket's name goes into the path instead of the host name. Default: only with an endpoint, or a name with a dot.",
+    "Whether the bucket's name goes into the path instead of the host name. By default it does if an " +
+      'endpoint is set or the name has a dot.',
   ),
   string(
     'storage.s3.ca.file',
     null,
     'MEDIUM',
-    "A PEM file with the authorities of the store's certificate. Default: AWS_CA_BUNDLE, or else the public ones. Only Odradek has this key.",
+    "A PEM file with the authorities of the store's certificate. The default is AWS_CA_BUNDLE, or else the " +
+      'public authorities. Only Odradek has this key.',
     { check: nonEmpty },
   ),
   string(
@@ -107,7 +115,8 @@ export const STORE_KEYS: readonly KeyDefinition[] = [
     'storage.s3.api.call.attempt.timeout',
     null,
     'LOW',
-    'The time limit in ms of one attempt of a request. Default: none; an attempt ends when it makes no progress for 10 s, or longer in an upload.',
+    'The time limit in ms of one attempt of a request. Without it, an attempt ends when it makes no progress ' +
+      'for 10 s, or somewhat longer in an upload.',
     { check: atLeast(1) },
   ),
   long(
@@ -143,7 +152,7 @@ export const STORE_KEYS: readonly KeyDefinition[] = [
     'storage.aws.credentials.endpoint.url',
     null,
     'LOW',
-    "The address at which that provider asks for credentials, if it is not Amazon's. Only Odradek has this key.",
+    "The address at which the source of credentials asks for them, if it is not Amazon's. Only Odradek has this key.",
     { check: httpUrl },
   ),
   boolean('encryption.enabled', false, 'LOW', "Whether Aiven's plug-in encrypts objects. It must be false."),
@@ -153,7 +162,7 @@ export const STORE_KEYS: readonly KeyDefinition[] = [
     'compression.heuristic.enabled',
     false,
     'LOW',
-    'Whether only plain batches are compressed.',
+    'Whether only segments with uncompressed batches are compressed.',
     WRITTEN_PLAIN,
   ),
   string(
@@ -168,9 +177,15 @@ export const STORE_KEYS: readonly KeyDefinition[] = [
   boolean('key.prefix.mask', false, 'LOW', 'Whether the log hides the prefix of keys.', {
     status: noEffect('messages name objects by their whole keys'),
   }),
-  int('upload.rate.limit.bytes.per.second', null, 'LOW', 'Most bytes a second to the store.', {
-    status: noEffect('the limit is remote.log.manager.copy.max.bytes.per.second'),
-  }),
+  int(
+    'upload.rate.limit.bytes.per.second',
+    null,
+    'LOW',
+    'The limit on uploads to the store, in bytes per second.',
+    {
+      status: noEffect('the limit is remote.log.manager.copy.max.bytes.per.second'),
+    },
+  ),
   boolean(
     'storage.aws.certificate.check.enabled',
     true,
@@ -212,21 +227,27 @@ export const UNUSED_STORE_KEYS: ReadonlyMap<string, string> = new Map([
 
 /** The keys after `rlmm.config.`. */
 export const CATALOG_KEYS: readonly KeyDefinition[] = [
-  int('remote.log.metadata.topic.num.partitions', 50, 'LOW', 'Partitions of __remote_log_metadata.', {
-    check: atLeast(1),
-  }),
+  int(
+    'remote.log.metadata.topic.num.partitions',
+    50,
+    'LOW',
+    'The number of partitions of __remote_log_metadata.',
+    {
+      check: atLeast(1),
+    },
+  ),
   short(
     'remote.log.metadata.topic.replication.factor',
     null,
     'LOW',
-    'Replicas of __remote_log_metadata. Default: 3, or the number of brokers if that is lower.',
+    'The number of replicas of __remote_log_metadata. The default is one for each broker, up to 3.',
     { check: atLeast(1) },
   ),
   short(
     'remote.log.metadata.topic.min.isr',
     2,
     'LOW',
-    'The min.insync.replicas of __remote_log_metadata, if it has so many replicas.',
+    'The min.insync.replicas of __remote_log_metadata, if it has that many replicas.',
     { check: atLeast(1) },
   ),
   long(

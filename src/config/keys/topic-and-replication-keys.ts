@@ -3,7 +3,7 @@ import { boolean, className, int, type KeyDefinition, long, refused, string } fr
 import { NO_JAVA, NO_PURGATORY, SYSTEM_BUFFERS } from './statuses.ts';
 
 const ROLE_OF_COUNT =
-  "The active controller's value counts. A broker whose file has the key uses it for the topics that it creates on demand.";
+  "The active controller's value applies, but a broker with this key in its file uses its own for the topics that it creates on demand.";
 
 /** The creation of topics, and how they are replicated. */
 export const TOPIC_AND_REPLICATION_KEYS: readonly KeyDefinition[] = [
@@ -18,7 +18,7 @@ export const TOPIC_AND_REPLICATION_KEYS: readonly KeyDefinition[] = [
     'num.partitions',
     1,
     'MEDIUM',
-    `Partitions of a topic that is created without a number of its own. ${ROLE_OF_COUNT}`,
+    `The number of partitions of a new topic that does not specify one. ${ROLE_OF_COUNT}`,
     {
       check: atLeast(1),
     },
@@ -27,20 +27,20 @@ export const TOPIC_AND_REPLICATION_KEYS: readonly KeyDefinition[] = [
     'default.replication.factor',
     1,
     'MEDIUM',
-    `Replicas of a topic that is created without a number of its own. ${ROLE_OF_COUNT}`,
+    `The number of replicas of a new topic that does not specify one. ${ROLE_OF_COUNT}`,
   ),
   int(
     'min.insync.replicas',
     1,
     'HIGH',
-    'Replicas that must be in sync for a write with acks=all to be taken.',
+    'A write with acks=all is refused if fewer replicas than this are in sync.',
     { check: atLeast(1) },
   ),
   boolean(
     'unclean.leader.election.enable',
     false,
     'HIGH',
-    'Whether a replica that is not in sync may become leader when no other can, at the cost of records.',
+    'Whether a replica that is not in sync may become the leader when no other can. That can lose records.',
   ),
   className(
     'create.topic.policy.class.name',
@@ -68,43 +68,60 @@ export const TOPIC_AND_REPLICATION_KEYS: readonly KeyDefinition[] = [
     'LOW',
     'A JavaScript or TypeScript module that decides which configurations may be set. Controllers load it when they start.',
   ),
-  int('num.replica.fetchers', 1, 'HIGH', 'Fetchers for each broker that is followed.', {
-    check: atLeast(1),
-  }),
+  int(
+    'num.replica.fetchers',
+    1,
+    'HIGH',
+    'The number of fetchers with which a broker replicates from each other broker.',
+    {
+      check: atLeast(1),
+    },
+  ),
   long(
     'replica.lag.time.max.ms',
     30000,
     'HIGH',
-    'Time in ms after which a follower that is behind is out of sync.',
+    'The time in ms after which a follower that is behind is out of sync.',
   ),
   int(
     'replica.socket.timeout.ms',
     30000,
     'HIGH',
-    'Time in ms that a follower waits for an answer of its leader.',
+    'The time in ms that a follower waits for a response from its leader.',
   ),
   int(
     'replica.socket.receive.buffer.bytes',
     65536,
     'HIGH',
-    'Size in bytes of the receive buffer of a follower.',
+    'The size in bytes of the receive buffer of a follower.',
     SYSTEM_BUFFERS,
   ),
-  int('replica.fetch.max.bytes', 1048576, 'MEDIUM', 'Bytes of one partition that a follower asks for.', {
-    check: atLeast(0),
-  }),
+  int(
+    'replica.fetch.max.bytes',
+    1048576,
+    'MEDIUM',
+    'The number of bytes of each partition that a follower asks for in one fetch.',
+    {
+      check: atLeast(0),
+    },
+  ),
   int(
     'replica.fetch.wait.max.ms',
     500,
     'HIGH',
-    'Longest time in ms that a leader waits before it answers a follower.',
+    'The longest time in ms that a leader waits for new records before it answers a follower.',
   ),
-  int('replica.fetch.min.bytes', 1, 'HIGH', 'Bytes that a leader waits for before it answers a follower.'),
+  int(
+    'replica.fetch.min.bytes',
+    1,
+    'HIGH',
+    'The number of bytes that a leader waits for before it answers a follower.',
+  ),
   int(
     'replica.fetch.response.max.bytes',
     10485760,
     'MEDIUM',
-    'Bytes of one answer that a follower asks for.',
+    'The total number of bytes that a follower asks for in one fetch.',
     {
       check: atLeast(0),
     },
@@ -113,14 +130,14 @@ export const TOPIC_AND_REPLICATION_KEYS: readonly KeyDefinition[] = [
     'replica.fetch.backoff.ms',
     1000,
     'MEDIUM',
-    'Longest time in ms that a follower waits after a failure. It waits 50 ms first, and twice as long each time.',
+    'The longest time in ms that a follower waits after a failure. It waits 50 ms first, and twice as long each time.',
     { check: atLeast(0) },
   ),
   long(
     'replica.high.watermark.checkpoint.interval.ms',
     5000,
     'HIGH',
-    'Time in ms between two writes of the high watermarks of all logs.',
+    'The time in ms between two writes of the file with the high watermarks of all logs.',
   ),
   string(
     'replica.selector.class',
@@ -133,27 +150,27 @@ export const TOPIC_AND_REPLICATION_KEYS: readonly KeyDefinition[] = [
     'follower.fetch.last.tiered.offset.enable',
     false,
     'MEDIUM',
-    'Whether a new follower begins where tiered storage ends.',
+    'Whether an empty follower of a tiered partition fetches only the records that are not in tiered storage yet.',
   ),
   int(
     'fetch.purgatory.purge.interval.requests',
     1000,
     'MEDIUM',
-    'Completed fetches kept before a purge.',
+    'The number of completed Fetch requests that are kept before a purge.',
     NO_PURGATORY,
   ),
   int(
     'producer.purgatory.purge.interval.requests',
     1000,
     'MEDIUM',
-    'Completed produces kept before a purge.',
+    'The number of completed Produce requests that are kept before a purge.',
     NO_PURGATORY,
   ),
   int(
     'delete.records.purgatory.purge.interval.requests',
     1,
     'MEDIUM',
-    'Completed deletions kept before a purge.',
+    'The number of completed DeleteRecords requests that are kept before a purge.',
     NO_PURGATORY,
   ),
 ];

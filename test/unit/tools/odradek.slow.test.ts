@@ -173,12 +173,12 @@ describe('the odradek command', () => {
     const config = await writeConfig('num.io.threads=3\nssl.keystore.password=hunter2\n');
     const table = await odradek('config', 'check', config, '--override', 'num.partitions=7');
     expect(table.exitCode).toBe(0);
-    expect(table.stdout).toMatch(/^num\.partitions +7 +--override +Partitions of a topic/m);
+    expect(table.stdout).toMatch(/^num\.partitions +7 +--override +The number of partitions/m);
     expect(table.stdout).toMatch(/^node\.id +1 +server\.properties:2 +The id of this node/m);
     expect(table.stdout).toMatch(/^num\.io\.threads +3 +server\.properties:8 +no effect: one event loop/m);
     expect(table.stdout).toMatch(/^\d+ other keys have their defaults; --all shows them$/m);
     const all = await odradek('config', 'check', config, '--all');
-    expect(all.stdout).toMatch(/^log\.segment\.bytes +1073741824 +default +Size in bytes/m);
+    expect(all.stdout).toMatch(/^log\.segment\.bytes +1073741824 +default +The size in bytes/m);
     const json = await odradek('config', 'check', config, '--json');
     const report = JSON.parse(json.stdout);
     expect(report).toMatchObject({ valid: true, problems: [] });
