@@ -14,6 +14,7 @@ import {
 } from './backup-format.ts';
 import { chooseState } from './point-choice.ts';
 import {
+  type Ceiling,
   decodePoint,
   encodePoint,
   PINS,
@@ -54,6 +55,8 @@ export interface BackupState {
 /** A state of a backup, and all objects of its folder. */
 export interface BackupSurvey extends BackupState {
   readonly objects: readonly BackupObject[];
+  /** Those of the pin that is the state. */
+  readonly ceilings?: readonly Ceiling[];
 }
 
 /**
@@ -176,19 +179,21 @@ export class BackupFolder {
     if (untilMs === Infinity) return { ...(await this.readState(listed, pause)), objects };
     const { points } = await this.listPoints();
     const facts = { backup: this.name, manifests: listed, points, pins: await this.listPins() };
-    const { manifests, missing } = await chooseState(
-      { ...facts, read: each => this.readPoint(each) },
-      untilMs,
-    );
-    const state = await this.readState(manifests, pause);
+    const {
+      manifests,
+      missing,
+      ceilings = [],
+    } = await chooseState({ ...facts, read: each => this.readPoint(each) }, untilMs);
+    const state = await this.readState(manifests, pause, ceilings);
     const damaged = missing.map(name => `${this.placeOf(this.manifestKey(name))} is missing`);
-    return { ...state, objects, damaged: [...damaged, ...state.damaged] };
+    return { ...state, objects, ceilings, damaged: [...damaged, ...state.damaged] };
   }
 
   /** Reads the first manifest of each broker among `listed` that is not damaged. */
   async readState(
     listed: readonly BackupObject[],
     pause = async (): Promise<void> => {},
+    ceilings: readonly Ceiling[] = [],
   ): Promise<BackupState> {
     const byBroker = new Map<number, BackupState['manifests'][number]>();
     const damaged: string[] = [];
@@ -204,7 +209,9 @@ export class BackupFolder {
     }
     const manifests = [...byBroker.values()];
     const entries = new Map<string, PartitionEntry>();
+    const highest = new Map(ceilings.map(each => [entryKey(each), each.leaderEpoch]));
     for (const entry of manifests.flatMap(each => each.entries)) {
+      if (entry.leaderEpoch > (highest.get(entryKey(entry)) ?? Infinity)) continue;
       if (isNewer(entry, entries.get(entryKey(entry)))) entries.set(entryKey(entry), entry);
     }
     return { manifests, entries, damaged };

@@ -90,6 +90,14 @@ const PartitionEntry = message('PartitionEntry', FORM, {
   segmentIds: f(array('uuid'), '0+', { nullable: '0+', default: null, tag: 10, tagged: '0+' }),
   /** The offset after the last of these segments; -1 if there is none. */
   tieredEndOffset: f('int64', '0+', { default: -1, tag: 11, tagged: '0+' }),
+  /** The end of the leader's log when its epoch began; -1 if it is not known. */
+  epochStartOffset: f('int64', '0+', { default: -1, tag: 12, tagged: '0+' }),
+  /** The entries of earlier leaders whose records this log lacks, and that have got their pin. See entry-losses.ts. */
+  pinnedLosses: f(
+    array(struct('PinnedLoss', { leaderEpoch: f('int32', '0+'), endOffset: f('int64', '0+') })),
+    '0+',
+    { tag: 13, tagged: '0+' },
+  ),
 });
 
 export type ManifestHead = Readonly<Infer<typeof ManifestHead>>;
@@ -133,6 +141,8 @@ export function failedEntry({
     earlierStarts: [],
     segmentIds: null,
     tieredEndOffset: -1,
+    epochStartOffset: -1,
+    pinnedLosses: [],
     ...empty,
   };
 }

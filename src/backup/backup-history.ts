@@ -106,7 +106,7 @@ export class BackupHistory {
     const listed = this.survey.objects.filter(
       ({ name, capturedMs }) => capturedMs !== undefined && names.has(name),
     );
-    const state = await this.folder.readState(listed, this.pause);
+    const state = await this.folder.readState(listed, this.pause, content.ceilings);
     if (state.damaged.length > 0) throw new DamagedPointError(state.damaged[0]!);
     return new PointNeeds(state, content);
   }

@@ -50,6 +50,7 @@ export class BackupRounds {
   private surveyed: Surveyed & { readonly number: number } = {
     number: 0,
     entries: new Map(),
+    allEntries: new Map(),
     epochs: new Map(),
   };
   private surveysBegun = 0;
@@ -95,7 +96,15 @@ export class BackupRounds {
     const { brokerId } = this.context;
     const ownEntries = new Set(survey.manifests.find(({ object }) => object.brokerId === brokerId)?.entries);
     const entries = new Map([...survey.entries].filter(([, entry]) => !ownEntries.has(entry)));
-    this.surveyed = { number, entries, epochs: new Map(led.map(each => [entryKey(each), each.leaderEpoch])) };
+    const allEntries = new Map<string, PartitionEntry[]>();
+    for (const entry of survey.manifests.flatMap(each => each.entries))
+      allEntries.set(entryKey(entry), [...(allEntries.get(entryKey(entry)) ?? []), entry]);
+    this.surveyed = {
+      number,
+      entries,
+      allEntries,
+      epochs: new Map(led.map(each => [entryKey(each), each.leaderEpoch])),
+    };
     this.missing = lostObjects(survey, [...own, ...[...entries.values()].flatMap(({ pieces }) => pieces)]);
     const damage = this.damageOf(led);
     if (damage !== undefined && this.damage === undefined) this.context.logger.warn(damage);

@@ -15,7 +15,7 @@ export interface Capture {
   readonly isLast: boolean;
 }
 
-interface Leadership extends Pick<LedPartition, 'leaderEpoch' | 'log'> {
+interface Leadership extends Pick<LedPartition, 'leaderEpoch' | 'epochStartOffset' | 'log'> {
   readonly life: LedPartition['log']['life'];
   /** The last high watermark of a leadership that has ended during the stop of the broker. */
   readonly endedAt?: Offset;
@@ -68,10 +68,11 @@ export class Leaderships {
     );
     const led = Array.from(
       new Map([...ended, ...this.current()]),
-      ([hosted, { leaderEpoch, log, life, endedAt }]) => ({
+      ([hosted, { leaderEpoch, epochStartOffset, log, life, endedAt }]) => ({
         topicId: hosted.topicId,
         partition: hosted.topicPartition.partition,
         leaderEpoch,
+        epochStartOffset,
         log,
         // A follower takes the high watermark of its leader, which can be lower at first.
         highWatermark: max64(log.highWatermark, min64(endedAt ?? 0, log.logEndOffset)),
@@ -106,9 +107,9 @@ export class Leaderships {
   private current(): Map<Partition, Leadership> {
     const led = new Map<Partition, Leadership>();
     for (const hosted of this.broker.partitions()) {
-      const { log, leaderEpoch, topicPartition } = hosted;
+      const { log, leaderEpoch, topicPartition, leaderEpochStartOffset: epochStartOffset = -1 } = hosted;
       if (hosted.isLeader && log !== undefined && topicPartition.topic !== InternalTopic.REMOTE_LOG_METADATA)
-        led.set(hosted, { leaderEpoch, log, life: log.life });
+        led.set(hosted, { leaderEpoch, epochStartOffset, log, life: log.life });
     }
     return led;
   }

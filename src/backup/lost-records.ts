@@ -4,7 +4,8 @@ import { logDirectoryName } from '../log/log-file-names.ts';
 import type { BackupContext } from './backup-context.ts';
 import type { BackupFolder } from './backup-folder.ts';
 import { entryKey, type PartitionEntry } from './backup-format.ts';
-import { isInLog, type PlannedLog } from './copy-plan.ts';
+import { isInLog } from './copy-plan.ts';
+import { beginsWithin, hasRecords } from './entry-losses.ts';
 import type { LedPartition } from './partition-copier.ts';
 import type { Pin } from './point-format.ts';
 import { pinState } from './restore-points.ts';
@@ -13,10 +14,12 @@ import { pinState } from './restore-points.ts';
 const LABEL_START = 'lost-';
 const NAMES_MAX = 20;
 
-/** A leader that lacks committed records of `previous`, the newest entry of its partition. */
+/** A leader that lacks committed records of `previous`, an entry of its partition. */
 export interface Loss {
   readonly led: LedPartition;
   readonly previous: PartitionEntry;
+  /** Whether `previous` has arrived after the entry of a later leader, so that no state of the backup has it. */
+  readonly isLate: boolean;
 }
 
 /** Keeps the only copy of records that the cluster has lost, as with a disk or an unclean election. */
@@ -35,13 +38,26 @@ export class LostRecords {
   }
 
   /** Also true if the log has grown past the end of `previous` again, or if the lost records are all in the tier. */
-  isLoss(previous: PartitionEntry, log: PlannedLog): boolean {
-    const hasRecords = previous.endOffset > previous.logStartOffset && !previous.isLeftOut;
-    return hasRecords && !isInLog(previous.endOffset, previous, log);
+  isLoss(previous: PartitionEntry, led: LedPartition): boolean {
+    return (
+      hasRecords(previous) && (beginsWithin(led, previous) || !isInLog(previous.endOffset, previous, led.log))
+    );
   }
 
   /** Pins the newest state of the backup. It must succeed before a manifest replaces the entries. */
   async keep(losses: readonly Loss[]): Promise<void> {
+    // A state has one entry of each partition, so several losses of one partition need several pins.
+    const groups: Map<string, Loss>[] = [];
+    for (const loss of losses) {
+      const key = entryKey(loss.previous);
+      const group = groups.find(each => !each.has(key));
+      if (group === undefined) groups.push(new Map([[key, loss]]));
+      else group.set(key, loss);
+    }
+    for (const group of groups) await this.pin([...group.values()]);
+  }
+
+  private async pin(losses: readonly Loss[]): Promise<void> {
     const { folder, pause, mayWrite } = this.context;
     const sorted = losses
       .map(({ led, previous }) => ({ name: logDirectoryName(led.log.topicPartition), previous }))
@@ -57,7 +73,10 @@ export class LostRecords {
     const more = sorted.length > NAMES_MAX ? ` and ${sorted.length - NAMES_MAX} more partitions` : '';
     const reason = `the cluster has lost committed records of ${names.join(', ')}${more}`;
     if (!mayWrite()) throw new Error('the broker may not write to the store any more');
-    const pin = await pinState(folder, label, reason, { pause });
+    const ceilings = losses
+      .filter(({ isLate }) => isLate)
+      .map(({ previous: { topicId, partition, leaderEpoch } }) => ({ topicId, partition, leaderEpoch }));
+    const pin = await pinState(folder, label, reason, { pause, ceilings });
     if (pin === undefined) throw new Error(`${reason}, and the backup has no manifest that could keep them`);
     this.note(keptStateOf(pin, reason));
   }

@@ -8,6 +8,9 @@ import type { PartitionEntry } from './backup-format.ts';
  * markers into aborts without changing their epoch.
  */
 
+/** A restore skips so many: the original may have had more elections, whose epochs clients remember. */
+export const SKIPPED_LEADER_EPOCHS = 1_000;
+
 export type NamedSegments = Pick<PartitionEntry, 'segmentIds' | 'tieredEndOffset'>;
 
 export const UNKNOWN_SEGMENTS: NamedSegments = { segmentIds: null, tieredEndOffset: -1 };

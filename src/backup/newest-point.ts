@@ -28,6 +28,7 @@ export function newestPoint(
     ...(image && coverageOf(history, image, timeMs)),
     writtenMs: nowMs,
     reason: '',
+    ceilings: [],
     manifests: survey.manifests.map(({ object: { name, brokerId, round } }) => {
       const sinceSequence = last?.manifests.find(each => each.name === name)?.sinceSequence ?? sequence;
       return { name, brokerId, round, sinceSequence };

@@ -4,6 +4,7 @@ import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { BackupContext } from './backup-context.ts';
 import { isNewer } from './backup-folder.ts';
 import { entryKey, failedEntry, type PartitionEntry, realEntry } from './backup-format.ts';
+import { isUnpinnedLoss, lacksRecords } from './entry-losses.ts';
 import type { Capture } from './leaderships.ts';
 import type { Loss, LostRecords } from './lost-records.ts';
 import type { LedPartition, PartitionCopier } from './partition-copier.ts';
@@ -22,10 +23,12 @@ export interface Gap {
   readonly isUsual: boolean;
 }
 
-/** The knowledge from a survey of the folder. Both maps are by `entryKey`. */
+/** The knowledge from a survey of the folder. All maps are by `entryKey`. */
 export interface Surveyed {
   /** The newest entries, as far as other brokers have written them. */
   readonly entries: ReadonlyMap<string, PartitionEntry>;
+  /** The entries in the newest manifests of all brokers, also those that a later leader's entry hides. */
+  readonly allEntries: ReadonlyMap<string, readonly PartitionEntry[]>;
   /** The epochs in which this broker led when the survey began. */
   readonly epochs: ReadonlyMap<string, number>;
 }
@@ -41,7 +44,10 @@ export interface RoundFacts {
   readonly unsurveyed: string;
 }
 
-/** Collects the entries of one manifest. An entry stays after the broker's leadership, until a later leader has one. */
+/**
+ * Collects the entries of one manifest. An entry stays after the broker's leadership, until a later leader has one, and
+ * has pinned the records that it lacks.
+ */
 export class NextEntries {
   readonly entries: Map<string, PartitionEntry>;
   readonly gaps: Gap[] = [];
@@ -54,7 +60,8 @@ export class NextEntries {
     const { topics } = context.metadata();
     const isCurrent = ([key, entry]: [string, PartitionEntry]): boolean => {
       const newest = facts.surveyed.entries.get(key);
-      return topics.topicById(entry.topicId) !== undefined && !(newest && isNewer(newest, entry));
+      const isReplaced = newest !== undefined && isNewer(newest, entry) && !isUnpinnedLoss(newest, entry);
+      return topics.topicById(entry.topicId) !== undefined && !isReplaced;
     };
     this.context = context;
     this.facts = facts;
@@ -64,7 +71,8 @@ export class NextEntries {
   /** Copies a partition. Trouble with its log becomes a gap; trouble with the store rejects. */
   async add(led: LedPartition): Promise<void> {
     const key = entryKey(led);
-    const previous = realEntry(this.entries.get(key)) ?? realEntry(this.facts.surveyed.entries.get(key));
+    const [own, other] = [this.entries.get(key), this.facts.surveyed.entries.get(key)].map(realEntry);
+    const previous = other !== undefined && isNewer(other, own) ? other : own;
     try {
       await this.copy(led, previous);
     } catch (error) {
@@ -90,7 +98,7 @@ export class NextEntries {
         Errors.NOT_LEADER_OR_FOLLOWER,
         'another broker has backed it up in a later leader epoch',
       );
-    const isLoss = previous !== undefined && lostRecords.isLoss(previous, log);
+    const isLoss = previous !== undefined && lostRecords.isLoss(previous, led);
     // The leader before may have committed any record from before this epoch, and the high watermark shows it later.
     const epochStart = log.epochEntries.find(({ epoch }) => epoch === leaderEpoch)?.startOffset ?? 0;
     const isBehind = led.highWatermark < epochStart && (previous?.endOffset ?? 0) < epochStart;
@@ -102,10 +110,16 @@ export class NextEntries {
     if (isBehind && previous === undefined && !isLeftOut)
       throw new KafkaError(Errors.REPLICA_NOT_AVAILABLE, behind);
     const entry = isLeftOut ? copier.leftOut(led) : await copier.copy(led, previous);
-    if (isLoss) this.losses.push({ led, previous });
+    if (isLoss) this.losses.push({ led, previous, isLate: false });
+    const lacked = surveyed.allEntries.get(key)?.filter(each => lacksRecords(entry, each)) ?? [];
+    for (const each of lacked) {
+      if (previous !== undefined && isUnpinnedLoss(previous, each))
+        this.losses.push({ led, previous: each, isLate: true });
+    }
+    const pinnedLosses = lacked.map(({ leaderEpoch, endOffset }) => ({ leaderEpoch, endOffset }));
     const isOld = isBehind && !entry.isLeftOut;
     const knownMs = Math.min(capture.confirmedMs, (isOld ? previous?.capturedMs : undefined) ?? Infinity);
-    this.entries.set(key, { ...entry, capturedMs: Math.min(entry.capturedMs, knownMs) });
+    this.entries.set(key, { ...entry, pinnedLosses, capturedMs: Math.min(entry.capturedMs, knownMs) });
     if (isOld)
       this.gaps.push({
         problem: `${logDirectoryName(log.topicPartition)} may lack records: ${behind}`,

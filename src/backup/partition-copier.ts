@@ -29,6 +29,8 @@ export interface LedPartition {
   readonly topicId: Uuid;
   readonly partition: number;
   readonly leaderEpoch: LeaderEpoch;
+  /** The end of the log when `leaderEpoch` began; -1 if it is not known. */
+  readonly epochStartOffset: Offset;
   readonly log: UnifiedLog;
   readonly highWatermark: Offset;
   /** Whether the broker still leads in `leaderEpoch`, with this log. */
@@ -119,7 +121,14 @@ export class PartitionCopier {
   }
 
   /** The entry of a partition whose records the backup does not hold. */
-  leftOut({ topicId, partition, leaderEpoch, log, highWatermark }: LedPartition): PartitionEntry {
+  leftOut({
+    topicId,
+    partition,
+    leaderEpoch,
+    epochStartOffset,
+    log,
+    highWatermark,
+  }: LedPartition): PartitionEntry {
     return {
       topicId,
       partition,
@@ -134,6 +143,8 @@ export class PartitionCopier {
       pieces: [],
       cleanedTo: 0,
       earlierStarts: [],
+      epochStartOffset,
+      pinnedLosses: [],
       ...namedSegments(this.lineageOf(log), {
         logStartOffset: log.logStartOffset,
         baseOffset: highWatermark,

@@ -1,6 +1,14 @@
 import { formatTime } from '../base/time-text.ts';
 import { ToolError } from '../base/tool-error.ts';
-import { areAdjacent, type Pin, type Point, type PointContent, roundIn, startOfRun } from './point-format.ts';
+import {
+  areAdjacent,
+  type Ceiling,
+  type Pin,
+  type Point,
+  type PointContent,
+  roundIn,
+  startOfRun,
+} from './point-format.ts';
 
 interface ListedManifest {
   readonly name: string;
@@ -24,6 +32,8 @@ export interface Choice<Listed> {
   readonly manifests: readonly Listed[];
   /** The names of the state's manifests that the store lacks. */
   readonly missing: readonly string[];
+  /** Those of the pin that is the state. */
+  readonly ceilings?: readonly Ceiling[];
 }
 
 /**
@@ -36,7 +46,8 @@ export async function chooseState<Listed extends ListedManifest>(
 ): Promise<Choice<Listed>> {
   const { manifests, points, pins, read } = facts;
   const isEarly = ({ capturedMs }: Listed): boolean => capturedMs! <= untilMs;
-  if (points.length === 0) return { manifests: manifests.filter(isEarly), missing: [] };
+  if (points.length === 0 && !pins.some(({ timeMs }) => timeMs === untilMs))
+    return { manifests: manifests.filter(isEarly), missing: [] };
   // A pin goes before a point of the same time, which can have a later manifest of a broker with a slow round.
   const candidates = [...points, ...pins]
     .filter(({ timeMs }) => timeMs <= untilMs)
@@ -80,6 +91,7 @@ export async function chooseState<Listed extends ListedManifest>(
         round <= (newest.get(brokerId)?.round ?? -1) && round >= (roundIn(first ?? content, brokerId) ?? 0),
     ),
     missing: [...newest.values()].map(({ name }) => name).filter(name => !present.has(name)),
+    ceilings: content.ceilings,
   };
 }
 

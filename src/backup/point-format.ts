@@ -67,10 +67,23 @@ const PointContent = message('PointContent', FORM, {
   ),
   /** For a pin: why it was made. */
   reason: f('string', '0+'),
+  /** For a pin: partitions whose entries from later leader epochs do not belong to the state. */
+  ceilings: f(
+    array(
+      struct('Ceiling', {
+        topicId: f('uuid', '0+'),
+        partition: f('int32', '0+'),
+        leaderEpoch: f('int32', '0+'),
+      }),
+    ),
+    '0+',
+    { tag: 0, tagged: '0+' },
+  ),
 });
 
 export type PointContent = Readonly<Infer<typeof PointContent>>;
 export type KeepSettings = Pick<PointContent, 'historyMs' | 'keepDaily' | 'keepWeekly'>;
+export type Ceiling = Readonly<PointContent['ceilings'][number]>;
 export type ReplacedBackup = Readonly<PointContent['replaced'][number]>;
 
 /** What the name of a point tells. */

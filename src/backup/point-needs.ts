@@ -3,12 +3,16 @@ import type { Uuid } from '../base/uuid.ts';
 import type { DeletionNote } from '../tiered/layout/deletion-notes.ts';
 import type { BackupState } from './backup-folder.ts';
 import { entryKey, type PartitionEntry, realEntry } from './backup-format.ts';
+import { isUnpinnedLoss } from './entry-losses.ts';
+import { SKIPPED_LEADER_EPOCHS } from './named-segments.ts';
 import type { PointContent } from './point-format.ts';
 
 /** What a restore of one state of a backup reads. Nothing of it may leave the store while the state is kept. */
 export class PointNeeds {
   /** The entries that a restore uses, by {@link entryKey}. */
   readonly entries = new Map<string, PartitionEntry>();
+  /** The hidden entries that wait for their pin. See entry-losses.ts. */
+  readonly unpinned: readonly PartitionEntry[];
   private readonly state: BackupState;
   private readonly uncoveredTopics: ReadonlySet<Uuid>;
   private readonly segmentIds = new Map<PartitionEntry, ReadonlySet<Uuid>>();
@@ -23,6 +27,9 @@ export class PointNeeds {
       point?.deletedTopics.filter(each => each.metadataOffset <= offset).map(({ topicId }) => topicId),
     );
     for (const [key, entry] of state.entries) if (!deleted.has(entry.topicId)) this.entries.set(key, entry);
+    this.unpinned = state.manifests
+      .flatMap(({ entries }) => entries)
+      .filter(entry => isUnpinnedLoss(this.entries.get(entryKey(entry)) ?? entry, entry));
   }
 
   /** The names of the objects with the metadata and the pieces. */
@@ -40,8 +47,21 @@ export class PointNeeds {
       return this.uncoveredTopics.has(note.topicId) && (segment?.maxTimestamp ?? 0) <= newestMs;
     }
     if (segment === undefined) return true;
+    const unpinned = this.unpinned.filter(each => entryKey(each) === entryKey(note));
+    return [entry, ...unpinned].some(each => this.uses(each, segment));
+  }
+
+  private uses(entry: PartitionEntry, segment: NonNullable<DeletionNote['segment']>): boolean {
     if (entry.segmentIds === null)
       return segment.endOffset >= entry.logStartOffset && segment.startOffset < entry.endOffset;
+    // The segment may be the new copy of one that the entry names, and that the store has lost.
+    const mayStandIn = !entry.isLeftOut && entry.leaderEpoch < SKIPPED_LEADER_EPOCHS;
+    if (
+      mayStandIn &&
+      max64(segment.startOffset, entry.logStartOffset) < entry.baseOffset &&
+      segment.endOffset >= entry.logStartOffset
+    )
+      return true;
     if (!this.segmentIds.has(entry)) this.segmentIds.set(entry, new Set(entry.segmentIds));
     return this.segmentIds.get(entry)!.has(segment.id);
   }

@@ -3,7 +3,7 @@ import type { BackupFolder } from './backup-folder.ts';
 import { realEntry } from './backup-format.ts';
 import { BackupHistory, DamagedPointError } from './backup-history.ts';
 import { newestPoint } from './newest-point.ts';
-import { PINS, type Pin, type Point, startOfRun } from './point-format.ts';
+import { type Ceiling, PINS, type Pin, type Point, startOfRun } from './point-format.ts';
 import { type KeptPoint, keptPoints } from './point-keeping.ts';
 import type { PointNeeds } from './point-needs.ts';
 
@@ -30,6 +30,13 @@ export interface PointList {
   readonly everyTimeFromMs: number | undefined;
 }
 
+export interface PinOptions {
+  readonly pause?: () => Promise<void>;
+  readonly untilMs?: number;
+  /** Leaves later leaders of these partitions out of the state. */
+  readonly ceilings?: readonly Ceiling[];
+}
+
 export function isPinLabel(label: string): boolean {
   return /^[\w.-]{1,200}$/.test(label);
 }
@@ -42,7 +49,7 @@ export async function pinState(
   folder: BackupFolder,
   label: string,
   reason: string,
-  { pause, untilMs }: { readonly pause?: () => Promise<void>; readonly untilMs?: number } = {},
+  { pause, untilMs, ceilings }: PinOptions = {},
 ): Promise<Pin | undefined> {
   if (!isPinLabel(label)) throw new RangeError(`'${label}' is not a label of a pin`);
   const history = await BackupHistory.read(folder, pause, untilMs);
@@ -51,9 +58,11 @@ export async function pinState(
   if (known !== undefined || manifests.length === 0) return known;
   const newestMs = Math.max(...manifests.map(({ capturedMs }) => capturedMs));
   let { timeMs, content } = newestPoint(history, newestMs);
-  // A restore chooses a pin by its time.
+  content = { ...content, reason, ceilings: [...(ceilings ?? history.survey.ceilings ?? [])] };
+  // A restore chooses a pin by its time. A pin with ceilings must not hide the point with the same manifests.
+  if (content.ceilings.length > 0) timeMs++;
   while (history.pins.some(pin => pin.timeMs === timeMs)) timeMs++;
-  return { key: await folder.putPoint(`${PINS}${timeMs}-${label}`, { ...content, reason }), label, timeMs };
+  return { key: await folder.putPoint(`${PINS}${timeMs}-${label}`, content), label, timeMs };
 }
 
 /**

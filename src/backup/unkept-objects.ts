@@ -43,8 +43,10 @@ export async function removeUnkept(
   );
   for (const { object } of survey.manifests) manifests.add(object.name);
   const unneeded = new Map(old.filter(each => each.capturedMs === undefined).map(each => [each.name, each]));
-  for await (const needs of history.needs(history.startsOfRuns(points)))
+  for await (const needs of history.needs(history.startsOfRuns(points))) {
     for (const name of needs.objects()) unneeded.delete(name);
+    for (const { object } of needs.unpinned.flatMap(({ pieces }) => pieces)) unneeded.delete(object);
+  }
   await remove(old.filter(({ name, capturedMs }) => capturedMs !== undefined && !manifests.has(name)));
   await remove([...unneeded.values()]);
 }

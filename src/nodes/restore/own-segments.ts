@@ -1,17 +1,15 @@
 import { createHash } from 'node:crypto';
 import { isDamage } from '../../backup/backup-folder.ts';
-import type { PartitionEntry } from '../../backup/backup-format.ts';
-import { add64, compare64, type LeaderEpoch, max64, type Offset } from '../../base/int64.ts';
+import { entryKey, type PartitionEntry } from '../../backup/backup-format.ts';
+import { SKIPPED_LEADER_EPOCHS } from '../../backup/named-segments.ts';
+import { add64, compare64, type LeaderEpoch, max64, min64, type Offset } from '../../base/int64.ts';
 import { topicPartitionKey } from '../../log/topic-partition.ts';
 import type { PartitionRegistration } from '../../metadata/partition-registration.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
-import { Lineage } from '../../tiered/lineage.ts';
+import { isInLineage, Lineage } from '../../tiered/lineage.ts';
 import type { RemoteSegment } from '../../tiered/remote-segment.ts';
 import type { RestoreSource } from './restore-source.ts';
 import { checkedBatchesOf } from './segment-batches.ts';
-
-/** The original may have had more elections after its last backup, and clients remember those epochs. */
-export const SKIPPED_LEADER_EPOCHS = 1_000;
 
 export function lastEpochOf({ epochs }: RemoteSegment): LeaderEpoch {
   return epochs.at(-1)?.epoch ?? 0;
@@ -38,11 +36,53 @@ export class OwnSegments {
     const { entry, source } = this;
     if (entry === undefined) return [];
     const { segmentIds, epochs, logStartOffset, baseOffset, endOffset } = entry;
-    const { segments } = new Lineage(all, { epochs, logEndOffset: endOffset });
-    if (segmentIds === null)
-      return await this.chain(segments, logStartOffset, baseOffset, problem => source.damaged.add(problem));
+    const history = { epochs, logEndOffset: endOffset };
+    const { segments } = new Lineage(all, history);
     const ids = new Set(segmentIds);
-    return segments.filter(({ id }) => ids.has(id));
+    const contested = new Set(
+      segmentIds === null ? segments.filter(each => this.isContested(each, entry)) : [],
+    );
+    const own =
+      segmentIds === null
+        ? await this.chain(
+            segments.filter(each => !contested.has(each)),
+            logStartOffset,
+            baseOffset,
+            problem => source.damaged.add(problem),
+          )
+        : segments.filter(({ id }) => ids.has(id));
+    const covered = new Lineage(own, history);
+    const fillsGap = (each: RemoteSegment): boolean =>
+      covered.firstMissingFrom(max64(each.startOffset, logStartOffset)) <
+      min64(add64(each.endOffset, 1), baseOffset);
+    const left = [...contested].find(fillsGap);
+    if (left !== undefined) {
+      source.damaged.add(
+        `the remote segment ${left.id} of ${topicPartitionKey(left.partition)} at offset ${left.startOffset} may be that ` +
+          "of another restored cluster, and the backup does not say which are its own. Move that cluster's segments and " +
+          'its backup out of the store, and run this again',
+      );
+    }
+    // The notes of a restored cluster include those that it has inherited from its relatives.
+    if (segmentIds === null || entry.isLeftOut || entry.leaderEpoch >= SKIPPED_LEADER_EPOCHS) return own;
+    return segments.filter(each => ids.has(each.id) || (source.deletedLater?.has(each.id) && fillsGap(each)));
+  }
+
+  /** Whether a segment that fits an entry without names can have the different records of another cluster. */
+  private isContested(segment: RemoteSegment, entry: PartitionEntry): boolean {
+    const relatives = (this.source.relatives ?? [])
+      .flatMap(entries => entries.get(entryKey(entry)) ?? [])
+      .filter(
+        ({ segmentIds, endOffset, epochs }) =>
+          (segmentIds?.includes(segment.id) ?? endOffset > segment.startOffset) &&
+          isInLineage(segment, { epochs, logEndOffset: add64(segment.endOffset, 1) }),
+      );
+    // A restore may have changed markers in the epochs that it shares with this cluster.
+    if (relatives.length > 0 && entry.isTransactional && segment.changedMs > entry.capturedMs) return true;
+    // A cluster has inherited the epochs from before its restore. It has written the later ones itself.
+    const epoch = lastEpochOf(segment);
+    const writers = [entry, ...relatives].filter(each => each.leaderEpoch - epoch < SKIPPED_LEADER_EPOCHS);
+    return epoch >= SKIPPED_LEADER_EPOCHS && writers.length > 1;
   }
 
   /**

@@ -1,5 +1,6 @@
 import { isDamage } from '../../backup/backup-folder.ts';
 import { entryKey, type PartitionEntry, type Piece, realEntry } from '../../backup/backup-format.ts';
+import { SKIPPED_LEADER_EPOCHS } from '../../backup/named-segments.ts';
 import { add64, compare64, type LeaderEpoch, max64, min64, type Offset } from '../../base/int64.ts';
 import { isTieredTopic } from '../../config/topic-config.ts';
 import { CorruptCheckpointError } from '../../log/directories/checkpoint-file.ts';
@@ -11,7 +12,7 @@ import type { PartitionRegistration } from '../../metadata/partition-registratio
 import type { IndexKind } from '../../tiered/layout/segment-store.ts';
 import { epochAt, Lineage } from '../../tiered/lineage.ts';
 import type { RemoteSegment, TopicIdPartition } from '../../tiered/remote-segment.ts';
-import { lastEpochOf, OwnSegments, SKIPPED_LEADER_EPOCHS } from './own-segments.ts';
+import { lastEpochOf, OwnSegments } from './own-segments.ts';
 import type { RestoreSource } from './restore-source.ts';
 
 /** The log of one partition after the restore. */

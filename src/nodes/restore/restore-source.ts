@@ -50,6 +50,10 @@ export interface RestoreSource {
   readonly emptyUntil: ReadonlyMap<string, number>;
   /** The ids of the remote segments that the cluster had deleted by then, and that the store still has. */
   readonly deleted: ReadonlySet<Uuid>;
+  /** Those that it has deleted after an earlier state. Some may be new copies of segments that the store had lost. */
+  readonly deletedLater?: ReadonlySet<Uuid>;
+  /** The newest entries of the other clusters' backups. They are read only if an entry does not name its segments. */
+  readonly relatives?: readonly BackupSurvey['entries'][];
   /** The states that the backup keeps because the cluster has lost their records. */
   readonly keptStates?: readonly KeptState[];
 }
@@ -119,6 +123,15 @@ export async function readSource(
   const metadata = await readImage(folder, survey, key, damaged, skipsDamaged);
   const imageOf = ({ metadataObject }: Manifest): Promise<MetadataImage | undefined> =>
     decrypt(folder, metadataObject, key).then(result => (result instanceof Error ? undefined : result));
+  const { keyPrefix } = tierConfigOf(node.config)!;
+  const deleted = await deletedSegments(folder, keyPrefix, untilMs);
+  const everDeleted = untilMs === undefined ? [] : await deletedSegments(folder, keyPrefix, undefined);
+  const relatives: BackupSurvey['entries'][] = [];
+  if ([...survey.entries.values()].some(({ segmentIds }) => segmentIds === null)) {
+    for (const other of backups.keys())
+      if (other.split('.')[0] !== name.split('.')[0])
+        relatives.push((await folder.sibling(other).survey()).entries);
+  }
   return {
     segments,
     folder,
@@ -129,7 +142,9 @@ export async function readSource(
     isEarlier: untilMs !== undefined,
     damaged,
     lost: metadata.lost,
-    deleted: await deletedSegments(folder, tierConfigOf(node.config)!.keyPrefix, untilMs),
+    deleted,
+    deletedLater: new Set([...everDeleted].filter(id => !deleted.has(id))),
+    relatives,
     keptStates: await listKeptStates(folder),
     emptyUntil: await findNewPartitions(survey, metadata, imageOf),
   };

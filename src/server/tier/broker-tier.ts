@@ -1,8 +1,10 @@
 import { backupRootOf } from '../../backup/backup-folder.ts';
 import { SegmentKeeper } from '../../backup/segment-keeper.ts';
+import { SegmentOrigins } from '../../backup/segment-origins.ts';
 import { hasBackupKey } from '../../backup/backup-key.ts';
 import type { BackupStatus } from '../../backup/backup-status.ts';
 import { isStoreReadOnly } from '../../backup/store-read-only.ts';
+import { Turns } from '../../base/turns.ts';
 import type { NetworkClient } from '../../client/connection/network-client.ts';
 import type { TierConfig } from '../../config/tier-config.ts';
 import type { RemoteLog } from '../../log/remote-log.ts';
@@ -28,6 +30,8 @@ import { type BrokerBackup, createBackup } from './backup-of-broker.ts';
 import { createSegmentCatalog } from './catalog-of-broker.ts';
 import { createOwnership } from './ownership-of-broker.ts';
 import type { BrokerTier } from './tier-services.ts';
+
+const TURN_MS = 2;
 
 export interface RunningTierOptions {
   /** Makes a client for the inter-broker listeners. */
@@ -99,6 +103,15 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
       root: backupRootOf(tierConfig),
       metadata: () => services.metadata(),
     });
+    const origins = new SegmentOrigins({
+      clock: runtime.clock,
+      objects: store.objects,
+      keyPrefix: tierConfig.keyPrefix,
+      root: backupRootOf(tierConfig),
+      clusterId: services.clusterId,
+      metadata: () => services.metadata(),
+      pause: new Turns(runtime, TURN_MS).pause,
+    });
     this.manager = new RemoteLogManager({
       ...shared,
       store: this.keeper.store,
@@ -108,6 +121,7 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
       reader: this.reader,
       replicas: services.replicaManager,
       hasSession,
+      readOrigins: partition => origins.of(partition),
       trustsCopies: () => this.ownership.trustsCopies,
       cleanUp: log => logManager.cleanupTieredLog(log),
     });

@@ -19,7 +19,7 @@ export interface Unlisted {
 
 export interface Adoption {
   readonly adopted: readonly RemoteSegment[];
-  /** Sentences for the operator, if segments were left out because they contradict each other. */
+  /** Sentences for the operator, if segments were left out because they may be another cluster's. */
   readonly conflict: string | undefined;
 }
 
@@ -29,7 +29,8 @@ export interface Adoption {
  * - it is complete, and this cluster has not deleted it;
  * - it has offsets above the log start that neither the leader's disk nor a listed segment has;
  * - it fits the leader epochs of the log;
- * - the catalog knows its copy as begun, or no two fitting segments have different records at the same offset.
+ * - the catalog knows its copy as begun; or no two fitting segments have different records at the same offset, and
+ *   either a backup names it as this cluster's, or the store shows no other cluster with the topic.
  *
  * The last rule is for clusters that were restored from the same backup: they use the same leader epochs.
  */
@@ -80,10 +81,22 @@ export class CatalogRebuild {
     });
     if (needed.length === 0) return { adopted: [], conflict: undefined };
     const conflict = await this.firstConflict(fitting, sound.segments, new Set(needed.map(({ id }) => id)));
-    const adopted = needed.filter(each => conflict === undefined || begun.has(each.id));
+    const unbegun = needed.filter(({ id }) => !begun.has(id));
+    const origins = unbegun.length > 0 ? await this.context.readOrigins(remote.partition) : undefined;
+    const doubtful = new Set(
+      origins?.hasRelatives ? unbegun.filter(({ id }) => !origins.ownIds.has(id)) : [],
+    );
+    const adopted = needed.filter(
+      each => begun.has(each.id) || (conflict === undefined && !doubtful.has(each)),
+    );
     term.check();
     if (log.life === life && adopted.length > 0) await this.context.catalog.adopt(remote.partition, adopted);
-    return { adopted, conflict };
+    const [stranger] = doubtful;
+    const doubt =
+      stranger &&
+      `The segment ${segmentName(stranger)} fits, but may be that of another cluster with this topic: no backup names it ` +
+        "as this cluster's. Restore the records from a backup, or let consumers continue after them.";
+    return { adopted, conflict: conflict ?? doubt };
   }
 
   /** Compares the overlaps: all batches if one of the two segments is `needed`, and otherwise the last one. */

@@ -1,9 +1,10 @@
 import type { Logger } from '../../base/logger.ts';
+import type { Uuid } from '../../base/uuid.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { SegmentCatalog } from '../catalog/segment-catalog.ts';
 import type { SegmentStore } from '../layout/segment-store.ts';
-import type { RemoteSegment } from '../remote-segment.ts';
+import type { RemoteSegment, TopicIdPartition } from '../remote-segment.ts';
 import type { TierTotals } from './tier-status.ts';
 
 /** The number of rounds after which an upload of a former leader counts as ended. */
@@ -11,6 +12,14 @@ const GRACE_ROUNDS = 4;
 
 /** The number of rounds between two lists of a partition's objects. */
 const SURVEY_ROUNDS = 20;
+
+/** What the store tells about the clusters that have written to the folder of a partition. */
+export interface Origins {
+  /** Whether another cluster has the topic's id, and so the same folder. */
+  readonly hasRelatives: boolean;
+  /** The segments that a backup shows to be this cluster's, as far as they fit its leader epochs. */
+  readonly ownIds: ReadonlySet<Uuid>;
+}
 
 /** The surroundings that all parts of the manager share. */
 export interface TierContext {
@@ -26,6 +35,7 @@ export interface TierContext {
   readonly hasSession: () => boolean;
   /** Reads which segments this cluster has deleted, although the store keeps their objects for a backup. */
   readonly readDeletions: () => Promise<(segment: RemoteSegment) => boolean>;
+  readonly readOrigins: (partition: TopicIdPartition) => Promise<Origins>;
   readonly totals: Record<Exclude<keyof TierTotals, 'copyThrottledMs'>, number>;
 }
 

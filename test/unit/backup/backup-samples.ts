@@ -28,6 +28,8 @@ export function entry(pieces: Piece[], more: Partial<PartitionEntry> = {}): Part
     pieces,
     cleanedTo: 0,
     earlierStarts: [],
+    epochStartOffset: -1,
+    pinnedLosses: [],
     segmentIds: null,
     tieredEndOffset: -1,
     ...more,

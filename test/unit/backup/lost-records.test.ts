@@ -1,4 +1,4 @@
-import { beforeEach, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import { parseTime } from '../../../src/base/time-text.ts';
 import { BackupSite, numbered, type Replica } from './writer-fixture.ts';
 
@@ -100,4 +100,69 @@ test('the advised time has the records although a slow round ends after the roun
     expect(await advised(warning)).toEqual(OLD);
     await site.pass(5);
   }
+});
+
+test('records are kept although the next log has deleted all their offsets before its first backup', async () => {
+  const replica = (await site.replica()).lead(2).write(numbered(6));
+  replica.log.maybeIncrementLogStartOffset(5, 'test');
+  const { writer } = site.start(2, [replica], SHORT);
+  await site.pass(300, 15);
+  expect(writer.status.keptStates).toBe(1);
+  expect(await advised(writer.status.warnings[0])).toEqual(OLD);
+});
+
+test('a clean election raises no alarm if the next log has deleted those offsets', async () => {
+  const replica = (await site.replica()).lead(0).write(OLD).lead(1).write(['a', 'b', 'c']);
+  replica.log.maybeIncrementLogStartOffset(5, 'test');
+  site.start(2, [replica], SHORT);
+  await site.pass(100, 10);
+  expect(await site.folder.listPins()).toEqual([]);
+});
+
+describe("records that a cut-off leader backs up after its successor's first round", () => {
+  /** The old leader's last manifest arrives late. `copied` are the records that its successor has too. */
+  async function backUpLate(copied: readonly string[] = []) {
+    const release = site.store.hold(
+      ({ operation, key }) => operation === 'put' && key.includes('/manifests/1-'),
+    );
+    const old = site.start(1, [first.write(['late'])], SHORT);
+    await site.pass(10);
+    const replica = (await site.replica()).lead(0).write(OLD).write(copied).lead(1).write(['new']);
+    const next = site.start(2, [replica], SHORT);
+    await site.pass(10);
+    expect(await site.folder.listPins()).toEqual([]);
+    return { old, next, replica, release };
+  }
+
+  test.each(['stops', 'goes on'])('are kept if that leader %s', async fate => {
+    const { old, next, release } = await backUpLate();
+    release();
+    await site.pass(1, 1);
+    if (fate === 'stops') old.writer.close();
+    await site.pass(300, 15);
+    expect([await site.restored(), next.writer.status.keptStates]).toEqual([[...OLD, 'new'], 1]);
+    expect(await advised(next.writer.status.warnings[0])).toEqual([...OLD, 'late']);
+    await site.store.remove((await site.folder.listPins()).map(({ key }) => key));
+    await site.pass(200, 10);
+    expect(await site.folder.listPins()).toEqual([]);
+  });
+
+  test('are kept if the successor is away for longer than the history, and the old leader follows it', async () => {
+    const { old, next, replica, release } = await backUpLate();
+    next.writer.close();
+    release();
+    first.isLeader = false;
+    await site.pass(300, 15);
+    old.writer.close();
+    const { writer } = site.start(1, [replica.lead(2)], SHORT);
+    await site.pass(200, 10);
+    expect(await site.restored()).toEqual([...OLD, 'new']);
+    expect(await advised(writer.status.warnings[0])).toEqual([...OLD, 'late']);
+  });
+
+  test('raise no alarm if the successor has them', async () => {
+    (await backUpLate(['late'])).release();
+    await site.pass(200, 10);
+    expect(await site.folder.listPins()).toEqual([]);
+  });
 });

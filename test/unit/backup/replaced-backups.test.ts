@@ -101,6 +101,15 @@ test("the original's note does not remove a segment that the restored cluster's 
   expect([first.names(), world.has(segment)]).toEqual([[], true]);
 });
 
+test("a segment that the restored cluster's catalog has lost does not go with the original's backup", async () => {
+  const [used, late] = [await first.tier(0), await first.tier(1)];
+  await first.run(STEP, STEP);
+  const second = restoredFrom(first, 'second');
+  await second.run(5 * HOUR, 2 * STEP, () => second.publish(1, [], { baseOffset: 100, endOffset: 100 }));
+  expect([first.names(), world.has(used), world.has(late)]).toEqual([[], true, false]);
+  expect((await listNotes(world.store, '')).map(({ backup }) => backup)).not.toContain(second.folder.name);
+});
+
 test.each(['has', 'lacks'])(
   'later segments of the original go with its backup, if the restored cluster %s the topic',
   async verb => {

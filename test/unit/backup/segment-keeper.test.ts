@@ -61,6 +61,15 @@ test('an entry that names no segments holds those of its offsets', async () => {
   expect([world.has(first), world.has(second)]).toEqual([false, true]);
 });
 
+test('a point holds the new copy of a segment that it names under another id', async () => {
+  const [again, later] = [await cluster.tier(0), await cluster.tier(1)];
+  await cluster.publish(1, [], { segmentIds: [ORDERS.topicId], baseOffset: 100, endOffset: 100 });
+  await pinState(cluster.folder, 'old', '');
+  for (const segment of [again, later]) await cluster.expire(segment);
+  await cluster.run(3 * HOUR, 2 * STEP);
+  expect([world.has(again), world.has(later)]).toEqual([true, false]);
+});
+
 test('the segments of a deleted topic stay until its last point has gone', async () => {
   const segment = await cluster.tier(0);
   await cluster.run(HOUR, STEP);

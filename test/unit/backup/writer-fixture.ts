@@ -27,6 +27,7 @@ export class Replica {
   readonly topicPartition: UnifiedLog['topicPartition'];
   isLeader = false;
   leaderEpoch = -1;
+  leaderEpochStartOffset: UnifiedLog['logEndOffset'] | undefined;
 
   private readonly runtime: ManualRuntime;
 
@@ -39,6 +40,7 @@ export class Replica {
   lead(epoch: number): this {
     this.isLeader = true;
     this.leaderEpoch = epoch;
+    this.leaderEpochStartOffset = this.log.logEndOffset;
     this.log.assignEpochStartOffset(epoch, this.log.logEndOffset);
     return this;
   }

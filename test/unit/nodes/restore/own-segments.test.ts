@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import type { PartitionEntry } from '../../../../src/backup/backup-format.ts';
+import { entryKey, type PartitionEntry } from '../../../../src/backup/backup-format.ts';
 import { namedSegments } from '../../../../src/backup/named-segments.ts';
 import type { RemoteSegment } from '../../../../src/tiered/remote-segment.ts';
 import { entry, NOW_MS, piece } from '../../backup/backup-samples.ts';
@@ -115,6 +115,55 @@ test("a sibling's segment does not stand in for a lost one, and its damage is no
     gaps: [{ from: 10, to: 20 }],
     damaged: [],
   });
+});
+
+describe('an entry without names, beside the backup of a relative,', () => {
+  async function beside(backedUp: PartitionEntry, relative: PartitionEntry) {
+    const { plan, source } = await tier.plan(backedUp, {
+      relatives: [new Map([[entryKey(relative), relative]])],
+    });
+    return { gaps: plan.gaps, missingFrom: plan.missingFrom, damaged: [...source.damaged] };
+  }
+  const REFUSED = {
+    gaps: [{ from: 10, to: 20 }],
+    damaged: [expect.stringContaining('another restored cluster')],
+  };
+
+  test("takes no segment that may be a sibling's", async () => {
+    await tier.add(0, 10);
+    const foreign = await tier.add(10, 20, FOREIGN);
+    expect(await beside(RESTORED_TAIL, RESTORED_TAIL)).toMatchObject(REFUSED);
+    expect(await beside(RESTORED_TAIL, naming(RESTORED_TAIL, [foreign]))).toMatchObject(REFUSED);
+  });
+
+  test("takes no later copy in which a descendant's restore may have changed markers", async () => {
+    await tier.add(0, 10);
+    await tier.add(10, 20, { value: 'aborted', changedMs: NOW_MS + 1 });
+    expect(await beside({ ...TAIL, isTransactional: true }, { ...TAIL, leaderEpoch: 1_000 })).toMatchObject(
+      REFUSED,
+    );
+  });
+
+  test.each([
+    ['its ancestor', TAIL],
+    ['its descendant', { ...RESTORED_TAIL, leaderEpoch: 2_000 }],
+    ['an idle sibling', { ...RESTORED_TAIL, endOffset: 10 }],
+    ['a sibling that names other segments', { ...RESTORED_TAIL, segmentIds: [] }],
+  ])('takes its segments if that is %s', async (_, relative) => {
+    await tier.add(0, 10);
+    await tier.add(10, 20, { epochs: RESTORED });
+    expect(await beside(RESTORED_TAIL, relative)).toEqual({ gaps: [], missingFrom: undefined, damaged: [] });
+  });
+});
+
+test('an earlier state takes the new copy of a lost segment after retention has deleted it', async () => {
+  const [first, lost, again] = [await tier.add(0, 10), await tier.add(10, 20), await tier.add(10, 20)];
+  const more = { isEarlier: true, deletedLater: new Set([again.id]) };
+  const idsOf = async () =>
+    (await tier.plan(naming(TAIL, [first, lost]), more)).plan.segments.map(({ id }) => id);
+  expect(await idsOf()).toEqual([first.id, lost.id]);
+  await tier.layout.remove(lost);
+  expect(await idsOf()).toEqual([first.id, again.id]);
 });
 
 test('the lost last segment of a topic that is left out is a gap', async () => {

@@ -1,7 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { backupName } from '../../../../src/backup/backup-folder.ts';
+import { encodeManifest, type PartitionEntry } from '../../../../src/backup/backup-format.ts';
+import { REPLACES_KEY } from '../../../../src/config/dynamic-broker-keys.ts';
+import { metadataRecord } from '../../../../src/metadata/metadata-record.ts';
 import { writeNote } from '../../../../src/tiered/layout/deletion-notes.ts';
+import { OwnerRecords } from '../../../../src/tiered/owner/owner-records.ts';
 import { SegmentState } from '../../../../src/tiered/remote-segment.ts';
+import { entry, imageOf, manifest, noPause } from '../../backup/backup-samples.ts';
 import { BATCH_BYTES, PARTITION, TieredCluster, texts } from './manager-fixture.ts';
 
 const LOCAL_TIERED = `remote.log.storage.manager.class.name=org.apache.kafka.server.log.remote.storage.LocalTieredStorage
@@ -173,6 +178,66 @@ describe('the rebuild leaves out', () => {
       expect(cluster.segments.filter(each => each.id.startsWith('c2libG'))).toEqual([]);
     },
   );
+
+  async function backUp(
+    cluster: TieredCluster,
+    clusterId: string,
+    more: Partial<PartitionEntry>,
+  ): Promise<string> {
+    const name = backupName(clusterId, PARTITION.topicId);
+    const content = manifest([entry([], { topicId: PARTITION.topicId, ...more })]);
+    await cluster.bucket.put(
+      `odradek/backup/${name}/manifests/1-1-1`,
+      await encodeManifest(content, noPause),
+    );
+    return name;
+  }
+
+  test.each(['backup', 'claim'])(
+    'a segment that nothing contradicts, if the store has the %s of a relative',
+    async sign => {
+      const cluster = await remoteOnly();
+      await addSibling(cluster);
+      const segmentIds = cluster.segments.map(({ id }) => id);
+      const gone = [segmentIds[1]!, 'c2libGluZy1zZWdtZW500A', 'c2libGluZy1zZWdtZW502A'];
+      await cluster.bucket.remove(cluster.bucket.keys().filter(key => gone.some(id => key.includes(id))));
+      await backUp(cluster, cluster.clusterId, { segmentIds });
+      if (sign === 'backup') await backUp(cluster, 'sibling', {});
+      else
+        await new OwnerRecords(cluster.bucket, '').putClaim({ number: 1, holder: 'sibling' }, [
+          PARTITION.topicId,
+        ]);
+      cluster.catalog.lose();
+      await cluster.rounds(4);
+      expect([cluster.finished, cluster.broker(1).log.logStartOffset]).toEqual([['0-9', '20-29'], 0]);
+      expect(cluster.status(1).problem).toMatch(/offsets 10 to 19.*may be that of another cluster/);
+    },
+  );
+
+  test.each([
+    ['none of the segments', false, ALL],
+    ['the segments with transactions', true, []],
+  ])('%s that the source of its restore names', async (_, isTransactional, finished) => {
+    const cluster = await remoteOnly();
+    const segmentIds = cluster.segments.map(({ id }) => id);
+    const value = await backUp(cluster, 'source', { segmentIds, isTransactional });
+    const setting = { resourceType: 4, resourceName: '', name: REPLACES_KEY, value };
+    cluster.restoredImage = imageOf([metadataRecord('ConfigRecord', setting)]);
+    cluster.catalog.lose();
+    await cluster.rounds(3);
+    expect([cluster.finished, cluster.broker(1).log.logStartOffset]).toEqual([finished, 0]);
+  });
+
+  test('nothing because of its own claim, or of a cluster with other topics', async () => {
+    const cluster = await remoteOnly();
+    const records = new OwnerRecords(cluster.bucket, '');
+    await records.putClaim({ number: 1, holder: cluster.clusterId }, [PARTITION.topicId]);
+    await records.putClaim({ number: 2, holder: 'stranger' }, ['AAAAAAAAAAAAAAAAAAAAAg']);
+    await backUp(cluster, 'stranger', { topicId: 'AAAAAAAAAAAAAAAAAAAAAg' });
+    cluster.catalog.lose();
+    await cluster.rounds(2);
+    expect(cluster.finished).toEqual(ALL);
+  });
 
   test('segments of a history that an unclean election has lost', async () => {
     const cluster = await remoteOnly();

@@ -1,8 +1,10 @@
+import { SegmentOrigins } from '../../../../src/backup/segment-origins.ts';
 import type { Offset } from '../../../../src/base/int64.ts';
 import { MemoryLogger } from '../../../../src/base/logger.ts';
 import type { LogConfig } from '../../../../src/config/log-config.ts';
 import { tierConfigOf } from '../../../../src/config/tier-config.ts';
 import type { RemoteLog } from '../../../../src/log/remote-log.ts';
+import { MetadataImage } from '../../../../src/metadata/metadata-image.ts';
 import type { PartitionRegistration } from '../../../../src/metadata/partition-registration.ts';
 import { batchesOf } from '../../../../src/record/record-batch.ts';
 import { openSegmentStore } from '../../../../src/tiered/layout/open-segment-store.ts';
@@ -38,6 +40,8 @@ export class TieredCluster extends TestCluster {
   readonly stores = new Map<number, SegmentStore>();
   isReadOnly = false;
   hasSession = true;
+  /** Only for the settings that a restore makes. */
+  restoredImage = MetadataImage.EMPTY;
   clusterId = 'b2RyYWRlay10ZXN0LWNsdQ';
   private readonly closers = new Map<number, () => void>();
 
@@ -101,6 +105,12 @@ export class TieredCluster extends TestCluster {
     const config = () => this.config;
     const store = openSegmentStore(runtime, tierConfigOf(this.config)!, { isReadOnly });
     const reader = new RemoteReader(runtime, this.lines, { store, config });
+    const origins = new SegmentOrigins({
+      ...{ clock: runtime.clock, objects: store.objects, keyPrefix: '', root: 'odradek/backup/' },
+      clusterId: this.clusterId,
+      metadata: () => this.restoredImage,
+      pause: async () => {},
+    });
     const manager = new RemoteLogManager({
       ...{ runtime, store, reader, config, isReadOnly, logger: this.lines, catalog: this.catalog },
       brokerId: id,
@@ -108,6 +118,7 @@ export class TieredCluster extends TestCluster {
       directory: '/data',
       replicas: replicaManager,
       hasSession: () => this.hasSession,
+      readOrigins: partition => origins.of(partition),
       cleanUp: log => logManager.cleanupTieredLog(log),
     });
     this.managers.set(id, manager);
