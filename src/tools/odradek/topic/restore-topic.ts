@@ -1,4 +1,5 @@
 import { listBackups } from '../../../backup/backup-folder.ts';
+import { formatTime } from '../../../base/time-text.ts';
 import { listTopics } from '../../../client/admin/topics.ts';
 import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
 import { describeCluster } from '../../../client/cluster/cluster-nodes.ts';
@@ -55,12 +56,11 @@ async function run(
         `client has created ${name} again, or a restore of it was interrupted, stop its clients and delete it`,
     );
   }
-  const own = await backupNameOf(client);
-  const from =
-    args.from ?? ((await listBackups(store.segments.objects, store.root)).has(own) ? own : undefined);
   const onProgress = restoreProgress(context);
-  const source = await readSourceWith(store, { from, untilMs, skipsDamaged }, topic, (done, total) =>
-    onProgress({ step: 'history', done, total }),
+  const source = await withBackupChoice(client, store, args.from, from =>
+    readSourceWith(store, { from, untilMs, skipsDamaged }, topic, (done, total) =>
+      onProgress({ step: 'history', done, total }),
+    ),
   );
   const plan = await planTopic(context.runtime.disk, source, topic, { skipsDamaged, onProgress });
   const { clusterId } = await describeCluster(client);
@@ -92,6 +92,33 @@ async function run(
     printRestored(context, name, restored);
   }
   return restored.positions.some(({ problem }) => problem !== undefined) ? 1 : 0;
+}
+
+/**
+ * Runs `read` with the cluster's own backup, unless one is named. If that fails, the error names the other backups: a
+ * cluster begins a new one after a take-over, and after the loss of its catalog.
+ */
+async function withBackupChoice<Result>(
+  client: ClusterClient,
+  { segments, root }: BackupStore,
+  from: string | undefined,
+  read: (from: string | undefined) => Promise<Result>,
+): Promise<Result> {
+  if (from !== undefined) return await read(from);
+  const own = await backupNameOf(client);
+  const backups = await listBackups(segments.objects, root);
+  if (!backups.delete(own)) return await read(undefined);
+  try {
+    return await read(own);
+  } catch (error) {
+    if (!(error instanceof ToolError) || backups.size === 0) throw error;
+    const lines = [...backups].map(
+      ([name, newestMs]) => `  --from=${name}   last written ${formatTime(newestMs)}`,
+    );
+    throw new ToolError(
+      `${error.message}\nThe store has other backups, which may go back further:\n${lines.join('\n')}`,
+    );
+  }
 }
 
 function printRestored(

@@ -1,24 +1,30 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { BackupFolder } from '../../../../../src/backup/backup-folder.ts';
 import { ConfigType, describeConfigs, isOwn } from '../../../../../src/client/admin/configs.ts';
 import { deleteRecords } from '../../../../../src/client/admin/delete-records.ts';
 import { listTopics } from '../../../../../src/client/admin/topics.ts';
 import type { ClusterClient } from '../../../../../src/client/cluster/cluster-client.ts';
 import { commitOffsets, committedOffsets } from '../../../../../src/client/cluster/group-offsets.ts';
 import { RecordProducer } from '../../../../../src/client/producer/record-producer.ts';
+import { backupNameOf } from '../../../../../src/nodes/restore/live-backup.ts';
+import { NodeRuntime } from '../../../../../src/runtime/node/node-runtime.ts';
+import { DirectoryStore } from '../../../../../src/tiered/store/directory-store.ts';
 import { atBroker, snippetWith } from '../../../../support/document-snippets.ts';
 import {
   awaitBackup,
   BACKUP_KEY,
   filesIn,
+  manifestsIn,
   RestoreSite,
   readCommitted,
 } from '../../../../support/restore-site.ts';
 
 const site = new RestoreSite();
 const store = join(site.root, 'store');
+const objects = new DirectoryStore(new NodeRuntime(), store);
 const DAY_MS = 86_400_000;
 let address: string;
 let client: ClusterClient;
@@ -70,7 +76,15 @@ async function settingsOf(topic: string): Promise<Record<string, string | null>>
 }
 
 async function remove(topic: string): Promise<void> {
-  await awaitBackup(store, [1]);
+  const nowMs = Date.now();
+  // A round leaves a new partition out if the store is slow to list.
+  const folder = new BackupFolder(objects, 'odradek/backup/', await backupNameOf(client));
+  const { id, partitions } = (await listTopics(client)).find(({ name }) => name === topic)!;
+  const entries = async () =>
+    [...(await folder.survey()).entries.values()].filter(({ topicId }) => topicId === id);
+  await expect
+    .poll(async () => (await entries()).filter(({ capturedMs }) => capturedMs > nowMs).length)
+    .toBe(partitions.length);
   await succeed(`topic delete ${topic}`);
   await awaitBackup(store, [1]);
 }
@@ -100,6 +114,7 @@ beforeAll(async () => {
   site.format('server.properties');
   await site.start('server.properties');
   client = site.connect(address);
+  await awaitBackup(store, [1]);
 });
 
 afterAll(() => site.close());
@@ -227,4 +242,16 @@ test('nothing is created for a topic that the backup does not have whole', async
   expect((await restore('__consumer_offsets', '--as offsets')).stderr).toContain('belongs to the brokers');
   const names = (await listTopics(client)).map(({ name }) => name);
   expect(names.filter(name => ['cache', 'typo', 'offsets'].includes(name))).toEqual([]);
+});
+
+test('a topic that only the backup before the loss of the catalog has is found by the advice', async () => {
+  await succeed('topic create early');
+  await send('early', ['a']);
+  await remove('early');
+  await succeed('topic delete __remote_log_metadata');
+  const backups = () => new Set(manifestsIn(store).map(({ path }) => dirname(path))).size;
+  await expect.poll(backups).toBe(2);
+  const { stderr } = await restore('early');
+  await succeed(`topic restore early server.properties ${/--from=\S+/.exec(stderr)![0]}`);
+  expect(await keysIn('early')).toEqual(['a']);
 });
