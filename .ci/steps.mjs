@@ -46,6 +46,8 @@ const WITH_SEPARATE_CONTROLLER = [
 const GATE_SIMULATION_SEEDS = 15;
 const FULL_SIMULATION_SEEDS = 35;
 const TIERED_SIMULATION_SEEDS = 100;
+const GATE_BACKUP_SEEDS = 4;
+const FULL_BACKUP_SEEDS = 60;
 
 /** @type {readonly Omit<Step, 'isGate'>[]} */
 const GATE = [
@@ -64,11 +66,12 @@ const GATE = [
   },
   {
     name: 'simulation',
-    summary: `the simulator: its canary, and ${GATE_SIMULATION_SEEDS} seeds`,
+    summary: `the simulator: its canary, ${GATE_SIMULATION_SEEDS} seeds, and ${GATE_BACKUP_SEEDS} seeds with a restore`,
     limitMinutes: 10,
     concerns: [...BROKER, ...tests('simulation')],
     run: async (run, seed) => {
       await simulate(run, seed, GATE_SIMULATION_SEEDS);
+      await simulate(run, seed, GATE_BACKUP_SEEDS, '--backup', '--verify', '0');
       await findCanary(run);
     },
   },
@@ -176,7 +179,7 @@ const FULL = [
   },
   {
     name: 'tiered',
-    summary: `the tier with S3 servers and with Apache Kafka, the restore, and ${TIERED_SIMULATION_SEEDS} seeds of the simulator`,
+    summary: `the tier with S3 servers and with Apache Kafka, the restore, and ${TIERED_SIMULATION_SEEDS + FULL_BACKUP_SEEDS} seeds of the simulator`,
     limitMinutes: 25,
     concerns: [
       ...BROKER,
@@ -184,9 +187,10 @@ const FULL = [
       'config/prometheus-rules.yml',
       ...tests('tiered', 'simulation', 'released'),
     ],
-    ...checks({ paths: ['test/tiered/'] }, (run, seed) =>
-      simulate(run, seed, TIERED_SIMULATION_SEEDS, '--tiered'),
-    ),
+    ...checks({ paths: ['test/tiered/'] }, async (run, seed) => {
+      await simulate(run, seed, TIERED_SIMULATION_SEEDS, '--tiered');
+      await simulate(run, seed + GATE_BACKUP_SEEDS, FULL_BACKUP_SEEDS, '--backup');
+    }),
   },
   {
     name: 'console',
