@@ -13,7 +13,10 @@ export interface Snippet {
 /** All snippets that a reader may run: layouts, drawings and output are `text`. */
 export function documentSnippets(): Snippet[] {
   const pages = readdirSync(join(projectRoot, 'docs'), { recursive: true, encoding: 'utf8' });
-  const files = ['README.md', ...pages.filter(name => name.endsWith('.md')).map(name => `docs/${name}`)];
+  // The other pages use the topics that the page on the commands creates.
+  const first = ['README.md', 'docs/reference/COMMANDS.md'];
+  const others = pages.filter(name => name.endsWith('.md')).map(name => `docs/${name}`);
+  const files = [...new Set([...first, ...others.sort()])];
   return files
     .flatMap(file => {
       const content = readFileSync(join(projectRoot, file), 'utf8');

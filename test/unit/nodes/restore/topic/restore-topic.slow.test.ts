@@ -77,6 +77,7 @@ async function settingsOf(topic: string): Promise<Record<string, string | null>>
 
 async function remove(topic: string): Promise<void> {
   const nowMs = Date.now();
+  await awaitBackup(store, [1]);
   // A round leaves a new partition out if the store is slow to list.
   const folder = new BackupFolder(objects, 'odradek/backup/', await backupNameOf(client));
   const { id, partitions } = (await listTopics(client)).find(({ name }) => name === topic)!;
@@ -114,7 +115,6 @@ beforeAll(async () => {
   site.format('server.properties');
   await site.start('server.properties');
   client = site.connect(address);
-  await awaitBackup(store, [1]);
 });
 
 afterAll(() => site.close());
