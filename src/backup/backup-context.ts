@@ -28,7 +28,7 @@ export interface BackupWriterOptions {
   lineageOf(log: UnifiedLog): Lineage | undefined;
 }
 
-/** What the rounds, the inspection and the sweep of one backup share. */
+/** The surroundings that the rounds, the inspection and the sweep of one backup share. */
 export interface BackupContext extends BackupWriterOptions {
   readonly runtime: Runtime;
   readonly logger: Logger;

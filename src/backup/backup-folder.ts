@@ -55,7 +55,7 @@ export interface BackupState {
 /** A state of a backup, and all objects of its folder. */
 export interface BackupSurvey extends BackupState {
   readonly objects: readonly BackupObject[];
-  /** Those of the pin that is the state. */
+  /** The ceilings of the pin, if the state is a pinned one. */
   readonly ceilings?: readonly Ceiling[];
 }
 

@@ -27,7 +27,7 @@ export class BackupInspector {
   private objectCount = 0;
   private timer: Timer | undefined;
   private isClosed = false;
-  /** What the last inspection has found, as a sentence for the operator. */
+  /** The finding of the last inspection, as a sentence for the operator. */
   problem: string | undefined;
   /** See `BackupStatus.warnings`. */
   warnings: readonly string[] = [];

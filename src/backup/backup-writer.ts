@@ -21,7 +21,7 @@ const WAIT_MS = 1_000;
 const ROUND_USUAL_MAX_MS = 60_000;
 /** The time that a stop waits for the last round. Docker kills a process 10 s after it has asked it to stop. */
 const LAST_ROUND_MS = 5_000;
-/** The same, if the round before has failed. */
+/** The time that a stop waits if the round before has failed. */
 const HOPELESS_LAST_ROUND_MS = 1_000;
 const NOT_YET = 'the broker has not completed a backup since its start';
 

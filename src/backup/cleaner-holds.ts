@@ -17,7 +17,7 @@ interface Watched {
   readonly samples: { readonly atMs: number; readonly offset: Offset }[];
   /** No cleaning from before this process has used a record from this offset on. */
   readonly inheritedTo: Offset;
-  /** The same for the cleanings of this process. */
+  /** No cleaning of this process has used a record from this offset on. */
   cleanedTo: Offset;
 }
 

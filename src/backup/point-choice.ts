@@ -32,7 +32,7 @@ export interface Choice<Listed> {
   readonly manifests: readonly Listed[];
   /** The names of the state's manifests that the store lacks. */
   readonly missing: readonly string[];
-  /** Those of the pin that is the state. */
+  /** The ceilings of the pin, if the state is a pinned one. */
   readonly ceilings?: readonly Ceiling[];
 }
 

@@ -86,7 +86,7 @@ export type KeepSettings = Pick<PointContent, 'historyMs' | 'keepDaily' | 'keepW
 export type Ceiling = Readonly<PointContent['ceilings'][number]>;
 export type ReplacedBackup = Readonly<PointContent['replaced'][number]>;
 
-/** What the name of a point tells. */
+/** The fields in the name of a point. */
 export interface Point {
   readonly key: string;
   /** From 1 on. */

@@ -7,7 +7,7 @@ import { isUnpinnedLoss } from './entry-losses.ts';
 import { SKIPPED_LEADER_EPOCHS } from './named-segments.ts';
 import type { PointContent } from './point-format.ts';
 
-/** What a restore of one state of a backup reads. Nothing of it may leave the store while the state is kept. */
+/** The objects that a restore of one state of a backup reads. None may leave the store while the state is kept. */
 export class PointNeeds {
   /** The entries that a restore uses, by {@link entryKey}. */
   readonly entries = new Map<string, PartitionEntry>();

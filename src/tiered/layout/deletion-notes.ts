@@ -19,7 +19,7 @@ const NOTE_MAX_BYTES = 16 * 1024 * 1024;
 const NAME =
   /^([\w-]+\.[\w-]{22})\/(\d{1,15})\.([\w-]{22})\.(\d{1,10})(?:\.(\d+)\.(\d+)\.(\d+)\.([\w-]{22}))?$/;
 
-/** What the name of a note tells. */
+/** The fields in the name of a note. */
 export interface DeletionNote {
   readonly key: string;
   /** The name of the backup of the cluster that has deleted. It begins with the cluster id. */

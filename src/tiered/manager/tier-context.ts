@@ -13,7 +13,7 @@ const GRACE_ROUNDS = 4;
 /** The number of rounds between two lists of a partition's objects. */
 const SURVEY_ROUNDS = 20;
 
-/** What the store tells about the clusters that have written to the folder of a partition. */
+/** The store's evidence about the clusters that have written to the folder of a partition. */
 export interface Origins {
   /** Whether another cluster has the topic's id, and so the same folder. */
   readonly hasRelatives: boolean;

@@ -8,7 +8,7 @@ import { TOKEN_INTERVAL_MAX_MS, TokenChain, tokenIntervalMs } from './token-chai
 
 /** The number of intervals for which a broker watches after a crash whether its previous process still runs. */
 const WAIT_AFTER_CRASH = 2;
-/** The same for a new disk. One more token proves nothing there, because it may be a late request. */
+/** A broker with a new disk watches longer. One more token proves nothing there: it may be a late request. */
 const WAIT_OF_NEW_DISK = 3;
 /** Older tokens are removed. A list of a directory is not atomic, and must find a token while they change. */
 const KEPT_TOKENS = 3;

@@ -35,7 +35,7 @@ interface ReadHint {
 export interface LostRange {
   readonly from: Offset;
   readonly to: Offset;
-  /** What is wrong with the first of these segments. */
+  /** The fault of the first of these segments. */
   readonly reason: string;
 }
 
