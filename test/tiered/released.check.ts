@@ -138,7 +138,13 @@ describe.each(RELEASES.slice(GATE_RELEASES.length))('release $commit', { timeout
     await current.start();
     client = site.connect(bootstrap);
     await expectWhole(client);
-    await expect.poll(doomedObjects).toEqual([]);
+    // The release's backup has the topic, so its deletion leaves a note, and the segments stay.
+    const doomedId = /\/doomed-([\w-]{22})\//.exec(doomedObjects()[0]!)![1];
+    await expect
+      .poll(() =>
+        filesIn(store).filter(path => path.includes('/deleted/') && path.endsWith(`.${doomedId}.0`)),
+      )
+      .not.toEqual([]);
     await send(client, 'state', 'later');
     await awaitBackup(store, [1]);
     const rehearsal = await site.run(
