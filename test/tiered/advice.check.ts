@@ -19,10 +19,10 @@ let directory: string;
 
 afterEach(() => cluster.close());
 
-async function start(brokers: number): Promise<void> {
+async function start(brokers: number, properties: Record<string, string> = {}): Promise<void> {
   directory = await mkdtemp(join(tmpdir(), 'odradek-advice-'));
   onTestFinished(() => rm(directory, { recursive: true, force: true }));
-  cluster = await TieredCluster.start({ brokers, directory });
+  cluster = await TieredCluster.start({ brokers, directory, properties });
 }
 
 const node = (id: number) => cluster.nodes.brokers.find(each => each.id === id)!;
@@ -110,7 +110,8 @@ test('a catalog that all brokers have lost is rebuilt without help', async () =>
 });
 
 test('disks that are short of space are freed, also if the catalog must be created and rolled first', async () => {
-  await start(3);
+  // A follower that first reads the new catalog after the copy keeps its segment for a session and two such timeouts.
+  await start(3, { 'request.timeout.ms': '3000' });
   for (const topic of ['orders', 'clicks']) {
     await cluster.create(topic, [1, 2, 3], { 'remote.storage.enable': false });
     await cluster.write(topic, numbers(0, 10));
