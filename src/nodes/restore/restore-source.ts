@@ -50,7 +50,7 @@ export interface RestoreSource {
   readonly emptyUntil: ReadonlyMap<string, number>;
   /** The ids of the remote segments that the cluster had deleted by then, and that the store still has. */
   readonly deleted: ReadonlySet<Uuid>;
-  /** The segments that were deleted after an earlier state. Some may be new copies of segments that the store had lost. */
+  /** The segments that were deleted after an earlier state. Some may be new copies of lost ones. */
   readonly deletedLater?: ReadonlySet<Uuid>;
   /** The newest entries of the other clusters' backups. They are read only if an entry does not name its segments. */
   readonly relatives?: readonly BackupSurvey['entries'][];
