@@ -7,7 +7,7 @@ export class DamagedPointError extends Error {
   readonly damage: string;
 
   constructor(damage: string) {
-    super(`${damage}. Remove that object, or wait until its restore point is too old`);
+    super(`${damage}. Put a good copy there, or remove that object and give its restore point up`);
     this.name = 'DamagedPointError';
     this.damage = damage;
   }

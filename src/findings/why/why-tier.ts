@@ -1,7 +1,7 @@
 import { durationText } from '../../base/time-text.ts';
 import { hasPausedRetention } from '../../client/admin/retention-pause.ts';
 import { type BrokerTierReport, describeTier } from '../../client/admin/tier.ts';
-import { describeTopics } from '../../client/admin/topics.ts';
+import { describeTopics, listTopics } from '../../client/admin/topics.ts';
 import type { ClusterClient } from '../../client/cluster/cluster-client.ts';
 import { partitionKey } from '../../client/cluster/topic-partition.ts';
 import { Errors, errorName } from '../../protocol/errors.ts';
@@ -32,8 +32,17 @@ export async function whyTier(
   sizeText: SizeText,
 ): Promise<Explanation> {
   // Rejects for a topic that does not exist.
-  if (topic !== undefined) await describeTopics(client, [topic]);
-  const { answers, advice } = explainTier(await describeTier(client, topic), topic, suggest, sizeText);
+  const topics = await (topic === undefined ? listTopics(client) : describeTopics(client, [topic]));
+  const leaderless = topics.flatMap(({ name, partitions }) =>
+    partitions.filter(({ leader }) => leader < 0).map(({ partition }) => partitionKey(name, partition)),
+  );
+  const { answers, advice } = explainTier(
+    await describeTier(client, topic),
+    topic,
+    suggest,
+    sizeText,
+    leaderless,
+  );
   if (!(await hasPausedRetention(client))) return { answers, advice };
   return {
     answers: [
@@ -47,11 +56,13 @@ export async function whyTier(
   };
 }
 
+/** `leaderless` has the names of the partitions without a leader, on which no broker reports. */
 export function explainTier(
   reports: readonly BrokerTierReport[],
   topic: string | undefined,
   suggest: Suggest,
   sizeText: SizeText,
+  leaderless: readonly string[] = [],
 ): Explanation {
   const tiers = reports.flatMap(({ state }) => (state?.noTierReason === null ? [state] : []));
   const partitions = tiers.flatMap(state => state.partitions);
@@ -59,6 +70,7 @@ export function explainTier(
     ...brokerReasons(reports, suggest),
     ...partitionReasons(partitions, tiers, suggest, sizeText),
     ...keptCopyReasons(reports, suggest),
+    ...(tiers.length > 0 ? leaderlessReasons(leaderless, suggest) : []),
     ...unknownTopicReasons(tiers, sizeText),
   ];
   const answers = reasons.map(({ answer }) => answer);
@@ -75,7 +87,7 @@ function brokerReasons(reports: readonly BrokerTierReport[], suggest: Suggest): 
   for (const report of reports) {
     for (const reason of reasonsOfBroker(report, suggest)) {
       const brokers = merged.get(reason.answer)?.brokers ?? [];
-      merged.set(reason.answer, { reason, brokers: [...brokers, report.broker] });
+      merged.set(reason.answer, { reason, brokers: [...new Set([...brokers, report.broker])] });
     }
   }
   return Array.from(merged.values(), ({ reason, brokers }) => ({
@@ -165,6 +177,17 @@ function* partitionReasons(
     'remote.log.manager.copy.max.bytes.per.second, and for open transactions: ' +
     suggest('odradek why lso', [`${worst.topic}/${worst.partition}`]);
   yield isExplained ? { answer } : { answer, advice };
+}
+
+function leaderlessReasons(names: readonly string[], suggest: Suggest): Reason[] {
+  if (names.length === 0) return [];
+  const answer = `No broker leads ${someOf(names)}, so nothing of them is tiered or backed up now. A backup has their earlier state.`;
+  return [
+    {
+      answer,
+      advice: `See which brokers a partition waits for: ${suggest('odradek why isr', names.slice(0, 1))}`,
+    },
+  ];
 }
 
 function keptCopyReasons(reports: readonly BrokerTierReport[], suggest: Suggest): Reason[] {

@@ -76,7 +76,7 @@ test('a damaged manifest is named, the one before it is read, and no object goes
   ]);
   expect(manifests.map(({ object }) => object.round)).toEqual([3]);
   world.wait(DAY);
-  await expect(cluster.sweep()).rejects.toThrow(/cannot be read.*Remove that object/);
+  await expect(cluster.sweep()).rejects.toThrow(/cannot be read.*remove that object/);
   expect(cluster.names('objects/')).toHaveLength(5);
 });
 

@@ -92,3 +92,14 @@ test('a warning of the backup is told once for all brokers, without a claim that
   expect(text).toMatch(/^Brokers 1, 2: the cluster has lost records\./);
   expect(text).not.toContain('would lose');
 });
+
+test('a partition without a leader is named, although no broker reports a problem', () => {
+  const { answers } = explainTier([{ broker: 1, state: WELL }], undefined, String, String, ['jobs-0']);
+  expect(answers[0]).toMatch(/^No broker leads jobs-0, so nothing of them is tiered or backed up now/);
+  expect(answers.join()).not.toContain('Tiered storage works');
+});
+
+test('a broker that reports one problem twice is named once', () => {
+  const state = { ...WELL, backupWarnings: ['a point is damaged', 'a point is damaged'] };
+  expect(textOf({ broker: 1, state })).toMatch(/^Broker 1: a point is damaged\./);
+});
