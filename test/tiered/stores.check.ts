@@ -150,7 +150,10 @@ describe.each(['seaweedfs', 'rclone'] as const)('%s', kind => {
 
       expect((await open().list('prod/orders-')).length).toBeGreaterThanOrEqual(6);
       await admin.deleteTopics({ topics: ['orders'] });
-      await expect.poll(() => open().list('prod/'), { interval: 500 }).toEqual([]);
+      // A running broker keeps writing its tokens.
+      const left = async () =>
+        (await open().list('prod/')).filter(({ key }) => !key.includes('/owner/tokens/'));
+      await expect.poll(left, { interval: 500 }).toEqual([]);
     } finally {
       await Promise.all([admin.disconnect(), producer.disconnect(), consumer.disconnect()]);
       await dispose();
