@@ -9,7 +9,7 @@ import { type DeletedRecords, RECENT_MS } from './copy-plan.ts';
  * A round reads deleted records that no round has seen from their segments, which are still on the disk.
  */
 
-/** The start of an untiered log when a round has read its high watermark. */
+/** The start of a log when a round has read its high watermark. */
 export interface CapturedStart {
   readonly offset: Offset;
   /** The leader epochs from there on. A later deletion cuts those of the log. */

@@ -72,9 +72,14 @@ export class PartitionCopier {
     const { round } = this;
     const { log, highWatermark } = led;
     // A deletion of records during the copy moves the log start, and cuts the epochs with it.
-    const start = log.isTiered ? undefined : round.holds.startOf(log);
-    const starts = start && startsOf(start, log.segments.first!.baseOffset, previous, round.capturedMs);
-    const logStartOffset = starts?.baseOffset ?? log.logStartOffset;
+    const start = round.holds.startOf(log);
+    const starts =
+      start === undefined || log.isTiered
+        ? undefined
+        : startsOf(start, log.segments.first!.baseOffset, previous, round.capturedMs);
+    // A tiered log keeps no deleted records for the round. With the earlier start, a restore names them as missing.
+    const logStartOffset =
+      starts?.baseOffset ?? min64(start?.offset ?? log.logStartOffset, log.logStartOffset);
     const epochs = [...(start?.epochs ?? log.epochEntries)];
     const isTransactional = hasTransactions(log);
     const lineage = this.lineageOf(log);

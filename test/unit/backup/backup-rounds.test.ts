@@ -1,4 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
+import { CleanerHolds } from '../../../src/backup/cleaner-holds.ts';
+import { PartitionCopier } from '../../../src/backup/partition-copier.ts';
+import { UnpublishedPieces } from '../../../src/backup/unpublished-pieces.ts';
 import { brokerConfig } from '../../support/broker-config.ts';
 import type { StoreRequest } from '../../support/memory-store.ts';
 import { ledBy } from './backup-samples.ts';
@@ -104,6 +107,38 @@ describe('a complete backup', () => {
     site.start(1, [replica]);
     await site.pass(5);
     expect(await site.entry()).toMatchObject({ logStartOffset: 0, epochs: [{ epoch: 0, startOffset: 0 }] });
+  });
+
+  test('has the log start of its time for a tiered log whose records are deleted before its copy', async () => {
+    const { log } = (await site.replica()).lead(0).write(['a', 'b', 'c']);
+    Object.defineProperty(log, 'isTiered', { value: true });
+    const holds = new CleanerHolds(site.runtime.clock, 30_000);
+    holds.beginRound([log]);
+    log.maybeIncrementLogStartOffset(2, 'DeleteRecords');
+    const copier = new PartitionCopier({
+      level: 0,
+      capturedMs: 1,
+      missing: new Set(),
+      unpublished: new UnpublishedPieces(),
+      nextName: () => '1-1-1',
+      put: async () => {},
+      pause: async () => {},
+      lineageOf: () => undefined,
+      holds,
+    });
+    const led = {
+      topicId: log.topicId!,
+      partition: 0,
+      leaderEpoch: 0,
+      log,
+      highWatermark: 3,
+      isStillLed: () => true,
+    };
+    expect(await copier.copy(led, undefined)).toMatchObject({
+      logStartOffset: 0,
+      baseOffset: 2,
+      endOffset: 3,
+    });
   });
 
   test('is not claimed while a restore would take the entry of a later leader', async () => {
