@@ -2,6 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { writeInt64 } from '../../../../src/base/int64.ts';
 import { MemoryLogger } from '../../../../src/base/logger.ts';
 import { formatEpochs } from '../../../../src/log/leader-epoch-file-cache.ts';
+import { ProducerSnapshotFile } from '../../../../src/log/producers/producer-snapshot-file.ts';
+import { ProducerStateEntry } from '../../../../src/log/producers/producer-state-entry.ts';
 import { Errors } from '../../../../src/protocol/errors.ts';
 import { batchesOf } from '../../../../src/record/record-batch.ts';
 import { RecordBatchBuilder } from '../../../../src/record/record-batch-builder.ts';
@@ -181,6 +183,24 @@ describe('a read from the tier', () => {
     await expect(read(4)).rejects.toMatchObject({ code: Errors.KAFKA_STORAGE_ERROR });
     expect(logger.entries[0]!.fields?.['reason']).toMatch(/offsets 4 to 9.*continue at offset 10/);
     expect((await read(10)).bases).toEqual([10, 12]);
+  });
+
+  test('serves committed records before a gap, but no transaction whose marker may be in it', async () => {
+    const { add, read } = setUp();
+    const inTransaction = (producerId: number) => ({
+      producerId,
+      producerEpoch: 0,
+      baseSequence: 0,
+      isTransactional: true,
+    });
+    const objects = add(0, 3, [batch(0, 10, inTransaction(1)), batch(2, 10, inTransaction(2))]);
+    add(10, 13, batches(10, 14));
+    const producers = [new ProducerStateEntry(1, 0), new ProducerStateEntry(2, 0, -1, -1, 2)];
+    Object.assign(objects, { producerSnapshot: ProducerSnapshotFile.format(producers, producers.length) });
+    expect((await read(0, { onlyCommitted: true, maxBytes: 1 })).bases).toEqual([0]);
+    await expect(read(2, { onlyCommitted: true })).rejects.toMatchObject({
+      code: Errors.KAFKA_STORAGE_ERROR,
+    });
   });
 
   test('is refused while the catalog is not loaded, and nothing counts as copied', async () => {
