@@ -25,10 +25,12 @@ export class ClusterReader {
   readonly waits = new Map<string, string>();
   private readonly cluster: ClusterClient;
   private readonly lost: readonly LostRange[];
+  private readonly doubtful: readonly string[];
 
-  constructor(cluster: ClusterClient, lost: readonly LostRange[]) {
+  constructor(cluster: ClusterClient, lost: readonly LostRange[], doubtful: readonly string[]) {
     this.cluster = cluster;
     this.lost = lost;
+    this.doubtful = doubtful;
   }
 
   async read(groups: readonly string[]): Promise<Reading> {
@@ -71,8 +73,13 @@ export class ClusterReader {
         const fetched = await fetchCommitted(this.cluster, known, from, { meetsDamage: false });
         const committed = fetched && committedRecords(fetched, from);
         if (committed === undefined || committed.position <= from) {
+          // A broker does not serve a transaction whose marker may be among the lost offsets.
+          const isDoubtful = this.doubtful.includes(name);
           const lost = this.lost.find(
-            each => each.partition === name && each.firstOffset <= from && from <= (each.lastOffset ?? -1),
+            each =>
+              each.partition === name &&
+              (isDoubtful || each.firstOffset <= from) &&
+              from <= (each.lastOffset ?? -1),
           );
           return ++attempts >= ATTEMPTS_AT_A_LOSS && lost !== undefined ? lost.lastOffset! + 1 : undefined;
         }

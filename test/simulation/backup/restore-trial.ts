@@ -16,6 +16,8 @@ export interface RestoreOrder {
   readonly takesOver?: boolean;
   /** Whether an object of the store was damaged or removed. */
   readonly isHarmed: boolean;
+  /** Whether the backup was replaced so long ago that its successor may have removed it. */
+  readonly mayHaveAged?: boolean;
 }
 
 /** A restored cluster that runs, and has passed the checker. */
@@ -44,7 +46,7 @@ export async function tryRestore(stage: Stage, order: RestoreOrder): Promise<Res
   for (const node of world.nodes) world.start(node);
   await stage.untilWhole(world);
   const client = stage.client(world, `${name}/reader`);
-  const reader = new ClusterReader(client, report.lost);
+  const reader = new ClusterReader(client, report.lost, report.doubtfulTransactions);
   const waits = (): string =>
     `a client cannot read ${[...reader.waits].map(wait => wait.join(' ')).join(', ')}`;
   const reading = await stage.finish(reader.read(GROUPS), waits, 30_000);
@@ -80,7 +82,8 @@ async function restoreNodes(stage: Stage, world: World, order: RestoreOrder): Pr
     if (refusal === undefined) reports.push(JSON.parse(output) as Report);
     else if (
       isHarmed ||
-      (NO_BACKUP.test(refusal) && (untilMs !== undefined || of.completeMs === undefined))
+      (NO_BACKUP.test(refusal) &&
+        (untilMs !== undefined || of.completeMs === undefined || order.mayHaveAged === true))
     ) {
       stage.note(`the restore has refused: ${refusal}`);
       stage.sometimes('a restore refused');

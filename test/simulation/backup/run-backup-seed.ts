@@ -131,7 +131,8 @@ class Story {
     if (returns) await original.end('suddenly');
     await heir.end(random.pick(['suddenly', 'suddenly', 'at rest'] as const));
     await this.inspect({ of: heir, nodesMax: 1 });
-    if (await this.inspect({ of: original, nodesMax: 1 }))
+    const mayHaveAged = heir.endedMs - heir.bornMs >= stage.options.historyMs;
+    if (await this.inspect({ of: original, nodesMax: 1, mayHaveAged }))
       stage.sometimes('the original was restored after a take-over');
   }
 
