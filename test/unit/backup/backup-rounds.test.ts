@@ -132,6 +132,7 @@ describe('a complete backup', () => {
       leaderEpoch: 0,
       log,
       highWatermark: 3,
+      epochStartOffset: 0,
       isStillLed: () => true,
     };
     expect(await copier.copy(led, undefined)).toMatchObject({
