@@ -62,7 +62,7 @@ export class LostRecords {
     const sorted = losses
       .map(({ led, previous }) => ({ name: logDirectoryName(led.log.topicPartition), previous }))
       .sort((a, b) => (a.name < b.name ? -1 : 1));
-    // The same losses give the same label, so a round that is repeated makes no second pin.
+    // The label is a hash of the lost entries, so a repeated round makes no second pin.
     const ids = sorted.map(
       ({ previous }) => `${entryKey(previous)}:${previous.leaderEpoch}:${previous.endOffset}`,
     );

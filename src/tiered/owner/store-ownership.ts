@@ -159,7 +159,7 @@ export class StoreOwnership {
 
   private async renewLease(): Promise<void> {
     if (!this.hasLease) await this.look();
-    // That look may have begun long before this call.
+    // A look that was already running may have begun too long ago to give a lease.
     if (!this.hasLease) await this.look();
   }
 
@@ -184,7 +184,7 @@ export class StoreOwnership {
     // A process that the controller has replaced must not look alive. A full store must still allow deletions.
     if (this.options.hasSession()) await this.advance().catch(() => {});
     if (this.isSettled) return;
-    // Of two copies that start at once, at least one now sees the token of the other.
+    // If two copies of a disk start at once, at least one sees the other's token in this look.
     await this.lookAnew();
     this.isSettled = mayAdvance();
   }
