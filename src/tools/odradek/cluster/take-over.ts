@@ -2,7 +2,7 @@ import { BackupFolder } from '../../../backup/backup-folder.ts';
 import { RESTORED_FROM_KEY } from '../../../backup/store-read-only.ts';
 import { durationText } from '../../../base/time-text.ts';
 import { ConfigType, endReadOnlyState, ownSettings } from '../../../client/admin/configs.ts';
-import { describeTier } from '../../../client/admin/tier.ts';
+import { type BrokerTierReport, describeTier } from '../../../client/admin/tier.ts';
 import { listTopics } from '../../../client/admin/topics.ts';
 import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
 import { describeCluster } from '../../../client/cluster/cluster-nodes.ts';
@@ -11,6 +11,7 @@ import { readNodes } from '../../../nodes/configuration-files.ts';
 import { type BackupStore, withBackupStore } from '../../../nodes/restore/restore-source.ts';
 import { type ClaimingBroker, StoreClaim } from '../../../nodes/restore/store-claim.ts';
 import { isStillWritten, recentRelativesOf } from '../../../nodes/restore/take-over.ts';
+import { Errors } from '../../../protocol/errors.ts';
 import { OwnerRecords } from '../../../tiered/owner/owner-records.ts';
 import { TOKEN_INTERVAL_MAX_MS, tokenIntervalMs } from '../../../tiered/owner/token-chain.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
@@ -42,6 +43,15 @@ export async function takeOver(context: ToolContext, args: StoreArguments): Prom
     const [setting] = await ownSettings(client, [{ type: ConfigType.broker, name: '' }], [RESTORED_FROM_KEY]);
     const name = setting?.value ?? undefined;
     const reports = await describeTier(client);
+    const silent = reports.filter(isSilent);
+    for (const { broker, error } of silent) {
+      const problem = `broker ${broker} does not answer (${error!.message}), so it may stay fenced`;
+      if (!args.force)
+        throw new ToolError(
+          `${problem}. Run this again when it answers or has stopped, or go on with --force`,
+        );
+      context.complain(`Warning: ${problem}. When it answers, check it with odradek why tier`);
+    }
     const states = reports.flatMap(({ state }) => state ?? []);
     if (name === undefined && !args.force && states.every(({ ownerProblem }) => ownerProblem === null)) {
       context.print('This cluster writes to its store already.');
@@ -66,7 +76,7 @@ export async function takeOver(context: ToolContext, args: StoreArguments): Prom
     };
     await withBackupStore(context.runtime, configured, claimIn, { isWritable: true });
     if (name !== undefined) await endReadOnlyState(client);
-    await awaitOwnership(context, client);
+    await awaitOwnership(context, client, new Set(silent.map(({ broker }) => broker)));
     context.print('The cluster now copies to the store, deletes there, and makes a backup of its own.');
   });
   return 0;
@@ -112,14 +122,25 @@ export async function beginTakeOver(
   return claim;
 }
 
-/** Waits until the brokers have seen the take-over. */
-async function awaitOwnership({ runtime: { clock } }: ToolContext, client: ClusterClient): Promise<void> {
+/** A broker of Apache Kafka cannot answer, and is never fenced. */
+function isSilent({ error }: BrokerTierReport): boolean {
+  return error !== undefined && error.code !== Errors.UNSUPPORTED_VERSION;
+}
+
+/** Waits until all brokers but the `skipped` ones say that they have seen the take-over. */
+async function awaitOwnership(
+  { runtime: { clock } }: ToolContext,
+  client: ClusterClient,
+  skipped: ReadonlySet<number>,
+): Promise<void> {
+  const isBehind = (report: BrokerTierReport): boolean =>
+    isSilent(report) ? !skipped.has(report.broker) : (report.state?.ownerProblem ?? null) !== null;
   for (const endMs = clock.monotonicMs() + 3 * TOKEN_INTERVAL_MAX_MS; ; await client.pause(POLL_MS)) {
-    const fenced = (await describeTier(client)).find(({ state }) => (state?.ownerProblem ?? null) !== null);
+    const fenced = (await describeTier(client)).find(isBehind);
     if (fenced === undefined) return;
     if (clock.monotonicMs() < endMs) continue;
     throw new ToolError(
-      `broker ${fenced.broker} has not seen the take-over: ${fenced.state!.ownerProblem}. Check that the configuration ` +
+      `broker ${fenced.broker} has not seen the take-over: ${fenced.error?.message ?? fenced.state!.ownerProblem}. Check that the configuration ` +
         "file names the brokers' store, and that they reach it. Then run this again",
     );
   }
