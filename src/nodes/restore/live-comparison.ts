@@ -7,7 +7,7 @@ import { EARLIEST, LATEST, listOffsets, REPORT_WAIT_MS } from '../../client/clus
 import { TopicLeaders } from '../../client/cluster/topic-leaders.ts';
 import { topicPartitionKey } from '../../log/topic-partition.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
-import { KafkaError } from '../../protocol/errors.ts';
+import { Errors, KafkaError } from '../../protocol/errors.ts';
 import type { RemoteSegment } from '../../tiered/remote-segment.ts';
 import { fetchBatch } from './fetch-batch.ts';
 import type { PartitionPlan } from './partition-plan.ts';
@@ -70,14 +70,19 @@ export async function compareWithLive(
     if (start.offset < logStartOffset)
       return `${name} begins at ${start.offset} in the cluster, but only at ${logStartOffset} in the backup`;
     const sample = samples.get(name);
+    if (sample === undefined) return undefined;
     const leader = leaders.leaderOf(partition);
-    const batch = sample && leader && (await fetchBatch(client, leader, partition, sample.offset));
+    const batch = leader
+      ? await fetchBatch(client, leader, partition, sample.offset)
+      : leaders.noLeaderError(partition);
+    if (batch instanceof KafkaError && batch.code !== Errors.OFFSET_OUT_OF_RANGE)
+      return `${name} cannot be compared: ${batch.message}`;
     // The batch may have expired since.
     if (batch === undefined || batch instanceof KafkaError) return undefined;
-    if (batch.crc === sample!.crc) comparedBatches++;
+    if (batch.crc === sample.crc) comparedBatches++;
     // The cleaner may have removed records from the live batch since.
     else if (!source.image.configs.topic(partition.topic).get('cleanup.policy')?.includes('compact'))
-      return `${name} has other records at offset ${sample!.offset} in the backup than in the cluster`;
+      return `${name} has other records at offset ${sample.offset} in the backup than in the cluster`;
     return undefined;
   });
   // Only the log start of the running cluster shows that retention has deleted the oldest records of the newest backup.

@@ -48,6 +48,8 @@ beforeAll(async () => {
     'remote.log.storage.system.enable=true',
     `remote.log.storage.url=${store}`,
     `backup.key=${BACKUP_KEY}`,
+    'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'allow.everyone.if.no.acl.found=true',
   ]);
   site.format('server.properties');
   await site.start('server.properties');
@@ -113,6 +115,19 @@ test('missing oldest offsets fail the rehearsal, unless the cluster has deleted 
   expect(await reportOf()).toMatchObject({ isGood: true, lost });
   const until = new Date(Math.max(...manifestsIn(copy).map(({ capturedMs }) => capturedMs))).toISOString();
   expect(await reportOf(`--until ${until}`)).toMatchObject({ isGood: false, lost });
+});
+
+test('a partition that the user may not read fails the rehearsal', async () => {
+  const acl = `--allow-principal User:ANONYMOUS --operation Describe --topic events --bootstrap-server ${address}`;
+  expect((await site.run(`odradek kafka-acls --add ${acl}`)).exitCode).toBe(0);
+  const report = await reportOf();
+  expect((await site.run(`odradek kafka-acls --remove --force ${acl}`)).exitCode).toBe(0);
+  expect(report).toMatchObject({
+    isGood: false,
+    live: {
+      differences: [expect.stringMatching(/^events-0 cannot be compared: TOPIC_AUTHORIZATION_FAILED/)],
+    },
+  });
 });
 
 test('a topic that does not come into the backup fails the rehearsal', async () => {
