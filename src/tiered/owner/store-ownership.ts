@@ -74,7 +74,12 @@ export class StoreOwnership {
 
   constructor(options: StoreOwnershipOptions) {
     this.options = options;
-    this.tokens = new TokenChain(options.runtime.disk, options.directory, options.incarnationId);
+    this.tokens = new TokenChain(
+      options.runtime.disk,
+      options.logger,
+      options.directory,
+      options.incarnationId,
+    );
   }
 
   /** Whether the store names another owner. */

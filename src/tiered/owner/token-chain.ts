@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import type { Logger } from '../../base/logger.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import { CheckpointFile } from '../../log/directories/checkpoint-file.ts';
 import { ReplacedFile } from '../../log/disk/replaced-file.ts';
@@ -31,14 +32,17 @@ export class TokenChain {
   private readonly incarnationId: string;
   private readonly file: ReplacedFile;
 
-  constructor(disk: Disk, directory: string, incarnationId: string) {
+  constructor(disk: Disk, logger: Logger, directory: string, incarnationId: string) {
     this.incarnationId = incarnationId;
     this.file = new ReplacedFile(disk, join(directory, OWNER_FILE));
     let lines: string[] = [];
     try {
       lines = CheckpointFile.read(disk, this.file.path) ?? [];
-    } catch {
-      // A damaged file counts as a new disk: the broker then watches whether another process writes tokens.
+    } catch (error) {
+      logger.warn(
+        'the file with the tokens of the store cannot be read; the broker first watches whether another process uses the store in its name, and then writes the file anew',
+        { file: this.file.path, error: (error as Error).message },
+      );
     }
     this.family = /^[\w-]+$/.exec(lines[0] ?? '')?.[0];
     this.wasStopped = lines.includes(STOPPED);

@@ -353,6 +353,9 @@ describe('the rightful broker', () => {
       await pass(5 * INTERVAL_MS);
       await expectOwner(broker);
       expect([...broker.logger.messages('error'), ...peer.logger.messages('error')]).toEqual([]);
+      expect(broker.logger.messages('warn')).toEqual(
+        kind === 'damaged' ? [expect.stringContaining('cannot be read')] : [],
+      );
     },
   );
 
