@@ -1,6 +1,6 @@
 import { durationText } from '../base/time-text.ts';
 import { InternalTopic } from '../metadata/topic-name.ts';
-import type { Timer } from '../runtime/runtime.ts';
+import { Scheduler } from '../log/scheduler.ts';
 import type { BackupContext } from './backup-context.ts';
 import type { BackupSurvey } from './backup-folder.ts';
 import type { BackupRounds } from './backup-rounds.ts';
@@ -25,8 +25,7 @@ export class BackupInspector {
   private readonly leftovers: Leftovers;
   private readonly otherKeys: OtherKeys;
   private objectCount = 0;
-  private timer: Timer | undefined;
-  private isClosed = false;
+  private readonly scheduler: Scheduler;
   /** The finding of the last inspection, as a sentence for the operator. */
   problem: string | undefined;
   /** See `BackupStatus.warnings`. */
@@ -35,6 +34,7 @@ export class BackupInspector {
   constructor(context: BackupContext, rounds: BackupRounds) {
     const { config, runtime } = context;
     this.context = context;
+    this.scheduler = new Scheduler(context.runtime.timers);
     this.rounds = rounds;
     this.intervalMs = config.int('backup.interval.ms');
     const shareMs = config.long('backup.history.ms') / INSPECTIONS_PER_HISTORY;
@@ -45,19 +45,14 @@ export class BackupInspector {
   }
 
   start(): void {
-    this.runAfter(Math.min(FIRST_MS, this.intervalMs));
+    this.scheduler.repeat(Math.min(FIRST_MS, this.intervalMs), () => this.run());
   }
 
   close(): void {
-    this.isClosed = true;
-    this.timer?.cancel();
+    this.scheduler.shutdown();
   }
 
-  private runAfter(delayMs: number): void {
-    if (!this.isClosed) this.timer = this.context.runtime.timers.after(delayMs, () => void this.run());
-  }
-
-  private async run(): Promise<void> {
+  private async run(): Promise<number> {
     try {
       await this.inspect();
     } catch (error) {
@@ -66,9 +61,7 @@ export class BackupInspector {
     // While there is a problem, look again in every interval, so that its end shows soon.
     const isWell =
       this.problem === undefined && this.warnings.length + this.rounds.lostRecords.warnings.length === 0;
-    this.runAfter(
-      Math.max(isWell ? this.periodMs : this.intervalMs, this.objectCount * PERIOD_PER_OBJECT_MS),
-    );
+    return Math.max(isWell ? this.periodMs : this.intervalMs, this.objectCount * PERIOD_PER_OBJECT_MS);
   }
 
   private async inspect(): Promise<void> {

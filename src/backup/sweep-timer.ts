@@ -1,4 +1,4 @@
-import type { Timer } from '../runtime/runtime.ts';
+import { Scheduler } from '../log/scheduler.ts';
 import type { BackupContext } from './backup-context.ts';
 import { DamagedPointError } from './backup-history.ts';
 
@@ -14,31 +14,26 @@ export class SweepTimer {
   private readonly context: Pick<BackupContext, 'runtime' | 'logger' | 'config'>;
   private readonly sweep: () => Promise<number | undefined>;
   private readonly intervalMs: number;
-  private timer: Timer | undefined;
-  private isClosed = false;
+  private readonly scheduler: Scheduler;
   private damagedSweeps = 0;
 
   /** `sweep` resolves with the time until the next one; with `undefined` that is `backup.interval.ms`. */
   constructor(context: SweepTimer['context'], sweep: () => Promise<number | undefined>) {
     this.context = context;
+    this.scheduler = new Scheduler(context.runtime.timers);
     this.sweep = sweep;
     this.intervalMs = context.config.int('backup.interval.ms');
   }
 
   start(): void {
-    this.runAfter(Math.min(FIRST_SWEEP_MS, this.intervalMs));
+    this.scheduler.repeat(Math.min(FIRST_SWEEP_MS, this.intervalMs), () => this.run());
   }
 
   close(): void {
-    this.isClosed = true;
-    this.timer?.cancel();
+    this.scheduler.shutdown();
   }
 
-  private runAfter(delayMs: number): void {
-    if (!this.isClosed) this.timer = this.context.runtime.timers.after(delayMs, () => void this.run());
-  }
-
-  private async run(): Promise<void> {
+  private async run(): Promise<number> {
     let delayMs: number | undefined;
     try {
       delayMs = await this.sweep();
@@ -49,11 +44,11 @@ export class SweepTimer {
       this.damagedSweeps = error instanceof DamagedPointError ? this.damagedSweeps + 1 : 0;
       // A point that another sweep is removing looks damaged too, but it is gone at the next look.
       if (this.damagedSweeps === 0 || this.damagedSweeps > 2) {
-        if (this.problem === undefined && !this.isClosed) this.context.logger.warn(problem);
+        if (this.problem === undefined && !this.scheduler.isStopped) this.context.logger.warn(problem);
         this.problem = problem;
       }
       delayMs = this.intervalMs * Math.min(Math.max(1, this.damagedSweeps - 2), DAMAGE_INTERVALS_MAX);
     }
-    this.runAfter(delayMs ?? this.intervalMs);
+    return delayMs ?? this.intervalMs;
   }
 }

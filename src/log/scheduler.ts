@@ -7,14 +7,14 @@ const PERIOD_MAX_MS = 0x7fff_ffff;
 export class Scheduler {
   private readonly timers: Timers;
   private readonly waiting = new Set<Timer>();
-  private stopped = false;
+  isStopped = false;
 
   constructor(timers: Timers) {
     this.timers = timers;
   }
 
   after(delayMs: number, work: () => void): void {
-    if (this.stopped) return;
+    if (this.isStopped) return;
     const timer = this.timers.after(delayMs, () => {
       this.waiting.delete(timer);
       work();
@@ -31,8 +31,13 @@ export class Scheduler {
     });
   }
 
+  /** Runs `work` after `delayMs`, and again after each delay with which it resolves. It must not reject. */
+  repeat(delayMs: number, work: () => Promise<number>): void {
+    this.after(delayMs, () => void work().then(nextMs => this.repeat(nextMs, work)));
+  }
+
   shutdown(): void {
-    this.stopped = true;
+    this.isStopped = true;
     for (const timer of this.waiting) timer.cancel();
     this.waiting.clear();
   }

@@ -159,14 +159,19 @@ function chooseBackup(backups: ReadonlyMap<string, number>, from: string | undef
   }
   const fitting = [...backups.keys()].filter(name => name.startsWith(from ?? ''));
   if (fitting.length === 1) return fitting[0]!;
-  const lines = [...backups]
-    .sort(([, a], [, b]) => b - a)
-    .map(([name, newestMs]) => `  --from=${name}   last written ${formatTime(newestMs)}`);
   const problem =
     fitting.length === 0 ? `no backup whose name begins with ${from}` : 'the backups of several clusters';
   throw new ToolError(
-    `${place} has ${problem}. Each name begins with a cluster id. Choose one:\n${lines.join('\n')}`,
+    `${place} has ${problem}. Each name begins with a cluster id. Choose one:\n${choicesOf(backups)}`,
   );
+}
+
+/** A line with the option `--from` for each backup, the newest first. */
+export function choicesOf(backups: ReadonlyMap<string, number>): string {
+  return [...backups]
+    .sort(([, a], [, b]) => b - a)
+    .map(([name, newestMs]) => `  --from=${name}   last written ${formatTime(newestMs)}`)
+    .join('\n');
 }
 
 /** Takes the newest metadata that can be read. Each broker has stored its own copy, with its own key. */

@@ -1,12 +1,11 @@
 import { listBackups } from '../../../backup/backup-folder.ts';
-import { formatTime } from '../../../base/time-text.ts';
 import { listTopics } from '../../../client/admin/topics.ts';
 import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
 import { describeCluster } from '../../../client/cluster/cluster-nodes.ts';
 import { InternalTopic, isInternalTopic } from '../../../metadata/topic-name.ts';
 import { readNodes } from '../../../nodes/configuration-files.ts';
 import { backupNameOf } from '../../../nodes/restore/live-backup.ts';
-import { type BackupStore, withBackupStore } from '../../../nodes/restore/restore-source.ts';
+import { type BackupStore, choicesOf, withBackupStore } from '../../../nodes/restore/restore-source.ts';
 import { type RestoredTopic, restoreTopic } from '../../../nodes/restore/topic/restore-topic.ts';
 import { readSourceWith } from '../../../nodes/restore/topic/topic-history.ts';
 import { isWhole, planTopic, topicReportOf } from '../../../nodes/restore/topic/topic-plan.ts';
@@ -112,11 +111,8 @@ async function withBackupChoice<Result>(
     return await read(own);
   } catch (error) {
     if (!(error instanceof ToolError) || backups.size === 0) throw error;
-    const lines = [...backups].map(
-      ([name, newestMs]) => `  --from=${name}   last written ${formatTime(newestMs)}`,
-    );
     throw new ToolError(
-      `${error.message}\nThe store has other backups, which may go back further:\n${lines.join('\n')}`,
+      `${error.message}\nThe store has other backups, which may go back further:\n${choicesOf(backups)}`,
     );
   }
 }
