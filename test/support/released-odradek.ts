@@ -11,12 +11,14 @@ import { runCommand } from './run-command.ts';
  * every later version. Format 2 adds users, ACLs, delegation tokens, and consumer, share and streams groups. Format 3
  * adds remote segments, the tier's checkpoint files and the backup. Format 4 adds the mark of a directory store, and the
  * entry of a partition whose first backup has failed; its backups are the last that do not name their remote segments.
+ * Format 5 adds restore points, pins, notes of deletions, and the claims and tokens of a store's owner.
  */
 export const RELEASES = [
   { commit: 'e4659a3', format: 1 },
   { commit: '25694bf', format: 2 },
   { commit: '58d5279', format: 3 },
   { commit: '5e6163d', format: 4 },
+  { commit: '594e4e1', format: 5 },
 ] as const;
 
 /** The releases that test/released/ checks. The gate has no time to build more: test/tiered/ checks the later ones. */
