@@ -19,8 +19,7 @@ const RANKS: readonly (readonly string[])[] = [
   ['server'],
   ['nodes'],
   ['console'],
-  ['tools'],
-  ['cluster'],
+  ['tools', 'cluster'],
 ];
 
 /** Stands for the files that lie directly in a folder. */

@@ -1,11 +1,10 @@
 import type { Logger } from '../base/logger.ts';
 import { parseConnectionSecurity } from '../client/connection/connection-security.ts';
 import type { HostAndPort } from '../config/listeners.ts';
-import type { ConsoleServer } from '../console/console-server.ts';
+import { ConsoleServer } from '../console/console-server.ts';
+import { PASSWORD_MECHANISMS } from '../console/console-settings.ts';
 import { Decoders } from '../decoding/decoders.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import { PASSWORD_MECHANISMS } from '../tools/odradek/console/console-access.ts';
-import { startConsole } from '../tools/odradek/console/start-console.ts';
 import { HOST } from './node-plan.ts';
 
 /** Starts the console of a cluster in this process, at a free port. With `ca`, the cluster's users log in. */
@@ -23,7 +22,7 @@ export function startClusterConsole(
   const origin = { name: 'console', directory: '/' };
   const security = parseConnectionSecurity(runtime, new Map(ca === undefined ? [] : trust), origin);
   if (!security.ok) throw new Error(security.problem);
-  return startConsole({
+  return ConsoleServer.start({
     runtime,
     listen: { host: HOST, port: 0 },
     bootstrap: brokers.map(({ host, port }) => ({ host, port })),

@@ -63,7 +63,7 @@ export class Incarnation implements Runtime {
     this.http = runtime.http;
     const { httpServer } = runtime;
     this.httpServer = httpServer && {
-      listen: (address, answer) => mortalServer(life, httpServer.listen(address, answer)),
+      listen: (...args) => mortalServer(life, httpServer.listen(...args)),
     };
     this.timers = new MortalTimers(life, runtime.timers);
     this.disk = new MortalDisk(life, runtime.disk);

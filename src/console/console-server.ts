@@ -1,8 +1,7 @@
 import { ToolError } from '../base/tool-error.ts';
 import { VERSION } from '../base/version.ts';
 import { formatHostAndPort } from '../config/listeners.ts';
-import type { ServerSocket } from '../runtime/runtime.ts';
-import type { WebRequest, WebResponse, WebServer } from '../runtime/web-server.ts';
+import type { HttpLimits, HttpResponse, IncomingRequest, ServerSocket } from '../runtime/runtime.ts';
 import type { Problem, Session } from './api.ts';
 import type { ConsoleSettings } from './console-settings.ts';
 import { parseJson, wrong } from './input.ts';
@@ -14,6 +13,14 @@ import { ROUTES } from './routes.ts';
 import { Sessions } from './sessions.ts';
 import type { UserSession } from './user-session.ts';
 
+/** A browser opens six connections, and sends the cookies of all ports of the host. */
+const HTTP_LIMITS: HttpLimits = {
+  connectionsMax: 1_024,
+  headersMaxBytes: 64 * 1024,
+  headersMs: 10_000,
+  requestMs: 30_000,
+  stallMs: 60_000,
+};
 const BODY_MAX_BYTES = 8 * 1024 * 1024;
 const PUBLIC_BODY_MAX_BYTES = 16 * 1024;
 /** The requests of one session that may run at a time, and the searches and downloads among them. */
@@ -49,8 +56,9 @@ export class ConsoleServer {
   }
 
   /** Asks no broker, so it also starts before the cluster. Rejects with `ToolError`, or the error of the network. */
-  static async start(webServer: WebServer, settings: ConsoleSettings): Promise<ConsoleServer> {
-    const { listen, mechanisms } = settings;
+  static async start(settings: ConsoleSettings): Promise<ConsoleServer> {
+    const { runtime, listen, mechanisms } = settings;
+    if (runtime.httpServer === undefined) throw new Error('this runtime has no HTTP server');
     if (!isLoopback(listen.host) && (mechanisms.length === 0 || listen.tls === undefined)) {
       throw new ToolError(
         `--host ${listen.host}: other machines can reach this address, so it needs --login, --tls-certificate and ` +
@@ -59,7 +67,7 @@ export class ConsoleServer {
     }
     const server = new ConsoleServer(settings);
     try {
-      server.socket = await webServer.listen(listen, request => server.answer(request));
+      server.socket = await runtime.httpServer.listen(listen, HTTP_LIMITS, request => server.answer(request));
     } catch (error) {
       await server.close();
       throw error;
@@ -80,8 +88,8 @@ export class ConsoleServer {
     await this.socket?.close();
   }
 
-  private async answer(request: WebRequest): Promise<WebResponse> {
-    const response = await this.dispatch(request).catch((error: unknown): WebResponse => {
+  private async answer(request: IncomingRequest): Promise<HttpResponse> {
+    const response = await this.dispatch(request).catch((error: unknown): HttpResponse => {
       const problem = this.problemOf(error);
       return {
         status: STATUS_OF[problem.code],
@@ -92,7 +100,7 @@ export class ConsoleServer {
     return { ...response, headers: { ...SECURITY_HEADERS, ...response.headers } };
   }
 
-  private async dispatch(request: WebRequest): Promise<WebResponse> {
+  private async dispatch(request: IncomingRequest): Promise<HttpResponse> {
     this.guard.checkHost(request);
     const { method, target } = request;
     const [path = ''] = target.split('?', 1);
@@ -135,9 +143,9 @@ export class ConsoleServer {
 
   private async run(
     route: Exclude<Route<unknown, unknown>, { access: 'public' }>,
-    request: WebRequest,
+    request: IncomingRequest,
     session: UserSession,
-  ): Promise<WebResponse> {
+  ): Promise<HttpResponse> {
     const input = route.read(await inputOf(request, BODY_MAX_BYTES), '');
     if ('json' in route) {
       try {
@@ -161,7 +169,7 @@ export class ConsoleServer {
     return { status: 200, headers, body: Buffer.isBuffer(body) ? body : await started(body) };
   }
 
-  private countStream({ load }: UserSession, request: WebRequest): void {
+  private countStream({ load }: UserSession, request: IncomingRequest): void {
     const { signal } = request;
     const streamsMax = request.header('sec-fetch-site') === undefined ? STREAMS_MAX : BROWSER_STREAMS_MAX;
     if (load.streams >= streamsMax || this.streams >= ALL_STREAMS_MAX) throw tooMany('searches');
@@ -187,7 +195,7 @@ export class ConsoleServer {
 
   /** `headers` are those of the response, and get the cookie. */
   private entrance(
-    request: WebRequest,
+    request: IncomingRequest,
     present: UserSession | undefined,
     headers: Record<string, string>,
   ): Entrance {
@@ -241,7 +249,7 @@ export class ConsoleServer {
     return `${this.settings.listen.tls === undefined ? '' : '__Host-'}odradek-${this.socket!.port}`;
   }
 
-  private secretOf(request: WebRequest): string | undefined {
+  private secretOf(request: IncomingRequest): string | undefined {
     const start = `${this.cookieName}=`;
     const cookies = request
       .header('cookie')
@@ -258,7 +266,7 @@ export class ConsoleServer {
 }
 
 /** The query of a GET, or the body of a POST. A form of another site cannot send the content type of JSON. */
-async function inputOf(request: WebRequest, maxBytes: number): Promise<unknown> {
+async function inputOf(request: IncomingRequest, maxBytes: number): Promise<unknown> {
   if (request.method === 'GET') {
     return Object.fromEntries(new URLSearchParams(request.target.replace(/^[^?]*/, '')));
   }

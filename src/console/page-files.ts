@@ -3,8 +3,7 @@ import { createRequire } from 'node:module';
 import { dirname, extname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
-import type { Disk } from '../runtime/runtime.ts';
-import type { WebRequest, WebResponse } from '../runtime/web-server.ts';
+import type { Disk, HttpResponse, IncomingRequest } from '../runtime/runtime.ts';
 import { ProblemError } from './problem.ts';
 
 /** The built page of this installation. The package is found by its name, which works from any build folder. */
@@ -46,7 +45,7 @@ export class PageFiles {
   }
 
   /** A path that is no file gets the index, whose script shows the page for that path. */
-  async answer(request: Pick<WebRequest, 'header'>, path: string): Promise<WebResponse> {
+  async answer(request: Pick<IncomingRequest, 'header'>, path: string): Promise<HttpResponse> {
     const file = this.files.get(path) ?? this.files.get(INDEX);
     if (file === undefined) {
       throw new ProblemError(

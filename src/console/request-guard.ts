@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import type { WebListenOptions, WebRequest } from '../runtime/web-server.ts';
+import type { HttpAddress, IncomingRequest } from '../runtime/runtime.ts';
 import { ProblemError } from './problem.ts';
 
 /** The headers of every response. */
@@ -31,13 +31,13 @@ export function isLoopback(host: string): boolean {
 export class RequestGuard {
   private readonly certificate: X509Certificate | undefined;
 
-  constructor({ tls }: WebListenOptions) {
+  constructor({ tls }: HttpAddress) {
     const chain = tls?.certificateChain;
     this.certificate = chain === undefined ? undefined : new X509Certificate(chain);
   }
 
   /** A site can point a name of its own at this address. The port is not checked, because a tunnel changes it. */
-  checkHost(request: WebRequest): void {
+  checkHost(request: IncomingRequest): void {
     const [, name, ipv6] = /^(?:([a-z\d._-]+)|\[([a-f\d:]+)\])(?::\d{1,5})?$/.exec(hostOf(request)) ?? [];
     const host = name ?? ipv6;
     if (host !== undefined && (isLoopback(host) || this.isCertified(host))) return;
@@ -49,7 +49,7 @@ export class RequestGuard {
   }
 
   /** A cookie with SameSite is still sent by the pages of other ports, and of sibling domains. */
-  checkOrigin(request: WebRequest): void {
+  checkOrigin(request: IncomingRequest): void {
     const own = `${this.certificate === undefined ? 'http' : 'https'}://${hostOf(request)}`;
     const site = request.header('sec-fetch-site') ?? 'none';
     if ((request.header('origin') ?? own) === own && (site === 'none' || site === 'same-origin')) return;
@@ -69,6 +69,6 @@ export class RequestGuard {
   }
 }
 
-function hostOf(request: WebRequest): string {
+function hostOf(request: IncomingRequest): string {
   return request.header('host')?.toLowerCase() ?? '';
 }

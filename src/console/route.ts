@@ -1,4 +1,4 @@
-import type { WebRequest } from '../runtime/web-server.ts';
+import type { IncomingRequest } from '../runtime/runtime.ts';
 import type { Login, Session } from './api.ts';
 import type { Reader } from './input.ts';
 import type { UserSession } from './user-session.ts';
@@ -20,7 +20,7 @@ export interface Entrance {
 
 export interface Call {
   readonly session: UserSession;
-  readonly signal: WebRequest['signal'];
+  readonly signal: IncomingRequest['signal'];
 }
 
 /** One route. `change` needs a session as `read` does, and is refused under `--read-only`. */

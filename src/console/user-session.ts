@@ -5,6 +5,8 @@ import type { ConnectionSecurity } from '../client/connection/connection-securit
 import type { HostAndPort } from '../client/connection/network-client.ts';
 import { type AskOnConnection, SaslLogin } from '../client/connection/sasl-login.ts';
 import type { SaslCredentials } from '../config/sasl-config.ts';
+import { formatHostAndPort } from '../config/listeners.ts';
+import { type Suggest, suggestFor } from '../findings/suggest.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { Done, History } from './api.ts';
@@ -20,6 +22,8 @@ const CACHE_MS = 1_000;
 const CACHE_MAX = 32;
 const PREVIEWS_MAX = 16;
 const HISTORIES_MAX = 16;
+/** The file that the shown commands name where users log in: each user has a file with the own login. */
+const OWN_PROPERTIES = 'client.properties';
 
 /** The samples of one subject of `/api/history`. */
 export interface Series {
@@ -37,6 +41,7 @@ export class UserSession {
   /** `null` for a session that a token has opened. */
   readonly user: string | null;
   readonly client: ClusterClient;
+  readonly suggest: Suggest;
   /** The share groups for which a request for offsets is overdue, and still running. */
   readonly lateGroups = new Set<string>();
   /** The changes that were previewed, by the id of their preview. */
@@ -57,6 +62,10 @@ export class UserSession {
   constructor(settings: ConsoleSettings, credentials: SaslCredentials | undefined) {
     const { runtime, bootstrap, security } = settings;
     this.settings = settings;
+    this.suggest = suggestFor({
+      bootstrapServer: bootstrap.map(formatHostAndPort).join(','),
+      commandConfig: settings.mechanisms.length > 0 ? OWN_PROPERTIES : settings.commandConfig,
+    });
     this.user = credentials?.user ?? null;
     const sasl =
       credentials === undefined

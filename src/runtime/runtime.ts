@@ -367,19 +367,56 @@ export interface HttpClient {
   ask(request: HttpRequest): Promise<HttpAnswer>;
 }
 
-export interface HttpResponse {
-  readonly status: number;
-  readonly contentType: string;
-  /** One string, or parts that are pulled as the client reads them. */
-  readonly body: string | AsyncIterable<string>;
+/** A request that an {@link HttpServer} has received. */
+export interface IncomingRequest {
+  readonly method: string;
+  /** The path with its query, as the client has sent it. */
+  readonly target: string;
+  readonly remoteAddress: string;
+  /** Aborted when the response has ended or the connection has closed. */
+  readonly signal: AbortSignal;
+  /** The value of a header. The name is in lower case. */
+  header(name: string): string | undefined;
+  /** Reads the body. Resolves to `undefined` if it is larger than `maxBytes`, or was broken off. */
+  body(maxBytes: number): Promise<Buffer | undefined>;
 }
 
-/** Answers GET requests by HTTP. */
+export interface HttpResponse {
+  readonly status: number;
+  readonly headers: Readonly<Record<string, string>>;
+  /**
+   * All bytes, or parts that are pulled as the client reads them, and never for HEAD. If the parts throw, the
+   * connection is broken off, so that the client cannot take the body for complete.
+   */
+  readonly body: string | Buffer | AsyncIterable<string>;
+}
+
+export interface HttpAddress {
+  readonly host: string;
+  readonly port: number;
+  /** Left out for plain HTTP. */
+  readonly tls?: TlsSettings | undefined;
+}
+
+export interface HttpLimits {
+  /** More connections than this are closed at once. */
+  readonly connectionsMax: number;
+  readonly headersMaxBytes: number;
+  /** The time for the TLS handshake, and again for the headers of a request. */
+  readonly headersMs: number;
+  /** The time for a whole request. At least `headersMs`. */
+  readonly requestMs: number;
+  /** A client that takes nothing of a response for this long is disconnected. */
+  readonly stallMs: number;
+}
+
+/** Serves HTTP/1.1. */
 export interface HttpServer {
-  /** `answer` gets the path of a request, without what follows a `?`. Rejects with the error of the network. */
+  /** Rejects with the error of the network. If `answer` fails, the request's connection is closed. */
   listen(
-    address: { readonly host: string; readonly port: number },
-    answer: (path: string) => HttpResponse,
+    address: HttpAddress,
+    limits: HttpLimits,
+    answer: (request: IncomingRequest) => HttpResponse | Promise<HttpResponse>,
   ): Promise<ServerSocket>;
 }
 

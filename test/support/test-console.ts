@@ -1,8 +1,8 @@
 import { parseBootstrapServers } from '../../src/client/connection/bootstrap-servers.ts';
+import { ConsoleServer } from '../../src/console/console-server.ts';
 import type { ConsoleSettings } from '../../src/console/console-settings.ts';
 import { Decoders } from '../../src/decoding/decoders.ts';
 import { NodeRuntime } from '../../src/runtime/node/node-runtime.ts';
-import { startConsole } from '../../src/tools/odradek/console/start-console.ts';
 
 export interface TestConsole {
   /** Without a token and without a path. */
@@ -24,7 +24,7 @@ export async function startTestConsole({
   if (!addresses.ok) throw new Error(addresses.problem);
   const shownLinks: string[] = [];
   const defects: unknown[] = [];
-  const server = await startConsole({
+  const server = await ConsoleServer.start({
     runtime: new NodeRuntime(),
     listen: { host: '127.0.0.1', port: 0 },
     bootstrap: addresses.value,

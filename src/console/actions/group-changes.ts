@@ -20,7 +20,7 @@ import { checkUnchanged, type Plan } from './plan.ts';
 
 /** The offsets that are applied are those of the preview, even if `end` has moved since. */
 export async function planOffsetReset(
-  { client, settings }: UserSession,
+  { client, suggest }: UserSession,
   request: ChangeOf<'reset-offsets'>,
 ): Promise<Plan> {
   const { group, to } = request;
@@ -62,7 +62,7 @@ export async function planOffsetReset(
       from: present.get(keyOf(each))?.offset.toString() ?? null,
       to: String(each.offset),
     })),
-    command: settings.writeCommand('odradek group reset', [group], { to, topic: words, execute: true }),
+    command: suggest('odradek group reset', [group], { to, topic: words, execute: true }),
     async apply() {
       const now = await resettableOffsets(client, group);
       checkUnchanged(
@@ -76,7 +76,7 @@ export async function planOffsetReset(
   };
 }
 
-export async function planGroupDeletion({ client, settings }: UserSession, group: string): Promise<Plan> {
+export async function planGroupDeletion({ client, suggest }: UserSession, group: string): Promise<Plan> {
   const { described } = await describeAnyGroup(client, group);
   const { present } = await resettableOffsets(client, group);
   return {
@@ -88,7 +88,7 @@ export async function planGroupDeletion({ client, settings }: UserSession, group
     changes: [...present.values()]
       .sort(comparePartitions)
       .map(each => ({ subject: keyOf(each), from: String(each.offset), to: null })),
-    command: settings.writeCommand('odradek group delete', [group]),
+    command: suggest('odradek group delete', [group]),
     async apply() {
       const now = await resettableOffsets(client, group);
       checkUnchanged(`Group ${group}`, offsetsText(present), offsetsText(now.present));

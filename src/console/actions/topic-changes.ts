@@ -13,11 +13,11 @@ const NAMED_GROUPS_MAX = 5;
 /** The keys that decide when records are removed. */
 const REMOVING_KEYS = /^(retention\.(ms|bytes)|cleanup\.policy|remote\.log\.delete\.on\.disable)$/;
 
-export async function createTopic({ client, settings }: UserSession, request: NewTopic): Promise<Done> {
+export async function createTopic({ client, suggest }: UserSession, request: NewTopic): Promise<Done> {
   const { topic, partitions, replicationFactor } = request;
   const configs = new Map(request.configs?.map(({ name, value }) => [name, value]));
   await createTopics(client, [{ name: topic, partitions, replicationFactor, configs }]);
-  const command = settings.writeCommand('odradek topic create', [topic], {
+  const command = suggest('odradek topic create', [topic], {
     partitions: partitions?.toString(),
     replicas: replicationFactor?.toString(),
     config: Array.from(configs, ([key, value]) => `${key}=${value}`),
@@ -44,7 +44,7 @@ export async function planTopicDeletion(session: UserSession, name: string): Pro
       ...(groups.length > 0 ? [`These groups have offsets in it: ${groups.join(', ')}.`] : []),
     ],
     changes: [{ subject: `${name} (id ${topic.id})`, from: content, to: null }],
-    command: session.settings.writeCommand('odradek topic delete', [name]),
+    command: session.suggest('odradek topic delete', [name]),
     async apply() {
       checkUnchanged(`Topic ${name}`, topic.id, (await topicNamed(session, name)).id);
       await deleteTopicById(session.client, topic);
@@ -54,7 +54,7 @@ export async function planTopicDeletion(session: UserSession, name: string): Pro
 }
 
 export async function planTopicChange(session: UserSession, request: ChangeOf<'alter-topic'>): Promise<Plan> {
-  const { client, settings } = session;
+  const { client, suggest } = session;
   const { topic: name } = request;
   const configs = new Map(request.configs?.map(({ name: key, value }) => [key, value]));
   const readState = async () => {
@@ -94,7 +94,7 @@ export async function planTopicChange(session: UserSession, request: ChangeOf<'a
         to,
       })),
     ],
-    command: settings.writeCommand('odradek topic alter', [name], {
+    command: suggest('odradek topic alter', [name], {
       partitions: grows ? String(partitions) : undefined,
       config: [...configs].flatMap(([key, value]) => (value === null ? [] : [`${key}=${value}`])),
       'delete-config': [...configs].flatMap(([key, value]) => (value === null ? [key] : [])),

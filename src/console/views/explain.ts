@@ -36,7 +36,7 @@ export async function explain(session: UserSession, question: Question): Promise
 
 async function find(session: UserSession, asked: Question): Promise<Finding> {
   const { client } = session;
-  const { writeCommand, bytesText } = session.settings;
+  const { suggest } = session;
   switch (asked.question) {
     case 'group':
     case 'lag':
@@ -44,27 +44,26 @@ async function find(session: UserSession, asked: Question): Promise<Finding> {
     case 'topic':
       return await whyTopic(client, asked.topic);
     case 'isr':
-      return await whyIsr(client, asked, writeCommand);
+      return await whyIsr(client, asked, suggest);
     case 'lso':
-      return await whyLso(client, { topic: asked.topic, partition: asked.partition }, writeCommand);
+      return await whyLso(client, { topic: asked.topic, partition: asked.partition }, suggest);
     case 'config':
-      return await whyConfig(client, asked.key, asked.topic, writeCommand);
+      return await whyConfig(client, asked.key, asked.topic, suggest);
     case 'throttled':
-      return await whyThrottled(client, asked.client, writeCommand);
+      return await whyThrottled(client, asked.client, suggest);
     case 'tier':
-      return await whyTier(client, asked.topic, writeCommand, bytesText);
+      return await whyTier(client, asked.topic, suggest);
   }
 }
 
 /** `odradek why` knows neither share groups nor transaction markers, so those two cases are answered here. */
 async function aboutGroup(session: UserSession, question: 'group' | 'lag', id: string): Promise<Finding> {
-  const { client, settings } = session;
+  const { client, suggest } = session;
   if (question === 'group' && (await findShareGroup(client, id)) === undefined)
     return await whyGroup(client, id);
   const { group, described, progress } = await groupNamed(session, id);
   const behind = progress.filter(({ lag }) => lag !== 0);
-  if (group.kind !== 'share' && behind.length > 0)
-    return await whyLag(client, id, WATCH_MS, settings.writeCommand);
+  if (group.kind !== 'share' && behind.length > 0) return await whyLag(client, id, WATCH_MS, suggest);
   const history = await historyOf(client, 'group', id);
   const { length: members } = described.members;
   const state = `Group ${id} is ${group.state.toLowerCase()} and has ${counted(members, 'member')}.`;

@@ -1,3 +1,4 @@
+import { bytesText } from '../../base/bytes-text.ts';
 import { durationText } from '../../base/time-text.ts';
 import { hasPausedRetention } from '../../client/admin/retention-pause.ts';
 import { type BrokerTierReport, describeTier } from '../../client/admin/tier.ts';
@@ -17,7 +18,6 @@ const USUAL_COPY_LAG_SEGMENTS = 1;
 const PARTITION_REASONS_MAX = 20;
 
 type TierPartition = DescribeTierResponse['partitions'][number];
-type SizeText = (bytes: number) => string;
 
 interface Reason {
   readonly answer: string;
@@ -29,20 +29,13 @@ export async function whyTier(
   client: ClusterClient,
   topic: string | undefined,
   suggest: Suggest,
-  sizeText: SizeText,
 ): Promise<Explanation> {
   // Rejects for a topic that does not exist.
   const topics = await (topic === undefined ? listTopics(client) : describeTopics(client, [topic]));
   const leaderless = topics.flatMap(({ name, partitions }) =>
     partitions.filter(({ leader }) => leader < 0).map(({ partition }) => partitionKey(name, partition)),
   );
-  const { answers, advice } = explainTier(
-    await describeTier(client, topic),
-    topic,
-    suggest,
-    sizeText,
-    leaderless,
-  );
+  const { answers, advice } = explainTier(await describeTier(client, topic), topic, suggest, leaderless);
   if (!(await hasPausedRetention(client))) return { answers, advice };
   return {
     answers: [
@@ -61,22 +54,21 @@ export function explainTier(
   reports: readonly BrokerTierReport[],
   topic: string | undefined,
   suggest: Suggest,
-  sizeText: SizeText,
   leaderless: readonly string[] = [],
 ): Explanation {
   const tiers = reports.flatMap(({ state }) => (state?.noTierReason === null ? [state] : []));
   const partitions = tiers.flatMap(state => state.partitions);
   const reasons = [
     ...brokerReasons(reports, suggest),
-    ...partitionReasons(partitions, tiers, suggest, sizeText),
+    ...partitionReasons(partitions, tiers, suggest),
     ...keptCopyReasons(reports, suggest),
     ...(tiers.length > 0 ? leaderlessReasons(leaderless, suggest) : []),
-    ...unknownTopicReasons(tiers, sizeText),
+    ...unknownTopicReasons(tiers),
   ];
   const answers = reasons.map(({ answer }) => answer);
   if (tiers.length > 0) {
     if (reasons.length === 0) answers.push('Tiered storage works: no broker reports a problem.');
-    answers.push(sizeSummary(tiers, partitions, topic, sizeText), backupSummary(tiers));
+    answers.push(sizeSummary(tiers, partitions, topic), backupSummary(tiers));
   }
   return { answers, advice: distinct(reasons.map(({ advice }) => advice)) };
 }
@@ -149,7 +141,6 @@ function* partitionReasons(
   partitions: readonly TierPartition[],
   tiers: readonly DescribeTierResponse[],
   suggest: Suggest,
-  sizeText: SizeText,
 ): Generator<Reason> {
   const byProblem = new Map<string, TierPartition[]>();
   for (const each of partitions) {
@@ -168,7 +159,7 @@ function* partitionReasons(
   const [worst] = lagging;
   if (worst === undefined) return;
   const segments = sum(lagging, each => each.copyLagSegments);
-  const answer = `Copying is ${sizeText(sum(lagging, each => each.copyLagBytes))} in ${segments} segments behind: ${namesOf(lagging)}.`;
+  const answer = `Copying is ${bytesText(sum(lagging, each => each.copyLagBytes))} in ${segments} segments behind: ${namesOf(lagging)}.`;
   const isExplained =
     worst.problem !== null ||
     tiers.some(each => each.isReadOnly || (each.storeProblem ?? each.ownerProblem) !== null);
@@ -221,11 +212,11 @@ function limited(reasons: readonly Reason[]): Reason[] {
   return [...reasons.slice(0, PARTITION_REASONS_MAX), ...rest];
 }
 
-function unknownTopicReasons(tiers: readonly DescribeTierResponse[], sizeText: SizeText): Reason[] {
+function unknownTopicReasons(tiers: readonly DescribeTierResponse[]): Reason[] {
   const byId = new Map(tiers.flatMap(state => state.unknownTopics).map(each => [each.topicId, each]));
   return Array.from(byId.values(), ({ topic, topicId, remoteBytes, remoteSegments }) => ({
     answer:
-      `The store keeps ${sizeText(Number(remoteBytes))} in ${remoteSegments} segments of a topic ${topic} with the id ` +
+      `The store keeps ${bytesText(Number(remoteBytes))} in ${remoteSegments} segments of a topic ${topic} with the id ` +
       `${topicId}. The cluster does not know that id, and no broker has seen the topic deleted.`,
     advice:
       'The objects of an unknown topic have its name and id in their keys. Remove them by hand if nobody needs them.',
@@ -236,14 +227,13 @@ function sizeSummary(
   tiers: readonly DescribeTierResponse[],
   partitions: readonly TierPartition[],
   topic: string | undefined,
-  sizeText: SizeText,
 ): string {
   if (partitions.length === 0) {
     const subject = topic === undefined ? 'a tiered partition' : `a tiered partition of ${topic}`;
     return `No broker with a tier leads ${subject}. A topic is tiered if it has remote.storage.enable=true.`;
   }
   const stores = distinct(tiers.map(({ store }) => store || undefined)).join(', ') || 'The store';
-  const bytes = sizeText(sum(partitions, each => each.remoteBytes));
+  const bytes = bytesText(sum(partitions, each => each.remoteBytes));
   const segments = sum(partitions, each => each.remoteSegments);
   return `${stores} holds ${bytes} in ${segments} segments of ${namesOf(partitions)}.`;
 }

@@ -1,58 +1,122 @@
+import { once } from 'node:events';
 import * as http from 'node:http';
-import { pipeline, Readable } from 'node:stream';
-import type { HttpResponse, HttpServer, ServerSocket } from '../runtime.ts';
+import type { Socket } from 'node:net';
+import type { HttpAddress, HttpLimits, HttpServer, ServerSocket } from '../runtime.ts';
 
-/** More clients than this are closed at once. */
-const CONNECTIONS_MAX = 32;
-/** The time limits for a client to send its request, and then to read the response. */
-const REQUEST_MS = 10_000;
-const ANSWER_MS = 30_000;
-const HEADERS_MAX_BYTES = 8_192;
+/** How often Node looks for requests that are past their time limit. */
+const CHECK_INTERVAL_MS = 2_000;
 
-/** Answers over `node:http`. A request with a body, or that does not come in time, is refused. */
+type Answer = Parameters<HttpServer['listen']>[2];
+
 export class NodeHttpServer implements HttpServer {
-  listen(
-    address: { readonly host: string; readonly port: number },
-    answer: (path: string) => HttpResponse,
-  ): Promise<ServerSocket> {
-    const server = http.createServer(
-      { maxHeaderSize: HEADERS_MAX_BYTES, requestTimeout: REQUEST_MS, headersTimeout: REQUEST_MS },
-      (request, response) => {
-        response.setTimeout(ANSWER_MS, () => response.destroy());
-        if (request.method !== 'GET' && request.method !== 'HEAD') {
-          response.writeHead(405, { allow: 'GET, HEAD', connection: 'close' }).end();
-          return;
-        }
-        send(response, answer(request.url?.split('?')[0] ?? '/'));
-      },
-    );
-    server.maxConnections = CONNECTIONS_MAX;
-    return new Promise((resolve, reject) => {
-      server.once('error', reject);
-      server.listen({ host: address.host, port: address.port }, () => {
-        server.off('error', reject);
-        // An accept error (EMFILE) does not stop the server.
-        server.on('error', () => {});
-        const { port } = server.address() as { port: number };
-        resolve({ port, close: () => close(server) });
-      });
+  async listen({ host, port, tls }: HttpAddress, limits: HttpLimits, answer: Answer): Promise<ServerSocket> {
+    const options = {
+      maxHeaderSize: limits.headersMaxBytes,
+      headersTimeout: limits.headersMs,
+      requestTimeout: limits.requestMs,
+      connectionsCheckingInterval: CHECK_INTERVAL_MS,
+    };
+    const server =
+      tls === undefined
+        ? http.createServer(options)
+        : (await import('node:https')).createServer({
+            ...options,
+            ...(await import('./node-tls.ts')).contextOptions(tls),
+            handshakeTimeout: limits.headersMs,
+          });
+    server.maxConnections = limits.connectionsMax;
+    // `closeAllConnections` does not know the connections that are in their handshake.
+    const sockets = new Set<Socket>();
+    server.on('connection', (socket: Socket) => {
+      sockets.add(socket);
+      socket.once('close', () => sockets.delete(socket));
     });
+    server.on('request', (request, response) => {
+      serve(request, response, limits.stallMs, answer).catch(() => response.destroy());
+    });
+    server.listen({ host, port });
+    await once(server, 'listening');
+    // An accept error (EMFILE) does not stop the server.
+    server.on('error', () => {});
+    return {
+      port: (server.address() as { port: number }).port,
+      close: () =>
+        new Promise(resolve => {
+          server.close(() => resolve());
+          for (const socket of sockets) socket.destroy();
+        }),
+    };
   }
 }
 
-function send(response: http.ServerResponse, { status, contentType, body }: HttpResponse): void {
-  response.writeHead(status, { 'content-type': contentType, 'cache-control': 'no-store' });
-  if (typeof body === 'string' || response.req.method === 'HEAD') {
-    response.end(typeof body === 'string' ? body : undefined);
-    return;
+async function serve(
+  request: http.IncomingMessage,
+  response: http.ServerResponse,
+  stallMs: number,
+  answer: Answer,
+): Promise<void> {
+  const { socket } = request;
+  const ended = new AbortController();
+  const { signal } = ended;
+  const end = (): void => {
+    socket.off('close', end);
+    ended.abort();
+  };
+  response.once('close', end);
+  // A pipelined response that still waits for its turn gets no `close` of its own.
+  socket.setMaxListeners(0).once('close', end);
+  const { status, headers, body } = await answer({
+    method: request.method ?? 'GET',
+    target: request.url ?? '/',
+    remoteAddress: socket.remoteAddress ?? '',
+    signal,
+    header: name => request.headers[name]?.toString(),
+    body: maxBytes => readBody(request, maxBytes),
+  });
+  if (typeof body === 'string' || Buffer.isBuffer(body)) {
+    const length = status === 304 ? {} : { 'content-length': Buffer.byteLength(body) };
+    response.writeHead(status, { ...headers, ...length });
+    response.end(body);
+  } else if (request.method === 'HEAD') {
+    response.writeHead(status, headers).end();
+  } else {
+    response.writeHead(status, headers).flushHeaders();
+    for await (const part of body) {
+      if (signal.aborted) return;
+      if (!response.write(part)) await taken(response, 'drain', signal, stallMs);
+    }
+    response.end();
   }
-  // A client that goes away, or is too slow, ends the body.
-  pipeline(Readable.from(body, { objectMode: false }), response, () => {});
+  if (!response.writableFinished) await taken(response, 'finish', signal, stallMs);
 }
 
-function close(server: http.Server): Promise<void> {
+/** Waits until the client has taken the buffered bytes. Rejects if it goes away or stalls. */
+async function taken(
+  response: http.ServerResponse,
+  event: string,
+  signal: AbortSignal,
+  stallMs: number,
+): Promise<void> {
+  const timer = setTimeout(() => response.destroy(), stallMs);
+  try {
+    await once(response, event, { signal });
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+/** The rest of a body that is too large is read and dropped, so that the client gets the answer. */
+function readBody(request: http.IncomingMessage, maxBytes: number): Promise<Buffer | undefined> {
   return new Promise(resolve => {
-    server.close(() => resolve());
-    server.closeAllConnections();
+    const chunks: Buffer[] = [];
+    let size = 0;
+    request.on('data', (chunk: Buffer) => {
+      size += chunk.length;
+      if (size <= maxBytes) chunks.push(chunk);
+      else resolve(undefined);
+    });
+    request.once('end', () => resolve(Buffer.concat(chunks)));
+    request.once('close', () => resolve(undefined));
+    if (request.destroyed) resolve(undefined);
   });
 }

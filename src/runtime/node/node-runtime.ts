@@ -42,10 +42,9 @@ export class NodeRuntime implements Runtime {
       return (await this.httpClient).ask(request);
     },
   };
-  /** Only nodes that publish metrics load it. */
+  /** Loaded on first use: only the console and nodes that publish metrics need it. */
   readonly httpServer: HttpServer = {
-    listen: async (address, answer) =>
-      new (await import('./node-http-server.ts')).NodeHttpServer().listen(address, answer),
+    listen: async (...args) => new (await import('./node-http-server.ts')).NodeHttpServer().listen(...args),
   };
   readonly process: ProcessStats = new NodeProcessStats();
   private httpClient: Promise<HttpClient> | undefined;

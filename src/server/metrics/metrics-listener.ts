@@ -2,7 +2,13 @@ import type { LimitedLogger, Logger } from '../../base/logger.ts';
 import { MetricPage } from '../../base/metric-page.ts';
 import type { MetricsRegistry } from '../../base/metrics-registry.ts';
 import type { HostAndPort } from '../../config/listeners.ts';
-import type { HttpResponse, Runtime, ServerSocket } from '../../runtime/runtime.ts';
+import type {
+  HttpLimits,
+  HttpResponse,
+  IncomingRequest,
+  Runtime,
+  ServerSocket,
+} from '../../runtime/runtime.ts';
 import { METRIC_ALIASES } from './metric-aliases.ts';
 import { listeningHost } from '../network/listening-host.ts';
 
@@ -11,9 +17,17 @@ const TURN_MS = 4;
 const PART_CHARACTERS = 64 * 1024;
 /** The most pages that are written at the same time. */
 const PAGES_MAX = 4;
+const HTTP_LIMITS: HttpLimits = {
+  connectionsMax: 32,
+  headersMaxBytes: 8_192,
+  headersMs: 10_000,
+  requestMs: 10_000,
+  stallMs: 30_000,
+};
 
-const TEXT = 'text/plain; charset=utf-8';
-const METRICS_TEXT = 'text/plain; version=0.0.4; charset=utf-8';
+const TEXT = { 'content-type': 'text/plain; charset=utf-8', 'cache-control': 'no-store' };
+const METRICS_TEXT = { ...TEXT, 'content-type': 'text/plain; version=0.0.4; charset=utf-8' };
+const ONLY_READS = { allow: 'GET, HEAD', connection: 'close' };
 
 /**
  * Answers by HTTP:
@@ -50,10 +64,9 @@ export class MetricsListener {
   /** Returns the port in use. Throws the error of the network. */
   async listen({ host, port }: HostAndPort): Promise<number> {
     const { httpServer } = this.runtime;
-    if (httpServer === undefined) throw new Error('nobody can be answered by HTTP here');
-    this.server = await httpServer.listen({ host: listeningHost({ host, port }), port }, path =>
-      this.answer(path),
-    );
+    if (httpServer === undefined) throw new Error('this runtime has no HTTP server');
+    const address = { host: listeningHost({ host, port }), port };
+    this.server = await httpServer.listen(address, HTTP_LIMITS, request => this.answer(request));
     this.logger.info('metrics are published', { host, port: this.server.port });
     return this.server.port;
   }
@@ -62,11 +75,12 @@ export class MetricsListener {
     await this.server?.close();
   }
 
-  private answer(path: string): HttpResponse {
-    switch (path) {
+  private answer({ method, target }: IncomingRequest): HttpResponse {
+    if (method !== 'GET' && method !== 'HEAD') return { status: 405, headers: ONLY_READS, body: '' };
+    switch (target.split('?', 1)[0]) {
       case '/metrics':
         if (this.pages >= PAGES_MAX) return text(503, 'too many pages are being read: try again');
-        return { status: 200, contentType: METRICS_TEXT, body: this.page() };
+        return { status: 200, headers: METRICS_TEXT, body: this.page() };
       case '/healthz':
         return text(200, 'ok');
       case '/readyz': {
@@ -103,5 +117,5 @@ export class MetricsListener {
 }
 
 function text(status: number, line: string): HttpResponse {
-  return { status, contentType: TEXT, body: `${line}\n` };
+  return { status, headers: TEXT, body: `${line}\n` };
 }

@@ -1,6 +1,9 @@
 import { silentLogger } from '../../base/logger.ts';
 import { ConnectionRefusedError, type HostAndPort } from '../../client/connection/network-client.ts';
-import { parseBootstrapServers } from '../../client/connection/bootstrap-servers.ts';
+import {
+  DEFAULT_BOOTSTRAP_SERVER,
+  parseBootstrapServers,
+} from '../../client/connection/bootstrap-servers.ts';
 import type { ConnectionSecurity } from '../../client/connection/connection-security.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { warnOfNoEffect } from './no-effect.ts';
@@ -13,7 +16,7 @@ export const ADMIN_OPTIONS = {
   'bootstrap-server': {
     alias: 'b',
     type: 'string',
-    default: 'localhost:9092',
+    default: DEFAULT_BOOTSTRAP_SERVER,
     describe: 'Brokers to ask, host:port with commas between',
   },
   'command-config': {

@@ -1,5 +1,5 @@
+import { bytesText } from '../../../base/bytes-text.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
-import { bytesText } from '../../frame/text-table.ts';
 import type { Progress } from '../../../client/reassignment/reassignment-executor.ts';
 
 const PERIOD_MS = 2_000;

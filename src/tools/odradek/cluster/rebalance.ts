@@ -1,4 +1,5 @@
-import { bytesText, textTable } from '../../frame/text-table.ts';
+import { bytesText } from '../../../base/bytes-text.ts';
+import { textTable } from '../../frame/text-table.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 import { type ClusterView, loadOf, sizedPartitions } from '../../../client/admin/cluster-view.ts';
 import { progressPrinter } from './progress-line.ts';

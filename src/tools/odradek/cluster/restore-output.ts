@@ -1,10 +1,10 @@
+import { bytesText } from '../../../base/bytes-text.ts';
 import type { LiveComparison } from '../../../nodes/restore/live-comparison.ts';
 import type { RestoreProgress } from '../../../nodes/restore/restore-cluster.ts';
 import type { Loss, RestoreReport } from '../../../nodes/restore/restore-report.ts';
 import type { Verification } from '../../../nodes/restore/segment-verification.ts';
 import type { TrialReads } from '../../../nodes/restore/trial-reads.ts';
 import { printLines, printTable } from '../../frame/output.ts';
-import { bytesText } from '../../frame/text-table.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 
 const PERIOD_MS = 2_000;

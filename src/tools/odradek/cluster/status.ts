@@ -1,4 +1,5 @@
-import { bytesText, textTable } from '../../frame/text-table.ts';
+import { bytesText } from '../../../base/bytes-text.ts';
+import { textTable } from '../../frame/text-table.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 import { isSilent } from '../../../client/admin/quorum-health.ts';
 import type { PartitionDescription } from '../../../client/admin/topics.ts';

@@ -1,11 +1,8 @@
-import type { ConsoleSettings } from '../../../console/console-settings.ts';
+import { type ConsoleSettings, PASSWORD_MECHANISMS } from '../../../console/console-settings.ts';
 import type { TlsSettings } from '../../../runtime/runtime.ts';
 import { readListenerTls, TlsProblem } from '../../../security/tls/listener-tls.ts';
 import { connectionSecurity } from '../../frame/command-config.ts';
 import { readTextFile, type ToolContext, ToolError } from '../../frame/tool-context.ts';
-
-/** The mechanisms that take a user and a password. The first is the default. */
-export const PASSWORD_MECHANISMS: readonly string[] = ['SCRAM-SHA-512', 'SCRAM-SHA-256', 'PLAIN'];
 
 /** How the console reaches the brokers. With `login`, a user or password among the properties is not used. */
 export function brokerAccess(

@@ -2,10 +2,10 @@ import { spawn } from 'node:child_process';
 import type { KafkaConfig } from '../../../config/kafka-config.ts';
 import { formatHostAndPort } from '../../../config/listeners.ts';
 import { saslListenerConfigOf } from '../../../config/sasl-config.ts';
+import { PASSWORD_MECHANISMS } from '../../../console/console-settings.ts';
 import { endOf, printLines } from '../../../nodes/node-supervisor.ts';
 import { tlsValuesOf } from '../../../security/tls/listener-tls.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
-import { PASSWORD_MECHANISMS } from './console-access.ts';
 
 /** Set for a console that ends with its parent. It holds the client properties, as JSON pairs. */
 export const BESIDE_VARIABLE = 'ODRADEK_CONSOLE_BESIDE';

@@ -1,5 +1,5 @@
 import { parseBootstrapServers } from '../../../client/connection/bootstrap-servers.ts';
-import type { ConsoleServer } from '../../../console/console-server.ts';
+import { ConsoleServer } from '../../../console/console-server.ts';
 import { command } from '../../frame/command.ts';
 import { readClientProperties } from '../../frame/command-config.ts';
 import { streamsOf } from '../../frame/process-streams.ts';
@@ -8,7 +8,6 @@ import { ADMIN_OPTIONS } from '../../frame/with-cluster.ts';
 import { DECODER_OPTIONS, loadDecoders } from '../records/decoder-options.ts';
 import { brokerAccess, consoleTls } from './console-access.ts';
 import { BESIDE_VARIABLE } from './console-beside.ts';
-import { startConsole } from './start-console.ts';
 
 const PORT = 9080;
 
@@ -53,6 +52,7 @@ export const consoleCommand = command({
       runtime: context.runtime,
       bootstrap: bootstrap.value,
       ...brokerAccess(context, commandConfig ?? "the broker's listener", properties, args.login),
+      commandConfig,
       readOnly: args.readOnly,
       decoders: await loadDecoders(context, args),
       showLink: (link: string) => context.print(`A new link to the console, for one use: ${link}`),
@@ -61,7 +61,7 @@ export const consoleCommand = command({
       },
     };
     const server = await atFreePort(port, each =>
-      startConsole({ ...settings, listen: { host, port: each, tls } }, commandConfig),
+      ConsoleServer.start({ ...settings, listen: { host, port: each, tls } }),
     );
     const ended = untilEnd(context, beside !== undefined);
     context.print(`The console${args.readOnly ? ' (read-only)' : ''} is at ${server.link}`);

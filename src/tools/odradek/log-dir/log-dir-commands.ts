@@ -1,3 +1,4 @@
+import { bytesText } from '../../../base/bytes-text.ts';
 import { Errors, errorName } from '../../../protocol/errors.ts';
 import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
 import { describeCluster } from '../../../client/cluster/cluster-nodes.ts';
@@ -5,7 +6,6 @@ import { describeLogDirs, type LogDirDescription } from '../../../client/admin/l
 import { READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { printJson, printTable } from '../../frame/output.ts';
-import { bytesText } from '../../frame/text-table.ts';
 import { ToolError } from '../../frame/tool-context.ts';
 
 const BROKER = { type: 'number', describe: 'Only this broker' } as const;

@@ -1,6 +1,6 @@
+import { bytesText } from '../../../base/bytes-text.ts';
 import { durationText } from '../../../base/time-text.ts';
 import type { RecordProblem, SearchEnd, SearchProgress, SearchStart } from '../../../search/search-events.ts';
-import { bytesText } from '../../frame/text-table.ts';
 
 const RANGES_SHOWN_MAX = 20;
 

@@ -1,7 +1,7 @@
+import { bytesText } from '../../../base/bytes-text.ts';
 import type { Offset } from '../../../base/int64.ts';
 import type { PartitionTier } from '../../../client/admin/tier.ts';
 import { printTable } from '../../frame/output.ts';
-import { bytesText } from '../../frame/text-table.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 
 const UNKNOWN = '?';

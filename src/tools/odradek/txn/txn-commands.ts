@@ -12,7 +12,7 @@ import { listTopics } from '../../../client/admin/topics.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { printJson, printTable } from '../../frame/output.ts';
 import { partitionKey, type TopicPartition } from '../../../client/cluster/topic-partition.ts';
-import { suggestFor } from '../../frame/suggested-command.ts';
+import { suggestFor } from '../../../findings/suggest.ts';
 import type { Suggest } from '../../../findings/suggest.ts';
 import { formatTime } from '../../../base/time-text.ts';
 import { ToolError } from '../../frame/tool-context.ts';

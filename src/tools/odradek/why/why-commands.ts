@@ -2,7 +2,7 @@ import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
 import { READ_OPTIONS, type AdminArguments, withCluster } from '../../frame/with-cluster.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { partitionNamed } from '../../../findings/partition-name.ts';
-import { suggestFor } from '../../frame/suggested-command.ts';
+import { suggestFor } from '../../../findings/suggest.ts';
 import type { Suggest } from '../../../findings/suggest.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import type { Explanation } from '../../../findings/why/explanation.ts';
@@ -13,7 +13,6 @@ import { whyLag } from '../../../findings/why/why-lag.ts';
 import { whyLso } from '../../../findings/why/why-lso.ts';
 import { whyThrottled } from '../../../findings/why/why-throttled.ts';
 import { whyTier } from '../../../findings/why/why-tier.ts';
-import { bytesText } from '../../frame/text-table.ts';
 import { whyIsr, whyTopic } from '../../../findings/why/why-topic.ts';
 
 async function explain(
@@ -116,8 +115,7 @@ const tier = command({
   summary: 'what keeps tiered storage or the backup from working, and how much is in the store',
   positionals: { topic: { type: 'string', describe: 'Name; all topics if left out' } },
   options: READ_OPTIONS,
-  run: (context, args) =>
-    explain(context, args, (client, suggest) => whyTier(client, args.topic, suggest, bytesText)),
+  run: (context, args) => explain(context, args, (client, suggest) => whyTier(client, args.topic, suggest)),
 });
 
 export const WHY_COMMANDS: readonly Command[] = [group, lag, lso, isr, throttled, topic, config, tier];

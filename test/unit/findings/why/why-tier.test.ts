@@ -36,11 +36,8 @@ const WELL: DescribeTierResponse = {
 };
 
 function textOf(...reports: BrokerTierReport[]): string {
-  const { answers, advice } = explainTier(
-    reports,
-    undefined,
-    (command, operands) => [command, ...operands].join(' '),
-    bytes => `${bytes} B`,
+  const { answers, advice } = explainTier(reports, undefined, (command, operands) =>
+    [command, ...operands].join(' '),
   );
   return [...answers, ...advice].join('\n');
 }
@@ -94,7 +91,7 @@ test('a warning of the backup is told once for all brokers, without a claim that
 });
 
 test('a partition without a leader is named, although no broker reports a problem', () => {
-  const { answers } = explainTier([{ broker: 1, state: WELL }], undefined, String, String, ['jobs-0']);
+  const { answers } = explainTier([{ broker: 1, state: WELL }], undefined, String, ['jobs-0']);
   expect(answers[0]).toMatch(/^No broker leads jobs-0, so nothing of them is tiered or backed up now/);
   expect(answers.join()).not.toContain('Tiered storage works');
 });
