@@ -1,10 +1,11 @@
 import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import * as net from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ConfigResourceType } from '../../../src/metadata/config-resource.ts';
 import {
   DescribeConfigsRequest,
@@ -393,12 +394,18 @@ describe('the odradek command', () => {
     expect(existsSync(join(root, 'data/.lock'))).toBe(false);
   });
 
-  test('ends at once with the second signal', async () => {
-    const config = await writeConfig();
-    const { child } = await startServer('"msg":"started"', config, '--format-if-new');
-    const ended = exitCode(child);
+  test('ends at once with the second signal, and says that the stop was not finished', async () => {
+    // The listener for metrics never closes, so the stop cannot finish by itself.
+    writeFileSync(join(root, 'stuck.cjs'), "require('node:http').Server.prototype.close = () => {};");
+    vi.stubEnv('NODE_OPTIONS', '--require ./stuck.cjs');
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const config = await writeConfig('metrics.listener=127.0.0.1:0');
+    const { child, output } = await startServer('"msg":"started"', config, '--format-if-new');
+    const closed = once(child, 'close');
     child.kill('SIGTERM');
+    await expect.poll(output, { timeout: 30_000 }).toContain('"msg":"stopping"');
     child.kill('SIGINT');
-    expect([0, 1]).toContain(await ended);
+    expect(await closed).toEqual([1, null]);
+    expect(output()).toMatch(/"signal":"SIGINT".*"msg":"ended in the middle of the stop"/);
   });
 });
