@@ -330,6 +330,10 @@ describe('all files', () => {
   });
 });
 
+test('tests are named and described by behaviour, not by a number in a list', () => {
+  expect(found(tests, /['"`](case|row|item|scenario) \d+\w?: |\bthreat rows? \d/i, 'text')).toEqual([]);
+});
+
 test('every folder of test/ is a suite that docs/contributors/CONTRIBUTING.md explains', () => {
   const page = readFileSync(join(root, 'docs/contributors/CONTRIBUTING.md'), 'utf8');
   const folders = readdirSync(join(root, 'test'), { withFileTypes: true }).filter(entry =>

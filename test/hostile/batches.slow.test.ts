@@ -10,7 +10,7 @@ import { crc32c } from '../../src/base/crc32c.ts';
 import type { RawClient } from '../unit/server/raw-client.ts';
 import { HostileHarness } from './hostile-harness.ts';
 
-/** Threat rows 4, 5 and 24: record batches that lie, and those that blow up. */
+/** Record batches that lie, and those that blow up. */
 
 let harness: HostileHarness;
 let client: RawClient;

@@ -8,7 +8,7 @@ import { RecordBatchBuilder } from '../../src/record/record-batch-builder.ts';
 import { requestFrame } from '../unit/server/fake-network.ts';
 import { HostileHarness, securedListeners } from './hostile-harness.ts';
 
-/** Threat rows 7, 8, 10, 25 and 26: connections that are many, slow, half open, or do not read. */
+/** Connections that are many, slow, half open, or do not read. */
 
 const WAYS = ['in plain text', 'over TLS'] as const;
 

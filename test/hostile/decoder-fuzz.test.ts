@@ -5,7 +5,7 @@ import type { Message } from '../../src/protocol/schema.ts';
 import { ALL_MESSAGES } from '../unit/protocol/all-messages.ts';
 import { interpretEncode, randomValue } from '../unit/protocol/interpreter.ts';
 
-/** Threat rows 3 and 6: no bytes make a decoder do anything but give an object or refuse them. */
+/** No bytes make a decoder do anything but give an object or refuse them. */
 
 const SEED = Number(process.env['SEED'] ?? 7);
 const ROUNDS = Number(process.env['FUZZ_ROUNDS'] ?? 2);

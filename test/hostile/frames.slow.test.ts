@@ -6,7 +6,7 @@ import { framed, requestFrame } from '../unit/server/fake-network.ts';
 import type { RawClient } from '../unit/server/raw-client.ts';
 import { HostileHarness, securedListeners, type Way, WAYS } from './hostile-harness.ts';
 
-/** Threat rows 1, 2, 3, 6 and 21: frames, headers and bodies that are not what they say, on each kind of listener. */
+/** Frames, headers and bodies that are not what they say, on each kind of listener. */
 
 let harness: HostileHarness;
 

@@ -17,7 +17,7 @@ import { framed, requestFrame } from '../unit/server/fake-network.ts';
 import { RawClient } from '../unit/server/raw-client.ts';
 import { connectTls, HostileHarness, logIn, securedListeners } from './hostile-harness.ts';
 
-/** Threat rows 2, 8, 9 and 16: handshakes of TLS and logins by SASL that are not what they should be. */
+/** Handshakes of TLS and logins by SASL that are not what they should be. */
 
 const FAILURE_DELAY_MS = 20;
 /** One failed login of an address is logged in this time. */

@@ -23,7 +23,7 @@ import { RecordBatchBuilder } from '../../src/record/record-batch-builder.ts';
 import type { RawClient } from '../unit/server/raw-client.ts';
 import { HostileHarness } from './hostile-harness.ts';
 
-/** Threat rows 11, 21 and 23: names that want to be a path, a pattern or the key of an object. */
+/** Names that want to be a path, a pattern or the key of an object. */
 
 const LEGAL = [
   '__proto__',

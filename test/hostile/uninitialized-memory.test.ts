@@ -5,7 +5,7 @@ import { requestFrame } from '../unit/server/fake-network.ts';
 import { sampleRequest } from '../unit/server/sample-request.ts';
 import { HostileHarness } from './hostile-harness.ts';
 
-/** Threat row 21: memory that was not cleared reaches no answer. */
+/** Memory that was not cleared reaches no answer. */
 
 /** What memory that is handed out uncleared holds in this test. */
 const POISON = Buffer.from('5ec2e75ec2e75ec2e75ec2e7', 'hex');

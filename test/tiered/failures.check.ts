@@ -77,7 +77,7 @@ test('the quotas limit the bytes to and from the store, and can be lifted while 
   expect(await cluster.read('orders')).toEqual(numbers(0, 220));
 });
 
-test('case 17: while the metadata topic is away, the cause is shown, clients do not spin, and all goes on later', async () => {
+test('while the metadata topic is away, the cause is shown, clients do not spin, and all goes on later', async () => {
   const catalogKeys = 'rlmm.config.remote.log.metadata.topic';
   const properties = { [`${catalogKeys}.num.partitions`]: 1, [`${catalogKeys}.replication.factor`]: 1 };
   cluster = await TieredCluster.start({ controllers: 1, properties });

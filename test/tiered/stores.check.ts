@@ -64,7 +64,7 @@ describe.each(['seaweedfs', 'rclone'] as const)('%s', kind => {
     expect([statuses, (await open().get('checked', 7)).toString()]).toEqual([[400, 200], 'damaged']);
   });
 
-  test('case 22: a completion whose answers are all lost counts', async () => {
+  test('a completion whose answers are all lost counts', async () => {
     const ask: typeof real.http.ask = async request => {
       const answer = await real.http.ask(request);
       if (request.method === 'POST' && request.url.includes('uploadId')) throw new Error('socket hang up');
@@ -75,7 +75,7 @@ describe.each(['seaweedfs', 'rclone'] as const)('%s', kind => {
     expect((await open().get('doubtful', 9 * MIB)).equals(content)).toBe(true);
   });
 
-  test('case 22: the uploads of a crashed broker go with their key or folder', async () => {
+  test('the uploads of a crashed broker go with their key or folder', async () => {
     expect(await openUploads()).toBe(0);
     for (const key of ['left/a/1.log', 'left/a/2.log', 'left/b/1.log'])
       await server.request('POST', `/${key}?uploads`);
@@ -85,7 +85,7 @@ describe.each(['seaweedfs', 'rclone'] as const)('%s', kind => {
     expect(await openUploads()).toBe(1);
   });
 
-  test('case 24: the check names a wrong key, secret, bucket and clock', async () => {
+  test('the check names a wrong key, secret, bucket and clock', async () => {
     const wrong = (key: string, value: string) => problemsOf(open({ [key]: value }));
     const credentials = [expect.stringMatching(/^credentials: .*Check rsm.config.storage.aws.access.key.id/)];
     expect(await wrong('rsm.config.storage.aws.access.key.id', 'other')).toEqual(credentials);
@@ -102,7 +102,7 @@ describe.each(['seaweedfs', 'rclone'] as const)('%s', kind => {
   // rclone has no rights, and one broker is enough.
   if (kind !== 'seaweedfs') return;
 
-  test('case 24: the check names the missing rights of a key that may only read', async () => {
+  test('the check names the missing rights of a key that may only read', async () => {
     expect(await problemsOf(open({ 'rsm.config.storage.aws.access.key.id': READER_KEY_ID }))).toEqual([
       expect.stringMatching(/^denied: .*s3:PutObject/),
       expect.stringMatching(/^denied: .*s3:DeleteObject/),

@@ -62,7 +62,7 @@ describe('a follower that lacks records which are only in the tier', () => {
     [0, 4],
     [1, 3],
   ])(
-    'case 9: with the log start %i starts at the local start %i, and as leader knows old producers',
+    'with the log start %i starts at the local start %i, and as leader knows old producers',
     async (start, localStart) => {
       const cluster = await leaderAhead();
       const [leader, follower] = [cluster.broker(1), cluster.broker(2)];
@@ -128,7 +128,7 @@ describe('a follower that lacks records which are only in the tier', () => {
     expect(offsetsOf(cluster.broker(2))).toEqual([0, 0, 1]);
   });
 
-  it('case 19: deletes its own copies, and then serves consumers from the tier', async () => {
+  it('deletes its own copies, and then serves consumers from the tier', async () => {
     const cluster = await leaderAhead();
     await link(cluster);
     const follower = cluster.broker(2);
@@ -178,7 +178,7 @@ describe('a follower whose tier is switched off', () => {
 });
 
 describe('a tiered replica that moves to another log directory', () => {
-  it('case 10: keeps its start, epochs and producers, and copying goes on', async () => {
+  it('keeps its start, epochs and producers, and copying goes on', async () => {
     const cluster = await leaderAhead({ logDirs: ['/a', '/b'] });
     await cluster.offload();
     const broker = cluster.broker(1);

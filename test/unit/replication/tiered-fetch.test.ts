@@ -76,7 +76,7 @@ describe('a fetch of remote offsets', () => {
     expect(contentOf(second)).toEqual([[0, 1, 2]]);
   });
 
-  it('case 15: does not delay local partitions, and is not starved by them', async () => {
+  it('does not delay local partitions, and is not starved by them', async () => {
     const cluster = await offloadedPartitions(2);
     const release = cluster.holdStore();
     expect(contentOf(await begin(cluster, [0, 3]))).toEqual([[], [3]]);
@@ -88,7 +88,7 @@ describe('a fetch of remote offsets', () => {
     expect(contentOf(await begin(cluster, [0, 4]))).toEqual([[0, 1, 2], [4]]);
   });
 
-  it('case 15: gives each partition its turn within fetch.max.bytes, beside one that hangs', async () => {
+  it('gives each partition its turn within fetch.max.bytes, beside one that hangs', async () => {
     const cluster = await offloadedPartitions(5);
     cluster.holdStore(partition => partition === 0);
     const maxBytes = 1.5 * RECORD_BYTES;
@@ -112,7 +112,7 @@ describe('a fetch of remote offsets', () => {
     expect(served.sort()).toEqual([1, 1, 1, 2, 2, 3, 3, 4, 4]);
   });
 
-  it('case 15: holds at most 64 MiB for downloads, and starts the others when there is room', async () => {
+  it('holds at most 64 MiB for downloads, and starts the others when there is room', async () => {
     const cluster = await offloadedPartitions(6);
     const release = cluster.holdStore();
     const logs = cluster.partitions.map((_, partition) => cluster.broker(1).partition(partition).log!);
@@ -186,7 +186,7 @@ describe('ListOffsets of a tiered partition', () => {
       );
   }
 
-  it('case 23: knows both starts, the end of the tier, and remote records by time', async () => {
+  it('knows both starts, the end of the tier, and remote records by time', async () => {
     const cluster = new TieredCluster([1]);
     await cluster.start({ replicas: [1] });
     for (const afterMs of [10, 50, 20, 30]) await cluster.write(0, { timestamp: NOW_MS + afterMs });
@@ -206,27 +206,24 @@ describe('ListOffsets of a tiered partition', () => {
   it.each([
     [0, 2_000],
     [700, 700],
-  ])(
-    'case 23: with a timeout of %i ms ends after %i ms, for all partitions at once',
-    async (timeoutMs, afterMs) => {
-      const cluster = await offloadedPartitions(3, 'remote.list.offsets.request.timeout.ms=2000');
-      cluster.holdStore(partition => partition < 2);
-      let answer: unknown;
-      void list(cluster, NOW_MS, timeoutMs).then(found => {
-        answer = found;
-      });
-      await cluster.clock.pass(afterMs - 1);
-      expect([answer, await list(cluster, -1)]).toEqual([undefined, [4, 4, 4]]);
-      await cluster.clock.pass(1);
-      expect(answer).toEqual([
-        { errorCode: Errors.REQUEST_TIMED_OUT },
-        { errorCode: Errors.REQUEST_TIMED_OUT },
-        0,
-      ]);
-    },
-  );
+  ])('with a timeout of %i ms ends after %i ms, for all partitions at once', async (timeoutMs, afterMs) => {
+    const cluster = await offloadedPartitions(3, 'remote.list.offsets.request.timeout.ms=2000');
+    cluster.holdStore(partition => partition < 2);
+    let answer: unknown;
+    void list(cluster, NOW_MS, timeoutMs).then(found => {
+      answer = found;
+    });
+    await cluster.clock.pass(afterMs - 1);
+    expect([answer, await list(cluster, -1)]).toEqual([undefined, [4, 4, 4]]);
+    await cluster.clock.pass(1);
+    expect(answer).toEqual([
+      { errorCode: Errors.REQUEST_TIMED_OUT },
+      { errorCode: Errors.REQUEST_TIMED_OUT },
+      0,
+    ]);
+  });
 
-  it('case 23: ends when the leadership moves', async () => {
+  it('ends when the leadership moves', async () => {
     const cluster = await offloadedPartitions(1);
     cluster.holdStore();
     const answer = list(cluster, NOW_MS);
@@ -244,7 +241,7 @@ describe('a share group on a tiered partition', () => {
   }
   const offsetsOf = (records: readonly string[]) => records.map(record => Number.parseInt(record, 10));
 
-  it('case 15: does not wait for a slow store beyond its own limit, and gets the records later', async () => {
+  it('does not wait for a slow store beyond its own limit, and gets the records later', async () => {
     const { cluster, member } = await shared();
     const release = cluster.holdStore();
     const first = member.begin();

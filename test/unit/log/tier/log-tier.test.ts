@@ -103,7 +103,7 @@ describe('local retention', () => {
     expect(starts(log)).toEqual([0, 6]);
   });
 
-  it('case 19: lets segments with timestamps of the future go, and rolls the active one', async () => {
+  it('lets segments with timestamps of the future go, and rolls the active one', async () => {
     const config = { localRetentionBytes: -1, localRetentionMs: 1_000 };
     const { log, manager, runtime, tier } = await filled(config, () => ({ timestamp: NOW_MS + HOUR_MS }));
     await tier.copy(log);
@@ -117,7 +117,7 @@ describe('local retention', () => {
   });
 
   it.each([true, false])(
-    'case 18: keeps uncopied segments until retention.ms (catalog loaded: %s)',
+    'keeps uncopied segments until retention.ms (catalog loaded: %s)',
     async isLoaded => {
       const { log, manager, runtime, tier } = await filled({ retentionMs: HOUR_MS, retentionBytes: 1 });
       await tier.copy(log, 2);
@@ -139,7 +139,7 @@ describe('local retention', () => {
     expect(log.logStartOffset).toBe(0);
   });
 
-  it('case 7: a read that was planned before a local deletion is empty, and the next one goes to the tier', async () => {
+  it('leaves a read that was planned before a deletion empty, and sends the next one to the tier', async () => {
     const before = await filled();
     await before.tier.copy(before.log);
     await closeManager(before);
@@ -155,7 +155,7 @@ describe('local retention', () => {
 
 describe('the log start of a tiered log', () => {
   it.each(['clean', 'keep', 'lose'] as const)(
-    'case 5: stays with the epochs and producers after a %s stop',
+    'stays with the epochs and producers after a %s stop',
     async mode => {
       const before = await tiered({}, segment => (segment === 3 ? { producerId: 8, baseSequence: 0 } : {}));
       const { disk } = before.runtime;
@@ -170,7 +170,7 @@ describe('the log start of a tiered log', () => {
     },
   );
 
-  it('case 5: stays if the broker starts with metadata in which the topic is not tiered yet', async () => {
+  it('stays if the broker starts with metadata in which the topic is not tiered yet', async () => {
     const before = await tiered();
     const { disk } = before.runtime;
     await closeManager(before);
@@ -212,7 +212,7 @@ describe('the log start of a tiered log', () => {
         disk.removeFileSync(STARTS);
       },
     ],
-  ])('case 6: stays low, and nothing is skipped, if %s', async (_name, damage) => {
+  ])('stays low, and nothing is skipped, if %s', async (_name, damage) => {
     const before = await tiered();
     const { disk } = before.runtime;
     await closeManager(before);
@@ -276,7 +276,7 @@ describe('a copy of a segment', () => {
     copy.close();
   });
 
-  it('case 12: gets a producer snapshot that is replayed if it is missing or damaged', async () => {
+  it('gets a producer snapshot that is replayed if it is missing or damaged', async () => {
     const before = await filled();
     const { disk } = before.runtime;
     const expected = Buffer.from(disk.contentOf(snapshotPath(4)));
@@ -318,7 +318,7 @@ describe('a copy of a segment', () => {
 });
 
 describe('a log that starts after a remote segment', () => {
-  it('case 9: is as before, empty at the log start, or complete, whenever it is killed', async () => {
+  it('is as before, empty at the log start, or complete, whenever it is killed', async () => {
     const { tier, log: leader } = await tiered();
     const state = await tier.of(leader).stateAfter(5, 2);
     const { log, runtime } = await open(tier);

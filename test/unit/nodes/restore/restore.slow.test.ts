@@ -238,7 +238,7 @@ test('a damaged object stops the restore; the node does not start until a second
 
 let storeBefore: string[];
 
-test('case 11: aborted records in a remote segment stay hidden after a restore, and an open transaction is aborted', async () => {
+test('aborted records in a remote segment stay hidden after a restore, and an open transaction is aborted', async () => {
   storeBefore = contentOf(store);
   const logs = filesIn(join(site.root, 'data/1/events-0')).filter(path => path.endsWith('.log'));
   expect(logs.map(path => path.slice(-8))).toEqual(['0003.log']);

@@ -112,7 +112,7 @@ test('fails an answer that is cut off', async () => {
   await expect(ask(cut)).rejects.toMatchObject({ code: 'ECONNRESET' });
 });
 
-test('case 21: sends no more of a body once an early answer has ended the request', async () => {
+test('sends no more of a body once an early answer has ended the request', async () => {
   const body = Buffer.alloc(16 * 1024 * 1024);
   const received: Buffer[] = [];
   let closed: Promise<unknown> | undefined;

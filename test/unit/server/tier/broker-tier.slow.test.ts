@@ -54,7 +54,7 @@ describe('a cluster with a tier', () => {
     await check();
   });
 
-  test('case 11: hides aborted records whose marker is in a later remote or in a local segment', async () => {
+  test('hides aborted records whose marker is in a later remote or in a local segment', async () => {
     const topic = 'payments';
     await cluster.create(topic, [1, 2, 3], { 'internal.segment.bytes': 1_000 });
     const kafka = new Kafka({ ...cluster.nodes.clientSettings().kafkajs, logLevel: logLevel.NOTHING });
@@ -144,7 +144,7 @@ describe('a cluster with a tier', () => {
     expect(await cluster.tierOf('frozen')).toMatchObject({ remoteSegments: 0, copyLagSegments: 0 });
   });
 
-  test('case 20: removes a topic that was deleted while leader and store were away, and keeps its successor', async () => {
+  test('removes a topic that was deleted while leader and store were away, and keeps its successor', async () => {
     await cluster.create('again', [3]);
     await cluster.write('again', numbers(0, 10));
     await cluster.untilRemote('again');

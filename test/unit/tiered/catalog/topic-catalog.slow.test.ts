@@ -354,7 +354,7 @@ describe('on three brokers', () => {
     expect(fetches() - before).toBeLessThanOrEqual(9);
   });
 
-  test('case 17: a part of the catalog that is away is named, delays only its partitions, and is retried', async () => {
+  test('a part of the catalog that is away is named, delays only its partitions, and is retried', async () => {
     const [away, here] = [await partitionOn(3, 'away'), await partitionOn(2, 'here')];
     const writer = new OpenCatalog(servicesOf(2));
     await writer.copy(away, 0);

@@ -56,7 +56,7 @@ function publishTopic(catalog: TopicCatalog): void {
   catalog.onMetadataUpdate(delta, delta.apply(MetadataImage.EMPTY.provenance));
 }
 
-test('case 17: a refused catalog is retried for ever, slowly and quietly, and names the missing right', async () => {
+test('a refused catalog is retried for ever, slowly and quietly, and names the missing right', async () => {
   const { runtime, logger, leader, catalog, pass } = catalogWith(Errors.TOPIC_AUTHORIZATION_FAILED);
   publishTopic(catalog);
   await pass(300);

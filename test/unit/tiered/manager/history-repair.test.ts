@@ -32,7 +32,7 @@ async function restartAfter(cluster: TieredCluster, id: number, damage: Record<s
   await cluster.restart(id);
 }
 
-describe('case 6: the history is read back from the tier, and nothing is deleted before', () => {
+describe('the history is read back from the tier, and nothing is deleted before', () => {
   test.each<[string, Record<string, string | undefined>]>([
     ['the epoch file is lost', { [EPOCHS]: undefined }],
     ['the epoch file is cut', { [EPOCHS]: '0\n1\n3 40\n' }],

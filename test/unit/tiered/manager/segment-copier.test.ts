@@ -139,7 +139,7 @@ describe('a leader', () => {
 });
 
 describe('an attempt that does not finish', () => {
-  test('case 2: does not count as size while uploads fail for long, and is removed', async () => {
+  test('does not count as size while uploads fail for long, and is removed', async () => {
     const cluster = await TieredCluster.open([1], { retentionBytes: 45 * BATCH_BYTES });
     await cluster.writeSegments(2);
     await cluster.rounds(1);
@@ -245,7 +245,7 @@ describe('an attempt that does not finish', () => {
   });
 });
 
-test('case 13: a topic that once was compacted is copied and read across its holes and empty segments', async () => {
+test('a topic that once was compacted is copied and read across its holes and empty segments', async () => {
   const cluster = await TieredCluster.open([1], { remoteStorageEnable: false, localRetentionMs: 0 });
   const { log } = cluster.broker(1);
   const timestamp = cluster.clock.clock.wallMs();
@@ -266,7 +266,7 @@ test('case 13: a topic that once was compacted is copied and read across its hol
   expect((await cluster.fetchAt(1, 12)).texts[0]).toBe('r24');
 });
 
-test('case 14: a store that is slower than a fetch waits serves a later fetch, with one download and no log line', async () => {
+test('a store that is slower than a fetch waits serves a later fetch, with one download and no log line', async () => {
   const cluster = await TieredCluster.open([1], { localRetentionBytes: 1 });
   await cluster.writeSegments(1);
   await cluster.write(1, 1);

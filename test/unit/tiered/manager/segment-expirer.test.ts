@@ -35,7 +35,7 @@ describe('retention', () => {
     expect(await cluster.consume(1)).toEqual(texts(20, 30));
   });
 
-  test('case 1: by size counts nothing twice on a new leader that has all segments on its disk', async () => {
+  test('by size counts nothing twice on a new leader that has all segments on its disk', async () => {
     const cluster = await TieredCluster.open([1, 2], { retentionBytes: 35 * BATCH_BYTES });
     await cluster.writeSegments(4, [1, 2]);
     await cluster.rounds(1);
@@ -53,7 +53,7 @@ describe('retention', () => {
     expect(cluster.finished).toEqual(['10-19', '20-29', '30-39']);
   });
 
-  test('case 3: overlapping segments of two leaders are read once, and all expire while the start only rises', async () => {
+  test('expires overlapping segments of two leaders, which are read once, while the start only rises', async () => {
     const cluster = await TieredCluster.open([1, 2]);
     for (let i = 1; i <= 8; i++) {
       await cluster.write(i <= 4 ? 1 : 2, 5);
@@ -83,7 +83,7 @@ describe('retention', () => {
     expect(cluster.bucket.keys()).toEqual([]);
   });
 
-  test('case 4: after an unclean election nothing of the lost lineage is served, and copying resumes below it', async () => {
+  test('after an unclean election serves nothing of the lost lineage, and lets copying resume below it', async () => {
     const cluster = await TieredCluster.open([1, 2]);
     await cluster.writeSegments(1, [1, 2]);
     await cluster.write(1, 5);
@@ -109,7 +109,7 @@ describe('retention', () => {
     expect(cluster.finished).toEqual(['10-34', '20-29']);
   });
 
-  test('case 8: the log start is on disk before an object goes, and a fetch in flight ends out of range', async () => {
+  test('stores the log start before an object goes, and ends a fetch in flight as out of range', async () => {
     const cluster = await allRemote();
     const release = cluster.bucket.hold(({ operation }) => operation === 'get' || operation === 'readRange');
     expect(await cluster.fetchAt(1, 0)).toMatchObject({ errorCode: Errors.NONE, texts: [] });

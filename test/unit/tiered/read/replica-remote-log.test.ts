@@ -167,7 +167,7 @@ describe('a read from the tier', () => {
     expect(reader.stats.cacheBytes).toBe(0);
   });
 
-  test('case 13: passes holes and empty segments of a topic that was compacted', async () => {
+  test('passes holes and empty segments of a topic that was compacted', async () => {
     const { add, read } = setUp();
     add(0, 9, [batch(0), batch(4)]);
     add(10, 19, []);
@@ -265,7 +265,7 @@ describe('a damaged object', () => {
     expect(await readAll()).toEqual({ bytes: log, error: undefined });
   });
 
-  test('case 16: an offset index that is damaged or evicted during a read gives no wrong record', async () => {
+  test('gives no wrong record if it is an offset index, even one that is evicted during the read', async () => {
     const { add, read, reader, store } = setUp('remote.log.index.file.cache.total.size.bytes=1');
     const { offsets } = add(0, 11, batches(0, 12));
     store.before = () => reader.forget({ id: '' });

@@ -134,7 +134,7 @@ test.each(['../x', 'a/../../x', '/x', 'a//x', 'a/', '.', 'a\\..\\x', 'a/.uploads
   },
 );
 
-test('case 24: a directory that cannot be written is named by the check', async () => {
+test('a directory that cannot be written is named by the check', async () => {
   const { disk, store } = inMemory();
   disk.fault = (operation, path) =>
     operation === 'open' && path.includes('.uploads') ? { code: 'EROFS' } : undefined;

@@ -164,7 +164,7 @@ describe('answers', () => {
 });
 
 describe('uploads in parts', () => {
-  test('case 21: memory is bounded, and no part is reused while its request runs or is repeated', async () => {
+  test('memory is bounded, and no part is reused while its request runs or is repeated', async () => {
     const store = s3.open();
     const contents = Array.from({ length: 3 }, () => randomBytes(3 * PART_BYTES));
     const memories = new Set<ArrayBufferLike>();
@@ -192,7 +192,7 @@ describe('uploads in parts', () => {
     expect([memories.size, s3.mock.badDigests]).toEqual([4, []]);
   });
 
-  test('case 21: an upload that has timed out sends nothing of the next upload in its memory', async () => {
+  test('an upload that has timed out sends nothing of the next upload in its memory', async () => {
     const partBytes = 12 * 1024 * 1024;
     const store = s3.open({ config: { partBytes, callTimeoutMs: 150 } });
     const filled = (byte: number) => ({
@@ -221,13 +221,13 @@ describe('uploads in parts', () => {
     expect([[...s3.mock.objects.keys()], s3.mock.badDigests]).toEqual([[], []]);
   });
 
-  test('case 22: a completion whose answer is lost counts, since HEAD finds this upload', async () => {
+  test('a completion whose answer is lost counts, since HEAD finds this upload', async () => {
     s3.mock.failNext('CompleteMultipartUpload', 'lose-answer');
     await s3.open().put('a', sourceOf(LARGE));
     expect([stored('a'), s3.mock.count('HeadObject')]).toEqual([LARGE, 1]);
   });
 
-  test('case 22: a completion that fails after its status 200 does not count, even over an object of the same size', async () => {
+  test('a completion that fails after its status 200 does not count, even over an object of the same size', async () => {
     const store = s3.open();
     await store.put('a', LARGE);
     s3.mock.failNext('CompleteMultipartUpload', ...fourTimes({ ...FAILED, status: 200 }));
@@ -235,7 +235,7 @@ describe('uploads in parts', () => {
     expect([stored('a'), s3.mock.uploads.size]).toEqual([LARGE, 0]);
   });
 
-  test('case 22: the uploads of a crashed broker go with their key or folder, and others stay', async () => {
+  test('the uploads of a crashed broker go with their key or folder, and others stay', async () => {
     s3.mock.fault = ({ operation }) =>
       operation === 'CompleteMultipartUpload' ? new Promise(() => {}) : undefined;
     const crashed = s3.open();
@@ -255,7 +255,7 @@ describe('uploads in parts', () => {
     expect(s3.mock.count('AbortMultipartUpload')).toBe(1);
   });
 
-  test('case 22: a start whose answer is lost leaves no upload open', async () => {
+  test('a start whose answer is lost leaves no upload open', async () => {
     s3.mock.failNext('CreateMultipartUpload', 'lose-answer');
     await s3.open().put('a', LARGE);
     expect([stored('a'), s3.mock.uploads.size]).toEqual([LARGE, 0]);
@@ -275,7 +275,7 @@ describe('the check at the start', () => {
     ['DeleteObject', 's3:DeleteObject'],
   ];
 
-  test.each(RIGHTS)('case 24: names the missing right for %s', async (denied, right) => {
+  test.each(RIGHTS)('names the missing right for %s', async (denied, right) => {
     s3.mock.fault = ({ operation }) => (operation === denied ? s3Error(403, 'AccessDenied') : undefined);
     expect(await problems()).toEqual([expect.stringMatching(`^denied: .* the right ${right} is missing`)]);
   });
@@ -328,7 +328,7 @@ describe('the check at the start', () => {
     expect(found[0]).not.toContain('hidden');
   });
 
-  test('case 24: names several missing rights at once', async () => {
+  test('names several missing rights at once', async () => {
     s3.mock.fault = ({ operation }) =>
       /Put|Delete/.test(operation) ? s3Error(403, 'AccessDenied') : undefined;
     expect((await problems()).map(problem => /s3:[A-Z]\w+/.exec(problem)![0])).toEqual([
