@@ -22,15 +22,20 @@ export interface OffsetSpan {
  * within a gap of compaction, so that it overlaps no neighbour.
  */
 export class OffsetOrder {
+  private readonly limit: Offset | undefined;
   private lowest: Offset;
   /** If the last batch follows a gap: where it would end without the gap, exclusive. */
   private endWithoutGap: Offset | undefined;
   /** If the last batch was refused because of its successor: where it claims to end, exclusive. */
   private disputedEnd: Offset | undefined;
 
-  /** `lowest`: the lowest base offset that the first batch may have. */
-  constructor(lowest: Offset) {
+  /**
+   * `lowest`: the lowest base offset that the first batch may have. `limit`: an offset that no batch may reach. Unlike a
+   * successor, it also counts against a batch without a gap.
+   */
+  constructor(lowest: Offset, limit?: Offset) {
     this.lowest = lowest;
+    this.limit = limit;
   }
 
   /** The lowest base offset that the next batch may have. */
@@ -45,11 +50,13 @@ export class OffsetOrder {
 
   /** The first half of {@link accept}, for a reader that stops at damage. Changes nothing if it returns `false`. */
   admit({ baseOffset, lastOffsetDelta }: OffsetSpan): boolean {
-    const { lowest } = this;
+    const { lowest, limit } = this;
     if (lastOffsetDelta < 0 || baseOffset < lowest) return false;
     if (typeof baseOffset === 'bigint' && baseOffset >= sub64(INT64_MAX, lastOffsetDelta)) return false;
+    const end = add64(baseOffset, lastOffsetDelta + 1);
+    if (limit !== undefined && end > limit) return false;
     this.endWithoutGap = baseOffset > lowest ? add64(lowest, lastOffsetDelta + 1) : undefined;
-    this.lowest = add64(baseOffset, lastOffsetDelta + 1);
+    this.lowest = end;
     return true;
   }
 

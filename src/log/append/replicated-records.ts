@@ -1,16 +1,11 @@
 import { MalformedError } from '../../base/byte-reader.ts';
-import {
-  diff64,
-  type Int64,
-  type LeaderEpoch,
-  max64,
-  type Offset,
-  type Timestamp,
-} from '../../base/int64.ts';
+import { diff64, type LeaderEpoch, max64, type Offset, type Timestamp } from '../../base/int64.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
+import { OffsetOrder } from '../../record/offset-order.ts';
 import { NO_TIMESTAMP } from '../../record/record.ts';
 import type { RecordBatch } from '../../record/record-batch.ts';
 import { firstOffsetOf, storedBatchAt, storedBatchesOf } from '../../record/stored-batch.ts';
+import { MAX_RELATIVE_OFFSET } from '../segment/log-segment.ts';
 import type { AppendedRecords } from './pending-append.ts';
 
 export interface ReplicatedRecords {
@@ -26,9 +21,6 @@ export interface ReplicatedRun extends AppendedRecords {
   readonly leaderEpoch: LeaderEpoch;
 }
 
-/** The largest relative offset in a segment's index. */
-const RELATIVE_OFFSET_MAX = 0x7fff_ffff;
-
 /**
  * Checks the records that a follower has fetched: framing, checksums (S2), and offsets that increase from `firstOffset`
  * on. The result ends before the first damaged batch. Throws CORRUPT_MESSAGE if that is the very first one, and
@@ -36,7 +28,7 @@ const RELATIVE_OFFSET_MAX = 0x7fff_ffff;
  */
 export function validateReplicated(records: Buffer, firstOffset: Offset): ReplicatedRecords {
   const batches: RecordBatch[] = [];
-  let nextOffset: Int64 = firstOffset;
+  const order = new OffsetOrder(firstOffset);
   let end = 0;
   try {
     for (const batch of storedBatchesOf(records)) {
@@ -47,14 +39,13 @@ export function validateReplicated(records: Buffer, firstOffset: Offset): Replic
           `the batch at offset ${batch.baseOffset} has a wrong checksum`,
         );
       }
-      const baseOffset = end === 0 ? firstOffsetOf(batch) : batch.baseOffset;
-      if (baseOffset < nextOffset || batch.lastOffsetDelta < 0) {
+      // A compressed message of an old format begins below the offset in its header.
+      if ((end === 0 && firstOffsetOf(batch) < firstOffset) || !order.admit(batch)) {
         throw new KafkaError(
           Errors.INVALID_RECORD,
-          `the batch at offset ${baseOffset} starts below ${nextOffset}, where it should go on`,
+          `the batch at offset ${firstOffsetOf(batch)} starts below ${order.expected}, where it should go on`,
         );
       }
-      nextOffset = batch.nextOffset;
       end = batch.end;
       batches.push(batch);
     }
@@ -82,7 +73,7 @@ export function runsOf({ records, batches }: ReplicatedRecords, segmentBytes: nu
     for (; to < batches.length; to++) {
       const batch = batches[to]!;
       const isTooLarge = batch.end - first.position > segmentBytes;
-      const isTooFar = diff64(batch.lastOffset, firstOffset) > RELATIVE_OFFSET_MAX;
+      const isTooFar = diff64(batch.lastOffset, firstOffset) > MAX_RELATIVE_OFFSET;
       if (to > from && (isTooLarge || isTooFar)) break;
       last = batch;
       recordCount += batch.count;

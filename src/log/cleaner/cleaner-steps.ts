@@ -14,8 +14,8 @@ export interface StepSource {
   /** The start position of the first batch, and the end position of the last one. */
   readonly position: number;
   readonly end: number;
-  /** The offset before the first batch. All batches from `position` on must have higher offsets. */
-  readonly previousOffset: Offset;
+  /** The lowest base offset that the batch at `position` may have. */
+  readonly lowestOffset: Offset;
   /** The base offset of the next segment. All batches must have lower offsets. */
   readonly nextSegmentOffset: Offset;
   /** The most bytes to read in one step, but at least one batch. */
@@ -27,7 +27,7 @@ export interface StepSource {
 /** The position after a step. */
 export interface StepProgress {
   readonly position: number;
-  readonly previousOffset: Offset;
+  readonly lowestOffset: Offset;
   /** The number of bytes read and written. */
   readonly bytes: number;
   readonly transactions: CleanedTransactionsState;

@@ -1,7 +1,8 @@
 import { MalformedError } from '../../base/byte-reader.ts';
-import { add64, type Offset } from '../../base/int64.ts';
+import { add64 } from '../../base/int64.ts';
 import { prepareCodecs } from '../../compression/codecs.ts';
 import { CompressionType } from '../../compression/compression-type.ts';
+import { OffsetOrder } from '../../record/offset-order.ts';
 import type { RecordBatch } from '../../record/record-batch.ts';
 import { inFormatV2 } from '../../record/stored-batch.ts';
 import type { Disk, DiskError, TaskEffects } from '../../runtime/runtime.ts';
@@ -75,53 +76,49 @@ function failureOf(error: unknown): StepFailure {
   return { kind: 'failed', reason: 'disk', message, code };
 }
 
-interface Gone {
-  /** The start position of the first batch that was not visited, or the end. */
-  readonly position: number;
-  readonly previousOffset: Offset;
-}
-
 /**
  * Passes the batches of `source` to `visit` until it returns `false` or `maxBytes` are read. Checks each batch first:
  * data must not be removed because of a damaged batch, and a damaged batch must not get a valid checksum by being
- * rewritten.
+ * rewritten. Returns the place of the first batch that was not visited, or the end.
  */
 function visitBatches(
   disk: Disk,
   source: StepSource,
   visit: (batch: RecordBatch, position: number) => boolean,
-): Gone {
+): Pick<StepSource, 'position' | 'lowestOffset'> {
   const { path, position: from, end, nextSegmentOffset, maxBytes, bufferBytes } = source;
-  let { previousOffset } = source;
+  let { lowestOffset } = source;
+  const order = new OffsetOrder(lowestOffset, nextSegmentOffset);
   const file = disk.openSync(path, 'read');
   try {
     const { outcome, position } = scanBatches(
       file,
       from,
       end,
-      (batch, at) => {
+      (batch, at, successor) => {
         if (at > from && at - from >= maxBytes) return false;
-        const fault =
-          !isConsistent(batch) || batch.baseOffset <= previousOffset || batch.lastOffset >= nextSegmentOffset
-            ? `offset ${batch.baseOffset} is out of order`
-            : batch.isValid()
-              ? undefined
-              : `the batch at offset ${batch.baseOffset} has a wrong checksum`;
-        if (fault !== undefined) throw new DamagedSegmentError(path, at, fault);
+        if (!isConsistent(batch) || !order.accept(batch, successor))
+          throw new DamagedSegmentError(path, at, `offset ${batch.baseOffset} is out of order`);
+        if (!batch.isValid())
+          throw new DamagedSegmentError(
+            path,
+            at,
+            `the batch at offset ${batch.baseOffset} has a wrong checksum`,
+          );
         try {
           if (!visit(batch, at)) return false;
         } catch (error) {
           if (error instanceof MalformedError) throw new DamagedSegmentError(path, at, error.message);
           throw error;
         }
-        previousOffset = batch.lastOffset;
+        lowestOffset = order.expected;
         return true;
       },
       bufferBytes,
     );
     if (outcome === 'incomplete' || outcome === 'malformed')
       throw new DamagedSegmentError(path, position, 'what stands there is no whole batch');
-    return { position, previousOffset };
+    return { position, lowestOffset };
   } finally {
     file.closeSync();
   }

@@ -247,7 +247,7 @@ export class LogCleaning {
       path: segment.log.path,
       position,
       end: segment.writtenBytes,
-      previousOffset: sub64(segment.baseOffset, 1),
+      lowestOffset: segment.baseOffset,
       nextSegmentOffset: this.log.segments.endOf(segment, this.log.logEndOffset),
       maxBytes: Math.max(STEP_BYTES_MIN, Math.min(STEP_BYTES, throttled)),
       bufferBytes,
@@ -327,8 +327,8 @@ export class LogCleaning {
   }
 }
 
-function following(source: StepSource, { position, previousOffset }: StepProgress): StepSource {
-  return { ...source, position, previousOffset };
+function following(source: StepSource, { position, lowestOffset }: StepProgress): StepSource {
+  return { ...source, position, lowestOffset };
 }
 
 /**

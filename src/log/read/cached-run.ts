@@ -45,15 +45,12 @@ export function findCachedRun(file: DiskFile, search: RunSearch): Run | undefine
   let nextOffset = search.expected;
   let from: number | undefined;
   let at = position;
-  // The last batch follows a gap, and no later header has shown yet that its base offset is right.
-  let isInDoubt = false;
   for (let count = 0; end - at >= RECORD_BATCH_OVERHEAD; count++) {
     if ((count - FREE_HEADERS) * BATCH_BYTES_MIN > at - position) return undefined;
     if (file.readSync(header.buffer, 0, RECORD_BATCH_OVERHEAD, at) < RECORD_BATCH_OVERHEAD) return undefined;
     const { sizeInBytes, baseOffset } = header;
     const isFramed = header.magic === MAGIC_V2 && sizeInBytes >= RECORD_BATCH_OVERHEAD;
     if (!isFramed || !order.admit(header)) return undefined;
-    isInDoubt = false;
     if (sizeInBytes > end - at) break;
     const { lastOffset } = header;
     if (lastOffset >= startOffset) {
@@ -61,10 +58,11 @@ export function findCachedRun(file: DiskFile, search: RunSearch): Run | undefine
       from ??= at;
       if (lastOffset >= maxOffset || at + sizeInBytes - from > maxBytes) break;
     }
-    isInDoubt = order.followsGap;
     nextOffset = order.expected;
     at += sizeInBytes;
   }
+  // A batch behind a gap is confirmed only by a later header.
+  const isInDoubt = order.followsGap && order.expected === nextOffset;
   if (from === undefined || isInDoubt || at - from < RUN_BYTES_MIN) return undefined;
   return { position: from, length: at - from, nextOffset };
 }

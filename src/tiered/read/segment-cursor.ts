@@ -1,7 +1,8 @@
 import { MalformedError } from '../../base/byte-reader.ts';
 import type { MemoryReference } from '../../base/counted-memory.ts';
-import { type Offset, readInt64 } from '../../base/int64.ts';
+import { add64, type Offset, readInt64 } from '../../base/int64.ts';
 import { isConsistent } from '../../log/segment/batch-scanner.ts';
+import { OffsetOrder } from '../../record/offset-order.ts';
 import {
   BATCH_LENGTH_POSITION,
   HEADER_SIZE_UP_TO_MAGIC,
@@ -35,13 +36,16 @@ export interface CheckedBatches {
   readonly batches: readonly RecordBatch[];
 }
 
+/** Provides the bytes of a segment, and the error that names it as damaged. */
+type SegmentSource = Pick<RemoteReader, 'bytesOf' | 'damaged'>;
+
 /** Reads the batches of one remote segment in order, and checks each. Methods reject with `StoreError`. */
 export class SegmentCursor {
-  private readonly reader: RemoteReader;
+  private readonly reader: SegmentSource;
   private readonly segment: RemoteSegment;
   private place: SegmentPlace;
 
-  constructor(reader: RemoteReader, segment: RemoteSegment, place?: SegmentPlace) {
+  constructor(reader: SegmentSource, segment: RemoteSegment, place?: SegmentPlace) {
     this.reader = reader;
     this.segment = segment;
     this.place = place ?? { position: 0, offset: segment.startOffset };
@@ -105,30 +109,22 @@ export class SegmentCursor {
   private check(bytes: Buffer, isToEnd: boolean, checked: RecordBatch[]): void {
     const { endOffset, epochs } = this.segment;
     const end = isToEnd ? bytes.length : bytes.length - HEADER_SIZE_UP_TO_MAGIC;
-    let expected = this.place.offset;
+    const order = new OffsetOrder(this.place.offset, add64(endOffset, 1));
     for (
       let batch = storedBatchAt(bytes, 0, end);
       batch !== undefined;
       batch = storedBatchAt(bytes, batch.end, end)
     ) {
-      if (!batch.isValid()) throw new MalformedError('a batch has a wrong checksum');
-      // The checksum covers neither the base offset nor the leader epoch. A gap is real only if the next batch agrees.
-      const { baseOffset } = batch;
-      const isInSegment = baseOffset >= expected && baseOffset <= endOffset && batch.lastOffset <= endOffset;
-      const hasNext = batch.end + LOG_OVERHEAD <= bytes.length;
-      const overlapsNext =
-        isInSegment && baseOffset > expected && hasNext && readInt64(bytes, batch.end) <= batch.lastOffset;
-      if (!isInSegment || overlapsNext || !isConsistent(batch)) {
-        throw new MalformedError(`a batch has the offset ${baseOffset}, where ${expected} was expected`);
-      }
-      const epoch = batch.partitionLeaderEpoch;
-      if (epoch < -1 || epoch > (epochAt(epochs, baseOffset) ?? epoch)) {
-        throw new MalformedError(
-          `a batch has the leader epoch ${epoch}, which the segment does not have there`,
-        );
-      }
+      if (!batch.isValid()) throw new MalformedError('the checksum of a batch is wrong');
+      // The checksum covers neither the base offset nor the leader epoch.
+      const { baseOffset, partitionLeaderEpoch: epoch } = batch;
+      const successor = batch.end + LOG_OVERHEAD <= bytes.length ? readInt64(bytes, batch.end) : undefined;
+      if (!isConsistent(batch) || !order.accept(batch, successor))
+        throw new MalformedError(`a batch has the offset ${baseOffset}, which is out of order`);
+      // A batch with a lower epoch is served: a log that has lost its file of epochs can have one.
+      if (epoch < -1 || epoch > (epochAt(epochs, baseOffset) ?? epoch))
+        throw new MalformedError(`the batch at offset ${baseOffset} has the wrong leader epoch ${epoch}`);
       checked.push(batch);
-      expected = batch.nextOffset;
     }
   }
 }
@@ -139,5 +135,5 @@ export class SegmentCursor {
 function sizeOfFirst(bytes: Buffer, tried: number, left: number): number {
   const size = left < HEADER_SIZE_UP_TO_MAGIC ? 0 : bytes.readInt32BE(BATCH_LENGTH_POSITION) + LOG_OVERHEAD;
   if (size > tried && size <= Math.min(left, BATCH_BYTES_MAX) && bytes.length < left) return size;
-  throw new MalformedError(`a batch declares ${size} bytes, and ${left} are left`);
+  throw new MalformedError(`a batch of ${size} bytes does not fit into the segment, which has ${left} left`);
 }

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { INT64_MAX, sub64 } from '../../../src/base/int64.ts';
 import { OffsetOrder } from '../../../src/record/offset-order.ts';
 
 const shapes = (gap: fc.Arbitrary<number>) =>
@@ -51,5 +52,32 @@ describe('the order of offsets', () => {
       }),
       { numRuns: 3000 },
     );
+  });
+
+  it('stops a reader exactly if the ranges overlap or leave their bounds, and before a batch that overlaps', () => {
+    fc.assert(
+      fc.property(shapes(GAPS), fc.nat(), fc.oneof(fc.constant(0), shift), (shape, slot, by) => {
+        const { batches, end } = layOut(shape);
+        const at = slot % shape.length;
+        batches[at]!.baseOffset += by;
+        const offsets = batches.flatMap(({ baseOffset, lastOffsetDelta }) =>
+          Array.from({ length: lastOffsetDelta + 1 }, (_, delta) => baseOffset + delta),
+        );
+        const isLegal = [...offsets, end].every((offset, index) => offset > (offsets[index - 1] ?? 99));
+        const order = new OffsetOrder(100, end);
+        const stop = batches.findIndex(
+          (batch, index) => !order.accept(batch, batches[index + 1]?.baseOffset),
+        );
+        expect(isLegal ? [-1] : [at - 1, at].filter(index => index >= 0)).toContain(stop);
+      }),
+      { numRuns: 3000 },
+    );
+  });
+
+  it('refuses a batch that reaches the limit without a gap, runs backwards, or ends beyond 64 bits', () => {
+    expect(new OffsetOrder(100, 103).admit({ baseOffset: 100, lastOffsetDelta: 2 })).toBe(true);
+    expect(new OffsetOrder(100, 103).admit({ baseOffset: 100, lastOffsetDelta: 3 })).toBe(false);
+    expect(new OffsetOrder(100).admit({ baseOffset: 100, lastOffsetDelta: -1 })).toBe(false);
+    expect(new OffsetOrder(100).admit({ baseOffset: sub64(INT64_MAX, 2), lastOffsetDelta: 2 })).toBe(false);
   });
 });

@@ -1,3 +1,4 @@
+import fc from 'fast-check';
 import { beforeEach, expect, test } from 'vitest';
 import { checkedBatchesOf } from '../../../../src/nodes/restore/segment-batches.ts';
 import {
@@ -5,7 +6,13 @@ import {
   verifySegments,
 } from '../../../../src/nodes/restore/segment-verification.ts';
 import { RecordBatchBuilder } from '../../../../src/record/record-batch-builder.ts';
-import { RecordBatch } from '../../../../src/record/record-batch.ts';
+import {
+  BATCH_LENGTH_POSITION,
+  LOG_OVERHEAD,
+  RECORD_BATCH_OVERHEAD,
+  RECORD_COUNT_POSITION,
+  RecordBatch,
+} from '../../../../src/record/record-batch.ts';
 import { transactionMarkerBatch } from '../../../../src/record/transaction-marker.ts';
 import type { RemoteSegment } from '../../../../src/tiered/remote-segment.ts';
 import { entry, NOW_MS, piece } from '../../backup/backup-samples.ts';
@@ -133,3 +140,66 @@ test('batches that are larger than one read, or lie across two, are read whole',
     expect(offsets).toEqual([10, 11, 12]);
   }
 });
+
+test('with gaps, empty batches and epochs, a segment is read whole, or up to its damaged offset or epoch', async () => {
+  const shape = fc.record({
+    gap: fc.constantFrom(0, 0, 2, 9),
+    span: fc.integer({ min: 1, max: 3 }),
+    isEmpty: fc.boolean(),
+    startsEpoch: fc.boolean(),
+  });
+  const damage = fc.record({
+    slot: fc.nat(),
+    field: fc.constantFrom('none', 'offset', 'epoch'),
+    by: fc.constantFrom(-12, -3, -1, 1, 3, 12),
+  });
+  await fc.assert(
+    fc.asyncProperty(
+      fc.array(shape, { minLength: 1, maxLength: 6 }),
+      damage,
+      async (shapes, { slot, field, by }) => {
+        const epochs = [{ epoch: 20, startOffset: 0 }];
+        let end = 20;
+        const batches = shapes.map(({ gap, span, isEmpty, startsEpoch }) => {
+          const baseOffset = end + gap;
+          end = baseOffset + span;
+          if (startsEpoch) epochs.push({ epoch: 20 + epochs.length, startOffset: baseOffset });
+          const builder = new RecordBatchBuilder({ baseOffset, partitionLeaderEpoch: epochs.at(-1)!.epoch });
+          builder.append({ timestamp: NOW_MS, key: null, value: null });
+          const batch = new RecordBatch(builder.build(end - 1));
+          return isEmpty ? emptied(batch) : batch;
+        });
+        const bases = batches.map(({ baseOffset }) => baseOffset);
+        const at = slot % batches.length;
+        const damaged = batches[at]!;
+        if (field === 'epoch') damaged.setPartitionLeaderEpoch(damaged.partitionLeaderEpoch + by);
+        if (field === 'offset') {
+          fc.pre(by < -shapes[at]!.gap || by > (shapes[at + 1]?.gap ?? 0));
+          damaged.setBaseOffset(Number(damaged.baseOffset) + by);
+        }
+        const segment = await tier.add(20, end, {
+          epochs,
+          log: Buffer.concat(batches.map(({ bytes }) => bytes)),
+        });
+        const read: unknown[] = [];
+        const reading = (async () => {
+          for await (const batch of checkedBatchesOf(tier.layout, segment)) read.push(batch.baseOffset);
+        })();
+        if (field === 'none') await reading;
+        else await expect(reading).rejects.toMatchObject({ failure: 'damaged' });
+        expect({ none: [bases.length], epoch: [at], offset: [at - 1, at] }[field]).toContain(read.length);
+        expect(read).toEqual(bases.slice(0, read.length));
+      },
+    ),
+    { numRuns: 200 },
+  );
+});
+
+/** The header of `batch` without its records, as compaction leaves it for a producer's last batch. */
+function emptied(batch: RecordBatch): RecordBatch {
+  const empty = new RecordBatch(batch.bytes.subarray(0, RECORD_BATCH_OVERHEAD));
+  empty.buffer.writeInt32BE(RECORD_BATCH_OVERHEAD - LOG_OVERHEAD, BATCH_LENGTH_POSITION);
+  empty.buffer.writeInt32BE(0, RECORD_COUNT_POSITION);
+  empty.updateCrc();
+  return empty;
+}
