@@ -1,3 +1,4 @@
+import { sleep } from '../runtime/waits.ts';
 import { CopyQuota } from '../tiered/manager/copy-quota.ts';
 import { StoreError } from '../tiered/store/object-store.ts';
 import type { BackupContext } from './backup-context.ts';
@@ -55,7 +56,7 @@ export class Uploads {
         const mayPass = error instanceof StoreError && error.failure === 'unavailable';
         if (!mayPass || attempt === ATTEMPTS || !this.context.mayWrite()) throw error;
       }
-      await new Promise<void>(resolve => runtime.timers.after(pauseMs, resolve));
+      await sleep(runtime.timers, pauseMs);
     }
   }
 

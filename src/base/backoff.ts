@@ -1,7 +1,7 @@
 /** Delays between attempts, in ms, that grow by a factor with each failure, up to a limit. */
 export class Backoff {
   private readonly firstMs: number;
-  private readonly maxMs: number;
+  readonly maxMs: number;
   private readonly factor: number;
 
   constructor(firstMs: number, maxMs: number, factor = 2) {

@@ -10,6 +10,7 @@ import type { MetadataImage } from '../metadata/metadata-image.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import { NodeRuntime } from '../runtime/node/node-runtime.ts';
 import type { Runtime } from '../runtime/runtime.ts';
+import { sleep } from '../runtime/waits.ts';
 import { WORKER_TASKS } from '../server/worker-tasks.ts';
 import { loadPolicies } from '../nodes/policy-loader.ts';
 import { formatStorage } from '../nodes/format/storage-formatter.ts';
@@ -383,7 +384,7 @@ class LocalCluster implements Cluster {
       if (found !== undefined) return found;
       if (this.closing !== undefined) throw new Error(`${problem}: the cluster is closed`);
       if (clock.monotonicMs() > deadline) throw new Error(`${problem} after ${patienceMs / 1000} s${advice}`);
-      await new Promise<void>(resolve => timers.after(POLL_MS, resolve));
+      await sleep(timers, POLL_MS);
     }
   }
 

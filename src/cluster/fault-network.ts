@@ -9,6 +9,7 @@ import type {
   TlsPeer,
   TlsSettings,
 } from '../runtime/runtime.ts';
+import { sleep } from '../runtime/waits.ts';
 
 /** The length of the accept queue of each port. */
 const BACKLOG = 511;
@@ -180,7 +181,7 @@ export class FaultNetwork {
 
   private async connect(from: number, options: ConnectOptions): Promise<Socket> {
     const to = this.reservations.get(options.port)?.nodeId;
-    if (this.delayMs > 0) await this.pass(this.delayMs);
+    if (this.delayMs > 0) await sleep(this.runtime.timers, this.delayMs);
     if (this.isCut(from, to)) await this.healed(from, to, options);
     const socket = await this.runtime.network.connect(options);
     const port = socket.localPort;
@@ -236,12 +237,6 @@ export class FaultNetwork {
         reject(Object.assign(error, { code: 'ETIMEDOUT' }));
       });
       this.onHeal.add(look);
-    });
-  }
-
-  private pass(ms: number): Promise<void> {
-    return new Promise(resolve => {
-      this.runtime.timers.after(ms, resolve);
     });
   }
 }

@@ -24,6 +24,7 @@ import type {
   TlsPeer,
   TlsSettings,
 } from '../runtime/runtime.ts';
+import { nextTurn } from '../runtime/waits.ts';
 import type { ListenerTlsInput } from '../security/tls/listener-tls.ts';
 import { READ_TLS_TASK, readTlsInWorker } from '../security/tls/read-tls-task.ts';
 
@@ -87,7 +88,7 @@ export class Incarnation implements Runtime {
   async kill(): Promise<void> {
     this.life.end();
     // Let interrupted code run to its next `await` before its files are closed.
-    await new Promise<void>(resolve => this.runtime.timers.soon(resolve));
+    await nextTurn(this.runtime.timers);
     await this.life.drained();
     this.life.releaseAll();
   }

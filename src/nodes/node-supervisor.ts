@@ -1,4 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
+import { Backoff } from '../base/backoff.ts';
+import { Sleepers } from '../runtime/waits.ts';
 import { type LogFormat, SUPERVISED_VARIABLE, type SupervisedNode } from './supervised-node.ts';
 import type { NodeContext } from './node-context.ts';
 
@@ -54,8 +56,7 @@ interface NodeProcess {
 }
 
 /** The delay before a restart. It doubles each time that a node ends soon after its start. */
-const RESTART_MS = 2_000;
-const RESTART_MAX_MS = 60_000;
+const RESTART_BACKOFF = new Backoff(2_000, 60_000);
 
 /**
  * Runs each node as a process, and restarts processes that end. If this process dies, each node sees its standard input
@@ -117,26 +118,20 @@ function superviseNode(
   const { clock, timers } = context.runtime;
   let startedMs = clock.monotonicMs();
   let child = startProcess(context, node, options);
-  let endWait = (): void => {};
+  const pauses = new Sleepers(timers);
   const run = async (): Promise<void> => {
-    for (let delayMs = RESTART_MS; ; delayMs = Math.min(2 * delayMs, RESTART_MAX_MS)) {
+    for (let restarts = 0; ; restarts++) {
       const { how, code, signal } = await endOf(child);
       const tell = (text: string): void =>
         options.output.event(node.config.nodeId, code === 0 ? 'info' : 'warn', text);
       if (isStopping()) return tell(how);
       if (signal === null && !options.restartsAll)
         return tell(`${how}; start it again with: odradek server start ${node.path}`);
-      if (clock.monotonicMs() - startedMs > RESTART_MAX_MS) delayMs = RESTART_MS;
+      if (clock.monotonicMs() - startedMs > RESTART_BACKOFF.maxMs) restarts = 0;
       // Exit code 0 means a deliberate stop, as in a rolling restart, so restart at once.
-      const waitMs = code === 0 ? 0 : delayMs;
+      const waitMs = code === 0 ? 0 : RESTART_BACKOFF.delayMs(restarts);
       tell(`${how}; it is started again${waitMs === 0 ? '' : ` in ${waitMs / 1000} s`}`);
-      await new Promise<void>(resolveRest => {
-        const timer = timers.after(waitMs, resolveRest);
-        endWait = () => {
-          timer.cancel();
-          resolveRest();
-        };
-      });
+      await pauses.sleep(waitMs);
       if (isStopping()) return;
       startedMs = clock.monotonicMs();
       child = startProcess(context, node, options);
@@ -146,7 +141,7 @@ function superviseNode(
     isController: node.config.processRoles.has('controller'),
     kill(signal) {
       child.kill(signal);
-      endWait();
+      pauses.wakeAll();
     },
     ended: run(),
   };

@@ -7,6 +7,7 @@ import type { AlterConfigPolicy, CreateTopicPolicy, Policies } from '../controll
 import { createRunWithin } from '../runtime/node/run-within.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { ToolError } from '../base/tool-error.ts';
+import { sleep } from '../runtime/waits.ts';
 
 /** The timeout for loading a policy module. */
 const LOAD_MAX_MS = 10_000;
@@ -76,7 +77,7 @@ async function loadPolicy(runtime: Runtime, path: string): Promise<{ validate: u
 }
 
 async function importWithin(runtime: Runtime, path: string): Promise<{ default?: unknown }> {
-  const late = new Promise<'late'>(end => runtime.timers.after(LOAD_MAX_MS, () => end('late')));
+  const late = sleep(runtime.timers, LOAD_MAX_MS).then(() => 'late');
   let loaded: unknown;
   try {
     loaded = await Promise.race([import(pathToFileURL(path).href), late]);

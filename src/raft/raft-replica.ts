@@ -1,4 +1,5 @@
 import { invariant } from '../base/assert.ts';
+import { Backoff } from '../base/backoff.ts';
 import { add64, type LeaderEpoch, max64, type Offset } from '../base/int64.ts';
 import { Errors } from '../protocol/errors.ts';
 import type { ControlRecord } from './control-record.ts';
@@ -306,7 +307,7 @@ export class RaftReplica {
   /** A random wait before the next election, in ms. Its upper bound doubles with each election lost in a row. */
   electionBackoff(retries: number): number {
     const { retryBackoffMs, electionBackoffMaxMs, random } = this.options;
-    const bound = Math.min(electionBackoffMaxMs, retryBackoffMs * 2 ** Math.min(retries + 1, 16));
+    const bound = new Backoff(retryBackoffMs, electionBackoffMaxMs).delayMs(retries + 1);
     return 1 + random(Math.max(1, bound));
   }
 

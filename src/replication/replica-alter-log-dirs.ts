@@ -1,7 +1,8 @@
 import type { Logger } from '../base/logger.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 import type { UnifiedLog } from '../log/unified-log.ts';
-import type { Runtime, Timer } from '../runtime/runtime.ts';
+import type { Runtime } from '../runtime/runtime.ts';
+import { nextTurn, Sleepers } from '../runtime/waits.ts';
 import type { Partition } from './partition.ts';
 
 export interface ReplicaAlterLogDirsOptions {
@@ -53,12 +54,13 @@ export class ReplicaAlterLogDirsManager {
   private readonly logger: Logger;
   private readonly options: ReplicaAlterLogDirsOptions;
   private readonly moves = new Map<Partition, Move>();
-  private readonly waits = new Map<Timer, () => void>();
+  private readonly pauses: Sleepers;
   /** The time until which the throttle delays the next copy. Monotonic clock, ms. */
   private paidUntilMs = 0;
 
   constructor(runtime: Runtime, logger: Logger, options: ReplicaAlterLogDirsOptions) {
     this.runtime = runtime;
+    this.pauses = new Sleepers(runtime.timers);
     this.logger = logger;
     this.options = options;
   }
@@ -125,32 +127,24 @@ export class ReplicaAlterLogDirsManager {
   /** Resets the throttle, because its delay was computed at the old rate. */
   onConfigChanged(): void {
     this.paidUntilMs = 0;
-    this.wakeAll();
+    this.pauses.wakeAll();
   }
 
   shutdown(): void {
     for (const partition of [...this.moves.keys()]) this.end(partition);
-    this.wakeAll();
-  }
-
-  private wakeAll(): void {
-    for (const [timer, resolve] of this.waits) {
-      timer.cancel();
-      resolve();
-    }
-    this.waits.clear();
+    this.pauses.wakeAll();
   }
 
   private async run(move: Move): Promise<void> {
     while (!move.isEnded) {
       try {
         if (await this.step(move)) return;
-        await this.nextTurn();
+        await nextTurn(this.runtime.timers);
       } catch (error) {
         if (move.isEnded || move.current.isOffline || move.future.isOffline) break;
         const fields = { ...fieldsOf(move), error: String(error) };
         this.logger.error('a replica cannot be copied to another log directory and is tried again', fields);
-        await this.pause(RETRY_MS);
+        await this.pauses.sleep(RETRY_MS);
       }
     }
     // If the move has ended, its partition may have a new one.
@@ -163,7 +157,7 @@ export class ReplicaAlterLogDirsManager {
     // An earlier step may have left a write pending.
     await future.settled();
     if (future.isShortOfSpace) {
-      await this.pause(RETRY_MS);
+      await this.pauses.sleep(RETRY_MS);
       return false;
     }
     align(current, future);
@@ -184,7 +178,7 @@ export class ReplicaAlterLogDirsManager {
     move.isClose = false;
     if (future.isDiskSlow) {
       // The swap would make the event loop wait for the new disk.
-      await this.pause(RETRY_MS);
+      await this.pauses.sleep(RETRY_MS);
       return false;
     }
     return await new Promise<boolean>((resolve, reject) => {
@@ -263,21 +257,7 @@ export class ReplicaAlterLogDirsManager {
     if (rate >= Number.MAX_SAFE_INTEGER) return;
     const nowMs = this.runtime.clock.monotonicMs();
     this.paidUntilMs = Math.max(this.paidUntilMs, nowMs) + (bytes * 1_000) / Math.max(1, rate);
-    await this.pause(Math.min(this.paidUntilMs - nowMs, 0x7fff_ffff));
-  }
-
-  private nextTurn(): Promise<void> {
-    return new Promise(resolve => this.runtime.timers.soon(resolve));
-  }
-
-  private pause(delayMs: number): Promise<void> {
-    return new Promise(resolve => {
-      const timer = this.runtime.timers.after(delayMs, () => {
-        this.waits.delete(timer);
-        resolve();
-      });
-      this.waits.set(timer, resolve);
-    });
+    await this.pauses.sleep(Math.min(this.paidUntilMs - nowMs, 0x7fff_ffff));
   }
 }
 

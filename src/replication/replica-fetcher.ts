@@ -1,3 +1,4 @@
+import { Backoff } from '../base/backoff.ts';
 import type { MemoryReference } from '../base/counted-memory.ts';
 import { type BrokerEpoch, min64, type Offset } from '../base/int64.ts';
 import { LimitedLogger, type Logger } from '../base/logger.ts';
@@ -312,7 +313,7 @@ export class ReplicaFetcher {
 
   private backoffMs(failures: number): number {
     const maxMs = this.options.config().int('replica.fetch.backoff.ms');
-    return Math.min(maxMs, BACKOFF_MIN_MS * 2 ** Math.min(failures, 16));
+    return new Backoff(BACKOFF_MIN_MS, maxMs).delayMs(failures);
   }
 
   private onResponse(response: Infer<typeof FetchResponse>): void {

@@ -18,3 +18,29 @@ export function sleep(timers: Pick<Timers, 'after'>, delayMs: number, signal?: A
     signal?.addEventListener('abort', end);
   });
 }
+
+/** A set of sleeps that can all be ended at once. Unlike an abort, that does not affect later sleeps. */
+export class Sleepers {
+  private readonly timers: Timers;
+  private readonly sleeping = new Set<() => void>();
+
+  constructor(timers: Timers) {
+    this.timers = timers;
+  }
+
+  sleep(delayMs: number): Promise<void> {
+    return new Promise(resolve => {
+      const wake = (): void => {
+        timer.cancel();
+        this.sleeping.delete(wake);
+        resolve();
+      };
+      const timer = this.timers.after(delayMs, wake);
+      this.sleeping.add(wake);
+    });
+  }
+
+  wakeAll(): void {
+    for (const wake of [...this.sleeping]) wake();
+  }
+}

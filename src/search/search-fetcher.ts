@@ -7,6 +7,7 @@ import { partitionKey } from '../client/cluster/topic-partition.ts';
 import { addressKey, type HostAndPort } from '../client/connection/network-client.ts';
 import { Errors, isRetriable, KafkaError } from '../protocol/errors.ts';
 import { FetchRequest, FetchResponse } from '../protocol/messages/01-fetch.ts';
+import { Sleepers } from '../runtime/waits.ts';
 import type { PartitionSearch } from './partition-search.ts';
 import type { SearchQuery } from './search-query.ts';
 
@@ -64,10 +65,11 @@ export class SearchFetcher {
   private readonly alone = new Set<PartitionSearch>();
   private refreshAtMs = Number.POSITIVE_INFINITY;
   private isRefreshing = false;
-  private wake: (() => void) | undefined;
+  private readonly idle: Sleepers;
 
   constructor(client: ClusterClient, query: SearchQuery) {
     this.client = client;
+    this.idle = new Sleepers(client.runtime.timers);
     this.query = query;
     this.leaders = new TopicLeaders(client, [query.topic]);
   }
@@ -113,16 +115,7 @@ export class SearchFetcher {
   /** Hands one response to its partitions. Without one, it waits for one for a short time. */
   async receive(hitsWanted: number): Promise<void> {
     const response = this.responses.shift();
-    if (response === undefined) {
-      await new Promise<void>(resolve => {
-        const timer = this.client.runtime.timers.after(RETRY_MS / 2, resolve);
-        this.wake = () => {
-          timer.cancel();
-          resolve();
-        };
-      });
-      return;
-    }
+    if (response === undefined) return this.idle.sleep(RETRY_MS / 2);
     const { leader, partitions, answers, logStarts, frame } = response;
     for (const each of partitions) {
       this.dueMs.delete(each);
@@ -189,7 +182,7 @@ export class SearchFetcher {
       answers = { error };
     }
     this.responses.push({ leader: addressKey(leader), partitions, answers, logStarts, frame });
-    this.wake?.();
+    this.idle.wakeAll();
   }
 
   private async logStartsOf(answers: readonly PartitionAnswer[]): Promise<Map<number, Offset>> {

@@ -1,4 +1,5 @@
 import type { Timers } from '../runtime/runtime.ts';
+import { nextTurn } from '../runtime/waits.ts';
 
 /** The share partitions of one request that are handled in one turn of the event loop: a few ms of work. */
 const PARTITIONS_PER_TURN = 100;
@@ -6,10 +7,6 @@ const PARTITIONS_PER_TURN = 100;
 /** Whether a loop over partitions must wait for {@link nextTurn} before it handles the partition at `index`. */
 export function startsTurn(index: number): boolean {
   return index > 0 && index % PARTITIONS_PER_TURN === 0;
-}
-
-export function nextTurn(timers: Timers): Promise<void> {
-  return new Promise(resolve => timers.soon(resolve));
 }
 
 /** As `Promise.all(partitions.map(start))`, but spreads the calls over turns. The first ones are made at once. */

@@ -1,7 +1,8 @@
 import type { Uuid } from '../base/uuid.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { Timer, Timers } from '../runtime/runtime.ts';
-import { nextTurn, startsTurn } from './partition-turns.ts';
+import { nextTurn } from '../runtime/waits.ts';
+import { startsTurn } from './partition-turns.ts';
 import {
   type SharePartition,
   type ShareRead,

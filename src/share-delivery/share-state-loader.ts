@@ -9,6 +9,7 @@ import type { ShareStatePersister } from '../coordinator/share-state/share-state
 import type { StateBatch as StoredBatch } from '../coordinator/share-state/state-batches.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { Runtime } from '../runtime/runtime.ts';
+import { sleep } from '../runtime/waits.ts';
 import { RecordState, type StateBatch } from './record-state.ts';
 import type { ShareDeliveryConfig } from './delivery-config.ts';
 import type { ShareLog, ShareTopicPartition } from './share-log.ts';
@@ -146,7 +147,7 @@ async function ask<Result extends SharePartitionResult>(
     });
     const result = results[0]?.partitions[0];
     if (persisterError(result)?.code !== Errors.COORDINATOR_NOT_AVAILABLE || !isWanted()) return result;
-    await new Promise<void>(resolve => runtime.timers.after(LOAD_RETRY_MS, resolve));
+    await sleep(runtime.timers, LOAD_RETRY_MS);
     if (!isWanted()) return result;
   }
 }
@@ -168,7 +169,7 @@ async function resetOffset({ runtime, log, config }: ShareStateSource): Promise<
   if (offsetReset.type === 'by_duration') {
     const target = toInt64(runtime.clock.wallMs() - offsetReset.durationMs);
     const found = await log.offsetForTimestamp(target).catch(async (error: unknown) => {
-      await new Promise<void>(resolve => runtime.timers.after(LOOKUP_FAILURE_DELAY_MS, resolve));
+      await sleep(runtime.timers, LOOKUP_FAILURE_DELAY_MS);
       throw error;
     });
     if (found !== undefined) return found;

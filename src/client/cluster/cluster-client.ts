@@ -1,4 +1,5 @@
 import type { Logger } from '../../base/logger.ts';
+import { sleep } from '../../runtime/waits.ts';
 import {
   type Api,
   ConnectionRefusedError,
@@ -217,7 +218,7 @@ export class ClusterClient {
   }
 
   async pause(ms: number): Promise<void> {
-    await new Promise<void>(resolve => this.runtime.timers.after(ms, resolve));
+    await sleep(this.runtime.timers, ms);
   }
 
   /** Adds an address that {@link ask} may use. */

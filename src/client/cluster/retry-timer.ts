@@ -1,4 +1,5 @@
 import type { Runtime } from '../../runtime/runtime.ts';
+import { sleep } from '../../runtime/waits.ts';
 
 const PAUSE_MS = 100;
 
@@ -20,6 +21,6 @@ export class RetryTimer {
 
   /** Waits until the next attempt is due. */
   pause(): Promise<void> {
-    return new Promise(resolve => this.runtime.timers.after(this.pauseMs, resolve));
+    return sleep(this.runtime.timers, this.pauseMs);
   }
 }

@@ -1,32 +1,7 @@
-import type { Clock, Timers } from '../../runtime/runtime.ts';
+import type { Clock } from '../../runtime/runtime.ts';
+import type { Sleepers } from '../../runtime/waits.ts';
 
 const SLEEP_MAX_MS = 0x7fff_ffff;
-
-/** A set of pauses that can all be ended at once. */
-export class Sleepers {
-  private readonly timers: Timers;
-  private readonly sleeping = new Set<() => void>();
-
-  constructor(timers: Timers) {
-    this.timers = timers;
-  }
-
-  sleep(delayMs: number): Promise<void> {
-    return new Promise(resolve => {
-      const wake = (): void => {
-        timer.cancel();
-        this.sleeping.delete(wake);
-        resolve();
-      };
-      const timer = this.timers.after(delayMs, wake);
-      this.sleeping.add(wake);
-    });
-  }
-
-  wakeAll(): void {
-    for (const wake of [...this.sleeping]) wake();
-  }
-}
 
 /** Delays the steps of all cleanings, so that together they do not exceed the configured rate. */
 export class CleanerThrottle {

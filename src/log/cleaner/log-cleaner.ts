@@ -1,12 +1,13 @@
 import type { Logger } from '../../base/logger.ts';
 import { allowsCompaction } from '../../config/log-config.ts';
 import { KafkaError } from '../../protocol/errors.ts';
+import { nextTurn, Sleepers } from '../../runtime/waits.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import { type CleanableRange, cleanableRange } from './cleanable-log.ts';
 import type { CleanerConfig } from './cleaner-config.ts';
 import type { CleanerGuard } from './cleaner-guard.ts';
-import { CleanerThrottle, Sleepers } from './cleaner-throttle.ts';
+import { CleanerThrottle } from './cleaner-throttle.ts';
 import {
   CleaningAbortedError,
   type CleaningSummary,
@@ -108,7 +109,7 @@ export class LogCleaner {
     let seen = 0;
     for (const log of [...this.logs.all]) {
       if (!allowsCompaction(log.config) || !this.isCandidate(log)) continue;
-      if (++seen % LOGS_PER_TURN === 0) await new Promise<void>(resolve => timers.soon(resolve));
+      if (++seen % LOGS_PER_TURN === 0) await nextTurn(timers);
       if (!this.isWanted(log)) continue;
       const range = this.rangeOf(log);
       if (range === undefined || range.cleanableBytes === 0) continue;

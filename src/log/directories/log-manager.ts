@@ -1,3 +1,4 @@
+import { nextTurn } from '../../runtime/waits.ts';
 import { SpareRoom } from '../disk/spare-room.ts';
 import type { BrokerEpoch } from '../../base/int64.ts';
 import { LimitedLogger, type Logger } from '../../base/logger.ts';
@@ -558,7 +559,7 @@ export class LogManager {
     const local: Promise<number>[] = [];
     for (const log of [...this.registry.current]) {
       if (this.stopped) break;
-      if (++seen % LOGS_PER_TURN === 0) await new Promise<void>(resolve => this.runtime.timers.soon(resolve));
+      if (++seen % LOGS_PER_TURN === 0) await nextTurn(this.runtime.timers);
       deleted += this.cleanupLog(log);
       if (log.isTiered) local.push(this.deleteCopiedSegments(log));
     }

@@ -1,5 +1,6 @@
 import type { Logger } from '../../base/logger.ts';
 import type { Disk, DiskFile, Runtime } from '../../runtime/runtime.ts';
+import { sleep } from '../../runtime/waits.ts';
 import { isNoRoom } from '../disk/log-dir-space.ts';
 import { DELETED_SUFFIX } from '../log-file-names.ts';
 import { DiskBytes } from './disk-bytes.ts';
@@ -68,7 +69,7 @@ export class SegmentCut {
           { path, bytes: 2 * segment.writtenBytes },
         );
       }
-      await this.pause(ROOM_RETRY_MS);
+      await sleep(this.context.runtime.timers, ROOM_RETRY_MS);
     }
   }
 
@@ -102,7 +103,7 @@ export class SegmentCut {
         await copy.close();
       }
       // The file cannot be closed during a read, and appends must not get the old one.
-      while (segment.log.pinned && !this.isOver) await this.pause(READERS_RETRY_MS);
+      while (segment.log.pinned && !this.isOver) await sleep(this.context.runtime.timers, READERS_RETRY_MS);
       if (this.isOver) return true;
       segment.replaceLog(path);
       isRenamed = true;
@@ -131,9 +132,5 @@ export class SegmentCut {
       await copy.write([chunk.subarray(0, length)], position);
     }
     await copy.sync();
-  }
-
-  private pause(ms: number): Promise<void> {
-    return new Promise(resolve => this.context.runtime.timers.after(ms, resolve));
   }
 }

@@ -2,6 +2,7 @@ import type { Offset } from '../../base/int64.ts';
 import { Errors, errorCodeOf, KafkaError } from '../../protocol/errors.ts';
 import { storedBatch } from '../../record/stored-batch.ts';
 import type { Runtime, Timer } from '../../runtime/runtime.ts';
+import { sleep } from '../../runtime/waits.ts';
 import {
   type AbortedTransaction,
   type FetchDataInfo,
@@ -154,7 +155,7 @@ export class RemoteReads {
     } catch (cause) {
       this.resize(download, READ_BYTES_MIN);
       const leftMs = startedMs + FAILURE_DELAY_MS - clock.monotonicMs();
-      if (leftMs > 0) await new Promise<void>(resolve => timers.after(Math.ceil(leftMs), resolve));
+      if (leftMs > 0) await sleep(timers, Math.ceil(leftMs));
       // The log checks the range before each read. This error from the tier would make a consumer skip records.
       const isOutOfRange = errorCodeOf(cause) === Errors.OFFSET_OUT_OF_RANGE;
       const error = isOutOfRange ? new KafkaError(Errors.REPLICA_NOT_AVAILABLE, String(cause)) : cause;

@@ -1,5 +1,6 @@
 import { ToolError } from '../../base/tool-error.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
+import { sleep } from '../../runtime/waits.ts';
 import {
   holderOf,
   LEASE_MS,
@@ -76,7 +77,7 @@ export class StoreClaim {
       const isLast = leftMs() <= 0;
       if (othersIn(await this.records.list()).some(name => !known.has(name))) return true;
       if (isLast) return false;
-      await this.pause(watchMs / LOOKS_PER_WATCH);
+      await sleep(this.runtime.timers, Math.ceil(watchMs / LOOKS_PER_WATCH));
     }
   }
 
@@ -99,7 +100,7 @@ export class StoreClaim {
       const number = (marks.chains.get(chain)?.[0]?.number ?? 0) + TOKEN_LEAD;
       await records.putToken(chain, { number, holder: incarnationId });
     }
-    await this.pause(LEASE_WAIT_MS);
+    await sleep(this.runtime.timers, LEASE_WAIT_MS);
     const last = await records.list();
     const winner = (await this.ruling(last))?.holder;
     if (winner !== holder) throw this.lostTo(`the cluster ${winner}`);
@@ -116,9 +117,5 @@ export class StoreClaim {
       `${rival} has taken ${this.records.objects.name} over at the same time. Stop the cluster that is not to have ` +
         'the store, and run this again for the other one',
     );
-  }
-
-  private pause(ms: number): Promise<void> {
-    return new Promise(resolve => this.runtime.timers.after(Math.ceil(ms), resolve));
   }
 }

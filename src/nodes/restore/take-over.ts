@@ -1,6 +1,7 @@
 import { BackupFolder, listBackups } from '../../backup/backup-folder.ts';
 import { RECENT_MS } from '../../backup/copy-plan.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
+import { sleep } from '../../runtime/waits.ts';
 
 const LOOK_MS = 1_000;
 
@@ -45,7 +46,7 @@ export async function isStillWritten(
   );
   if (waitMs > 0) onWait(waitMs);
   for (const endMs = clock.monotonicMs() + waitMs; clock.monotonicMs() < endMs; ) {
-    await new Promise<void>(resolve => timers.after(Math.min(LOOK_MS, waitMs / 4), resolve));
+    await sleep(timers, Math.min(LOOK_MS, waitMs / 4));
     if ((await folder.listManifests()).some(({ key }) => !known.has(key))) return true;
   }
   return false;

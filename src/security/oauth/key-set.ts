@@ -1,4 +1,5 @@
 import { createLocalJWKSet, type CompactVerifyGetKey } from 'jose';
+import { Backoff } from '../../base/backoff.ts';
 import type { Logger } from '../../base/logger.ts';
 import { withoutSecrets } from '../../config/secret-text.ts';
 import type { Runtime, Timer } from '../../runtime/runtime.ts';
@@ -104,7 +105,7 @@ export class KeySet {
       this.failures = 0;
     } catch (error) {
       this.lastProblem = error instanceof Error ? error.message : String(error);
-      nextMs = Math.min(retryBackoffMs * 2 ** Math.min(this.failures, 30), retryBackoffMaxMs);
+      nextMs = new Backoff(retryBackoffMs, retryBackoffMaxMs).delayMs(this.failures);
       // Log only the first failure, so that a long outage does not flood the log.
       if (this.failures++ === 0 && !this.isClosed) {
         const consequence =

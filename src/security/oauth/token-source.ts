@@ -1,3 +1,4 @@
+import { Backoff } from '../../base/backoff.ts';
 import type { TokenLogin, TokenOrigin } from '../../config/oauth-config.ts';
 import { withoutSecrets } from '../../config/secret-text.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
@@ -86,7 +87,7 @@ export class TokenSource {
       this.problem = origin.kind === 'unsecured' ? reason : `${withoutSecrets(origin.url)}: ${reason}`;
       if (origin.kind !== 'server') return;
       const { retryBackoffMs, retryBackoffMaxMs } = origin;
-      const backoffMs = Math.min(retryBackoffMs * 2 ** Math.min(this.failures++, 30), retryBackoffMaxMs);
+      const backoffMs = new Backoff(retryBackoffMs, retryBackoffMaxMs).delayMs(this.failures++);
       this.nextAttemptMs = clock.monotonicMs() + backoffMs;
     }
   }

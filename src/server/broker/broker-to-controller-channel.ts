@@ -11,6 +11,7 @@ import { Errors, errorName, KafkaError } from '../../protocol/errors.ts';
 import type { Leadership } from '../../protocol/request-stamp.ts';
 import type { Infer, Input, Message } from '../../protocol/schema.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
+import { Sleepers } from '../../runtime/waits.ts';
 import type { QuorumAccess } from '../quorum/quorum-access.ts';
 
 export interface ChannelSendOptions {
@@ -55,7 +56,8 @@ export class BrokerToControllerChannel {
   private readonly client: NetworkClient;
   private readonly quorum: QuorumAccess;
   private readonly options: BrokerToControllerChannelOptions;
-  private readonly waiting = new Set<() => void>();
+  /** The pause between two attempts. It ends early if another leader becomes known. */
+  private readonly pauses: Sleepers;
   private readonly unsubscribe: () => void;
   /** The controller of the last attempt. */
   private asked: HostAndPort | undefined;
@@ -69,6 +71,7 @@ export class BrokerToControllerChannel {
     options: BrokerToControllerChannelOptions,
   ) {
     this.runtime = runtime;
+    this.pauses = new Sleepers(runtime.timers);
     this.logger = logger.child('controller-channel');
     this.client = client;
     this.quorum = quorum;
@@ -118,7 +121,8 @@ export class BrokerToControllerChannel {
         }
         this.logger.debug('asking the controller again', { api: api.request.name, problem });
       }
-      await this.pause(Math.min(this.options.retryBackoffMs, deadlineMs - clock.monotonicMs()));
+      const pauseMs = Math.min(this.options.retryBackoffMs, deadlineMs - clock.monotonicMs());
+      if (pauseMs > 0 && !this.closed) await this.pauses.sleep(pauseMs);
     }
   }
 
@@ -157,20 +161,6 @@ export class BrokerToControllerChannel {
     });
   }
 
-  /** Resolves after `delayMs`, or earlier if another leader becomes known. */
-  private pause(delayMs: number): Promise<void> {
-    if (delayMs <= 0 || this.closed) return Promise.resolve();
-    return new Promise(resolve => {
-      const done = (): void => {
-        timer.cancel();
-        this.waiting.delete(done);
-        resolve();
-      };
-      const timer = this.runtime.timers.after(delayMs, done);
-      this.waiting.add(done);
-    });
-  }
-
   /** Ends the current attempt if another controller is active now. The former one may be frozen and never answer. */
   private leaderChanged(): void {
     if (this.quorum.leaderEndpoint() === undefined) return;
@@ -192,7 +182,7 @@ export class BrokerToControllerChannel {
   }
 
   private wake(): void {
-    for (const done of [...this.waiting]) done();
+    this.pauses.wakeAll();
   }
 }
 

@@ -4,6 +4,7 @@ import type { UnifiedLog } from '../../log/unified-log.ts';
 import { Errors, errorCodeOf, KafkaError } from '../../protocol/errors.ts';
 import { ListOffsetsRequest, ListOffsetsResponse } from '../../protocol/messages/02-list-offsets.ts';
 import type { Partition } from '../../replication/partition.ts';
+import { nextTurn } from '../../runtime/waits.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import { defineHandler } from './handler.ts';
 import type { RequestContext } from '../network/request-context.ts';
@@ -81,7 +82,7 @@ export const listOffsetsHandler = defineHandler({
           continue;
         }
         if (readsRecords(timestamp) && ++lookups % LOOKUPS_PER_TURN === 0)
-          await new Promise<void>(resolve => broker.runtime.timers.soon(resolve));
+          await nextTurn(broker.runtime.timers);
         const found = listOne(context, request, name, wanted, broker);
         if (!readsTier(timestamp, broker.replicaManager.partition(name, partitionIndex)?.log)) {
           listed.push({ partitionIndex, ...(await found) });

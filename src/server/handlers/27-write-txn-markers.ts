@@ -8,6 +8,7 @@ import {
   WriteTxnMarkersResponse,
 } from '../../protocol/messages/27-write-txn-markers.ts';
 import { type TransactionMarker, transactionMarkerBatch } from '../../record/transaction-marker.ts';
+import { nextTurn } from '../../runtime/waits.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import { defineHandler } from './handler.ts';
 
@@ -85,7 +86,7 @@ export async function writeTransactionMarkers(
       if (--left > 0) continue;
       begin(marker, partitions);
       partitions = [];
-      await new Promise<void>(resolve => broker.runtime.timers.soon(resolve));
+      await nextTurn(broker.runtime.timers);
       left = MARKERS_PER_TURN;
     }
     if (partitions.length > 0) begin(marker, partitions);

@@ -1,6 +1,7 @@
 import { whyNoTier } from '../../config/tier-config.ts';
 import { DescribeTierRequest, DescribeTierResponse } from '../../protocol/messages/30001-describe-tier.ts';
 import type { Input } from '../../protocol/schema.ts';
+import { nextTurn } from '../../runtime/waits.ts';
 import { defineHandler } from './handler.ts';
 
 const PARTITIONS_PER_TURN = 200;
@@ -38,8 +39,7 @@ export const describeTier = defineHandler({
         partitions.push({ ...topicPartition, ...status, problem: shown(status.problem) });
       const kept = !replica.isLeader && log.isTiered ? log.remote?.keptCopy : undefined;
       if (kept !== undefined) keptCopies.push({ ...topicPartition, ...kept });
-      if (++seen % PARTITIONS_PER_TURN === 0)
-        await new Promise<void>(resolve => runtime.timers.soon(resolve));
+      if (++seen % PARTITIONS_PER_TURN === 0) await nextTurn(runtime.timers);
     }
     const { backup } = tier;
     return {

@@ -4,6 +4,7 @@ import { EncodedList } from '../../protocol/codec-support.ts';
 import { Errors, type KafkaError } from '../../protocol/errors.ts';
 import type { ArrayType, Message, StructType } from '../../protocol/schema.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
+import { nextTurn } from '../../runtime/waits.ts';
 import type { Rights } from './rights.ts';
 
 /** How long groups are described before the event loop does other work, ms. */
@@ -82,7 +83,7 @@ export async function describeAuthorizedGroups<Group extends DescribedGroup>(
   let turnEndMs = clock.monotonicMs() + TURN_MS;
   const pauseIfDue = async (): Promise<void> => {
     if (clock.monotonicMs() < turnEndMs) return;
-    await new Promise<void>(resolve => timers.soon(resolve));
+    await nextTurn(timers);
     turnEndMs = clock.monotonicMs() + TURN_MS;
   };
   const codec = codecOf(describer.member, apiVersion);

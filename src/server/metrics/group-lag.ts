@@ -7,6 +7,7 @@ import { NO_LEADER } from '../../metadata/partition-registration.ts';
 import { Errors } from '../../protocol/errors.ts';
 import { brokerEndPoint } from '../../replication/replication-options.ts';
 import type { Timer, TlsSettings } from '../../runtime/runtime.ts';
+import { nextTurn } from '../../runtime/waits.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import { EndOffsetHistory } from './end-offset-history.ts';
 
@@ -103,7 +104,7 @@ export class GroupLag {
         }
       }
       if (++looked % GROUPS_PER_TURN === 0) {
-        await new Promise<void>(resolve => runtime.timers.soon(resolve));
+        await nextTurn(runtime.timers);
       }
     }
     this.histories = histories;

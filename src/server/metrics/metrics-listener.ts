@@ -9,6 +9,7 @@ import type {
   Runtime,
   ServerSocket,
 } from '../../runtime/runtime.ts';
+import { nextTurn } from '../../runtime/waits.ts';
 import { METRIC_ALIASES } from './metric-aliases.ts';
 import { listeningHost } from '../network/listening-host.ts';
 
@@ -101,7 +102,7 @@ export class MetricsListener {
       for (const _ of this.registry.write(page, error => this.onError(error))) {
         if (page.length >= PART_CHARACTERS) yield page.take();
         if (clock.monotonicMs() - begunMs < TURN_MS) continue;
-        await new Promise<void>(resolve => timers.soon(resolve));
+        await nextTurn(timers);
         begunMs = clock.monotonicMs();
       }
       yield page.take();

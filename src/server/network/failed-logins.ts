@@ -1,3 +1,4 @@
+import { Backoff } from '../../base/backoff.ts';
 import { addressBytes } from '../../base/ip-address.ts';
 
 /** The longest delay after failures, as a multiple of the first delay and in ms. Clients wait 10 s or longer. */
@@ -48,8 +49,8 @@ export class FailedLogins {
   /** The delay of the answer to the last failure of an address, in ms. `firstMs` is the delay of a first failure. */
   delayMs(address: string, firstMs: number, nowMs: number): number {
     const count = this.countOf(sourceOf(address), nowMs);
-    const growth = Math.min(2 ** Math.max(0, count - 1), GROWTH_MAX);
-    return Math.min(firstMs * growth, Math.max(firstMs, DELAY_MAX_MS));
+    const maxMs = Math.min(firstMs * GROWTH_MAX, Math.max(firstMs, DELAY_MAX_MS));
+    return new Backoff(firstMs, maxMs).delayMs(Math.max(0, count - 1));
   }
 
   private countOf(source: string, nowMs: number): number {

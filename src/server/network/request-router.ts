@@ -4,6 +4,7 @@ import type { HostAndPort } from '../../config/listeners.ts';
 import { ApiKeys } from '../../protocol/api-keys.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import type { FileRange, Timers } from '../../runtime/runtime.ts';
+import { nextTurn } from '../../runtime/waits.ts';
 import type { AuthorizingNode, Handler } from './served-api.ts';
 import type { ClientSoftware, ListenerKind, RequestContext } from './request-context.ts';
 import type { HandlerTable } from './handler-table.ts';
@@ -250,7 +251,7 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
       isClosed = true;
     });
     for (const part of parts) {
-      await new Promise<void>(resolve => this.timers!.soon(resolve));
+      await nextTurn(this.timers!);
       if (isClosed) return undefined;
       let answer: unknown;
       try {

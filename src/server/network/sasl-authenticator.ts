@@ -2,6 +2,7 @@ import { ApiKeys } from '../../protocol/api-keys.ts';
 import { Errors } from '../../protocol/errors.ts';
 import type { SaslHandshakeRequest } from '../../protocol/messages/17-sasl-handshake.ts';
 import type { SaslAuthenticateRequest } from '../../protocol/messages/36-sasl-authenticate.ts';
+import { sleep } from '../../runtime/waits.ts';
 import { SaslError, type SaslServer, toldSaslError } from '../../security/sasl/sasl-mechanism.ts';
 import { apiKeyOf, encodeResponse, UnanswerableRequestError } from './request-codec.ts';
 import { type Outcome, type Peer, RoutedContext, type RoutedRequest } from './request-router.ts';
@@ -259,10 +260,8 @@ export class SaslAuthenticator {
     this.state = 'failed';
     const outcome: Outcome = answer === undefined ? 'close' : answered(request, answer).outcome;
     const { timers } = this.listener.runtime;
-    const delayed = new Promise<Outcome>(resolve => {
-      timers.after(this.listener.failureDelayMs(this.peer.clientAddress), () => resolve(outcome));
-    });
-    return { ...request, outcome: delayed };
+    const delayMs = this.listener.failureDelayMs(this.peer.clientAddress);
+    return { ...request, outcome: sleep(timers, delayMs).then(() => outcome) };
   }
 }
 

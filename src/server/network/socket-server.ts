@@ -2,6 +2,7 @@ import { memoryPool } from '../../base/counted-memory.ts';
 import { LimitedLogger, type Logger } from '../../base/logger.ts';
 import type { HostAndPort } from '../../config/listeners.ts';
 import type { ListenOptions, Runtime, ServerSocket, Socket, Timer } from '../../runtime/runtime.ts';
+import { Sleepers } from '../../runtime/waits.ts';
 import { Connection, type ConnectionOptions } from './connection.ts';
 import { ConnectionAcceptor } from './connection-acceptor.ts';
 import { type ConnectionLimitOptions, ConnectionLimits, type ExceededLimit } from './connection-limits.ts';
@@ -85,7 +86,8 @@ export class SocketServer {
   private accepted = 0;
   private serving = false;
   private stopping = false;
-  private onEmpty: (() => void) | undefined;
+  /** The wait of {@link close} for the last connection. */
+  private readonly grace: Sleepers;
 
   /** Without `rates` the rate of new connections is not limited. */
   constructor(runtime: Runtime, logger: Logger, options: SocketServerOptions, rates?: ConnectionRates) {
@@ -96,6 +98,7 @@ export class SocketServer {
     this.limits = new ConnectionLimits(options);
     this.handshakes = new TlsHandshakes(runtime.timers, this.limitedLogger);
     this.turns = new ConnectionTurns(runtime);
+    this.grace = new Sleepers(runtime.timers);
     this.rates = rates ?? unlimitedRates(runtime, this.limitedLogger);
   }
 
@@ -229,15 +232,7 @@ export class SocketServer {
     this.handshakes.close();
     for (const { endpoint } of this.listeners.values()) endpoint.sasl?.close();
     for (const connection of [...this.connections.keys()]) connection.shutdown();
-    if (this.connections.size > 0) {
-      await new Promise<void>(resolve => {
-        const grace = this.runtime.timers.after(graceMs, resolve);
-        this.onEmpty = () => {
-          grace.cancel();
-          resolve();
-        };
-      });
-    }
+    if (this.connections.size > 0) await this.grace.sleep(graceMs);
     for (const connection of [...this.connections.keys()]) connection.destroy();
     await Promise.all(closed);
   }
@@ -308,7 +303,7 @@ export class SocketServer {
   private release(connection: Connection, socket: Socket): void {
     this.connections.delete(connection);
     this.uncount(socket, connection.listenerName);
-    if (this.connections.size === 0) this.onEmpty?.();
+    if (this.connections.size === 0) this.grace.wakeAll();
   }
 
   private uncount(socket: Socket, listenerName: string): void {

@@ -25,6 +25,7 @@ import type { RaftDriver } from '../../raft/raft-driver.ts';
 import type { ReplicaStatus } from '../../raft/ready.ts';
 import { type VoterEndpoint, type VoterNode, VoterSet, voterNode } from '../../raft/voter-set.ts';
 import type { Runtime, Timer } from '../../runtime/runtime.ts';
+import { sleep } from '../../runtime/waits.ts';
 import type { ControllerEndpoint } from './quorum-access.ts';
 import type { QuorumMembers } from './quorum-members.ts';
 
@@ -429,7 +430,7 @@ export class QuorumMembership {
             `the new voter cannot be asked what it supports: ${reason}`,
           );
         }
-        await new Promise<void>(resolve => timers.after(ASK_AGAIN_MS, resolve));
+        await sleep(timers, ASK_AGAIN_MS);
       }
     }
   }

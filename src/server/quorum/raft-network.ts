@@ -1,3 +1,4 @@
+import { Backoff } from '../../base/backoff.ts';
 import { LimitedLogger, type Logger } from '../../base/logger.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { ClientTraffic } from '../../client/connection/client-connection.ts';
@@ -23,8 +24,7 @@ import { exchangeOf, type Received, RefusedError } from './raft-network-messages
 const FRAME_SLACK_BYTES = 16 * 1024 * 1024;
 const LOG_PERIOD_MS = 30_000;
 /** The pause after a request that could not be sent. It grows with each failure in a row. */
-const RECONNECT_BACKOFF_MS = 20;
-const RECONNECT_BACKOFF_MAX_MS = 200;
+const RECONNECT_BACKOFF = new Backoff(20, 200);
 
 /**
  * Sends the messages of the Raft core as requests to the controller listeners of other nodes. {@link requests} handles
@@ -162,8 +162,7 @@ export class RaftNetwork implements RaftTransport {
     const failures = this.failures.get(request.to) ?? 0;
     this.failures.set(request.to, failures + 1);
     this.members.unreachable.add(request.to);
-    const delayMs = Math.min(RECONNECT_BACKOFF_MAX_MS, RECONNECT_BACKOFF_MS * 2 ** Math.min(failures, 10));
-    const timer = this.runtime.timers.after(delayMs, () => {
+    const timer = this.runtime.timers.after(RECONNECT_BACKOFF.delayMs(failures), () => {
       this.backoffs.delete(timer);
       this.members.driver?.requestFailed(request.to, correlationId, error instanceof ConnectionRefusedError);
     });

@@ -2,6 +2,7 @@ import type { Uuid } from '../../base/uuid.ts';
 import { Errors, errorName, KafkaError } from '../../protocol/errors.ts';
 import { batchesOf } from '../../record/record-batch.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
+import { nextTurn, sleep } from '../../runtime/waits.ts';
 import type { CatalogChannel, FetchedRecords } from './catalog-channel.ts';
 import type { CatalogCursor } from './catalog-cursor.ts';
 
@@ -64,7 +65,7 @@ export class CatalogFetcher {
       const waitMs = Math.min(LONG_POLL_MS, ...this.cursors.map(pauseOf).filter(pauseMs => pauseMs > 0));
       const before = this.appliedRecords;
       try {
-        if (due.length === 0) await this.sleep(waitMs);
+        if (due.length === 0) await sleep(runtime.timers, waitMs, signal);
         else await this.fetch(await this.withLoadTargets(due), waitMs);
       } catch (error) {
         if (!signal.aborted) for (const cursor of due) this.fail(cursor, error);
@@ -128,7 +129,7 @@ export class CatalogFetcher {
       const turn = Math.floor(this.appliedRecords / RECORDS_PER_TURN);
       this.appliedRecords += batch.count;
       if (Math.floor(this.appliedRecords / RECORDS_PER_TURN) === turn) continue;
-      await this.unlessStopped(new Promise<void>(resolve => this.options.runtime.timers.soon(resolve)));
+      await this.unlessStopped(nextTurn(this.options.runtime.timers));
     }
     cursor.onFetched(answer.logStartOffset);
   }
@@ -159,22 +160,4 @@ export class CatalogFetcher {
     this.stopping.signal.throwIfAborted();
     return result;
   }
-
-  private sleep(delayMs: number): Promise<void> {
-    return pause(this.options.runtime, delayMs, this.stopping.signal);
-  }
-}
-
-/** Resolves after `delayMs`, or as soon as `signal` is aborted. */
-export function pause({ timers }: Runtime, delayMs: number, signal: AbortSignal): Promise<void> {
-  return new Promise(resolve => {
-    const end = (): void => {
-      timer.cancel();
-      signal.removeEventListener('abort', end);
-      resolve();
-    };
-    const timer = timers.after(delayMs, end);
-    if (signal.aborted) end();
-    else signal.addEventListener('abort', end);
-  });
 }

@@ -11,10 +11,11 @@ import { Errors, errorCodeOf, isRetriable, KafkaError } from '../../protocol/err
 import type { Leadership } from '../../protocol/request-stamp.ts';
 import { RecordBatch } from '../../record/record-batch.ts';
 import type { Runtime, Timer } from '../../runtime/runtime.ts';
+import { sleep } from '../../runtime/waits.ts';
 import { type RemoteSegment, SegmentState, type TopicIdPartition } from '../remote-segment.ts';
 import type { CatalogChannel } from './catalog-channel.ts';
 import type { CatalogCursor } from './catalog-cursor.ts';
-import { pause, reasonOf, retryDelayMs } from './catalog-fetcher.ts';
+import { reasonOf, retryDelayMs } from './catalog-fetcher.ts';
 import { CATALOG_GRACE_MS, CATALOG_LOG_PERIOD_MS, CatalogReader } from './catalog-reader.ts';
 import { type CatalogRecord, catalogBatches, finishedSegmentRecords } from './catalog-records.ts';
 import type { PartitionDeletion, PartitionSegments, SegmentCatalog } from './segment-catalog.ts';
@@ -251,7 +252,7 @@ export class TopicCatalog implements SegmentCatalog {
           throw new KafkaError(code, `${cursor?.name ?? TOPIC} cannot be ${verb}: ${reasonOf(error)}`);
       }
       const delayMs = Math.min(leftMs(), retryDelayMs(clock.monotonicMs() - startMs));
-      await pause(this.runtime, delayMs, this.closing.signal);
+      await sleep(this.runtime.timers, delayMs, this.closing.signal);
     }
     throw new KafkaError(Errors.BROKER_NOT_AVAILABLE, 'the broker stops');
   }
@@ -270,7 +271,7 @@ export class TopicCatalog implements SegmentCatalog {
     while (!signal.aborted && this.image.topics.topic(TOPIC) === undefined) {
       this.creationFailure = await this.options.channel.createTopic().then(() => undefined, reasonOf);
       this.watchProblems();
-      await pause(this.runtime, CREATE_RETRY_MS, signal);
+      await sleep(this.runtime.timers, CREATE_RETRY_MS, signal);
     }
     this.creationFailure = undefined;
     this.isCreating = false;
@@ -313,7 +314,7 @@ export class TopicCatalog implements SegmentCatalog {
           "lost records of the tier's catalog could not be written again yet",
           fields,
         );
-        await pause(this.runtime, REPAIR_RETRY_MS, signal);
+        await sleep(this.runtime.timers, REPAIR_RETRY_MS, signal);
       }
     }
     this.isRepairing = false;

@@ -1,6 +1,7 @@
 import { TokenBucket } from '../../base/token-bucket.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
+import { Sleepers } from '../../runtime/waits.ts';
 
 /** A wait is cut into steps of this length, so that a raised quota or a lost leadership takes effect soon. */
 const WAIT_STEP_MS = 500;
@@ -18,7 +19,7 @@ export class CopyQuota {
   private readonly bucket: TokenBucket;
   /** Settles when the latest caller has had its turn. */
   private queue: Promise<unknown> = Promise.resolve();
-  private endWait: (() => void) | undefined;
+  private readonly throttled: Sleepers;
 
   constructor(
     runtime: Runtime,
@@ -26,6 +27,7 @@ export class CopyQuota {
     rateKey = 'remote.log.manager.copy.max.bytes.per.second',
   ) {
     this.runtime = runtime;
+    this.throttled = new Sleepers(runtime.timers);
     this.config = config;
     this.rateKey = rateKey;
     const sampleMs = config().int('remote.log.manager.copy.quota.window.size.seconds') * 1_000;
@@ -41,7 +43,7 @@ export class CopyQuota {
 
   /** Lets the waiting caller run its `check` now. */
   interrupt(): void {
-    this.endWait?.();
+    this.throttled.wakeAll();
   }
 
   private async waitAndTake(bytes: number, check: () => void): Promise<void> {
@@ -52,13 +54,7 @@ export class CopyQuota {
       const waitMs = Math.min(this.bucket.throttleMs(rate, nowMs), WAIT_STEP_MS);
       if (waitMs === 0) return this.bucket.record(bytes, nowMs, rate);
       this.throttledMs += waitMs;
-      await new Promise<void>(resolve => {
-        const timer = this.runtime.timers.after(waitMs, resolve);
-        this.endWait = () => {
-          timer.cancel();
-          resolve();
-        };
-      });
+      await this.throttled.sleep(waitMs);
     }
   }
 }

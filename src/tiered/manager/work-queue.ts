@@ -1,3 +1,4 @@
+import { Backoff } from '../../base/backoff.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import type { Runtime, Timer } from '../../runtime/runtime.ts';
 import { StoreError } from '../store/object-store.ts';
@@ -12,11 +13,10 @@ export interface WorkQueueOptions<Item> {
 
 /** The pause after `failures` failures in a row. */
 export function backoffMs(runtime: Runtime, config: KafkaConfig, failures: number): number {
-  const plainMs = Math.min(
-    config.long('remote.log.manager.task.retry.backoff.ms') * 2 ** (failures - 1),
-    config.long('remote.log.manager.task.retry.backoff.max.ms'),
-    2 ** 30,
-  );
+  const plainMs = new Backoff(
+    config.long('remote.log.manager.task.retry.backoff.ms'),
+    Math.min(config.long('remote.log.manager.task.retry.backoff.max.ms'), 2 ** 30),
+  ).delayMs(failures - 1);
   const share = runtime.random.below(2_001) / 1_000 - 1;
   return plainMs * (1 + share * config.double('remote.log.manager.task.retry.jitter'));
 }

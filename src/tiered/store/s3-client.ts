@@ -1,14 +1,16 @@
 import { setMaxListeners } from 'node:events';
 import { AwsV4Signer } from 'aws4fetch';
+import { Backoff } from '../../base/backoff.ts';
 import { type NamedProxy, proxyFor } from '../../config/http-proxies.ts';
 import type { AwsCredentials, S3Config } from '../../config/s3-config.ts';
 import { decodeText } from '../../config/text-encoding.ts';
 import type { HttpAnswer, HttpRequest, Runtime, TlsSettings } from '../../runtime/runtime.ts';
+import { sleep } from '../../runtime/waits.ts';
 import { CredentialCache, IssuerAwayError, signingTime } from './aws-credentials.ts';
 import { StoreError } from './object-store.ts';
 import { proxyAdvice, proxyRefusalOf, type Refusal, refusalOf } from './s3-refusal.ts';
 
-const FIRST_BACKOFF_MS = 100;
+const BACKOFF = new Backoff(100, Infinity, 3);
 /** An attempt is given up when no byte has moved for this time. */
 const STALL_MS = 10_000;
 /** The factor of the time limits for each attempt: a store that is only slow gets more time in the end. */
@@ -85,18 +87,18 @@ export class S3Client {
 
   /** Returns an answer with a status 2xx. The request's memory is no longer in use when the promise settles. */
   async send(request: S3Request): Promise<HttpAnswer> {
-    const { clock, random } = this.runtime;
+    const { clock, random, timers } = this.runtime;
     const deadlineMs = clock.monotonicMs() + (this.config.callTimeoutMs ?? Infinity);
     for (let attempt = 1; ; attempt++) {
       const outcome = await this.attempt(request, attempt, deadlineMs - clock.monotonicMs());
       if ('status' in outcome) return outcome;
-      const backoffMs = FIRST_BACKOFF_MS * 3 ** (attempt - 1);
+      const backoffMs = BACKOFF.delayMs(attempt - 1);
       const pauseMs = backoffMs / 2 + random.below(backoffMs / 2);
       const isLast = attempt === PATIENCE.length || clock.monotonicMs() + pauseMs >= deadlineMs;
       if (!outcome.isPassing || isLast || this.closing.signal.aborted) {
         throw new S3Error(outcome, this.problem(request, outcome.reason));
       }
-      await this.pause(pauseMs);
+      await sleep(timers, pauseMs, this.closing.signal);
       request.onRetry?.();
     }
   }
@@ -214,19 +216,6 @@ export class S3Client {
       this.tls ??= trusting(decodeText(disk.readFileSync(caPath)).text, caPath);
     }
     return http.ask({ ...request, tls: this.tls, signal: this.closing.signal });
-  }
-
-  private pause(ms: number): Promise<void> {
-    const { signal } = this.closing;
-    return new Promise(resolve => {
-      const end = (): void => {
-        timer.cancel();
-        signal.removeEventListener('abort', end);
-        resolve();
-      };
-      const timer = this.runtime.timers.after(ms, end);
-      signal.addEventListener('abort', end);
-    });
   }
 }
 

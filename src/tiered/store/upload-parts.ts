@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { Slots } from '../../base/slots.ts';
 import type { Runtime, Timer } from '../../runtime/runtime.ts';
+import { nextTurn } from '../../runtime/waits.ts';
 import { MD5_TASK } from './md5-task.ts';
 import type { ObjectSource } from './object-store.ts';
 
@@ -77,7 +78,7 @@ export class UploadParts {
 
   /** Resolves for one caller in each turn of the event loop. */
   private nextTurn(): Promise<void> {
-    return this.turns.run(() => new Promise<void>(resolve => this.runtime.timers.soon(resolve)));
+    return this.turns.run(() => nextTurn(this.runtime.timers));
   }
 
   private release(memory: Buffer): void {

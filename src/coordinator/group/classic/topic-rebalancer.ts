@@ -1,3 +1,4 @@
+import { Backoff } from '../../../base/backoff.ts';
 import type { CoordinatorShardContext } from '../../runtime/coordinator-shard.ts';
 import { logGroupCause } from '../common/group-causes.ts';
 import type { GroupRecord } from '../records/group-records.ts';
@@ -7,16 +8,16 @@ import type { ClassicRebalancer } from './classic-rebalancer.ts';
 import { assignedPartitionsOf } from './consumer-protocol.ts';
 import type { PartitionCounts } from './topic-arrivals.ts';
 
-/** The minimum pause between two rebalances that new topics cause in a group, ms. It doubles each time. */
-const PAUSE_MIN_MS = 10_000;
-const PAUSE_MAX_MS = 300_000;
+/** The minimum pause between two rebalances that new topics cause in a group. It doubles each time. */
+const PAUSES = new Backoff(10_000, 300_000);
 /** A static member that has been silent for this long, ms, is probably being restarted. */
 const SILENCE_MS = 10_000;
 
 /** The back-off between such rebalances of one group. */
 interface Pacing {
   readonly group: ClassicGroup;
-  pauseMs: number;
+  /** The rebalances since the back-off was reset. */
+  rebalances: number;
   /** Monotonic, ms. */
   allowedAtMs: number;
   /** Topics that wait for the next rebalance. */
@@ -60,7 +61,7 @@ export class TopicRebalancer {
     const now = this.context.runtime.clock.monotonicMs();
     let pacing = this.pacings.get(groupId);
     if (pacing === undefined || pacing.group !== group) {
-      pacing = { group, pauseMs: PAUSE_MIN_MS, allowedAtMs: now, waiting: new Map() };
+      pacing = { group, rebalances: 0, allowedAtMs: now, waiting: new Map() };
       this.pacings.set(groupId, pacing);
     }
     // A rebalance would stop all other members until the static member is back.
@@ -71,8 +72,7 @@ export class TopicRebalancer {
       return;
     }
     pacing.waiting.clear();
-    pacing.allowedAtMs = now + pacing.pauseMs;
-    pacing.pauseMs = Math.min(2 * pacing.pauseMs, PAUSE_MAX_MS);
+    pacing.allowedAtMs = now + PAUSES.delayMs(pacing.rebalances++);
     const message = 'a group is rebalanced because topics have appeared that its members miss';
     const topics = missed.slice(0, 10).map(([topic]) => topic);
     logGroupCause(this.context.logger, groupId, message, { topics });
@@ -95,7 +95,7 @@ export class TopicRebalancer {
   private forgetQuietGroups(): void {
     const now = this.context.runtime.clock.monotonicMs();
     for (const [groupId, { group, allowedAtMs, waiting }] of this.pacings) {
-      const isQuiet = waiting.size === 0 && now > allowedAtMs + PAUSE_MAX_MS;
+      const isQuiet = waiting.size === 0 && now > allowedAtMs + PAUSES.maxMs;
       if (isQuiet || this.groups.find(groupId) !== group) this.pacings.delete(groupId);
     }
   }

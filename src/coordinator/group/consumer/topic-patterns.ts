@@ -2,6 +2,7 @@ import type { Offset } from '../../../base/int64.ts';
 import type { Logger } from '../../../base/logger.ts';
 import type { MetadataImage } from '../../../metadata/metadata-image.ts';
 import type { Runtime } from '../../../runtime/runtime.ts';
+import { nextTurn } from '../../../runtime/waits.ts';
 import { ClientPattern } from '../../runtime/client-pattern.ts';
 import type { ResolvedPattern } from './consumer-group.ts';
 
@@ -36,7 +37,7 @@ export async function resolvePatterns(
         if (compiled.matches(name) && mayDescribe?.(name) !== false) topics.push(name);
         if (steps < ClientPattern.STEPS_PER_TURN) continue;
         steps = 0;
-        await new Promise<void>(resolve => runtime.timers.soon(resolve));
+        await nextTurn(runtime.timers);
       }
     }
     resolved.set(pattern, { topics: topics.sort(), version, timestampMs });

@@ -3,6 +3,7 @@ import type { ClusterClient } from '../../../client/cluster/cluster-client.ts';
 import { describeCluster } from '../../../client/cluster/cluster-nodes.ts';
 import { listPartitions } from '../../../client/admin/topics.ts';
 import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
+import { sleep } from '../../../runtime/waits.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 
 const POLL_MS = 200;
@@ -44,6 +45,6 @@ export async function waitFor(
           'are. The log of that broker says why',
       );
     }
-    await new Promise<void>(resolve => timers.after(POLL_MS, resolve));
+    await sleep(timers, POLL_MS);
   }
 }

@@ -1,4 +1,5 @@
 import { GROWTH_DELAY_MS } from '../../../controller/internal-topics.ts';
+import { sleep } from '../../../runtime/waits.ts';
 import { decommission } from '../cluster/decommission.ts';
 import { progressPrinter } from '../cluster/progress-line.ts';
 import type { MoveLimits } from '../../../client/reassignment/reassignment-executor.ts';
@@ -48,7 +49,7 @@ export function resizeHost(
     }
     // Internal topics gain replicas on brokers that have just joined. Wait for that, so that it does not disturb the
     // plan.
-    await new Promise<void>(resolve => context.runtime.timers.after(GROWTH_DELAY_MS + 1_000, resolve));
+    await sleep(context.runtime.timers, GROWTH_DELAY_MS + 1_000);
     if (leaving.length === 0) return rebalance(context, client, { execute: true, json: false, ...limits });
     const ids = leaving.map(({ config }) => config.nodeId);
     await dropReplicas(context, client, ids, limits);

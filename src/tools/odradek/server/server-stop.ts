@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import yargs from 'yargs';
 import type { KafkaConfig } from '../../../config/kafka-config.ts';
 import { loadConfig } from '../../../nodes/configuration-files.ts';
+import { sleep } from '../../../runtime/waits.ts';
 import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { holders } from '../../../nodes/lock-holders.ts';
@@ -53,7 +54,7 @@ export async function stopProcesses(
       if (context.runtime.clock.monotonicMs() >= deadline) {
         throw new ToolError(`process ${pid} has not ended within ${seconds} s`);
       }
-      await new Promise<void>(resolveRest => context.runtime.timers.after(POLL_MS, resolveRest));
+      await sleep(context.runtime.timers, POLL_MS);
     }
     context.print(`Stopped process ${pid}`);
   }

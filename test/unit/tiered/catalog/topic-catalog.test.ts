@@ -5,7 +5,7 @@ import { MetadataImage } from '../../../../src/metadata/metadata-image.ts';
 import { type MetadataRecordOf, metadataRecord } from '../../../../src/metadata/metadata-record.ts';
 import { Errors, KafkaError } from '../../../../src/protocol/errors.ts';
 import type { CatalogChannel } from '../../../../src/tiered/catalog/catalog-channel.ts';
-import { pause } from '../../../../src/tiered/catalog/catalog-fetcher.ts';
+import { sleep } from '../../../../src/runtime/waits.ts';
 import { TopicCatalog } from '../../../../src/tiered/catalog/topic-catalog.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
 import { sampleRecords } from '../../metadata/support/sample-records.ts';
@@ -27,7 +27,7 @@ function catalogWith(errorCode: number) {
     },
     async fetch({ maxWaitMs, signal }) {
       leader.requests++;
-      if (leader.errorCode === Errors.NONE) await pause(runtime, maxWaitMs, signal);
+      if (leader.errorCode === Errors.NONE) await sleep(runtime.timers, maxWaitMs, signal);
       return [{ ...answer(), hasDiverged: false, records: Buffer.alloc(0) }];
     },
     async listOffsets() {
