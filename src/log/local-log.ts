@@ -1,5 +1,5 @@
 import { invariant } from '../base/assert.ts';
-import { diff64, max64, min64, type Offset, sub64, type Timestamp } from '../base/int64.ts';
+import { diff64, type LeaderEpoch, max64, min64, type Offset, sub64, type Timestamp } from '../base/int64.ts';
 import type { LogConfig } from '../config/log-config.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import { AppendQueue, type AppendQueueOwner } from './append/append-queue.ts';
@@ -343,9 +343,9 @@ export class LocalLog implements AppendQueueOwner {
   }
 
   /** See {@link LogSegment.findCut}. `offset` must not be below the first segment. */
-  findCut(offset: Offset): SegmentCutPoint {
+  findCut(offset: Offset, laterEpoch: LeaderEpoch | undefined): SegmentCutPoint {
     const segment = this.segments.floor(offset)!;
-    return segment.findCut(offset, this.segments.endOf(segment, this.stagedEnd));
+    return segment.findCut(offset, this.segments.endOf(segment, this.stagedEnd), laterEpoch);
   }
 
   /**

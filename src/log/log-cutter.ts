@@ -76,7 +76,9 @@ export class LogCutter {
       return true;
     }
     local.dir.onDisk(() => {
-      const cut = local.findCut(target);
+      // The first epoch may begin earlier than its entry says, because that follows the log start offset.
+      const later = leaderEpochCache.entries.slice(1).find(({ startOffset }) => startOffset >= target);
+      const cut = local.findCut(target, later?.epoch);
       const { offset } = cut;
       const lowered = this.lowerCheckpoints(offset);
       const dropped = local.segments.all.filter(segment => segment.baseOffset > offset);

@@ -1,5 +1,13 @@
 import { invariant } from '../../base/assert.ts';
-import { add64, diff64, max64, min64, type Offset, type Timestamp } from '../../base/int64.ts';
+import {
+  add64,
+  diff64,
+  max64,
+  min64,
+  type LeaderEpoch,
+  type Offset,
+  type Timestamp,
+} from '../../base/int64.ts';
 import type { LogConfig } from '../../config/log-config.ts';
 import { OffsetOrder } from '../../record/offset-order.ts';
 import { BATCH_LENGTH_POSITION, LOG_OVERHEAD, type RecordBatch } from '../../record/record-batch.ts';
@@ -253,9 +261,9 @@ export class LogSegment {
   /**
    * Finds the first batch that holds or follows `offset`. A batch with doubtful offsets stays only if a sound one shows
    * that it lies below `offset`. Otherwise the log ends where that batch may begin, so that no gap hides a loss. `end` is
-   * the offset after the segment.
+   * the offset after the segment. `laterEpoch` is the first leader epoch that begins at or above `offset`.
    */
-  findCut(offset: Offset, end: Offset): SegmentCutPoint {
+  findCut(offset: Offset, end: Offset, laterEpoch: LeaderEpoch = Infinity): SegmentCutPoint {
     this.indexes.prepareNow();
     const entry = this.entryBelow(offset);
     const order = new OffsetOrder(this.baseOffset);
@@ -264,7 +272,10 @@ export class LogSegment {
       const lowest = entry === undefined ? order.expected : max64(order.expected, add64(entry.offset, 1));
       const isSound = order.accept(batch, successor ?? end);
       if (at === entry?.position) return true;
-      if (!isSound) {
+      // Only its epoch shows that a batch has moved down within a gap.
+      const isMoved =
+        order.followsGap && batch.lastOffset < offset && batch.partitionLeaderEpoch >= laterEpoch;
+      if (!isSound || isMoved) {
         doubted ??= { offset: min64(offset, lowest), position: at };
         return true;
       }

@@ -13,6 +13,8 @@ const SEGMENT = `${DIRECTORY}/00000000000000000000.log`;
 interface Damage {
   /** The true base offsets. The timestamp of a batch is 1000 plus its base offset. */
   readonly bases: readonly number[];
+  /** The leader epoch of each batch. */
+  readonly epochs?: readonly number[];
   readonly count: number;
   readonly batchBytes: number;
   readonly damaged: number;
@@ -22,13 +24,15 @@ interface Damage {
   readonly crashes?: boolean;
 }
 
-async function damagedLog({ bases, count, batchBytes, damaged, to, isClosed, losesIndex, crashes }: Damage) {
+async function damagedLog(damage: Damage) {
+  const { bases, epochs, count, batchBytes, damaged, to, isClosed, losesIndex, crashes } = damage;
   const first = await openLog({}, new ManualRuntime(), NO_TAIL);
   const { disk } = first.runtime;
-  const positions = bases.map(base => {
+  const positions = bases.map((base, at) => {
     const position = first.log.segments.active.stagedBytes;
     const batch = batchOf({ count, valueBytes: Math.ceil(batchBytes / count), timestamp: 1000 + base });
     new RecordBatch(batch).setBaseOffset(base);
+    if (epochs) new RecordBatch(batch).setPartitionLeaderEpoch(epochs[at]!);
     first.log.appendAsFollower(batch);
     return position;
   });
@@ -129,8 +133,29 @@ describe('with one damaged base offset', () => {
     expect(log.segments.active.writtenBytes).toBe(positions[1]);
   });
 
+  it('a truncation in a gap keeps no batch of a later epoch that has moved down within the gap', async () => {
+    const damage = { bases: [0, 20, 30], epochs: [1, 2, 2], count: 1, batchBytes: 10, damaged: 1, to: 12n };
+    const { log, positions } = await damagedLog(damage);
+    log.truncateTo(15);
+    expect([log.segments.active.writtenBytes, log.logEndOffset]).toEqual([positions[1], 1]);
+  });
+
   it('a recovery does not keep a batch that has moved up', async () => {
     const damage = { bases: [0, 1, 2, 3], count: 1, batchBytes: 10, damaged: 1, to: 9n, crashes: true };
     expect((await damagedLog(damage)).log.logEndOffset).toBe(1);
   });
+});
+
+it('a truncation of a sound log with gaps and epochs keeps all batches below its offset', async () => {
+  const bases = [2, 6, 10, 11, 15];
+  const sound = { bases, epochs: [1, 1, 2, 3, 5], count: 1, batchBytes: 10, damaged: 0, to: 2n };
+  for (const logStart of [0, 8]) {
+    for (let offset = logStart; offset <= 15; offset++) {
+      const { log, positions } = await damagedLog(sound);
+      log.maybeIncrementLogStartOffset(logStart, 'a test');
+      log.truncateTo(offset);
+      const kept = positions[bases.findIndex(base => base >= offset)];
+      expect([log.segments.active.writtenBytes, log.logEndOffset]).toEqual([kept, offset]);
+    }
+  }
 });
