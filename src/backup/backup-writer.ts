@@ -1,5 +1,4 @@
 import type { Logger } from '../base/logger.ts';
-import { Turns } from '../base/turns.ts';
 import { InternalTopic } from '../metadata/topic-name.ts';
 import type { Runtime, Timer } from '../runtime/runtime.ts';
 import type { BackupContext, BackupWriterOptions } from './backup-context.ts';
@@ -14,7 +13,6 @@ import { durationText } from '../base/time-text.ts';
 import { isStoreReadOnly } from './store-read-only.ts';
 import { SweepLoop } from './sweep-loop.ts';
 
-const TURN_MS = 2;
 /** The pause while the broker waits for `__remote_log_metadata`, or for the take-over. */
 const WAIT_MS = 1_000;
 /** A round that takes longer is named as a problem. */
@@ -201,7 +199,7 @@ export class BackupWriter {
       runtime,
       logger,
       folder: new BackupFolder(options.store, options.root, name),
-      pause: new Turns(runtime, TURN_MS).pause,
+      pause: runtime.turns.background.pause,
       mayWrite: () => this.work === work && !isStoreReadOnly(options.metadata()),
     };
     const rounds = new BackupRounds(context, this.leaderships);

@@ -1,7 +1,6 @@
 import { add64, max64, min64 } from '../base/int64.ts';
 import type { Logger } from '../base/logger.ts';
 import { mapLimited } from '../base/slots.ts';
-import { Turns } from '../base/turns.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import { InternalTopic } from '../metadata/topic-name.ts';
@@ -26,7 +25,6 @@ import { type Point, startOfRun } from './point-format.ts';
 import { keepSettingsOf, periodOf } from './point-keeping.ts';
 import { SweepTimer } from './sweep-timer.ts';
 
-const TURN_MS = 2;
 const REMOVALS_AT_ONCE = 4;
 /** A broker leaves so many sweeps in a row to the broker that writes the points. */
 const SKIPS_MAX = 11;
@@ -89,7 +87,7 @@ export class SegmentKeeper {
         return undefined;
       }
     });
-    this.pause = new Turns(runtime, TURN_MS).pause;
+    this.pause = runtime.turns.background.pause;
     this.store = Object.assign(Object.create(store) as SegmentStore, {
       remove: segment => this.delete({ partition: segment.partition, segment }),
       removePartition: partition => this.delete({ partition }),

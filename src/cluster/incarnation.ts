@@ -24,6 +24,7 @@ import type {
   TlsPeer,
   TlsSettings,
 } from '../runtime/runtime.ts';
+import { TurnBudget } from '../runtime/turn-budget.ts';
 import { nextTurn } from '../runtime/waits.ts';
 import type { ListenerTlsInput } from '../security/tls/listener-tls.ts';
 import { READ_TLS_TASK, readTlsInWorker } from '../security/tls/read-tls-task.ts';
@@ -38,6 +39,7 @@ import { READ_TLS_TASK, readTlsInWorker } from '../security/tls/read-tls-task.ts
 export class Incarnation implements Runtime {
   readonly clock: Clock;
   readonly timers: Timers;
+  readonly turns = new TurnBudget(this);
   readonly random: Random;
   readonly disk: Disk;
   readonly pageCache: Runtime['pageCache'];

@@ -10,7 +10,6 @@ import type { WriteShareGroupStateRequest } from '../protocol/messages/85-write-
 import type { DeleteShareGroupStateRequest } from '../protocol/messages/86-delete-share-group-state.ts';
 import type { ReadShareGroupStateSummaryRequest } from '../protocol/messages/87-read-share-group-state-summary.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import { nextTurn } from '../runtime/waits.ts';
 import { coordinatorPartitionOf } from './runtime/coordinator-partition.ts';
 import { CoordinatorRuntime } from './runtime/coordinator-runtime.ts';
 import type { CoordinatorResult } from './runtime/coordinator-shard.ts';
@@ -183,7 +182,7 @@ export class ShareCoordinator implements ShareStatePersister {
           this.one(api, key, shard => operation(shard, key, data)),
         );
         if (--left > 0) continue;
-        await nextTurn(this.runtime.timers);
+        await this.runtime.turns.answers.next();
         left = PARTITIONS_PER_TURN;
       }
     }

@@ -7,7 +7,6 @@ import { Errors, errorCodeOf, KafkaError } from '../protocol/errors.ts';
 import type { ListTransactionsResponse } from '../protocol/messages/66-list-transactions.ts';
 import type { Input } from '../protocol/schema.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import { nextTurn } from '../runtime/waits.ts';
 import { coordinatorPartitionOf } from './runtime/coordinator-partition.ts';
 import { CoordinatorRuntime } from './runtime/coordinator-runtime.ts';
 import type { CoordinatorResult } from './runtime/coordinator-shard.ts';
@@ -273,7 +272,7 @@ export class TransactionCoordinator {
     const go = () =>
       this.shards.read(partition, (shard, offset) => shard.listTransactions(ids, filter, listed, offset));
     while (this.isServed(partition) && !go()) {
-      await nextTurn(this.runtime.timers);
+      await this.runtime.turns.answers.next();
     }
   }
 

@@ -92,7 +92,7 @@ export class SnapshotGenerator implements MetadataPublisher {
     }
     if (values.length > 0) writer.append(values);
     if (!done) {
-      this.runtime.timers.soon(() => this.step(writer, records));
+      this.runtime.turns.background.wait(() => this.step(writer, records));
       return;
     }
     writer.freeze().then(

@@ -1,3 +1,5 @@
+import type { TurnBudget } from './turn-budget.ts';
+
 /**
  * The effects of a broker, as interfaces. Everything outside `runtime/node/` reaches time, timers, randomness, files,
  * sockets and workers only through one {@link Runtime} value, so that a whole cluster can run in one process on a
@@ -6,6 +8,8 @@
 export interface Runtime {
   readonly clock: Clock;
   readonly timers: Timers;
+  /** The time that all long work of this node shares in a turn of the event loop. */
+  readonly turns: TurnBudget;
   readonly random: Random;
   readonly disk: Disk;
   /** Absent if the runtime cannot tell whether a socket holds a page of a file. */

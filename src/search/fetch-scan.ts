@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
 import { MalformedError } from '../base/byte-reader.ts';
 import { add64, diff64, max64, min64, type Offset, sub64, type Timestamp } from '../base/int64.ts';
-import type { Turns } from '../base/turns.ts';
 import { BatchFilter, type FetchedPartition, type ReadRecord } from '../client/consumer/fetched-records.ts';
 import { SchemaPending } from '../decoding/schema-lookup.ts';
 import { RegistryAway } from '../decoding/schema-registry.ts';
@@ -10,6 +9,7 @@ import { incrementSequence, NO_SEQUENCE, recordTimestamp, TimestampType } from '
 import { HEADER_SIZE_UP_TO_MAGIC, MAGIC_POSITION, MAGIC_V2, RecordBatch } from '../record/record-batch.ts';
 import { RecordBatchBuilder } from '../record/record-batch-builder.ts';
 import { RecordCursor } from '../record/record-cursor.ts';
+import type { LoopShare } from '../runtime/turn-budget.ts';
 import type { RecordMatcher, Verdict } from './record-matcher.ts';
 import type { SearchQuery } from './search-query.ts';
 import { memoryOf, type Tally } from './tally.ts';
@@ -26,7 +26,7 @@ const KEY_MEMORY_BYTES = 100;
 export interface ScanContext {
   readonly query: SearchQuery;
   readonly matcher: RecordMatcher;
-  readonly turns: Turns;
+  readonly turns: LoopShare;
   readonly signal: AbortSignal | undefined;
 }
 

@@ -1,5 +1,4 @@
 import type { Offset } from '../base/int64.ts';
-import { Turns } from '../base/turns.ts';
 import type { ClusterClient } from '../client/cluster/cluster-client.ts';
 import type { TopicPartition } from '../client/cluster/topic-partition.ts';
 import { prepareCodecs } from '../compression/codecs.ts';
@@ -11,8 +10,6 @@ import type { SearchEvent, SearchHit } from './search-events.ts';
 import { planSearch } from './search-plan.ts';
 import { checkQuery, type SearchQuery } from './search-query.ts';
 import { SearchRun } from './search-run.ts';
-
-const TURN_MS = 8;
 
 /**
  * Searches a topic with plain Fetch requests, without a group. It gives one `start`, then hits and progress, then one
@@ -36,7 +33,7 @@ export async function* search(
   yield plan.start;
   yield* new SearchRun(
     client,
-    { query: plan.query, matcher, turns: new Turns(client.runtime, TURN_MS), signal },
+    { query: plan.query, matcher, turns: client.runtime.turns.answers, signal },
     decoder,
     plan,
   ).events();

@@ -1,17 +1,16 @@
-import type { Timers } from '../runtime/runtime.ts';
-import { nextTurn } from '../runtime/waits.ts';
+import type { LoopShare } from '../runtime/turn-budget.ts';
 
 /** The share partitions of one request that are handled in one turn of the event loop: a few ms of work. */
 const PARTITIONS_PER_TURN = 100;
 
-/** Whether a loop over partitions must wait for {@link nextTurn} before it handles the partition at `index`. */
+/** Whether a loop over partitions must wait for its next turn before it handles the partition at `index`. */
 export function startsTurn(index: number): boolean {
   return index > 0 && index % PARTITIONS_PER_TURN === 0;
 }
 
 /** As `Promise.all(partitions.map(start))`, but spreads the calls over turns. The first ones are made at once. */
 export async function mapInTurns<Partition, Result>(
-  timers: Timers,
+  turns: LoopShare,
   partitions: readonly Partition[],
   start: (partition: Partition) => Promise<Result>,
 ): Promise<Result[]> {
@@ -20,7 +19,7 @@ export async function mapInTurns<Partition, Result>(
     if (startsTurn(index)) {
       // A rejection is reported by the last line. It must not count as unhandled before then.
       void Promise.allSettled(results.slice(-PARTITIONS_PER_TURN));
-      await nextTurn(timers);
+      await turns.next();
     }
     results.push(start(partition));
   }

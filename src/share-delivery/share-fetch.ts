@@ -1,7 +1,6 @@
 import type { Uuid } from '../base/uuid.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
-import type { Timer, Timers } from '../runtime/runtime.ts';
-import { nextTurn } from '../runtime/waits.ts';
+import type { Runtime, Timer } from '../runtime/runtime.ts';
 import { startsTurn } from './partition-turns.ts';
 import {
   type SharePartition,
@@ -56,7 +55,7 @@ interface Found {
  * ones. It checks its partitions at most once per turn of the event loop.
  */
 export class ShareFetch {
-  private readonly timers: Timers;
+  private readonly runtime: Runtime;
   private readonly params: ShareFetchParams;
   /** The limits for each partition. */
   private readonly limits: ShareReadLimits;
@@ -74,12 +73,12 @@ export class ShareFetch {
   private readonly onRecords = (): void => this.lookSoon();
 
   constructor(
-    timers: Timers,
+    runtime: Runtime,
     params: ShareFetchParams,
     targets: readonly ShareFetchTarget[],
     onComplete: (results: readonly ShareFetchResult[]) => void,
   ) {
-    this.timers = timers;
+    this.runtime = runtime;
     this.params = params;
     const maxBytes = Math.max(1, Math.floor(params.maxBytes / Math.max(1, targets.length)));
     this.limits = { maxBytes, minBytes: params.minBytes, maxRecords: params.maxRecords };
@@ -121,7 +120,7 @@ export class ShareFetch {
     const wasExpired = this.isExpired;
     const found: Found = { reads: [], errors: [], sizeInBytes: 0, isRemote: false };
     for (let index = 0; index < this.targets.length; index++) {
-      if (startsTurn(index)) await nextTurn(this.timers);
+      if (startsTurn(index)) await this.runtime.turns.answers.next();
       if (this.isDone) return;
       this.read(index, found);
     }
@@ -172,7 +171,7 @@ export class ShareFetch {
     const results = [...errors];
     let left = maxRecords;
     for (const [index, { target, source, read }] of reads.entries()) {
-      if (startsTurn(index)) await nextTurn(this.timers);
+      if (startsTurn(index)) await this.runtime.turns.answers.next();
       if (left <= 0 || this.isDone) break;
       const wanted = {
         memberId,
@@ -197,7 +196,7 @@ export class ShareFetch {
   }
 
   private wait(): void {
-    this.timer ??= this.timers.after(this.params.maxWaitMs, () => {
+    this.timer ??= this.runtime.timers.after(this.params.maxWaitMs, () => {
       this.isExpired = true;
       if (!this.isLooking) void this.look();
     });
@@ -207,7 +206,7 @@ export class ShareFetch {
     if (this.isLooking) this.hasProgress = true;
     if (this.isScheduled || this.isLooking || this.isDone) return;
     this.isScheduled = true;
-    this.timers.soon(() => {
+    this.runtime.timers.soon(() => {
       this.isScheduled = false;
       if (!this.isDone && !this.isLooking) void this.look();
     });

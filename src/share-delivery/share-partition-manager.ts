@@ -120,12 +120,12 @@ export class SharePartitionManager {
     if (!this.sessions.remove(session)) return;
     const { groupId, memberId } = session;
     const partitions = [...(this.groups.get(groupId)?.values() ?? [])];
-    const { timers } = this.options.runtime;
+    const { answers } = this.options.runtime.turns;
     // Between two turns, the member may open a new session and acquire records.
-    await mapInTurns(timers, partitions, async partition => {
+    await mapInTurns(answers, partitions, async partition => {
       if (this.sessions.find(groupId, memberId) === undefined) await partition.release(memberId);
     });
-    await mapInTurns(timers, partitions, async partition => {
+    await mapInTurns(answers, partitions, async partition => {
       if (!this.sessions.hasGroup(groupId)) partition.setWanted(false);
     });
   }
@@ -157,7 +157,7 @@ export class SharePartitionManager {
       partition: each.partition,
       open: () => this.open(groupId, each),
     }));
-    const fetch = new ShareFetch(this.options.runtime.timers, params, targets, results => {
+    const fetch = new ShareFetch(this.options.runtime, params, targets, results => {
       session.fetches.delete(fetch);
       onComplete(results);
     });

@@ -1,4 +1,5 @@
 import type { Clock, Runtime, Timer, Timers } from '../../src/runtime/runtime.ts';
+import { TurnBudget } from '../../src/runtime/turn-budget.ts';
 import { MountedDisk, type SimDisk } from './sim-disk.ts';
 import { SimExecutor } from './sim-executor.ts';
 import { ProcessNetwork, type SimNetwork } from './sim-network.ts';
@@ -88,9 +89,11 @@ export class SimProcess {
     const incarnation = ++this.incarnation;
     const random = this.random.fork(`incarnation ${incarnation}`);
     const disk = this.disk === undefined ? noDisk : new MountedDisk(this, this.disk, incarnation);
+    const timers = this.timersOf(incarnation);
     return {
       clock: this.clock,
-      timers: this.timersOf(incarnation),
+      timers,
+      turns: new TurnBudget({ clock: this.clock, timers }),
       random,
       disk,
       network: new ProcessNetwork(this, this.network, incarnation),

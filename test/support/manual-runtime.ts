@@ -9,6 +9,7 @@ import type {
   Timer,
   Timers,
 } from '../../src/runtime/runtime.ts';
+import { TurnBudget } from '../../src/runtime/turn-budget.ts';
 import { runTask } from './executor-tasks.ts';
 import { MemoryDisk } from './memory-disk.ts';
 
@@ -39,6 +40,7 @@ export class ManualRuntime implements Runtime {
   nowMs = 0;
   readonly clock: Clock;
   readonly timers: Timers;
+  turns = new TurnBudget(this);
   readonly random: Random;
   readonly disk: MemoryDisk;
   readonly network: ManualNetwork;
@@ -119,6 +121,7 @@ export class ManualRuntime implements Runtime {
   die(): void {
     this.endOfTurn = [];
     this.waiting.clear();
+    this.turns = new TurnBudget(this);
   }
 
   private after(delayMs: number, callback: () => void): Timer {

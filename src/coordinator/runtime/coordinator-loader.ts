@@ -4,13 +4,11 @@ import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { ControlRecordType } from '../../record/control-records.ts';
 import type { RecordBatch } from '../../record/record-batch.ts';
 import { storedBatchesOf } from '../../record/stored-batch.ts';
-import type { Runtime } from '../../runtime/runtime.ts';
+import type { LoopShare } from '../../runtime/turn-budget.ts';
 import type { CoordinatorRecordSerde, CoordinatorShard } from './coordinator-shard.ts';
 import type { CoordinatorPartition, PartitionReader } from './partition-writer.ts';
 
 const READ_BYTES_MAX = 256 * 1024;
-/** How long records are replayed before the event loop does other work, ms. */
-const TURN_MS = 4;
 /** The number of records between two readings of the clock. */
 const RECORDS_PER_LOOK = 200;
 /** The clock is also read before each record with a value of this size, bytes. */
@@ -42,39 +40,6 @@ export interface LoadSummary {
 type Counts = { -readonly [name in 'records' | 'skipped' | 'unreadable']: LoadSummary[name] };
 
 /**
- * Lets only one of the loading shards replay records in each turn of the event loop. Otherwise clients would wait for
- * all of them in every turn.
- */
-export class LoadTurns {
-  private readonly runtime: Runtime;
-  private readonly waiting: (() => void)[] = [];
-  private endMs = 0;
-
-  constructor(runtime: Runtime) {
-    this.runtime = runtime;
-  }
-
-  /** Whether the present turn has taken long enough. */
-  get isOver(): boolean {
-    return this.runtime.clock.monotonicMs() >= this.endMs;
-  }
-
-  /** Resolves at the beginning of a turn. */
-  next(): Promise<void> {
-    return new Promise(resolve => {
-      this.waiting.push(resolve);
-      if (this.waiting.length === 1) this.runtime.timers.soon(this.begin);
-    });
-  }
-
-  private readonly begin = (): void => {
-    this.endMs = this.runtime.clock.monotonicMs() + TURN_MS;
-    this.waiting.shift()?.();
-    if (this.waiting.length > 0) this.runtime.timers.soon(this.begin);
-  };
-}
-
-/**
  * Replays a coordinator's partition, from its start to its end, into a shard. The state gets a snapshot at the last
  * batch end that the high watermark has passed, and at every batch end after it.
  *
@@ -83,7 +48,7 @@ export class LoadTurns {
  * `CORRUPT_MESSAGE` where the log has no record batch at an offset below its end.
  */
 export async function loadShard<R>(
-  turns: LoadTurns,
+  turns: LoopShare,
   reader: PartitionReader,
   serde: CoordinatorRecordSerde<R>,
   target: LoadTarget<R>,

@@ -8,7 +8,7 @@ import type { Runtime } from '../../runtime/runtime.ts';
 import { coordinatorErrorOf, coordinatorReasonOf } from './coordinator-errors.ts';
 import type { VerifiedTransaction } from './coordinator-batch.ts';
 import { CoordinatorContext, type CoordinatorOptions } from './coordinator-context.ts';
-import { LoadTurns, loadShard } from './coordinator-loader.ts';
+import { loadShard } from './coordinator-loader.ts';
 import type { CoordinatorResult, CoordinatorShard, OperationOutcome } from './coordinator-shard.ts';
 import { OperationTurns } from './operation-turns.ts';
 import type { ClientTransaction, PartitionReader } from './partition-writer.ts';
@@ -39,14 +39,12 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
   private readonly logger: Logger;
   private readonly options: CoordinatorRuntimeOptions<S, R>;
   private readonly contexts = new Map<number, CoordinatorContext<S, R>>();
-  private readonly turns: LoadTurns;
   private readonly operationTurns: OperationTurns;
 
   constructor(runtime: Runtime, logger: Logger, options: CoordinatorRuntimeOptions<S, R>) {
     this.runtime = runtime;
     this.logger = logger;
     this.options = options;
-    this.turns = new LoadTurns(runtime);
     this.operationTurns = new OperationTurns(runtime);
   }
 
@@ -81,7 +79,7 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
     let unreadable = 0;
     try {
       writer.registerListener(context.partition, context);
-      const summary = await loadShard(this.turns, reader, serde, {
+      const summary = await loadShard(this.runtime.turns.loads, reader, serde, {
         partition: context.partition,
         registry: context.registry,
         shard: context.shard,

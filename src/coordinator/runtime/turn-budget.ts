@@ -22,7 +22,7 @@ export class TurnBudget {
       this.entries += entries;
       return;
     }
-    if (this.waiting.length === 0) this.runtime.timers.soon(this.nextTurn);
+    if (this.waiting.length === 0) this.runtime.turns.answers.wait(this.nextTurn);
     return new Promise(resolve => this.waiting.push({ entries, resolve }));
   }
 
@@ -33,6 +33,6 @@ export class TurnBudget {
       this.entries += entries;
       resolve();
     }
-    if (this.waiting.length > 0) this.runtime.timers.soon(this.nextTurn);
+    if (this.waiting.length > 0) this.runtime.turns.answers.wait(this.nextTurn);
   };
 }

@@ -1,7 +1,7 @@
 import type { Logger } from '../../base/logger.ts';
 import { allowsCompaction } from '../../config/log-config.ts';
 import { KafkaError } from '../../protocol/errors.ts';
-import { nextTurn, Sleepers } from '../../runtime/waits.ts';
+import { Sleepers } from '../../runtime/waits.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import { type CleanableRange, cleanableRange } from './cleanable-log.ts';
@@ -103,13 +103,13 @@ export class LogCleaner {
   }
 
   private async dirtiest(): Promise<UnifiedLog | undefined> {
-    const { timers } = this.environment.runtime;
+    const { turns } = this.environment.runtime;
     let dirtiest: UnifiedLog | undefined;
     let highestRatio = -1;
     let seen = 0;
     for (const log of [...this.logs.all]) {
       if (!allowsCompaction(log.config) || !this.isCandidate(log)) continue;
-      if (++seen % LOGS_PER_TURN === 0) await nextTurn(timers);
+      if (++seen % LOGS_PER_TURN === 0) await turns.background.next();
       if (!this.isWanted(log)) continue;
       const range = this.rangeOf(log);
       if (range === undefined || range.cleanableBytes === 0) continue;

@@ -1,7 +1,6 @@
 import { min64 } from '../../base/int64.ts';
 import type { LogConfig } from '../../config/log-config.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
-import { nextTurn } from '../../runtime/waits.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { parseLogDirectoryName } from '../log-file-names.ts';
@@ -88,7 +87,7 @@ export async function loadLogDirectory(
       log.cleanerCheckpoint = min64(cleanedUpTo, log.logEndOffset);
     if (log.owesSync) unsynced.push(log);
     found.onLog(log);
-    if (++loaded % LOGS_PER_TURN === 0) await nextTurn(runtime.timers);
+    if (++loaded % LOGS_PER_TURN === 0) await runtime.turns.loads.next();
   }
   // fsync before anybody relies on the log end offsets: replicas and clients take them for a guarantee.
   while (unsynced.length > 0) await Promise.all(unsynced.splice(0, FLUSHES_AT_ONCE).map(log => log.flush()));

@@ -1,4 +1,3 @@
-import { nextTurn } from '../../runtime/waits.ts';
 import { SpareRoom } from '../disk/spare-room.ts';
 import type { BrokerEpoch } from '../../base/int64.ts';
 import { LimitedLogger, type Logger } from '../../base/logger.ts';
@@ -446,7 +445,7 @@ export class LogManager {
         log.updateConfig(config);
         this.outdated.delete(log);
       }
-      if (logs.length > 0 && !this.stopped) this.runtime.timers.soon(next);
+      if (logs.length > 0 && !this.stopped) this.runtime.turns.background.wait(next);
     };
     next();
   }
@@ -559,7 +558,7 @@ export class LogManager {
     const local: Promise<number>[] = [];
     for (const log of [...this.registry.current]) {
       if (this.stopped) break;
-      if (++seen % LOGS_PER_TURN === 0) await nextTurn(this.runtime.timers);
+      if (++seen % LOGS_PER_TURN === 0) await this.runtime.turns.background.next();
       deleted += this.cleanupLog(log);
       if (log.isTiered) local.push(this.deleteCopiedSegments(log));
     }

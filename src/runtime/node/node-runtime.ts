@@ -10,6 +10,7 @@ import type {
   Runtime,
   Timers,
 } from '../runtime.ts';
+import { TurnBudget } from '../turn-budget.ts';
 import { NodeClock, NodeTimers } from './node-clock.ts';
 import { NodeDisk } from './node-disk.ts';
 import { NodeExecutor } from './node-executor.ts';
@@ -30,6 +31,7 @@ export interface NodeRuntimeOptions {
 export class NodeRuntime implements Runtime {
   readonly clock: Clock = new NodeClock();
   readonly timers: Timers = new NodeTimers();
+  readonly turns = new TurnBudget(this);
   readonly random: Random = new NodeRandom();
   readonly disk: Disk = new NodeDisk();
   readonly pageCache: Runtime['pageCache'] = pageCache;

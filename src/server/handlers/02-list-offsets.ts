@@ -4,7 +4,6 @@ import type { UnifiedLog } from '../../log/unified-log.ts';
 import { Errors, errorCodeOf, KafkaError } from '../../protocol/errors.ts';
 import { ListOffsetsRequest, ListOffsetsResponse } from '../../protocol/messages/02-list-offsets.ts';
 import type { Partition } from '../../replication/partition.ts';
-import { nextTurn } from '../../runtime/waits.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import { defineHandler } from './handler.ts';
 import type { RequestContext } from '../network/request-context.ts';
@@ -82,7 +81,7 @@ export const listOffsetsHandler = defineHandler({
           continue;
         }
         if (readsRecords(timestamp) && ++lookups % LOOKUPS_PER_TURN === 0)
-          await nextTurn(broker.runtime.timers);
+          await broker.runtime.turns.answers.next();
         const found = listOne(context, request, name, wanted, broker);
         if (!readsTier(timestamp, broker.replicaManager.partition(name, partitionIndex)?.log)) {
           listed.push({ partitionIndex, ...(await found) });

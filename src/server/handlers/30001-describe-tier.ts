@@ -1,7 +1,6 @@
 import { whyNoTier } from '../../config/tier-config.ts';
 import { DescribeTierRequest, DescribeTierResponse } from '../../protocol/messages/30001-describe-tier.ts';
 import type { Input } from '../../protocol/schema.ts';
-import { nextTurn } from '../../runtime/waits.ts';
 import { defineHandler } from './handler.ts';
 
 const PARTITIONS_PER_TURN = 200;
@@ -39,7 +38,7 @@ export const describeTier = defineHandler({
         partitions.push({ ...topicPartition, ...status, problem: shown(status.problem) });
       const kept = !replica.isLeader && log.isTiered ? log.remote?.keptCopy : undefined;
       if (kept !== undefined) keptCopies.push({ ...topicPartition, ...kept });
-      if (++seen % PARTITIONS_PER_TURN === 0) await nextTurn(runtime.timers);
+      if (++seen % PARTITIONS_PER_TURN === 0) await runtime.turns.answers.next();
     }
     const { backup } = tier;
     return {

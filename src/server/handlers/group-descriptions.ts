@@ -4,11 +4,7 @@ import { EncodedList } from '../../protocol/codec-support.ts';
 import { Errors, type KafkaError } from '../../protocol/errors.ts';
 import type { ArrayType, Message, StructType } from '../../protocol/schema.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
-import { nextTurn } from '../../runtime/waits.ts';
 import type { Rights } from './rights.ts';
-
-/** How long groups are described before the event loop does other work, ms. */
-const TURN_MS = 8;
 
 interface DescribedGroup {
   readonly groupId?: string | undefined;
@@ -60,7 +56,7 @@ export function topicsRefused({ groupId = '' }: DescribedGroup) {
  * megabytes, so they are encoded here, over several turns of the event loop.
  */
 export async function describeAuthorizedGroups<Group extends DescribedGroup>(
-  { clock, timers }: Runtime,
+  { turns }: Runtime,
   apiVersion: number,
   request: { readonly groupIds: readonly string[]; readonly includeAuthorizedOperations: boolean },
   rights: Rights<'Describe Group' | 'Describe Topic'>,
@@ -80,12 +76,6 @@ export async function describeAuthorizedGroups<Group extends DescribedGroup>(
   const allowed = request.groupIds.filter(groupId => mayDescribe?.(groupId) !== false);
   // The empty id is invalid at any coordinator.
   const refusals = await describer.confirm(allowed.filter(groupId => groupId !== ''));
-  let turnEndMs = clock.monotonicMs() + TURN_MS;
-  const pauseIfDue = async (): Promise<void> => {
-    if (clock.monotonicMs() < turnEndMs) return;
-    await nextTurn(timers);
-    turnEndMs = clock.monotonicMs() + TURN_MS;
-  };
   const codec = codecOf(describer.member, apiVersion);
   const isAllowed = new Set(allowed);
   const refused = request.groupIds
@@ -101,7 +91,7 @@ export async function describeAuthorizedGroups<Group extends DescribedGroup>(
     const group = authorized(groupId);
     const members = new EncodedList();
     for (const member of group.members ?? []) {
-      await pauseIfDue();
+      await turns.answers.pause();
       const writer = new ByteWriter();
       codec.encode(writer, member as never);
       members.chunks.push(writer.concat());

@@ -60,7 +60,7 @@ export function acknowledgeAll(
   const types = apiVersion >= FIRST_VERSION_OF_RENEWAL ? AcknowledgeType.RENEW : AcknowledgeType.REJECT;
   const metadata = broker.metadata().topics;
   const all = topics.flatMap(({ topicId, partitions }) => partitions.map(data => ({ topicId, data })));
-  return mapInTurns(broker.runtime.timers, all, async ({ topicId, data }) => {
+  return mapInTurns(broker.runtime.turns.answers, all, async ({ topicId, data }) => {
     const { partitionIndex: partition, acknowledgementBatches: batches } = data;
     const topic = metadata.topicById(topicId);
     try {

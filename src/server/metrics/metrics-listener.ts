@@ -9,12 +9,9 @@ import type {
   Runtime,
   ServerSocket,
 } from '../../runtime/runtime.ts';
-import { nextTurn } from '../../runtime/waits.ts';
 import { METRIC_ALIASES } from './metric-aliases.ts';
 import { listeningHost } from '../network/listening-host.ts';
 
-/** The longest time spent writing a page before yielding to the event loop. */
-const TURN_MS = 4;
 const PART_CHARACTERS = 64 * 1024;
 /** The most pages that are written at the same time. */
 const PAGES_MAX = 4;
@@ -94,16 +91,13 @@ export class MetricsListener {
   }
 
   private async *page(): AsyncIterable<string> {
-    const { clock, timers } = this.runtime;
+    const { metrics } = this.runtime.turns;
     const page = new MetricPage(METRIC_ALIASES);
     this.pages++;
     try {
-      let begunMs = clock.monotonicMs();
       for (const _ of this.registry.write(page, error => this.onError(error))) {
         if (page.length >= PART_CHARACTERS) yield page.take();
-        if (clock.monotonicMs() - begunMs < TURN_MS) continue;
-        await nextTurn(timers);
-        begunMs = clock.monotonicMs();
+        if (metrics.isOver) await metrics.next();
       }
       yield page.take();
     } finally {

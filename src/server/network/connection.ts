@@ -2,7 +2,7 @@ import type { LimitedLogger } from '../../base/logger.ts';
 import { ApiKeys } from '../../protocol/api-keys.ts';
 import { FrameDecoder, FrameError } from '../../protocol/frame-decoder.ts';
 import type { FileRange, Runtime, Socket, Timer } from '../../runtime/runtime.ts';
-import type { ConnectionTurns } from './connection-turns.ts';
+import type { CallShare } from '../../runtime/turn-budget.ts';
 import type { Outcome, Peer, RequestRouter, RoutedContext, RoutedRequest } from './request-router.ts';
 import { UnanswerableRequestError, withOwnMemory } from './request-codec.ts';
 import { SaslAuthenticator } from './sasl-authenticator.ts';
@@ -13,8 +13,6 @@ export interface ConnectionOwner {
   readonly router: RequestRouter;
   readonly logger: LimitedLogger;
   readonly options: ConnectionOptions;
-  /** Left out if the connection shares its turns with no others. */
-  readonly turns?: ConnectionTurns;
   /** Defined if clients must log in by SASL. */
   readonly sasl?: SaslListener | undefined;
   /** False while the broker starts: connections are accepted and wait until {@link Connection.serve} is called. */
@@ -66,7 +64,7 @@ const IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024;
 /** The most bytes of answers that the peer has not read. Above it no request starts and nothing is read. */
 const UNSENT_BYTES_MAX = 1024 * 1024;
 /** The longest time for which one connection starts requests before other connections get their turn. */
-const TURN_MS = 10;
+const RUN_MS_MAX = 10;
 /** The time within which a frame must be complete, plus 1 ms for each received byte of it (1 kB/s). */
 const PARTIAL_FRAME_MS = 30_000;
 /** The time that a peer has to read the last answer before the connection is closed. */
@@ -119,6 +117,7 @@ export class Connection implements Peer {
   software: Peer['software'];
 
   private readonly runtime: Runtime;
+  private readonly share: CallShare;
   private readonly socket: Socket;
   private readonly owner: ConnectionOwner;
   private readonly decoder: FrameDecoder;
@@ -160,6 +159,7 @@ export class Connection implements Peer {
 
   constructor(runtime: Runtime, socket: Socket, peer: ConnectionPeer, owner: ConnectionOwner) {
     this.runtime = runtime;
+    this.share = runtime.turns.requests[peer.listenerKind];
     this.socket = socket;
     this.principal = peer.principal;
     this.listenerName = peer.listenerName;
@@ -264,13 +264,10 @@ export class Connection implements Peer {
     this.arrivedMs = now;
     if (!this.decoder.hasBegun) this.frameBegunMs = now;
     this.decoder.push(chunk);
-    const { turns } = this.owner;
-    // Nodes never wait for clients: a late heartbeat fences a broker.
-    if (turns?.isOver !== true || this.role === 'node') {
+    if (this.role === 'node' || !this.share.isOver) {
       this.pump();
-    } else if (!this.pumpScheduled) {
-      this.pumpScheduled = true;
-      turns.wait(() => this.resumePump());
+    } else {
+      this.schedulePump();
       this.adjustReading();
     }
   }
@@ -308,14 +305,14 @@ export class Connection implements Peer {
     }
     this.flush();
     this.adjustReading();
-    this.owner.turns?.spend(this.runtime.clock.monotonicMs() - begunMs);
+    this.share.spend(this.runtime.clock.monotonicMs() - begunMs);
   }
 
   /** Starts all requests that may start now. Returns false if other connections must have their turn first. */
   private startRequests(begunMs: number): boolean {
     const { clock } = this.runtime;
     while (this.state === 'open' && this.hasRoom() && this.startNext(begunMs)) {
-      if (clock.monotonicMs() - begunMs > TURN_MS) {
+      if (clock.monotonicMs() - begunMs > RUN_MS_MAX) {
         this.schedulePump();
         return false;
       }
@@ -498,7 +495,9 @@ export class Connection implements Peer {
   private schedulePump(): void {
     if (this.pumpScheduled) return;
     this.pumpScheduled = true;
-    this.runtime.timers.soon(() => this.resumePump());
+    // Nodes never wait for clients: a late heartbeat fences a broker.
+    if (this.role === 'node') this.runtime.timers.soon(() => this.resumePump());
+    else this.share.wait(() => this.resumePump());
   }
 
   private resumePump(): void {

@@ -6,7 +6,7 @@ import { EncodedList } from '../../protocol/codec-support.ts';
 import type { ArrayType, Message, StructType } from '../../protocol/schema.ts';
 
 /*
- * A request with a long list of independent entries is served in parts, each in a turn of its own, so that other
+ * A request with a long list of independent entries is served in parts, over several turns, so that other
  * clients are served in between. Its handler gets each part as a request. The answer of each part is encoded at once,
  * so that the objects of only one part are alive.
  */

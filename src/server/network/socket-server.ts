@@ -6,7 +6,6 @@ import { Sleepers } from '../../runtime/waits.ts';
 import { Connection, type ConnectionOptions } from './connection.ts';
 import { ConnectionAcceptor } from './connection-acceptor.ts';
 import { type ConnectionLimitOptions, ConnectionLimits, type ExceededLimit } from './connection-limits.ts';
-import { ConnectionTurns } from './connection-turns.ts';
 import { SURPLUS_MAX } from './descriptor-limit.ts';
 import { type ListenerCounts, newListenerCounts } from './listener-counts.ts';
 import type { ListenerKind } from './request-context.ts';
@@ -81,7 +80,6 @@ export class SocketServer {
   /** Maps each port of {@link listenToo} to the own port of its listener. */
   private readonly ownPorts = new Map<number, number>();
   private readonly handshakes: TlsHandshakes;
-  private readonly turns: ConnectionTurns;
   private sweepTimer: Timer | undefined;
   private accepted = 0;
   private serving = false;
@@ -97,7 +95,6 @@ export class SocketServer {
     this.options = options;
     this.limits = new ConnectionLimits(options);
     this.handshakes = new TlsHandshakes(runtime.timers, this.limitedLogger);
-    this.turns = new ConnectionTurns(runtime);
     this.grace = new Sleepers(runtime.timers);
     this.rates = rates ?? unlimitedRates(runtime, this.limitedLogger);
   }
@@ -279,7 +276,6 @@ export class SocketServer {
         router,
         logger: this.limitedLogger,
         options: this.options,
-        turns: this.turns,
         sasl: endpoint.sasl,
         isServing: this.serving,
         onClosed: closed => {

@@ -2,7 +2,7 @@ import type { Uuid } from '../../base/uuid.ts';
 import { Errors, errorName, KafkaError } from '../../protocol/errors.ts';
 import { batchesOf } from '../../record/record-batch.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
-import { nextTurn, sleep } from '../../runtime/waits.ts';
+import { sleep } from '../../runtime/waits.ts';
 import type { CatalogChannel, FetchedRecords } from './catalog-channel.ts';
 import type { CatalogCursor } from './catalog-cursor.ts';
 
@@ -129,7 +129,7 @@ export class CatalogFetcher {
       const turn = Math.floor(this.appliedRecords / RECORDS_PER_TURN);
       this.appliedRecords += batch.count;
       if (Math.floor(this.appliedRecords / RECORDS_PER_TURN) === turn) continue;
-      await this.unlessStopped(nextTurn(this.options.runtime.timers));
+      await this.unlessStopped(this.options.runtime.turns.background.next());
     }
     cursor.onFetched(answer.logStartOffset);
   }

@@ -257,7 +257,7 @@ export class RemoteLogManager {
     let looks = 0;
     for (const replica of this.pending) {
       if (++looks > LOOKS_PER_TURN) {
-        this.options.runtime.timers.soon(() => this.lookAtPending());
+        this.options.runtime.turns.background.wait(() => this.lookAtPending());
         return;
       }
       try {

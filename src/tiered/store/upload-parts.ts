@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
 import { Slots } from '../../base/slots.ts';
 import type { Runtime, Timer } from '../../runtime/runtime.ts';
-import { nextTurn } from '../../runtime/waits.ts';
 import { MD5_TASK } from './md5-task.ts';
 import type { ObjectSource } from './object-store.ts';
 
@@ -78,7 +77,7 @@ export class UploadParts {
 
   /** Resolves for one caller in each turn of the event loop. */
   private nextTurn(): Promise<void> {
-    return this.turns.run(() => nextTurn(this.runtime.timers));
+    return this.turns.run(() => this.runtime.turns.background.next());
   }
 
   private release(memory: Buffer): void {

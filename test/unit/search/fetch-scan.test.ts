@@ -1,7 +1,7 @@
 import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { Turns } from '../../../src/base/turns.ts';
+import { TurnBudget } from '../../../src/runtime/turn-budget.ts';
 import { CompressionType } from '../../../src/compression/compression-type.ts';
 import { Decoders } from '../../../src/decoding/decoders.ts';
 import { downConvert } from '../../../src/record/down-convert.ts';
@@ -35,7 +35,7 @@ function batch(
   return builder.build();
 }
 
-async function scan(bytes: Buffer, conditions: Partial<SearchQuery>, turns = new Turns(runtime, 8)) {
+async function scan(bytes: Buffer, conditions: Partial<SearchQuery>, turns = runtime.turns.answers) {
   const query = { topic: 't', ...conditions };
   const matcher = await RecordMatcher.of(query, decoders.forTopic('t', query));
   const tally = new Tally();
@@ -190,7 +190,7 @@ test('a scan that pauses after every record finds each hit once', async () => {
     pauses++;
     callback();
   };
-  const turns = new Turns({ clock, timers: { soon } }, 8);
+  const turns = new TurnBudget({ clock, timers: { soon } }).answers;
   const records = Array.from({ length: 5_000 }, (_, at) => record(`{"n":${at % 1_000}}`));
   expect((await scan(batch(records), { where: 'value.n == 904' }, turns)).offsets).toEqual([
     904, 1_904, 2_904, 3_904, 4_904,

@@ -59,10 +59,18 @@ interface BrokerUnderTest {
 }
 
 async function start({ logDirs, metadataLogDir, disk, durability }: BrokerUnderTest): Promise<TestBroker> {
-  const { clock, timers, random, network, executor, disk: own } = new NodeRuntime({ tasks: WORKER_TASKS });
+  const {
+    clock,
+    timers,
+    turns,
+    random,
+    network,
+    executor,
+    disk: own,
+  } = new NodeRuntime({ tasks: WORKER_TASKS });
   broker = await TestBroker.start({
     logger,
-    runtime: { clock, timers, random, network, executor, disk: disk ?? own },
+    runtime: { clock, timers, turns, random, network, executor, disk: disk ?? own },
     properties: {
       'log.dirs': logDirs.join(','),
       'metadata.log.dir': metadataLogDir,

@@ -2,7 +2,6 @@ import type { Offset } from '../../../base/int64.ts';
 import type { Logger } from '../../../base/logger.ts';
 import type { MetadataImage } from '../../../metadata/metadata-image.ts';
 import type { Runtime } from '../../../runtime/runtime.ts';
-import { nextTurn } from '../../../runtime/waits.ts';
 import { ClientPattern } from '../../runtime/client-pattern.ts';
 import type { ResolvedPattern } from './consumer-group.ts';
 
@@ -37,7 +36,7 @@ export async function resolvePatterns(
         if (compiled.matches(name) && mayDescribe?.(name) !== false) topics.push(name);
         if (steps < ClientPattern.STEPS_PER_TURN) continue;
         steps = 0;
-        await nextTurn(runtime.timers);
+        await runtime.turns.answers.next();
       }
     }
     resolved.set(pattern, { topics: topics.sort(), version, timestampMs });

@@ -11,7 +11,6 @@ import {
 } from '../../../../src/protocol/messages/18-api-versions.ts';
 import type { BrokerServices } from '../../../../src/server/broker-services.ts';
 import { Connection } from '../../../../src/server/network/connection.ts';
-import { ConnectionTurns } from '../../../../src/server/network/connection-turns.ts';
 import { defineHandler } from '../../../../src/server/handlers/handler.ts';
 import type { RequestContext } from '../../../../src/server/network/request-context.ts';
 import { HandlerTable } from '../../../../src/server/network/handler-table.ts';
@@ -86,7 +85,7 @@ beforeEach(() => {
   connection = open(socket);
 });
 
-function open(socket: FakeSocket, turns?: ConnectionTurns): Connection {
+function open(socket: FakeSocket): Connection {
   const limited = new LimitedLogger(logger, () => runtime.nowMs, 10_000);
   const table = new HandlerTable([heartbeat, fetch, apiVersions, produce]);
   return new Connection(
@@ -105,7 +104,6 @@ function open(socket: FakeSocket, turns?: ConnectionTurns): Connection {
       logger: limited,
       options: { maxFrameBytes: 5000, maxIdleMs: 60_000 },
       isServing: true,
-      ...(turns && { turns }),
       onClosed: () => {
         closed = true;
       },
@@ -281,11 +279,10 @@ describe('the order of a connection', () => {
       runtime.nowMs += 7;
       return { errorCode: 0 };
     };
-    const turns = new ConnectionTurns(runtime);
     const sockets = Array.from({ length: 8 }, () => new FakeSocket());
     const states = () => sockets.map(({ writes, paused }) => (paused ? '-' : writes.length)).join('');
     for (const each of sockets) {
-      open(each, turns);
+      open(each);
       each.receive(requestFrame(ApiVersionsRequest, 0, {}, 1));
     }
     expect(states()).toBe('111-----');
