@@ -29,7 +29,7 @@ import { AlterPartitionRequest, AlterPartitionResponse } from '../protocol/messa
 import { RemoteLeaderEndPoint } from '../replication/leader-end-point.ts';
 import { ReplicaManager } from '../replication/replica-manager.ts';
 import { brokerEndPoint } from '../replication/replication-options.ts';
-import type { Runtime, TlsSettings } from '../runtime/runtime.ts';
+import type { Runtime } from '../runtime/runtime.ts';
 import { checkAdvertisedListeners } from './broker/advertised-listener-check.ts';
 import { AssignmentsManager } from './broker/assignments-manager.ts';
 import { AutoTopicCreator } from './broker/auto-topic-creator.ts';
@@ -56,6 +56,7 @@ import { connectionRateLimits, listenerLimits } from './network/listener-limits.
 import { supportedFeatures } from './quorum/node-endpoints.ts';
 import { BrokerListeners } from './broker/broker-listeners.ts';
 import { BrokerConfigCheck } from './broker/broker-config-check.ts';
+import { LeaderChannel, type OpenLeaderChannel } from './broker/leader-channel.ts';
 import { LeadershipConfirmer } from './broker/leadership-confirmer.ts';
 import { ReplicaPartitionWriter } from './broker/partition-writer.ts';
 import { type RequestInterceptor, RequestRouter } from './network/request-router.ts';
@@ -90,11 +91,8 @@ const LOG_PERIOD_MS = 10_000;
  * requested.
  */
 const FETCH_FRAME_MAX_BYTES = 0x7fff_ffff;
-/** The largest answer of a share coordinator: of 1,000 partitions with thousands of state batches each. */
-const SHARE_STATE_FRAME_MAX_BYTES = 0x1000_0000;
-
-/** The largest response with partition end offsets. It has a few bytes per partition. */
-const END_OFFSETS_FRAME_MAX_BYTES = 0x400_0000;
+/** The default size limit for the answers of other brokers. Most have a few bytes per partition. */
+const FRAME_MAX_BYTES = 0x400_0000;
 
 /** Heartbeats can name cordoned log directories from version 2 of this API on. */
 const BROKER_HEARTBEAT_API = 63;
@@ -225,7 +223,6 @@ export class BrokerServer {
     const { publisher, internalTopicGrowth, listeners } = parts;
     if (tierModule !== undefined) {
       this.tier = new tierModule.RunningTier(services, this.tierConfig!, {
-        newClient: (purpose, maxFrameBytes) => this.interBrokerClient(purpose, maxFrameBytes),
         hasSession: () => lifecycle.hasSession,
         incarnationId: this.identity.incarnationId,
       });
@@ -363,13 +360,16 @@ export class BrokerServer {
       () => lifecycle.brokerEpoch,
     );
 
-    const transactionChannels = new TransactionChannels(
-      runtime,
-      logger,
-      staticConfig,
-      this.interBrokerTls(),
-      () => services,
-    );
+    const openLeaderChannel: OpenLeaderChannel = (purpose, limits) =>
+      new LeaderChannel({
+        nodeId,
+        timers: runtime.timers,
+        metadata,
+        listenerName: staticConfig.interBrokerListenerName,
+        timeoutMs: limits?.timeoutMs ?? requestTimeoutMs,
+        client: this.interBrokerClient(purpose, limits?.maxFrameBytes),
+      });
+    const transactionChannels = new TransactionChannels(runtime, logger, openLeaderChannel, () => services);
     const replicaManager = new ReplicaManager(runtime, logger, logManager, {
       brokerId: nodeId,
       topicConfig: topic => dynamicConfig.logConfig(metadata().configs.topic(topic)),
@@ -393,20 +393,12 @@ export class BrokerServer {
       nodeId,
       brokerEpoch: () => lifecycle.brokerEpoch,
       addressOf: id => brokerEndPoint(metadata(), id, staticConfig.interBrokerListenerName),
-      client: this.interBrokerClient('leadership', END_OFFSETS_FRAME_MAX_BYTES),
+      client: this.interBrokerClient('leadership'),
       controller: shared.controllerChannel(`broker-${nodeId}-leadership`),
     });
     const writer = new ReplicaPartitionWriter(replicaManager, transactionChannels.verifier, leadership);
-    const shareStateClient = this.interBrokerClient('share-state-persister', SHARE_STATE_FRAME_MAX_BYTES);
-    const shareState = new ShareStateChannel(runtime, logger, staticConfig, shareStateClient, () => services);
-    const endOffsets = new EndOffsetReader({
-      nodeId,
-      metadata,
-      replicaManager,
-      addressOf: id => brokerEndPoint(metadata(), id, staticConfig.interBrokerListenerName),
-      client: this.interBrokerClient('end-offsets', END_OFFSETS_FRAME_MAX_BYTES),
-      requestTimeoutMs: () => requestTimeoutMs,
-    });
+    const shareState = new ShareStateChannel(runtime, logger, openLeaderChannel, () => services);
+    const endOffsets = new EndOffsetReader(openLeaderChannel('end-offsets'), replicaManager);
     const isExpiryPaused = () => isRetentionPaused(metadata());
     logManager.retentionHolds.isPaused = isExpiryPaused;
     const groupCoordinator = new GroupCoordinator(runtime, logger, {
@@ -440,15 +432,13 @@ export class BrokerServer {
       partitionCount: fixedPartitionCount(() => metadata().topics.topic(InternalTopic.SHARE_GROUP_STATE)),
     });
     const sharePartitions = createSharePartitions(runtime, logger, {
-      nodeId,
       dynamicConfig,
       metadata,
       replicaManager,
       persister: shareState.ofPartitionLeader,
       retentionHolds: logManager.retentionHolds,
       controllerChannel,
-      interBrokerListenerName: staticConfig.interBrokerListenerName,
-      client: this.interBrokerClient('dead-letters', SHARE_STATE_FRAME_MAX_BYTES),
+      channel: openLeaderChannel('dead-letters'),
     });
     const topicCreator = new AutoTopicCreator(names => {
       const brokerCount = metadata().cluster.brokers.size;
@@ -486,6 +476,7 @@ export class BrokerServer {
       authorizer: shared.authorizer,
       quotas,
       controllerChannel,
+      openLeaderChannel,
       forwarding: new ForwardingManager(forwardingChannel, controllerServer?.services, {
         defaultTimeoutMs: requestTimeoutMs,
         checkOf: (apiKey, request) => configCheck.of(apiKey, request),
@@ -534,9 +525,7 @@ export class BrokerServer {
       metrics: this.options.requests,
     });
     this.options.metrics?.setAuthorizer(services.authorizer);
-    const metrics =
-      this.options.metrics &&
-      new BrokerMetrics(this.options.metrics, services, socketServer, this.interBrokerTls());
+    const metrics = this.options.metrics && new BrokerMetrics(this.options.metrics, services, socketServer);
     const listeners = new BrokerListeners(logger, this.ports, {
       socketServer,
       router,
@@ -609,14 +598,8 @@ export class BrokerServer {
     });
   }
 
-  /** `broker` returns the services of the broker. It is not called before they exist. */
-
-  private interBrokerClient(purpose: string, maxFrameBytes: number): NetworkClient {
-    const options = { purpose, maxFrameBytes, tls: this.interBrokerTls() };
-    return interBrokerClient(this.runtime, this.logger, this.staticConfig, options);
-  }
-
-  private interBrokerTls(): (() => TlsSettings) | undefined {
-    return this.options.tls.client(this.staticConfig.interBrokerListenerName);
+  private interBrokerClient(purpose: string, maxFrameBytes = FRAME_MAX_BYTES): NetworkClient {
+    const tls = this.options.tls.client(this.staticConfig.interBrokerListenerName);
+    return interBrokerClient(this.runtime, this.logger, this.staticConfig, { purpose, maxFrameBytes, tls });
   }
 }

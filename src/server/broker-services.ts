@@ -10,6 +10,7 @@ import type { CreateTopics } from './broker/auto-topic-creator.ts';
 import type { SharePartitionManager } from '../share-delivery/share-partition-manager.ts';
 import type { BrokerToControllerChannel } from './broker/broker-to-controller-channel.ts';
 import type { ForwardingManager } from './broker/forwarding-manager.ts';
+import type { OpenLeaderChannel } from './broker/leader-channel.ts';
 import type { RequestContext } from './network/request-context.ts';
 import type { NodeServices } from './node-services.ts';
 import type { ClientTelemetry } from './telemetry/client-telemetry.ts';
@@ -19,6 +20,8 @@ import type { BrokerTier } from './tier/tier-services.ts';
 export interface BrokerServices extends NodeServices {
   /** Sends this broker's own requests to the active controller. */
   readonly controllerChannel: BrokerToControllerChannel;
+  /** Opens a channel for requests to the leaders of partitions. The caller closes it. */
+  readonly openLeaderChannel: OpenLeaderChannel;
   /** Forwards requests of clients to the active controller. */
   readonly forwarding: ForwardingManager;
   /** This broker's recent decisions and their causes. */

@@ -1,73 +1,94 @@
-import type { HostAndPort, NetworkClient } from '../../client/connection/network-client.ts';
-import { askEndOffsets } from '../../client/cluster/end-offsets.ts';
 import type { EndOffset } from '../../coordinator/group/share/share-group-service.ts';
 import { type TopicPartition, topicPartitionKey } from '../../log/topic-partition.ts';
-import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { Errors, errorCodeOf } from '../../protocol/errors.ts';
+import { ListOffsetsRequest, ListOffsetsResponse } from '../../protocol/messages/02-list-offsets.ts';
+import { CONSUMER } from '../../replication/fetch-params.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
+import type { LeaderChannel } from './leader-channel.ts';
+import { partitionsByTopic } from './partitions-by-topic.ts';
 
-export interface EndOffsetReaderOptions {
-  readonly nodeId: number;
-  readonly metadata: () => MetadataImage;
-  readonly replicaManager: ReplicaManager;
-  /** Returns the address of another broker's inter-broker listener; `undefined` if it is unknown. */
-  readonly addressOf: (brokerId: number) => HostAndPort | undefined;
-  /** The connections to other brokers. They must not be used for anything else. */
-  readonly client: NetworkClient;
-  readonly requestTimeoutMs: () => number;
-}
+const LIST_OFFSETS = { request: ListOffsetsRequest, response: ListOffsetsResponse };
+const LATEST = -1;
+/** The first version that answers with one offset, not with the offsets of segments. */
+const ONE_OFFSET_MIN_VERSION = 1;
 
 /** Asks the leaders of partitions, on this broker and on others, for the offset that consumers can read up to. */
 export class EndOffsetReader {
-  private readonly options: EndOffsetReaderOptions;
+  private readonly channel: LeaderChannel;
+  private readonly replicaManager: ReplicaManager;
 
-  constructor(options: EndOffsetReaderOptions) {
-    this.options = options;
+  constructor(channel: LeaderChannel, replicaManager: ReplicaManager) {
+    this.channel = channel;
+    this.replicaManager = replicaManager;
   }
 
-  /** The end of each partition, or an error code, in the order of `partitions`. */
-  async read(partitions: readonly TopicPartition[]): Promise<EndOffset[]> {
-    const { nodeId, metadata } = this.options;
+  /**
+   * Returns the end of each partition, or an error code, in the order of `partitions`. `onEnd` gets each of them as
+   * soon as its leader has answered.
+   */
+  async read(
+    partitions: readonly TopicPartition[],
+    onEnd?: (partition: TopicPartition, end: EndOffset) => void,
+  ): Promise<EndOffset[]> {
     const byLeader = new Map<number, TopicPartition[]>();
     for (const each of partitions) {
-      const leader = metadata().topics.partition(each.topic, each.partition)?.leader ?? -1;
+      const leader = this.channel.leaderOf(each);
       const others = byLeader.get(leader);
       if (others === undefined) byLeader.set(leader, [each]);
       else others.push(each);
     }
-    const ends = new Map<string, EndOffset>();
+    const ends = new Map<TopicPartition, EndOffset>();
     await Promise.all(
       Array.from(byLeader, async ([leader, own]) => {
-        const found = leader === nodeId ? own.map(each => this.readHere(each)) : await this.ask(leader, own);
-        for (const [index, each] of own.entries()) ends.set(topicPartitionKey(each), found[index]!);
+        const found = await this.ask(leader, own).catch(error => own.map(() => failed(errorCodeOf(error))));
+        for (const [index, each] of own.entries()) {
+          ends.set(each, found[index]!);
+          onEnd?.(each, found[index]!);
+        }
       }),
     );
-    return partitions.map(each => ends.get(topicPartitionKey(each))!);
+    return partitions.map(each => ends.get(each)!);
   }
 
   close(): void {
-    this.options.client.close();
+    this.channel.close();
+  }
+
+  private ask(leader: number, partitions: readonly TopicPartition[]): Promise<EndOffset[]> {
+    const topics = partitionsByTopic(partitions, (name, indexes) => ({
+      name,
+      partitions: indexes.map(partitionIndex => ({ partitionIndex, timestamp: LATEST })),
+    }));
+    return this.channel.send(leader, {
+      partitions,
+      api: LIST_OFFSETS,
+      minVersion: ONE_OFFSET_MIN_VERSION,
+      body: { replicaId: CONSUMER, topics },
+      ifLate: 'harmless',
+      read: answer => endsIn(answer, partitions),
+      here: () => partitions.map(each => this.readHere(each)),
+    });
   }
 
   private readHere(partition: TopicPartition): EndOffset {
     try {
-      const { highWatermark } = this.options.replicaManager.partitionOrThrow(partition).leaderLog();
+      const { highWatermark } = this.replicaManager.partitionOrThrow(partition).leaderLog();
       return { errorCode: Errors.NONE, offset: highWatermark };
-    } catch (error) {
-      return { errorCode: errorCodeOf(error), offset: -1 };
-    }
-  }
-
-  /** In the order of `partitions`. */
-  private async ask(leader: number, partitions: readonly TopicPartition[]): Promise<EndOffset[]> {
-    const { addressOf, client, requestTimeoutMs } = this.options;
-    const address = addressOf(leader);
-    const failed = (errorCode: number) => partitions.map(() => ({ errorCode, offset: -1 }));
-    if (address === undefined) return failed(Errors.LEADER_NOT_AVAILABLE);
-    try {
-      return await askEndOffsets(client, address, partitions, requestTimeoutMs());
     } catch (error) {
       return failed(errorCodeOf(error));
     }
   }
+}
+
+function failed(errorCode: number): EndOffset {
+  return { errorCode, offset: -1 };
+}
+
+function endsIn({ topics }: ListOffsetsResponse, asked: readonly TopicPartition[]): EndOffset[] {
+  const ends = new Map<string, EndOffset>();
+  for (const { name, partitions } of topics) {
+    for (const { partitionIndex, errorCode, offset } of partitions)
+      ends.set(topicPartitionKey({ topic: name, partition: partitionIndex }), { errorCode, offset });
+  }
+  return asked.map(each => ends.get(topicPartitionKey(each)) ?? failed(Errors.UNKNOWN_SERVER_ERROR));
 }

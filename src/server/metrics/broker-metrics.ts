@@ -1,6 +1,5 @@
 import { type MetricPage, metricLabels } from '../../base/metric-page.ts';
 import { formatHostAndPort } from '../../config/listeners.ts';
-import type { TlsSettings } from '../../runtime/runtime.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import type { SocketServer } from '../network/socket-server.ts';
 import { CatchUpWatch } from './catch-up-watch.ts';
@@ -27,18 +26,12 @@ export class BrokerMetrics {
   private readonly groupLag: GroupLag;
   private isServing = false;
 
-  /** `tls` gives the TLS settings for connections between brokers, if these use TLS. */
-  constructor(
-    metrics: NodeMetrics,
-    broker: BrokerServices,
-    socketServer: SocketServer,
-    tls: (() => TlsSettings) | undefined,
-  ) {
+  constructor(metrics: NodeMetrics, broker: BrokerServices, socketServer: SocketServer) {
     const { runtime, nodeId, replicaManager, logManager, quotas } = broker;
     const { groupCoordinator, shareCoordinator, transactionCoordinator } = broker;
     this.broker = broker;
     this.catchUp = new CatchUpWatch(runtime.timers, nodeId, replicaManager);
-    this.groupLag = new GroupLag(broker, tls);
+    this.groupLag = new GroupLag(broker);
     const { registry } = metrics;
     metrics.addSocketServer(socketServer);
     registry.add(page => this.writeState(page));

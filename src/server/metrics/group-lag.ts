@@ -1,13 +1,9 @@
 import { diff64, type Offset } from '../../base/int64.ts';
-import type { NetworkClient } from '../../client/connection/network-client.ts';
-import { interBrokerClient } from '../../client/connection/inter-broker-client.ts';
-import { askEndOffsets } from '../../client/cluster/end-offsets.ts';
 import { type TopicPartition, topicPartitionKey } from '../../log/topic-partition.ts';
-import { NO_LEADER } from '../../metadata/partition-registration.ts';
 import { Errors } from '../../protocol/errors.ts';
-import { brokerEndPoint } from '../../replication/replication-options.ts';
-import type { Timer, TlsSettings } from '../../runtime/runtime.ts';
+import type { Timer } from '../../runtime/runtime.ts';
 import { nextTurn } from '../../runtime/waits.ts';
+import { EndOffsetReader } from '../broker/end-offset-reader.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import { EndOffsetHistory } from './end-offset-history.ts';
 
@@ -32,20 +28,18 @@ export interface Lag {
  */
 export class GroupLag {
   private readonly broker: BrokerServices;
-  private readonly client: NetworkClient;
+  private readonly endOffsets: EndOffsetReader;
   private histories = new Map<string, EndOffsetHistory>();
   private timer: Timer | undefined;
   private isClosed = false;
 
-  /** `tls` gives the TLS settings for connections between brokers, if these use TLS. */
-  constructor(broker: BrokerServices, tls: (() => TlsSettings) | undefined) {
-    const { runtime, logger, config } = broker;
+  constructor(broker: BrokerServices) {
     this.broker = broker;
-    this.client = interBrokerClient(runtime, logger, config, {
-      purpose: 'group-lag',
-      maxFrameBytes: ANSWER_MAX_BYTES,
-      tls,
-    });
+    const limits = { timeoutMs: ANSWER_TIMEOUT_MS, maxFrameBytes: ANSWER_MAX_BYTES };
+    this.endOffsets = new EndOffsetReader(
+      broker.openLeaderChannel('group-lag', limits),
+      broker.replicaManager,
+    );
   }
 
   start(): void {
@@ -61,7 +55,7 @@ export class GroupLag {
   close(): void {
     this.isClosed = true;
     this.timer?.cancel();
-    this.client.close();
+    this.endOffsets.close();
   }
 
   /** Returns the lag of a group that has committed `offset`; `undefined` if the end of the partition is not known. */
@@ -85,30 +79,30 @@ export class GroupLag {
     const { runtime, metadata } = this.broker;
     const { topics } = metadata();
     const histories = new Map<string, EndOffsetHistory>();
-    const elsewhere = new Map<number, TopicPartition[]>();
+    const elsewhere: TopicPartition[] = [];
     let looked = 0;
     for (const partitions of this.partitions()) {
       for (const { topic, partition } of partitions) {
         const topicPartition = { topic, partition };
         const key = topicPartitionKey(topicPartition);
-        const leader = topics.partition(topic, partition)?.leader;
-        if (leader === undefined || histories.has(key) || histories.size >= PARTITIONS_MAX) continue;
+        const exists = topics.partition(topic, partition) !== undefined;
+        if (!exists || histories.has(key) || histories.size >= PARTITIONS_MAX) continue;
         const history = this.histories.get(key) ?? new EndOffsetHistory();
         histories.set(key, history);
         const end = this.localEnd(topicPartition);
         if (end !== undefined) history.add(end, runtime.clock.monotonicMs());
-        else if (leader !== NO_LEADER) {
-          const ofLeader = elsewhere.get(leader);
-          if (ofLeader === undefined) elsewhere.set(leader, [topicPartition]);
-          else ofLeader.push(topicPartition);
-        }
+        else elsewhere.push(topicPartition);
       }
       if (++looked % GROUPS_PER_TURN === 0) {
         await nextTurn(runtime.timers);
       }
     }
     this.histories = histories;
-    await Promise.all(Array.from(elsewhere, ([leader, partitions]) => this.ask(leader, partitions)));
+    // A leader that does not answer is asked again the next time.
+    await this.endOffsets.read(elsewhere, (partition, { errorCode, offset }) => {
+      if (errorCode === Errors.NONE)
+        histories.get(topicPartitionKey(partition))?.add(offset, runtime.clock.monotonicMs());
+    });
   }
 
   /** The partitions with committed offsets, one list per group; then the partitions of share groups, one by one. */
@@ -118,23 +112,6 @@ export class GroupLag {
     for (const { topicId, partition } of shareCoordinator.startOffsets()) {
       const topic = metadata().topics.byId.get(topicId)?.name;
       if (topic !== undefined) yield [{ topic, partition }];
-    }
-  }
-
-  /** A leader that does not answer is asked again the next time. */
-  private async ask(leader: number, partitions: readonly TopicPartition[]): Promise<void> {
-    const { metadata, config, runtime, logger } = this.broker;
-    const address = brokerEndPoint(metadata(), leader, config.interBrokerListenerName);
-    if (address === undefined) return;
-    try {
-      const ends = await askEndOffsets(this.client, address, partitions, ANSWER_TIMEOUT_MS);
-      const nowMs = runtime.clock.monotonicMs();
-      for (const [index, { errorCode, offset }] of ends.entries()) {
-        if (errorCode === Errors.NONE)
-          this.histories.get(topicPartitionKey(partitions[index]!))?.add(offset, nowMs);
-      }
-    } catch (error) {
-      logger.debug('a leader does not say where its partitions end', { leader, error: String(error) });
     }
   }
 }

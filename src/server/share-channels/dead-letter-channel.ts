@@ -1,34 +1,25 @@
-import type { HostAndPort, NetworkClient } from '../../client/connection/network-client.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import type { LogConfig } from '../../config/log-config.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../protocol/messages/00-produce.ts';
 import { CreateTopicsRequest, CreateTopicsResponse } from '../../protocol/messages/19-create-topics.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
-import type { Timers } from '../../runtime/runtime.ts';
 import type { DeadLetterTopic, DeadLetterTopics } from '../../share-delivery/dead-letter-queue.ts';
+import { appendToLeader } from '../broker/append-to-leader.ts';
 import type { BrokerToControllerChannel } from '../broker/broker-to-controller-channel.ts';
+import type { LeaderChannel } from '../broker/leader-channel.ts';
 import { onDemandCounts } from '../controller-requests.ts';
-import { whileLeader } from '../broker/while-leader.ts';
 
-const PRODUCE = { request: ProduceRequest, response: ProduceResponse };
 const CREATE_TOPICS = { request: CreateTopicsRequest, response: CreateTopicsResponse };
-const ALL_REPLICAS = -1;
 const ENABLED = 'errors.deadletterqueue.group.enable';
 
 export interface DeadLetterChannelOptions {
-  readonly nodeId: number;
-  readonly timers: Timers;
+  readonly channel: LeaderChannel;
   readonly config: () => KafkaConfig;
   readonly metadata: () => MetadataImage;
   readonly topicConfig: (topic: string) => LogConfig;
   readonly replicaManager: ReplicaManager;
   readonly controllerChannel: BrokerToControllerChannel;
-  /** Returns the address of another broker's inter-broker listener; `undefined` if it is unknown. */
-  readonly addressOf: (brokerId: number) => HostAndPort | undefined;
-  /** The connections to other brokers. They must not be used for anything else. */
-  readonly client: NetworkClient;
 }
 
 /** Finds, creates and writes dead-letter topics, on this broker or on the leaders of their partitions. */
@@ -48,7 +39,7 @@ export class DeadLetterChannel implements DeadLetterTopics {
   }
 
   close(): void {
-    this.options.client.close();
+    this.options.channel.close();
   }
 
   find(name: string): DeadLetterTopic | undefined {
@@ -63,7 +54,7 @@ export class DeadLetterChannel implements DeadLetterTopics {
   }
 
   async create(name: string): Promise<void> {
-    const timeoutMs = this.timeoutMs();
+    const timeoutMs = this.options.config().int('request.timeout.ms');
     // Dead letters carry the time at which they are written.
     const configs = [
       { name: ENABLED, value: 'true' },
@@ -83,49 +74,18 @@ export class DeadLetterChannel implements DeadLetterTopics {
     throw new KafkaError(errorCode, errorMessage ?? undefined);
   }
 
-  async append(topic: string, partition: number, records: Buffer): Promise<void> {
-    const { nodeId, timers, metadata, addressOf, client } = this.options;
-    const image = metadata().topics.topic(topic);
-    const leader = image?.partitions[partition]?.leader ?? -1;
-    if (image === undefined) throw new KafkaError(Errors.UNKNOWN_TOPIC_OR_PARTITION);
-    if (leader === nodeId) return this.appendHere(topic, partition, records);
-    const address = addressOf(leader);
-    if (address === undefined) throw new KafkaError(Errors.LEADER_NOT_AVAILABLE);
-    const timeoutMs = this.timeoutMs();
-    const answer = client.send(
-      address,
-      PRODUCE,
-      {
-        acks: ALL_REPLICAS,
-        timeoutMs,
-        topicData: [
-          { name: topic, topicId: image.id, partitionData: [{ index: partition, records: [records] }] },
-        ],
-      },
-      { timeoutMs },
-    );
-    const isLeader = () => metadata().topics.partition(topic, partition)?.leader === leader;
-    const result = (await whileLeader(timers, answer, isLeader)).responses[0]?.partitionResponses[0];
-    const errorCode = result?.errorCode ?? Errors.UNKNOWN_SERVER_ERROR;
-    if (errorCode !== Errors.NONE) throw new KafkaError(errorCode, result?.errorMessage ?? undefined);
-  }
-
-  private appendHere(topic: string, partition: number, records: Buffer): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.options.replicaManager.appendRecords(
-        [{ topicPartition: { topic, partition }, records: Buffer.from(records) }],
-        ALL_REPLICAS,
-        this.timeoutMs(),
-        { origin: 'client' },
-        ([result]) => {
-          if (result === undefined || result.errorCode === Errors.NONE) resolve();
-          else reject(new KafkaError(result.errorCode, result.errorMessage ?? undefined));
-        },
-      );
+  async append(topic: string, partition: number, batch: Buffer): Promise<void> {
+    const { channel, metadata, replicaManager } = this.options;
+    const topicId = metadata().topics.topic(topic)?.id;
+    if (topicId === undefined) throw new KafkaError(Errors.UNKNOWN_TOPIC_OR_PARTITION);
+    const leader = channel.leaderOf({ topic, partition });
+    await appendToLeader(channel, replicaManager, {
+      leader,
+      topic,
+      topicId,
+      partition,
+      batch,
+      ifLate: 'harmless',
     });
-  }
-
-  private timeoutMs(): number {
-    return this.options.config().int('request.timeout.ms');
   }
 }

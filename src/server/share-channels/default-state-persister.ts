@@ -1,7 +1,7 @@
 import { TurnBudget } from '../../coordinator/runtime/turn-budget.ts';
+import { Backoff } from '../../base/backoff.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Uuid } from '../../base/uuid.ts';
-import type { HostAndPort, NetworkClient } from '../../client/connection/network-client.ts';
 import {
   failedPartition,
   SHARE_STATE_APIS,
@@ -13,21 +13,17 @@ import {
   type ShareStateResponse,
 } from '../../coordinator/share-state/share-state-apis.ts';
 import type { ShareStatePersister } from '../../coordinator/share-state/share-state-persister.ts';
+import type { TopicPartition } from '../../log/topic-partition.ts';
 import { NO_LEADER } from '../../metadata/partition-registration.ts';
-import { Errors, errorCodeOf, KafkaError } from '../../protocol/errors.ts';
+import { Errors, errorCodeOf } from '../../protocol/errors.ts';
 import type { Leadership } from '../../protocol/request-stamp.ts';
 import type { Runtime, Timer } from '../../runtime/runtime.ts';
-import { sendToLeader } from '../broker/leader-requests.ts';
+import { coordinatorCodeOf, type LeaderChannel } from '../broker/leader-channel.ts';
+import { LeaderQueue } from '../broker/leader-queue.ts';
 
 /** The longest time from a call to its last attempt, ms. Clients that depend on the call wait 30 s. */
 const ATTEMPTS_MS = 15_000;
-/** The longest time that one request to another broker takes, in ms. */
-const REQUEST_TIMEOUT_MS = 10_000;
-/** The pause before the second attempt, in ms. It doubles with each further one. */
-const RETRY_MIN_MS = 20;
-const RETRY_MAX_MS = 1_000;
-/** The most requests in progress to one broker. Later calls are collected for the next request. */
-const IN_FLIGHT_MAX = 5;
+const RETRY = new Backoff(20, 1_000);
 /** The most partitions in one request. */
 const PARTITIONS_MAX = 1_000;
 
@@ -41,24 +37,17 @@ const PASSING: ReadonlySet<number> = new Set([
   Errors.COORDINATOR_LOAD_IN_PROGRESS,
   Errors.NETWORK_EXCEPTION,
   Errors.REQUEST_TIMED_OUT,
-  Errors.BROKER_NOT_AVAILABLE,
 ]);
 
 export interface DefaultStatePersisterOptions {
-  readonly nodeId: number;
+  readonly channel: LeaderChannel;
   /**
-   * Returns the broker that coordinates a share partition; -1 if there is none; `undefined` if `__share_group_state`
-   * does not exist, whose creation is then requested.
+   * Returns the partition of `__share_group_state` that holds a share partition. If the topic does not exist, the index
+   * is -1 and the topic's creation is requested.
    */
-  readonly coordinatorOf: (key: string) => number | undefined;
-  /** Returns the leadership of a share partition's coordinator; `undefined` if `brokerId` is not the coordinator. */
-  readonly leadershipOf: (key: string, brokerId: number) => Leadership | undefined;
-  /** Returns the address of another broker's inter-broker listener; `undefined` if it is unknown. */
-  readonly addressOf: (brokerId: number) => HostAndPort | undefined;
+  readonly statePartitionOf: (key: string) => TopicPartition;
   /** Whether this broker knows the partition. If so, a coordinator that does not know it is only behind. */
   readonly hasPartition: (topicId: Uuid, partition: number) => boolean;
-  /** The connections to other brokers. They must not be used for anything else. */
-  readonly client: NetworkClient;
   /** The share coordinator of this broker. */
   readonly coordinator: () => ShareStatePersister;
 }
@@ -78,18 +67,8 @@ interface PartitionCall {
   readonly decision: { readonly owner: StateOwner; readonly leadership: Leadership | undefined } | undefined;
   /** Monotonic, ms. */
   readonly lastAttemptMs: number;
-  /** The pause before the next attempt. */
-  pauseMs: number;
+  retries: number;
   readonly resolve: (result: SharePartitionResult) => void;
-}
-
-/** The calls that wait for a request to one broker. */
-interface Destination {
-  readonly brokerId: number;
-  /** The calls that can share a request, by API and group. */
-  readonly queue: Map<string, PartitionCall[]>;
-  inFlight: number;
-  isScheduled: boolean;
 }
 
 /**
@@ -104,7 +83,7 @@ export class DefaultStatePersister {
   private readonly runtime: Runtime;
   private readonly logger: Logger;
   private readonly options: DefaultStatePersisterOptions;
-  private readonly destinations = new Map<number, Destination>();
+  private readonly queue: LeaderQueue<PartitionCall>;
   /** The calls that wait for their next attempt. */
   private readonly pausing = new Map<PartitionCall, Timer>();
   /** The latest call that replaces a state, by the key of its share partition. */
@@ -117,6 +96,12 @@ export class DefaultStatePersister {
     this.runtime = runtime;
     this.logger = logger.child('share-state-persister');
     this.options = options;
+    this.queue = new LeaderQueue(runtime.timers, {
+      partitionsMax: PARTITIONS_MAX,
+      kindOf: ({ api, groupId }) => `${api} ${groupId}`,
+      keyOf: ({ key }) => key,
+      send: (leader, calls) => this.request(leader, calls),
+    });
     this.asking = new TurnBudget(runtime, PARTITIONS_PER_TURN);
     this.answering = new TurnBudget(runtime, PARTITIONS_PER_TURN);
   }
@@ -135,7 +120,7 @@ export class DefaultStatePersister {
   /** Closes the connections. Calls in progress end with COORDINATOR_NOT_AVAILABLE. */
   close(): void {
     this.closed = true;
-    this.options.client.close();
+    this.options.channel.close();
     for (const [call, timer] of [...this.pausing]) {
       timer.cancel();
       this.pausing.delete(call);
@@ -162,7 +147,7 @@ export class DefaultStatePersister {
           key,
           decision,
           lastAttemptMs,
-          pauseMs: RETRY_MIN_MS,
+          retries: 0,
           resolve,
         }),
       );
@@ -202,16 +187,16 @@ export class DefaultStatePersister {
   }
 
   private send(call: PartitionCall): void {
-    const { coordinatorOf, nodeId } = this.options;
+    const { channel, statePartitionOf } = this.options;
     if (this.closed) {
       this.fail(call, Errors.COORDINATOR_NOT_AVAILABLE, 'this broker is stopping');
       return;
     }
-    const brokerId = coordinatorOf(call.key);
-    if (brokerId === undefined || brokerId === NO_LEADER) {
+    const brokerId = channel.leaderOf(statePartitionOf(call.key));
+    if (brokerId === NO_LEADER) {
       this.retry(call, Errors.COORDINATOR_NOT_AVAILABLE, 'the share partition has no coordinator');
-    } else if (brokerId === nodeId) void this.request(brokerId, [call]);
-    else this.enqueue(brokerId, call);
+    } else if (brokerId === channel.nodeId) void this.request(brokerId, [call]);
+    else this.queue.add(brokerId, call);
   }
 
   private finish(call: PartitionCall, result: SharePartitionResult): void {
@@ -224,50 +209,16 @@ export class DefaultStatePersister {
   }
 
   private retry(call: PartitionCall, code: number, message: string | null): void {
-    const { pauseMs } = call;
+    const pauseMs = RETRY.delayMs(call.retries++);
     if (this.closed || this.runtime.clock.monotonicMs() + pauseMs > call.lastAttemptMs) {
       this.fail(call, code, message);
       return;
     }
-    call.pauseMs = Math.min(2 * pauseMs, RETRY_MAX_MS);
     const again = (): void => {
       this.pausing.delete(call);
       this.send(call);
     };
     this.pausing.set(call, this.runtime.timers.after(pauseMs, again));
-  }
-
-  private enqueue(brokerId: number, call: PartitionCall): void {
-    let destination = this.destinations.get(brokerId);
-    if (destination === undefined) {
-      destination = { brokerId, queue: new Map(), inFlight: 0, isScheduled: false };
-      this.destinations.set(brokerId, destination);
-    }
-    const sharing = `${call.api} ${call.groupId}`;
-    const calls = destination.queue.get(sharing);
-    if (calls === undefined) destination.queue.set(sharing, [call]);
-    else calls.push(call);
-    this.schedule(destination);
-  }
-
-  /** Sends the queue at the end of this turn of the event loop, so that all calls of the turn share requests. */
-  private schedule(destination: Destination): void {
-    if (destination.isScheduled || destination.inFlight >= IN_FLIGHT_MAX || destination.queue.size === 0)
-      return;
-    destination.isScheduled = true;
-    this.runtime.timers.soon(() => {
-      destination.isScheduled = false;
-      while (destination.inFlight < IN_FLIGHT_MAX && destination.queue.size > 0) void this.flush(destination);
-    });
-  }
-
-  private async flush(destination: Destination): Promise<void> {
-    destination.inFlight++;
-    await this.request(destination.brokerId, takeCalls(destination));
-    destination.inFlight--;
-    this.schedule(destination);
-    if (destination.inFlight === 0 && destination.queue.size === 0 && !destination.isScheduled)
-      this.destinations.delete(destination.brokerId);
   }
 
   /** Sends calls of one API and one group, then completes or retries each. Never rejects. */
@@ -292,57 +243,30 @@ export class DefaultStatePersister {
   }
 
   private exchange(brokerId: number, calls: readonly PartitionCall[]): Promise<ShareStateResponse> {
-    const { nodeId, addressOf, client, coordinator, leadershipOf } = this.options;
+    const { channel, statePartitionOf, coordinator } = this.options;
     const { api, groupId } = calls[0]!;
     // Each call's `data` has the type that its API expects.
-    const request = { groupId, topics: topicsOf(calls) } as never;
-    if (brokerId === nodeId) return coordinator()[api](request);
-    const address = addressOf(brokerId);
-    if (address === undefined) return Promise.reject(new KafkaError(Errors.BROKER_NOT_AVAILABLE));
-    const leaderships: Leadership[] = [];
-    for (const { key, decision } of calls) {
-      const coordination = leadershipOf(key, brokerId);
-      if (coordination === undefined) return Promise.reject(new KafkaError(Errors.NOT_COORDINATOR));
-      leaderships.push(coordination);
-      if (decision?.leadership !== undefined) leaderships.push(decision.leadership);
-    }
-    return sendToLeader(this.runtime.timers, client, address, SHARE_STATE_APIS[api], request, {
-      timeoutMs: REQUEST_TIMEOUT_MS,
-      leaderships,
-      isLeader: () => calls.some(({ key }) => leadershipOf(key, brokerId) !== undefined),
+    const body = { groupId, topics: topicsOf(calls) } as never;
+    return channel.send(brokerId, {
+      partitions: calls.map(({ key }) => statePartitionOf(key)),
+      api: SHARE_STATE_APIS[api],
+      body,
+      ifLate: { decidedIn: () => calls.flatMap(({ decision }) => decision?.leadership ?? []) },
+      read: (answer): ShareStateResponse => answer,
+      here: () => coordinator()[api](body),
     });
   }
 
   private end(call: PartitionCall, result: SharePartitionResult): void {
-    const { errorCode, errorMessage } = result;
+    const { errorMessage } = result;
+    const errorCode = coordinatorCodeOf(result.errorCode);
     const isNew =
       errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION &&
       this.options.hasPartition(call.topicId, call.data.partition);
-    // Callers know the errors of a coordinator, not those of a partition's leader.
-    if (errorCode === Errors.NOT_LEADER_OR_FOLLOWER) this.retry(call, Errors.NOT_COORDINATOR, errorMessage);
-    else if (PASSING.has(errorCode) || isNew) this.retry(call, errorCode, errorMessage);
+    if (PASSING.has(errorCode) || isNew) this.retry(call, errorCode, errorMessage);
     else if (errorCode === Errors.NONE) this.finish(call, result);
     else this.fail(call, errorCode, errorMessage);
   }
-}
-
-/**
- * Takes the calls for the next request out of the queue. It takes at most one for each partition, because an answer has
- * one result for each.
- */
-function takeCalls({ queue }: Destination): PartitionCall[] {
-  const taken = new Map<string, PartitionCall>();
-  for (const [sharing, calls] of queue) {
-    const left: PartitionCall[] = [];
-    for (const call of calls) {
-      if (taken.size < PARTITIONS_MAX && !taken.has(call.key)) taken.set(call.key, call);
-      else left.push(call);
-    }
-    queue.delete(sharing);
-    if (left.length > 0) queue.set(sharing, left);
-    break;
-  }
-  return [...taken.values()];
 }
 
 function topicsOf(calls: readonly PartitionCall[]): ShareStateRequest['topics'] {

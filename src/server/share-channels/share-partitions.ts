@@ -1,5 +1,4 @@
 import type { Logger } from '../../base/logger.ts';
-import type { NetworkClient } from '../../client/connection/network-client.ts';
 import type { DynamicBrokerConfig } from '../../config/dynamic-broker-config.ts';
 import type { ShareStatePersister } from '../../coordinator/share-state/share-state-persister.ts';
 import type { LogManager } from '../../log/directories/log-manager.ts';
@@ -7,7 +6,6 @@ import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import { FeatureName } from '../../metadata/features.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
-import { brokerEndPoint } from '../../replication/replication-options.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { DeadLetterQueue } from '../../share-delivery/dead-letter-queue.ts';
@@ -15,6 +13,7 @@ import { DeadLetterHolds } from '../../share-delivery/dead-letter-holds.ts';
 import { type ShareDeliveryConfig, shareDeliveryConfig } from '../../share-delivery/delivery-config.ts';
 import { SharePartitionManager } from '../../share-delivery/share-partition-manager.ts';
 import type { BrokerToControllerChannel } from '../broker/broker-to-controller-channel.ts';
+import type { LeaderChannel } from '../broker/leader-channel.ts';
 import { DeadLetterChannel } from './dead-letter-channel.ts';
 import { ReplicaShareLogs } from './replica-share-logs.ts';
 
@@ -22,17 +21,14 @@ import { ReplicaShareLogs } from './replica-share-logs.ts';
 const DEAD_LETTERS_SINCE = 2;
 
 export interface SharePartitionsOptions {
-  readonly nodeId: number;
   readonly dynamicConfig: DynamicBrokerConfig;
   readonly metadata: () => MetadataImage;
   readonly replicaManager: ReplicaManager;
   readonly retentionHolds: LogManager['retentionHolds'];
   readonly persister: ShareStatePersister;
   readonly controllerChannel: BrokerToControllerChannel;
-  /** The name of the listener on which brokers reach each other. */
-  readonly interBrokerListenerName: string;
-  /** Connections to other brokers, which must not be used for anything else. They are closed with the partitions. */
-  readonly client: NetworkClient;
+  /** The channel for dead letters. It is closed with the partitions. */
+  readonly channel: LeaderChannel;
 }
 
 /** Creates the part of a broker that delivers records to share groups. */
@@ -42,7 +38,7 @@ export function createSharePartitions(
   options: SharePartitionsOptions,
 ): SharePartitionManager {
   const logger = parentLogger.child('share');
-  const { nodeId, dynamicConfig, metadata, replicaManager, persister, client } = options;
+  const { dynamicConfig, metadata, replicaManager, persister, channel } = options;
   const secret = runtime.random.bytes(8);
   const config = groupConfigs(dynamicConfig, metadata);
   const groups = (): string[] => {
@@ -62,15 +58,12 @@ export function createSharePartitions(
       runtime,
       logger,
       new DeadLetterChannel({
-        nodeId,
-        timers: runtime.timers,
+        channel,
         config: () => dynamicConfig.current,
         metadata,
         topicConfig: topic => dynamicConfig.logConfig(metadata().configs.topic(topic)),
         replicaManager,
         controllerChannel: options.controllerChannel,
-        addressOf: id => brokerEndPoint(metadata(), id, options.interBrokerListenerName),
-        client,
       }),
     ),
     config,

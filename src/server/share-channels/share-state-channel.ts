@@ -1,13 +1,15 @@
 import type { Logger } from '../../base/logger.ts';
-import type { NetworkClient } from '../../client/connection/network-client.ts';
-import type { KafkaConfig } from '../../config/kafka-config.ts';
 import type { ShareStatePersister } from '../../coordinator/share-state/share-state-persister.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
-import { brokerEndPoint } from '../../replication/replication-options.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
-import { leadershipOf } from '../broker/leader-requests.ts';
+import type { OpenLeaderChannel } from '../broker/leader-channel.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import { DefaultStatePersister } from './default-state-persister.ts';
+
+/** The longest time that one request to another broker takes, in ms. */
+const REQUEST_TIMEOUT_MS = 10_000;
+/** The largest answer of a share coordinator: of 1,000 partitions with thousands of state batches each. */
+const FRAME_MAX_BYTES = 0x1000_0000;
 
 /** Connects the two users of share state on a broker to the share coordinators. */
 export class ShareStateChannel {
@@ -16,37 +18,32 @@ export class ShareStateChannel {
   private readonly persister: DefaultStatePersister;
 
   /** `broker` returns the services of the broker. It is not called before they exist. */
-  constructor(
-    runtime: Runtime,
-    logger: Logger,
-    { nodeId, interBrokerListenerName }: KafkaConfig,
-    client: NetworkClient,
-    broker: () => BrokerServices,
-  ) {
+  constructor(runtime: Runtime, logger: Logger, open: OpenLeaderChannel, broker: () => BrokerServices) {
     const metadata = () => broker().metadata();
-    const ledBy = (brokerId: number, topic: string, partition: number) =>
-      leadershipOf(metadata(), { topic, partition }, brokerId);
-    const statePartitionOf = (key: string) => broker().shareCoordinator.partitionFor(key);
+    const channel = open('share-state-persister', {
+      timeoutMs: REQUEST_TIMEOUT_MS,
+      maxFrameBytes: FRAME_MAX_BYTES,
+    });
     this.persister = new DefaultStatePersister(runtime, logger, {
-      nodeId,
-      coordinatorOf: key => {
-        const topic = metadata().topics.topic(InternalTopic.SHARE_GROUP_STATE);
-        if (topic === undefined) broker().autoCreateTopics([InternalTopic.SHARE_GROUP_STATE]);
-        return topic?.partitions[statePartitionOf(key)]?.leader;
+      channel,
+      statePartitionOf: key => {
+        const topic = InternalTopic.SHARE_GROUP_STATE;
+        const exists = metadata().topics.topic(topic) !== undefined;
+        if (!exists) broker().autoCreateTopics([topic]);
+        return { topic, partition: exists ? broker().shareCoordinator.partitionFor(key) : -1 };
       },
-      leadershipOf: (key, brokerId) =>
-        ledBy(brokerId, InternalTopic.SHARE_GROUP_STATE, statePartitionOf(key)),
-      addressOf: id => brokerEndPoint(metadata(), id, interBrokerListenerName),
       hasPartition: (topicId, partition) => metadata().topics.partitionById(topicId, partition) !== undefined,
-      client,
       coordinator: () => broker().shareCoordinator,
     });
     this.ofGroupCoordinator = this.persister.onBehalfOf(groupId =>
-      ledBy(nodeId, InternalTopic.CONSUMER_OFFSETS, broker().groupCoordinator.partitionFor(groupId)),
+      channel.leadershipOf({
+        topic: InternalTopic.CONSUMER_OFFSETS,
+        partition: broker().groupCoordinator.partitionFor(groupId),
+      }),
     );
     this.ofPartitionLeader = this.persister.onBehalfOf((_, topicId, partition) => {
       const topic = metadata().topics.topicById(topicId);
-      return topic && ledBy(nodeId, topic.name, partition);
+      return topic && channel.leadershipOf({ topic: topic.name, partition });
     });
   }
 

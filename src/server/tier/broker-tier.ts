@@ -1,11 +1,9 @@
 import { backupRootOf } from '../../backup/backup-folder.ts';
 import { SegmentKeeper } from '../../backup/segment-keeper.ts';
 import { SegmentOrigins } from '../../backup/segment-origins.ts';
-import { hasBackupKey } from '../../backup/backup-key.ts';
 import type { BackupStatus } from '../../backup/backup-status.ts';
 import { isStoreReadOnly } from '../../backup/store-read-only.ts';
 import { Turns } from '../../base/turns.ts';
-import type { NetworkClient } from '../../client/connection/network-client.ts';
 import type { TierConfig } from '../../config/tier-config.ts';
 import type { RemoteLog } from '../../log/remote-log.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
@@ -34,8 +32,6 @@ import type { BrokerTier } from './tier-services.ts';
 const TURN_MS = 2;
 
 export interface RunningTierOptions {
-  /** Makes a client for the inter-broker listeners. */
-  readonly newClient: (purpose: string, maxFrameBytes: number) => NetworkClient;
   /** Whether the controller has answered within the broker's session. */
   readonly hasSession: () => boolean;
   readonly incarnationId: string;
@@ -63,14 +59,14 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
   constructor(
     services: BrokerServices,
     tierConfig: TierConfig,
-    { newClient, hasSession, incarnationId }: RunningTierOptions,
+    { hasSession, incarnationId }: RunningTierOptions,
   ) {
     const { runtime, logManager } = services;
     const logger = services.logger.child('tier');
     const config = () => services.config;
     const isReadOnly = () => this.isReadOnly || this.ownership.isFenced;
     const directory = services.config.metadataLogDir;
-    const catalog = createSegmentCatalog(services, { newClient, hasBackup: hasBackupKey(services.config) });
+    const catalog = createSegmentCatalog(services);
     // The check of the store and the records of the owner hold no data, and need no permit.
     const permit: Permit = async (change, key) => {
       if (!key.startsWith(checkFolderOf(tierConfig.keyPrefix))) await this.ownership.permit(change);

@@ -1,6 +1,6 @@
 import type { Logger } from '../../base/logger.ts';
-import type { HostAndPort, NetworkClient } from '../../client/connection/network-client.ts';
 import { topicPartitionKey } from '../../log/topic-partition.ts';
+import { InternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, errorCodeOf } from '../../protocol/errors.ts';
 import {
   AddPartitionsToTxnRequest,
@@ -8,9 +8,8 @@ import {
 } from '../../protocol/messages/24-add-partitions-to-txn.ts';
 import type { TransactionOperation } from '../../protocol/transaction-operation.ts';
 import type { TransactionVerification, TransactionVerifier } from '../../replication/transaction-verifier.ts';
-import type { Timers } from '../../runtime/runtime.ts';
+import { coordinatorCodeOf, type LeaderChannel } from '../broker/leader-channel.ts';
 import { partitionsByTopic } from '../broker/partitions-by-topic.ts';
-import { whileLeader } from '../broker/while-leader.ts';
 
 const ADD_PARTITIONS_TO_TXN = { request: AddPartitionsToTxnRequest, response: AddPartitionsToTxnResponse };
 /** The first version for requests of brokers. They can contain several transactions. */
@@ -20,15 +19,9 @@ type RequestedTransaction = AddPartitionsToTxnRequest['transactions'][number];
 type Answer = Pick<AddPartitionsToTxnResponse, 'errorCode' | 'resultsByTransaction'>;
 
 export interface AddPartitionsToTxnManagerOptions {
-  readonly nodeId: number;
-  readonly timers: Timers;
-  /** Returns the leader of the transactional id's partition of `__transaction_state`; -1 if there is none. */
-  readonly coordinatorOf: (transactionalId: string) => number;
-  /** Returns the address of another broker's inter-broker listener; `undefined` if it is unknown. */
-  readonly addressOf: (brokerId: number) => HostAndPort | undefined;
-  /** The connections to other brokers. They must not be used for anything else. */
-  readonly client: NetworkClient;
-  readonly requestTimeoutMs: () => number;
+  readonly channel: LeaderChannel;
+  /** Returns the partition of `__transaction_state` that holds a transactional id. */
+  readonly partitionFor: (transactionalId: string) => number;
   /** Sends the request to the transaction coordinator of this broker. */
   readonly askHere: (transactions: readonly RequestedTransaction[]) => Promise<Answer>;
 }
@@ -53,14 +46,13 @@ export class AddPartitionsToTxnManager implements TransactionVerifier {
     const all = (code: number): number[] => partitions.map(() => code);
     let answer: Answer;
     try {
-      const asked = await this.ask(verification);
-      if (asked === undefined) return all(Errors.COORDINATOR_NOT_AVAILABLE);
-      answer = asked;
+      answer = await this.ask(verification);
     } catch (error) {
-      const { code, reason } = { code: errorCodeOf(error), reason: String(error) };
+      const code = coordinatorCodeOf(errorCodeOf(error));
+      if (code === Errors.COORDINATOR_NOT_AVAILABLE) return all(code);
       this.logger.warn('could not ask the transaction coordinator to verify a transaction', {
         transactionalId,
-        reason,
+        reason: String(error),
       });
       // The coordinator's broker is too old for this request. Accept the records, as brokers did before it existed.
       if (code === Errors.UNSUPPORTED_VERSION && operation !== 'addPartition') return all(Errors.NONE);
@@ -83,12 +75,11 @@ export class AddPartitionsToTxnManager implements TransactionVerifier {
   }
 
   close(): void {
-    this.options.client.close();
+    this.options.channel.close();
   }
 
-  /** Sends the request. Returns `undefined` if the coordinator cannot be reached. */
-  private async ask(verification: TransactionVerification): Promise<Answer | undefined> {
-    const { nodeId, timers, coordinatorOf, addressOf, client, requestTimeoutMs, askHere } = this.options;
+  private ask(verification: TransactionVerification): Promise<Answer> {
+    const { channel, partitionFor, askHere } = this.options;
     const { transactionalId, producerId, producerEpoch, operation, partitions } = verification;
     const transaction = {
       transactionalId,
@@ -98,21 +89,16 @@ export class AddPartitionsToTxnManager implements TransactionVerifier {
       topics: partitionsByTopic(partitions, (name, indexes) => ({ name, partitions: indexes })),
     };
     const transactions = [transaction];
-    const coordinator = coordinatorOf(transactionalId);
-    if (coordinator === nodeId) return askHere(transactions);
-    const address = addressOf(coordinator);
-    if (address === undefined) return undefined;
-    const answer = client.send(
-      address,
-      ADD_PARTITIONS_TO_TXN,
-      { transactions },
-      {
-        timeoutMs: requestTimeoutMs(),
-        minVersion: BROKER_MIN_VERSION,
-      },
-    );
-    const isCoordinator = () => coordinatorOf(transactionalId) === coordinator;
-    return whileLeader(timers, answer, isCoordinator, Errors.NOT_COORDINATOR);
+    const state = { topic: InternalTopic.TRANSACTION_STATE, partition: partitionFor(transactionalId) };
+    return channel.send(channel.leaderOf(state), {
+      partitions: [state],
+      api: ADD_PARTITIONS_TO_TXN,
+      minVersion: BROKER_MIN_VERSION,
+      body: { transactions },
+      ifLate: 'harmless',
+      read: (answer): Answer => answer,
+      here: () => askHere(transactions),
+    });
   }
 }
 

@@ -1,6 +1,5 @@
 import type { ProducerId } from '../../base/int64.ts';
 import type { Logger } from '../../base/logger.ts';
-import type { HostAndPort, NetworkClient } from '../../client/connection/network-client.ts';
 import type {
   MarkerOutcome,
   TransactionMarkers,
@@ -17,15 +16,14 @@ import {
 } from '../../protocol/messages/27-write-txn-markers.ts';
 import type { Leadership } from '../../protocol/request-stamp.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
-import { leadershipOf, sendToLeader } from '../broker/leader-requests.ts';
+import type { LeaderChannel } from '../broker/leader-channel.ts';
+import { LeaderQueue } from '../broker/leader-queue.ts';
 import { partitionsByTopic } from '../broker/partitions-by-topic.ts';
 
 const WRITE_TXN_MARKERS = { request: WriteTxnMarkersRequest, response: WriteTxnMarkersResponse };
 
 /** The pause before markers are sent again to a partition that could not write them, in ms. */
 const RETRY_MS = 100;
-/** The most requests in progress to one broker. Later markers are collected for the next request. */
-const IN_FLIGHT_MAX = 5;
 /** The most partitions in one request. A newly elected coordinator can have thousands of transactions to complete. */
 const PARTITIONS_MAX = 2_000;
 
@@ -54,15 +52,10 @@ const PASSING: ReadonlySet<number> = new Set([
 type WritableTxnMarker = WriteTxnMarkersRequest['markers'][number];
 
 export interface TransactionMarkerChannelOptions {
-  readonly nodeId: number;
+  readonly channel: LeaderChannel;
   readonly metadata: () => MetadataImage;
   /** Returns the partition of `__transaction_state` that holds a transactional id. */
   readonly partitionFor: (transactionalId: string) => number;
-  /** Returns the address of another broker's inter-broker listener; `undefined` if it is unknown. */
-  readonly addressOf: (brokerId: number) => HostAndPort | undefined;
-  /** The connections to other brokers. They must not be used for anything else. */
-  readonly client: NetworkClient;
-  readonly requestTimeoutMs: () => number;
   /** Writes markers to the partitions that this broker leads. */
   readonly writeHere: (request: WriteTxnMarkersRequest) => Promise<WriteTxnMarkersResponse>;
 }
@@ -77,11 +70,10 @@ interface Job {
   isDone: boolean;
 }
 
-interface Destination {
-  readonly brokerId: number;
-  readonly queue: Map<Job, TopicPartition[]>;
-  inFlight: number;
-  isScheduled: boolean;
+/** The partitions of a job that have the same leader. */
+interface Part {
+  readonly job: Job;
+  readonly partitions: readonly TopicPartition[];
 }
 
 /**
@@ -93,13 +85,19 @@ export class TransactionMarkerChannel implements TransactionMarkerWriter {
   private readonly runtime: Runtime;
   private readonly logger: Logger;
   private readonly options: TransactionMarkerChannelOptions;
-  private readonly destinations = new Map<number, Destination>();
+  private readonly queue: LeaderQueue<Part>;
   private closed = false;
 
   constructor(runtime: Runtime, logger: Logger, options: TransactionMarkerChannelOptions) {
     this.runtime = runtime;
     this.logger = logger.child('transaction-markers');
     this.options = options;
+    this.queue = new LeaderQueue(runtime.timers, {
+      partitionsMax: PARTITIONS_MAX,
+      sizeOf: ({ partitions }) => partitions.length,
+      keyOf: ({ job }) => job.markers.producerId,
+      send: (leader, parts) => this.request(leader, parts),
+    });
   }
 
   /** See {@link TransactionMarkerWriter}. */
@@ -113,7 +111,7 @@ export class TransactionMarkerChannel implements TransactionMarkerWriter {
   /** Closes the connections. Pending writes end as cancelled. */
   close(): void {
     this.closed = true;
-    this.options.client.close();
+    this.options.channel.close();
   }
 
   private isOver(job: Job): boolean {
@@ -127,143 +125,56 @@ export class TransactionMarkerChannel implements TransactionMarkerWriter {
   private send(job: Job, partitions: readonly TopicPartition[]): void {
     if (this.isOver(job)) return;
     const { topics } = this.options.metadata();
-    const leaderless: TopicPartition[] = [];
+    const byLeader = new Map<number, TopicPartition[]>();
     for (const each of partitions) {
       const leader = topics.partition(each.topic, each.partition)?.leader;
       // The partition existed when it was added to the transaction, so it was deleted since.
       if (leader === undefined) job.left.delete(topicPartitionKey(each));
-      else if (leader === NO_LEADER) leaderless.push(each);
-      else this.enqueue(job, leader, each);
+      else if (byLeader.has(leader)) byLeader.get(leader)!.push(each);
+      else byLeader.set(leader, [each]);
     }
     if (job.left.size === 0) end(job, 'written');
-    else if (leaderless.length > 0) this.sendLater(job, leaderless);
+    for (const [leader, led] of byLeader) {
+      if (leader === NO_LEADER) this.sendLater(job, led);
+      else this.queue.add(leader, { job, partitions: led });
+    }
   }
 
   private sendLater(job: Job, partitions: readonly TopicPartition[]): void {
     this.runtime.timers.after(RETRY_MS, () => this.send(job, partitions));
   }
 
-  private enqueue(job: Job, brokerId: number, partition: TopicPartition): void {
-    let destination = this.destinations.get(brokerId);
-    if (destination === undefined) {
-      destination = { brokerId, queue: new Map(), inFlight: 0, isScheduled: false };
-      this.destinations.set(brokerId, destination);
-    }
-    const waiting = destination.queue.get(job);
-    if (waiting === undefined) destination.queue.set(job, [partition]);
-    else waiting.push(partition);
-    this.schedule(destination);
-  }
-
-  /** Sends the queue at the end of this turn of the event loop, so that all markers of the turn share a request. */
-  private schedule(destination: Destination): void {
-    if (destination.isScheduled || destination.inFlight >= IN_FLIGHT_MAX || destination.queue.size === 0)
-      return;
-    destination.isScheduled = true;
-    this.runtime.timers.soon(() => {
-      destination.isScheduled = false;
-      void this.flush(destination);
-    });
-  }
-
-  private async flush(destination: Destination): Promise<void> {
-    const jobs = this.takeJobs(destination);
-    if (jobs.size === 0) {
-      this.forgetIfIdle(destination);
-      return;
-    }
-    destination.inFlight++;
-    this.schedule(destination);
+  private async request(brokerId: number, queued: readonly Part[]): Promise<void> {
+    const parts = queued.filter(({ job }) => !this.isOver(job));
+    if (parts.length === 0) return;
+    const body = { markers: parts.map(markerOf) };
     try {
-      const answer = await this.request(destination.brokerId, [...jobs]);
-      for (const [job, partitions] of jobs) this.take(destination.brokerId, job, partitions, answer);
-    } catch (error) {
-      this.logger.debug('transaction markers are sent again', {
-        broker: destination.brokerId,
-        error: String(error),
+      const answer = await this.options.channel.send(brokerId, {
+        partitions: parts.flatMap(({ partitions }) => partitions),
+        api: WRITE_TXN_MARKERS,
+        body,
+        ifLate: { decidedIn: () => parts.map(({ job }) => this.coordinationOf(job)) },
+        read: answer => answer,
+        here: () => this.options.writeHere(body),
       });
-      for (const [job, partitions] of jobs) this.sendLater(job, partitions);
-    } finally {
-      destination.inFlight--;
-      this.schedule(destination);
-      this.forgetIfIdle(destination);
+      const codes = codesIn(answer);
+      for (const part of parts) this.take(brokerId, part, codes);
+    } catch (error) {
+      this.logger.debug('transaction markers are sent again', { broker: brokerId, error: String(error) });
+      for (const { job, partitions } of parts) this.sendLater(job, partitions);
     }
   }
 
-  private forgetIfIdle({ brokerId, inFlight, isScheduled, queue }: Destination): void {
-    if (inFlight === 0 && !isScheduled && queue.size === 0) this.destinations.delete(brokerId);
+  /** Returns this broker's leadership as the coordinator. Throws NOT_LEADER_OR_FOLLOWER if it has ended. */
+  private coordinationOf({ markers }: Job): Leadership {
+    const { channel, partitionFor } = this.options;
+    const partition = partitionFor(markers.transactionalId);
+    const leadership = channel.leadershipOf({ topic: InternalTopic.TRANSACTION_STATE, partition });
+    if (leadership === undefined) throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER);
+    return leadership;
   }
 
-  /**
-   * Takes the jobs for the next request out of the queue: at most one per producer, because the response identifies
-   * transactions by producer id only.
-   */
-  private takeJobs({ queue }: Destination): Map<Job, TopicPartition[]> {
-    const taken = new Map<Job, TopicPartition[]>();
-    const producers = new Set<ProducerId>();
-    let count = 0;
-    for (const [job, partitions] of queue) {
-      if (count >= PARTITIONS_MAX) break;
-      if (producers.has(job.markers.producerId)) continue;
-      queue.delete(job);
-      if (this.isOver(job)) continue;
-      producers.add(job.markers.producerId);
-      taken.set(job, partitions);
-      count += partitions.length;
-    }
-    return taken;
-  }
-
-  /** Sends the request. Returns the error codes by producer id and partition. */
-  private async request(
-    brokerId: number,
-    jobs: readonly (readonly [Job, readonly TopicPartition[]])[],
-  ): Promise<AnsweredCodes> {
-    const { nodeId, metadata, addressOf, client, requestTimeoutMs, writeHere } = this.options;
-    const body = { markers: jobs.map(([{ markers }, partitions]) => markerOf(markers, partitions)) };
-    if (brokerId === nodeId) return codesIn(await writeHere(body));
-    const address = addressOf(brokerId);
-    if (address === undefined) throw new KafkaError(Errors.BROKER_NOT_AVAILABLE);
-    const isLed = (each: TopicPartition) => leadershipOf(metadata(), each, brokerId) !== undefined;
-    const answer = await sendToLeader(this.runtime.timers, client, address, WRITE_TXN_MARKERS, body, {
-      timeoutMs: requestTimeoutMs(),
-      leaderships: this.leadershipsOf(brokerId, jobs),
-      isLeader: () => jobs.some(([, partitions]) => partitions.some(isLed)),
-    });
-    return codesIn(answer);
-  }
-
-  /**
-   * Returns the leaderships of this broker as the coordinator, and of `brokerId` over the partitions. Throws
-   * NOT_LEADER_OR_FOLLOWER if one has ended while the jobs were queued.
-   */
-  private leadershipsOf(
-    brokerId: number,
-    jobs: readonly (readonly [Job, readonly TopicPartition[]])[],
-  ): Leadership[] {
-    const { nodeId, metadata, partitionFor } = this.options;
-    const leaderships = new Map<string, Leadership>();
-    const add = (partition: TopicPartition, leader: number): void => {
-      const leadership = leadershipOf(metadata(), partition, leader);
-      if (leadership === undefined) throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER);
-      leaderships.set(topicPartitionKey(partition), leadership);
-    };
-    for (const [{ markers }, partitions] of jobs) {
-      add(
-        { topic: InternalTopic.TRANSACTION_STATE, partition: partitionFor(markers.transactionalId) },
-        nodeId,
-      );
-      for (const partition of partitions) add(partition, brokerId);
-    }
-    return [...leaderships.values()];
-  }
-
-  private take(
-    brokerId: number,
-    job: Job,
-    partitions: readonly TopicPartition[],
-    codes: AnsweredCodes,
-  ): void {
+  private take(brokerId: number, { job, partitions }: Part, codes: AnsweredCodes): void {
     if (this.isOver(job)) return;
     const byPartition = codes.get(job.markers.producerId);
     const again: TopicPartition[] = [];
@@ -303,6 +214,7 @@ export class TransactionMarkerChannel implements TransactionMarkerWriter {
   }
 }
 
+/** The error codes of an answer, by producer id and partition. */
 type AnsweredCodes = ReadonlyMap<ProducerId, ReadonlyMap<string, number>>;
 
 function end(job: Job, outcome: MarkerOutcome): void {
@@ -310,8 +222,8 @@ function end(job: Job, outcome: MarkerOutcome): void {
   job.resolve(outcome);
 }
 
-function markerOf(markers: TransactionMarkers, partitions: readonly TopicPartition[]): WritableTxnMarker {
-  const { producerId, producerEpoch, coordinatorEpoch, isCommit, transactionVersion } = markers;
+function markerOf({ job, partitions }: Part): WritableTxnMarker {
+  const { producerId, producerEpoch, coordinatorEpoch, isCommit, transactionVersion } = job.markers;
   return {
     producerId,
     producerEpoch,

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import { MemoryLogger } from '../../../../src/base/logger.ts';
-import type { NetworkClient } from '../../../../src/client/connection/network-client.ts';
 import type {
   SharePartitionResult,
   ShareStateRequest,
@@ -10,6 +9,7 @@ import type { ShareStatePersister } from '../../../../src/coordinator/share-stat
 import { Errors, errorName, KafkaError } from '../../../../src/protocol/errors.ts';
 import { DefaultStatePersister } from '../../../../src/server/share-channels/default-state-persister.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
+import { channelOf, imageOf } from '../broker/fake-leaders.ts';
 
 const TOPIC_ID = 'dHR0dHR0dHR0dHR0dHR0dA';
 const HERE = 1;
@@ -45,13 +45,11 @@ class Harness {
       close: () => {},
     };
     const coordinator = { delete: async (body: ShareStateRequest) => this.answer(HERE, 'Delete', body) };
+    const image = imageOf(key => this.coordinatorOf(key));
     this.persister = new DefaultStatePersister(this.clock, new MemoryLogger(), {
-      nodeId: HERE,
-      coordinatorOf: key => this.coordinatorOf(key),
-      leadershipOf: (key, id) => (this.coordinatorOf(key) === id ? leadershipIn(10 * id) : undefined),
-      addressOf: id => ({ host: 'h', port: id }),
+      channel: channelOf(this.clock.timers, image, client),
+      statePartitionOf: key => ({ topic: key, partition: 0 }),
       hasPartition: (topicId, partition) => topicId === TOPIC_ID && partition < 10,
-      client: client as unknown as NetworkClient,
       coordinator: () => coordinator as unknown as ShareStatePersister,
     });
   }

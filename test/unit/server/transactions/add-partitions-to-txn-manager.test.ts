@@ -1,10 +1,11 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { silentLogger } from '../../../../src/base/logger.ts';
-import type { HostAndPort, NetworkClient } from '../../../../src/client/connection/network-client.ts';
+import type { HostAndPort } from '../../../../src/client/connection/network-client.ts';
 import { Errors, KafkaError } from '../../../../src/protocol/errors.ts';
 import type { TransactionOperation } from '../../../../src/protocol/transaction-operation.ts';
 import { AddPartitionsToTxnManager } from '../../../../src/server/transactions/add-partitions-to-txn-manager.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
+import { channelOf, imageOf } from '../broker/fake-leaders.ts';
 
 interface Asked {
   /** The broker; 1 is this one. */
@@ -67,21 +68,21 @@ beforeEach(() => {
     send: async (
       { port }: HostAndPort,
       _api: unknown,
-      body: Asked['body'],
+      body: () => Asked['body'],
       options: { minVersion?: number },
     ) => {
-      asked.push({ of: port, body, minVersion: options.minVersion });
+      asked.push({ of: port, body: body(), minVersion: options.minVersion });
       return reply();
     },
     close() {},
-  } as unknown as NetworkClient;
+  };
+  const image = imageOf(
+    () => coordinator,
+    id => id === 2,
+  );
   manager = new AddPartitionsToTxnManager(silentLogger, {
-    nodeId: 1,
-    timers: runtime.timers,
-    coordinatorOf: () => coordinator,
-    addressOf: id => (id === 2 ? { host: 'b2', port: 2 } : undefined),
-    client,
-    requestTimeoutMs: () => 30_000,
+    channel: channelOf(runtime.timers, image, client),
+    partitionFor: () => 0,
     askHere: async transactions => {
       asked.push({ of: 1, body: { transactions } as Asked['body'], minVersion: undefined });
       return reply() as never;

@@ -1,12 +1,12 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { silentLogger } from '../../../../src/base/logger.ts';
-import type { HostAndPort, NetworkClient } from '../../../../src/client/connection/network-client.ts';
+import type { HostAndPort } from '../../../../src/client/connection/network-client.ts';
 import type { TransactionMarkers } from '../../../../src/coordinator/transaction/transaction-marker-writer.ts';
-import type { MetadataImage } from '../../../../src/metadata/metadata-image.ts';
 import { Errors, KafkaError } from '../../../../src/protocol/errors.ts';
 import type { Leadership } from '../../../../src/protocol/request-stamp.ts';
 import { TransactionMarkerChannel } from '../../../../src/server/transactions/transaction-marker-channel.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
+import { channelOf, imageOf } from '../broker/fake-leaders.ts';
 
 const NODE = 1;
 const RETRY_MS = 100;
@@ -33,7 +33,7 @@ interface Sent {
 
 let runtime: ManualRuntime;
 let leaders: Map<string, number>;
-let addresses: Map<number, HostAndPort>;
+let addresses: Set<number>;
 let sent: Sent[];
 let ignoresStamps: boolean;
 let channel: TransactionMarkerChannel;
@@ -115,31 +115,24 @@ beforeEach(() => {
     ['b-0', 2],
     ['b-1', 3],
   ]);
-  addresses = new Map([1, 2, 3].map(id => [id, { host: `b${id}`, port: 9092 }]));
-  const partition = (topic: string, index: number) => {
-    const leader = leaders.get(`${topic}-${index}`);
-    return leader === undefined ? undefined : { leader, leaderEpoch: 10 * leader };
+  addresses = new Set([1, 2, 3]);
+  const image = imageOf(
+    (topic, partition) => leaders.get(`${topic}-${partition}`),
+    id => addresses.has(id),
+  );
+  const client = {
+    send: (
+      { port }: HostAndPort,
+      _api: unknown,
+      body: () => { markers: SentMarker[] },
+      { leaderships }: { leaderships: Leadership[] },
+    ) => requestTo(port, body(), leaderships),
+    ignoresStamps: () => ignoresStamps,
   };
-  const topic = (id: string) => ({
-    id,
-    partitions: new Proxy([], { get: (_, at) => partition(id, Number(at)) }),
-  });
   channel = new TransactionMarkerChannel(runtime, silentLogger, {
-    nodeId: NODE,
-    metadata: () => ({ topics: { partition, topic } }) as unknown as MetadataImage,
+    channel: channelOf(runtime.timers, image, client),
+    metadata: () => image,
     partitionFor: () => 0,
-    addressOf: id => addresses.get(id),
-    client: {
-      send: (
-        to: HostAndPort,
-        _api: unknown,
-        body: () => { markers: SentMarker[] },
-        { leaderships }: { leaderships: Leadership[] },
-      ) => requestTo(Number(to.host.slice(1)), body(), leaderships),
-      ignoresStamps: () => ignoresStamps,
-      close() {},
-    } as unknown as NetworkClient,
-    requestTimeoutMs: () => 30_000,
     writeHere: body => requestTo(NODE, body as { markers: SentMarker[] }) as never,
   });
 });
@@ -180,7 +173,7 @@ describe('TransactionMarkerChannel', () => {
     outcomeOf(markersOf(10, 'a-1', 'b-0'));
     outcomeOf(markersOf(11, 'b-0'));
     await settle();
-    expect(sent.map(({ stamp }) => stamp)).toEqual([['__transaction_state-0@10', 'a-1@20', 'b-0@20']]);
+    expect(sent.map(({ stamp }) => stamp)).toEqual([['a-1@20', 'b-0@20', '__transaction_state-0@10']]);
   });
 
   test('sends no marker while the metadata names another coordinator', async () => {

@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { MemoryLogger } from '../../../../src/base/logger.ts';
-import { interBrokerClient } from '../../../../src/client/connection/inter-broker-client.ts';
 import { MetadataDelta } from '../../../../src/metadata/metadata-delta.ts';
 import { Errors, KafkaError } from '../../../../src/protocol/errors.ts';
 import { RecordBatchBuilder } from '../../../../src/record/record-batch-builder.ts';
@@ -46,10 +45,8 @@ class OpenCatalog {
     broker: BrokerServices,
     { snapshotPath = join(folder, String(snapshots++)), timeoutMs = 20_000 } = {},
   ) {
-    const { runtime, config, nodeId: brokerId } = broker;
-    const channel = new BrokerCatalogChannel(broker, (purpose, maxFrameBytes) =>
-      interBrokerClient(runtime, this.logger, config, { purpose, maxFrameBytes, tls: undefined }),
-    );
+    const { runtime, nodeId: brokerId } = broker;
+    const channel = new BrokerCatalogChannel(broker);
     const fetch = channel.fetch.bind(channel);
     channel.fetch = request => {
       this.fetches.push(request.positions.map(({ offset }) => Number(offset)));

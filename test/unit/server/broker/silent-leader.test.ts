@@ -1,30 +1,24 @@
 import { expect, test } from 'vitest';
-import type { NetworkClient } from '../../../../src/client/connection/network-client.ts';
-import { Errors, errorCodeOf } from '../../../../src/protocol/errors.ts';
+import { Errors, errorCodeOf, KafkaError } from '../../../../src/protocol/errors.ts';
+import { EndOffsetReader } from '../../../../src/server/broker/end-offset-reader.ts';
 import { DeadLetterChannel } from '../../../../src/server/share-channels/dead-letter-channel.ts';
 import { BrokerCatalogChannel } from '../../../../src/server/tier/broker-catalog-channel.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
+import { channelOf, imageOf } from './fake-leaders.ts';
 
 /** Broker 1, whose only peer is the leader of every partition and never answers. */
 function besideSilentLeader() {
   const runtime = new ManualRuntime();
   const partition = { leader: 2 };
-  const registration = { listeners: new Map([['INTERNAL', { host: 'b2', port: 2 }]]) };
-  const image = {
-    topics: { topic: () => ({ id: 'id', partitions: [partition] }), partition: () => partition },
-    cluster: { brokers: new Map([[2, registration]]), broker: () => registration },
-  };
-  const client = {
-    send: () => new Promise(() => {}),
-    ignoresStamps: () => false,
-  } as unknown as NetworkClient;
-  const config = { int: () => 30_000, interBrokerListenerName: 'INTERNAL' };
-  const broker = { nodeId: 1, runtime, timers: runtime.timers, metadata: () => image, client };
+  const image = imageOf(() => partition.leader);
+  const client = { send: () => new Promise(() => {}), ignoresStamps: () => false };
+  const channel = channelOf(runtime.timers, image, client);
   return {
     runtime,
     partition,
-    letters: new DeadLetterChannel({ ...broker, config: () => config, addressOf: () => ({}) } as never),
-    catalog: new BrokerCatalogChannel({ ...broker, config } as never, () => client),
+    letters: new DeadLetterChannel({ channel, metadata: () => image } as never),
+    catalog: new BrokerCatalogChannel({ openLeaderChannel: () => channel } as never),
+    ends: new EndOffsetReader(channel, undefined as never),
   };
 }
 
@@ -36,6 +30,21 @@ test.each<[string, (channels: Channels) => Promise<unknown>]>([
   [
     'the end of the catalog',
     ({ catalog }) => catalog.listOffsets(2, [{ index: 0, leaderEpoch: 0 }], 'latest'),
+  ],
+  [
+    'a fetch of the catalog',
+    ({ catalog }) => {
+      const positions = [{ index: 0, leaderEpoch: 0, offset: 0, lastEpoch: -1 }];
+      const { signal } = new AbortController();
+      return catalog.fetch({ leader: 2, topicId: 'id', positions, maxWaitMs: 0, signal });
+    },
+  ],
+  [
+    'the end of a partition',
+    async ({ ends }) => {
+      const [end] = await ends.read([{ topic: 'orders', partition: 0 }]);
+      throw new KafkaError(end!.errorCode);
+    },
   ],
 ])('%s waits for a silent broker only while it leads', async (_, ask) => {
   const channels = besideSilentLeader();
