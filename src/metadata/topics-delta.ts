@@ -153,11 +153,6 @@ export class TopicsDelta {
     }
   }
 
-  topicWasDeleted(name: string): boolean {
-    const old = this.image.topic(name);
-    return old !== undefined && this.deletedTopics.has(old.id);
-  }
-
   apply(): TopicsImage {
     if (this.changedTopics.size === 0 && this.deletedTopics.size === 0) return this.image;
     let partitionCount = this.image.partitionCount;

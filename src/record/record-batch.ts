@@ -7,7 +7,6 @@ import {
   type Offset,
   type ProducerId,
   readInt64,
-  sub64,
   type Timestamp,
   writeInt64,
 } from '../base/int64.ts';
@@ -238,11 +237,6 @@ export class RecordBatch {
   /** Sets the base offset; the checksum does not cover it. */
   setBaseOffset(offset: Offset): void {
     writeInt64(this.buffer, this.position, offset);
-  }
-
-  /** Sets the base offset so that `offset` is the batch's last one. */
-  setLastOffset(offset: Offset): void {
-    this.setBaseOffset(sub64(offset, this.lastOffsetDelta));
   }
 
   /** Sets the leader epoch; the checksum does not cover it. */

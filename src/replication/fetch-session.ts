@@ -1,4 +1,3 @@
-import type { LeaderEpoch, Offset } from '../base/int64.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { Errors } from '../protocol/errors.ts';
 import type { Clock, Random } from '../runtime/runtime.ts';
@@ -29,15 +28,8 @@ export const NO_SESSION = 0;
 const EVICTION_MIN_MS = 120_000;
 
 /** A partition as a Fetch request names it: by topic name up to v12, by topic id from v13. */
-export interface RequestedPartition {
+export interface RequestedPartition extends FetchPartition {
   readonly topic: string;
-  readonly topicId: Uuid;
-  readonly partition: number;
-  readonly currentLeaderEpoch: LeaderEpoch;
-  readonly fetchOffset: Offset;
-  readonly lastFetchedEpoch: LeaderEpoch;
-  readonly logStartOffset: Offset;
-  readonly maxBytes: number;
 }
 
 /** Topic lookups for {@link FetchSessions}. */

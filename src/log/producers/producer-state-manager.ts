@@ -234,11 +234,6 @@ export class ProducerStateManager {
     return entry.guard;
   }
 
-  /** Returns the pending verification of a producer, if any. */
-  verificationState(producerId: ProducerId): VerificationStateEntry | undefined {
-    return this.verifications.get(producerId);
-  }
-
   /**
    * Checks that a transactional batch belongs to a known transaction: one that is open here, or the one that `guard`
    * was created for. Throws INVALID_PRODUCER_EPOCH and INVALID_TXN_STATE.

@@ -215,7 +215,6 @@ describe('MetadataDelta', () => {
     const removed = new MetadataDelta(image);
     removed.replay(sample('RemoveTopicRecord'));
     expect(removed.topics!.localChanges(1).deletes.map(each => each.partitionId)).toEqual([0, 1]);
-    expect(removed.topics!.topicWasDeleted('__proto__')).toBe(true);
   });
 
   it('clears eligible leader replicas of one topic or of all', () => {

@@ -179,8 +179,6 @@ describe('RecordBatch', () => {
     batch.setPartitionLeaderEpoch(42);
     expect(batch.isValid()).toBe(true);
     expect([batch.baseOffset, batch.partitionLeaderEpoch, batch.crc]).toEqual([2n ** 60n, 42, crc]);
-    batch.setLastOffset(2 ** 53);
-    expect(batch.baseOffset).toBe(2 ** 53 - 4);
   });
 
   it('changes the maximum timestamp together with the checksum', () => {
