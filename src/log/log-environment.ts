@@ -5,10 +5,9 @@ import type { Runtime } from '../runtime/runtime.ts';
 import type { DirectoryLane } from './disk/directory-lane.ts';
 import { DirectoryNames } from './disk/directory-names.ts';
 import { isNoRoom, type LogDirSpace } from './disk/log-dir-space.ts';
-import type { FileHandleCache } from './segment/file-handle-cache.ts';
 import type { IndexMemory } from './segment/index-memory.ts';
 import type { LogWriter } from './append/log-writer.ts';
-import type { SegmentEnvironment } from './segment/log-segment.ts';
+import type { SegmentEnvironment } from './segment/segment-indexes.ts';
 import type { TailCache } from './read/tail-cache.ts';
 import type { RemoteLog } from './remote-log.ts';
 import type { RetentionHolds } from './retention-holds.ts';
@@ -27,7 +26,6 @@ export interface TierEnvironment {
 export interface LogEnvironment extends SegmentEnvironment {
   readonly runtime: Runtime;
   readonly logger: Logger;
-  readonly handles: FileHandleCache;
   readonly indexMemory: IndexMemory;
   readonly tailCache: TailCache;
   readonly writer: LogWriter;

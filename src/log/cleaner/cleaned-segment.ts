@@ -1,13 +1,11 @@
 import { invariant } from '../../base/assert.ts';
 import type { Disk } from '../../runtime/runtime.ts';
-import { FileHandleCache, type LogFile } from '../segment/file-handle-cache.ts';
+import type { LogFile } from '../segment/log-file.ts';
 import { IndexMemory } from '../segment/index-memory.ts';
 import { CLEANED_SUFFIX } from '../log-file-names.ts';
 import { LogSegment, NEW_SEGMENT_FILES } from '../segment/log-segment.ts';
 import type { AbortedTxn } from '../segment/transaction-index.ts';
 import type { StepTarget } from './cleaner-steps.ts';
-
-const FILES_OF_SEGMENT = 4;
 
 /**
  * The segment that a cleaning writes: a {@link LogSegment} with `.cleaned` files. Each step opens it again, which works
@@ -25,11 +23,7 @@ export class CleanedSegment {
     const files = isNew
       ? NEW_SEGMENT_FILES
       : { logBytes, hasLog: true, hasOffsetIndex: true, hasTimeIndex: true, hasTransactionIndex };
-    const environment = {
-      disk,
-      handles: new FileHandleCache(disk, FILES_OF_SEGMENT),
-      indexMemory: new IndexMemory(Number.POSITIVE_INFINITY),
-    };
+    const environment = { disk, indexMemory: new IndexMemory(Number.POSITIVE_INFINITY) };
     this.target = target;
     this.buffer = Buffer.allocUnsafeSlow(bufferBytes);
     this.segment = new LogSegment(environment, directory, baseOffset, files, 0, 0);

@@ -8,8 +8,8 @@ import type { Runtime } from '../../runtime/runtime.ts';
 import type { CleanerConfig } from '../cleaner/cleaner-config.ts';
 import type { CleanerGuard } from '../cleaner/cleaner-guard.ts';
 import { LogCleaner } from '../cleaner/log-cleaner.ts';
+import type { DescriptorLimits } from '../disk/descriptor-cache.ts';
 import { DirectoryLanes } from '../disk/directory-lanes.ts';
-import { FileHandleCache } from '../segment/file-handle-cache.ts';
 import { IndexMemory } from '../segment/index-memory.ts';
 import { FutureLogs } from './future-logs.ts';
 import { describeLogDir, type LogDirDescription } from './log-dir-description.ts';
@@ -33,7 +33,7 @@ import { UnifiedLog } from '../unified-log.ts';
 
 export type { LogDirDescription } from './log-dir-description.ts';
 
-export interface LogManagerOptions {
+export interface LogManagerOptions extends DescriptorLimits {
   /** The absolute paths of `log.dirs`. */
   readonly logDirs: readonly string[];
   /** The configuration of topics that have none of their own. */
@@ -47,10 +47,6 @@ export interface LogManagerOptions {
   /** Log directories whose disk has already failed, with the error. They are offline from the start. */
   readonly unreadable?: ReadonlyMap<string, Error>;
   readonly writeMode?: WriteMode;
-  /** The number of log files that may be open at a time. Default 512. */
-  readonly maxOpenFiles?: number;
-  /** The descriptors for those files and for the files of waiting operations together. Default: no limit. */
-  readonly maxDescriptors?: number | undefined;
   /**
    * Memory for the most recently appended records of all logs. The default of 2 MiB (1 MiB per log) is enough for
    * waiting consumers. A larger cache costs more than it saves, because buffers that live longer cause full garbage
@@ -93,7 +89,6 @@ export interface LogManagerOptions {
   readonly onLogDirFailure?: (logDir: string, error: Error, remaining: number) => void;
 }
 
-const DEFAULT_MAX_OPEN_FILES = 512;
 const MIB = 1024 * 1024;
 /** The number of logs that a periodic task handles before it yields to the event loop. */
 const LOGS_PER_TURN = 64;
@@ -136,13 +131,12 @@ export class LogManager {
     this.logger = logger;
     this.options = options;
     const tailCacheBytes = options.tailCacheBytes ?? 2 * MIB;
-    const disk = new DirectoryLanes(runtime, options.logDirs, options.maxDescriptors);
+    const disk = new DirectoryLanes(runtime, options.logDirs, options);
     this.disk = disk;
     this.environment = {
       runtime,
       logger,
       disk,
-      handles: new FileHandleCache(disk, options.maxOpenFiles ?? DEFAULT_MAX_OPEN_FILES),
       indexMemory: new IndexMemory(options.indexMemoryBytes ?? 32 * MIB),
       tailCache: new TailCache(tailCacheBytes, options.tailCacheBytesPerLog ?? MIB),
       writer: new LogWriter(runtime.timers, options.writeMode ?? 'adaptive'),

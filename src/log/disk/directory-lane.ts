@@ -201,16 +201,13 @@ export class DirectoryLane {
     if (this.stopwatch.hasPassed(start, SLOW_WRITE_MS)) this.noteSlow();
   }
 
-  /** Writes off the event loop, and measures the time. */
-  write(file: DiskFile, chunks: readonly Uint8Array[], position: number): Promise<void> {
+  /** Runs `operation`, which writes `chunks` off the event loop, and measures the time. */
+  write(chunks: readonly Uint8Array[], operation: () => Promise<void>): Promise<void> {
     return this.run(async () => {
       this.changes.throwIfFailed();
       let bytes = 0;
       for (const chunk of chunks) bytes += chunk.length;
-      await this.stillSlowAfter(
-        SLOW_POOLED_WRITE_MS + bytes / FAST_BYTES_PER_MS,
-        file.write(chunks, position),
-      );
+      await this.stillSlowAfter(SLOW_POOLED_WRITE_MS + bytes / FAST_BYTES_PER_MS, operation());
       this.writtenBytes += bytes;
     }, 'write');
   }

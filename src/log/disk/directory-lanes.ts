@@ -8,9 +8,9 @@ import type {
   OpenMode,
   Runtime,
 } from '../../runtime/runtime.ts';
-import { DescriptorBudget, type NamedFiles } from './descriptor-budget.ts';
+import { DescriptorCache, type DescriptorLimits } from './descriptor-cache.ts';
 import { DirectoryLane } from './directory-lane.ts';
-import { FileInLane } from './file-in-lane.ts';
+import { FileInLane, type FileOwner } from './file-in-lane.ts';
 import { sameFile } from './same-file.ts';
 
 /** The last answer to a query of free space, or its error. */
@@ -37,27 +37,18 @@ interface KnownSpace {
 export class DirectoryLanes implements Disk {
   readonly parallelOperations: number;
   private readonly disk: Disk;
-  /** `disk`, within the budget of descriptors if there is one. */
-  private readonly files: NamedFiles;
+  private readonly cache: DescriptorCache;
   private readonly lanes: readonly { readonly prefix: string; readonly lane: DirectoryLane }[];
   private readonly otherLane: DirectoryLane;
   /** The paths of the directories in each log directory that was listed, with the deferred changes applied. */
   private readonly listings = new Map<string, Set<string>>();
   private readonly spaces = new Map<string, KnownSpace>();
 
-  constructor(
-    { disk, clock, timers }: Runtime,
-    logDirs: readonly string[],
-    maxDescriptors = Number.POSITIVE_INFINITY,
-  ) {
+  constructor({ disk, clock, timers }: Runtime, logDirs: readonly string[], limits: DescriptorLimits = {}) {
     // Reserve one thread, if there are enough, for work that has nothing to do with log directories.
     const limit = Math.max(1, Math.floor((disk.parallelOperations - 1) / Math.max(1, logDirs.length)));
     this.disk = disk;
-    const onCloseError = (path: string, error: Error) => this.laneOf(path).changes.fail(error);
-    this.files =
-      maxDescriptors === Number.POSITIVE_INFINITY
-        ? disk
-        : new DescriptorBudget(disk, maxDescriptors, onCloseError);
+    this.cache = new DescriptorCache(disk, limits);
     this.parallelOperations = disk.parallelOperations;
     this.lanes = logDirs.map(path => ({
       prefix: `${path}/`,
@@ -82,9 +73,9 @@ export class DirectoryLanes implements Disk {
     this.otherLane.close();
   }
 
-  /** With `identity`, the open fails with ESTALE if `path` names another file by now. */
-  openSync(path: string, mode: OpenMode, identity?: string): DiskFile {
-    return new FileInLane(this.files, this.laneOf(path), path, mode, identity);
+  /** With an `owner`, the cache has the file closed when others need its place. */
+  openSync(path: string, mode: OpenMode, owner?: FileOwner): DiskFile {
+    return new FileInLane(this.cache, this.laneOf(path), path, mode, owner);
   }
 
   async open(path: string, mode: OpenMode): Promise<DiskFile> {
@@ -101,7 +92,7 @@ export class DirectoryLanes implements Disk {
 
   replaceFileSync(path: string, content: Uint8Array): void {
     this.laneOf(path).checkNoChanges(path);
-    this.files.replaceFileSync(path, content);
+    this.cache.replaceFileSync(path, content);
   }
 
   /** Does not see deferred changes. */
@@ -143,9 +134,9 @@ export class DirectoryLanes implements Disk {
   }
 
   renameSync(from: string, to: string): void {
-    const { files } = this;
-    const change = { kind: 'rename', path: from, to, run: () => files.rename(from, to) } as const;
-    this.laneOf(from).change(change, () => files.renameSync(from, to));
+    const { cache } = this;
+    const change = { kind: 'rename', path: from, to, run: () => cache.rename(from, to) } as const;
+    this.laneOf(from).change(change, () => cache.renameSync(from, to));
     if (this.listingAround(from)?.delete(from) === true) this.listingAround(to)?.add(to);
   }
 
@@ -155,21 +146,21 @@ export class DirectoryLanes implements Disk {
   }
 
   removeFileSync(path: string): void {
-    const { files } = this;
-    const change = { kind: 'remove', path, run: () => files.removeTree(path) } as const;
-    this.laneOf(path).change(change, () => files.removeFileSync(path));
+    const { cache } = this;
+    const change = { kind: 'remove', path, run: () => cache.removeTree(path) } as const;
+    this.laneOf(path).change(change, () => cache.removeFileSync(path));
   }
 
   removeTreeSync(path: string): void {
-    const { files } = this;
-    const change = { kind: 'remove', path, run: () => files.removeTree(path) } as const;
-    this.laneOf(path).change(change, () => files.removeTreeSync(path));
+    const { cache } = this;
+    const change = { kind: 'remove', path, run: () => cache.removeTree(path) } as const;
+    this.laneOf(path).change(change, () => cache.removeTreeSync(path));
     this.listingAround(path)?.delete(path);
   }
 
   removeTree(path: string): Promise<void> {
     this.listingAround(path)?.delete(path);
-    return this.inOrder(path, () => this.files.removeTree(path));
+    return this.inOrder(path, () => this.cache.removeTree(path));
   }
 
   syncDirectorySync(path: string): void {
@@ -222,10 +213,10 @@ export class DirectoryLanes implements Disk {
   }
 }
 
-/** Opens the existing file at `path`, which had `identity` when it was last open. See {@link sameFile}. */
-export function reopen(disk: Disk, path: string, identity: string | undefined): DiskFile {
-  if (disk instanceof DirectoryLanes) return disk.openSync(path, 'existing', identity);
-  return sameFile(disk.openSync(path, 'existing'), identity);
+/** Opens a file that stays open between its uses. Only {@link DirectoryLanes} limit the number of such files. */
+export function openFor(owner: FileOwner, disk: Disk, path: string, mode: OpenMode): DiskFile {
+  if (disk instanceof DirectoryLanes) return disk.openSync(path, mode, owner);
+  return sameFile(disk.openSync(path, mode), owner.identity);
 }
 
 /** Whether the event loop must stay away from the file at `path`, because `disk` defers the changes there. */

@@ -1,49 +1,92 @@
 import { invariant } from '../../base/assert.ts';
-import type { DiskError, DiskFile, OpenMode } from '../../runtime/runtime.ts';
+import type { Disk, DiskError, DiskFile, OpenMode } from '../../runtime/runtime.ts';
 import { TRANSACTION_INDEX_SUFFIX } from '../log-file-names.ts';
 import type { DeferredChange } from './deferred-changes.ts';
-import type { NamedFiles } from './descriptor-budget.ts';
+import type { CachedFile, DescriptorCache } from './descriptor-cache.ts';
 import type { DirectoryLane } from './directory-lane.ts';
 import type { WorkKind } from './fair-slots.ts';
 import { isNoRoom } from './log-dir-space.ts';
 import { sameFile } from './same-file.ts';
 
-/** A file of `DirectoryLanes`. While its lane defers changes, opening, writing, truncating and closing are deferred. */
-export class FileInLane implements DiskFile {
-  readonly path: string;
-  private readonly disk: NamedFiles;
-  private readonly lane: DirectoryLane;
-  /** `undefined` until a deferred open has succeeded. */
-  private file: DiskFile | undefined;
-  private opening: DeferredChange | undefined;
-  private openError: unknown;
+const CLOSED = Object.assign(new Error('EBADF: a file of a log is used after it was closed'), {
+  code: 'EBADF',
+});
 
-  /** With `identity`, the open fails if `path` names another file by now. */
-  constructor(disk: NamedFiles, lane: DirectoryLane, path: string, mode: OpenMode, identity?: string) {
+/** The user of a file that stays open between its uses, and that it can open again. */
+export interface FileOwner {
+  usedLately: boolean;
+  /** The identity that the file must have: the open fails with ESTALE if its path names another file by now. */
+  readonly identity: string | undefined;
+  /** Whether an operation needs the file. */
+  readonly pinned: boolean;
+  /** Closes the file as soon as it is not pinned. */
+  close(): void;
+}
+
+/**
+ * An open file of `DirectoryLanes`. While its lane defers changes, opening, writing, truncating and closing are
+ * deferred. It has a descriptor only while the {@link DescriptorCache} can spare one.
+ */
+export class FileInLane implements DiskFile, CachedFile {
+  readonly path: string;
+  pathNow: string;
+  identity: string | undefined;
+  slot = -1;
+  private readonly cache: DescriptorCache;
+  private readonly lane: DirectoryLane;
+  private mode: OpenMode;
+  /** `undefined` once the owner has closed this file: it may have opened another one since. */
+  private owner: FileOwner | undefined;
+  private descriptor: DiskFile | undefined;
+  /** The deferred open, until it has ended. */
+  private opening: DeferredChange | undefined;
+  /** The number of reasons not to park the file. */
+  private holds = 0;
+  /** The error of every further use: the file is closed, could not be opened, or has lost a write. */
+  private end: Error | undefined;
+
+  constructor(cache: DescriptorCache, lane: DirectoryLane, path: string, mode: OpenMode, owner?: FileOwner) {
     this.path = path;
-    this.disk = disk;
+    this.pathNow = path;
+    this.identity = owner?.identity;
+    this.cache = cache;
     this.lane = lane;
+    this.mode = mode;
+    this.owner = owner;
     if (this.isDeferring) {
-      this.opening = { kind: 'open', path, run: () => this.open(mode, identity) };
+      this.opening = { kind: 'open', path, run: () => this.openAside() };
       lane.changes.add(this.opening);
     } else {
-      this.file = lane.timed(() => sameFile(disk.openSync(path, mode), identity));
+      this.openNow();
+      cache.register(this);
     }
-  }
-
-  get identity(): string | undefined {
-    return this.file?.identity;
   }
 
   get isDeferring(): boolean {
     return this.lane.defers(this.path);
   }
 
-  private async open(mode: OpenMode, identity: string | undefined): Promise<void> {
+  get isOpening(): boolean {
+    return this.opening !== undefined;
+  }
+
+  private openNow(): DiskFile {
+    const { cache } = this;
+    cache.makeRoom();
+    const descriptor = this.adopt(this.lane.timed(() => cache.disk.openSync(this.pathNow, this.mode)));
+    cache.addHolder(this);
+    return descriptor;
+  }
+
+  private async openAside(): Promise<void> {
+    const { cache, mode } = this;
+    cache.makeRoom();
+    cache.addHolder(this);
+    cache.register(this);
     try {
-      this.file = sameFile(await this.disk.open(this.path, mode), identity);
+      this.adopt(await cache.disk.open(this.path, mode));
     } catch (error) {
-      this.openError = error;
+      this.release(error as Error);
       // If an existing file cannot be opened, the operation that needs it gets the error. A failed creation is a failed
       // change.
       if (mode !== 'read' && mode !== 'existing') throw error;
@@ -52,21 +95,90 @@ export class FileInLane implements DiskFile {
     }
   }
 
-  private get opened(): DiskFile {
-    if (this.file !== undefined) return this.file;
-    invariant(this.opening === undefined, 'deferred changes', `${this.path} is used before it is open`);
-    throw this.openError;
+  private adopt(descriptor: DiskFile): DiskFile {
+    this.descriptor = sameFile(descriptor, this.identity);
+    this.identity ??= descriptor.identity;
+    if (this.mode !== 'read') this.mode = 'existing';
+    return descriptor;
   }
 
-  /** Reads on the event loop. If the open is still pending, uses a handle of its own. */
-  private readNow<Value>(read: (file: DiskFile) => Value): Value {
-    const { opening } = this;
-    if (opening === undefined) return this.lane.timed(() => read(this.opened));
-    const file = openFirst(this.disk, this.lane.changes.pathsBefore(opening));
+  evict(isUrgent: boolean): void {
+    const { owner } = this;
+    if (this.isOpening) return;
+    if (owner?.usedLately === true) {
+      owner.usedLately = false;
+      return;
+    }
+    const parks = isUrgent && this.holds === 0;
+    if (parks) this.park();
+    if (parks || owner?.pinned === false) owner?.close();
+  }
+
+  private park(): void {
+    const { descriptor } = this;
+    this.descriptor = undefined;
+    this.cache.removeHolder(this);
     try {
-      return read(file);
+      descriptor?.closeSync();
+    } catch (error) {
+      // A network file system may report a lost write here. That is an error of this file, not of the one that opens.
+      this.release(error as Error);
+      this.lane.changes.fail(error as Error);
+    }
+  }
+
+  hold(): () => void {
+    this.holds++;
+    try {
+      if (this.slot < 0 && this.end === undefined) this.openNow();
+    } catch (error) {
+      // Later the path may name another file.
+      this.release(error as Error);
+    }
+    return () => void this.holds--;
+  }
+
+  /** Takes the file out of the cache. Returns the descriptor that is still to be closed, if there is one. */
+  private release(end: Error): DiskFile | undefined {
+    const { cache, descriptor } = this;
+    this.end = end;
+    this.descriptor = undefined;
+    cache.removeHolder(this);
+    cache.files.delete(this.pathNow, this);
+    return descriptor;
+  }
+
+  /** The descriptor, for one call on the event loop. */
+  private get opened(): DiskFile {
+    if (this.descriptor !== undefined) return this.descriptor;
+    invariant(!this.isOpening, 'deferred changes', () => `${this.path} is used before it is open`);
+    if (this.end !== undefined) throw this.end;
+    return this.openNow();
+  }
+
+  /** Runs an operation off the event loop. The file is not parked meanwhile. */
+  private async use<Value>(operation: (descriptor: DiskFile) => Promise<Value>): Promise<Value> {
+    this.holds++;
+    try {
+      return await operation(this.opened);
     } finally {
-      file.closeSync();
+      this.holds--;
+    }
+  }
+
+  /** Reads on the event loop. If the open is still pending, uses a descriptor of its own. */
+  private readNow<Value>(read: (descriptor: DiskFile) => Value): Value {
+    const { opening } = this;
+    if (opening === undefined) {
+      const { opened } = this;
+      return this.lane.timed(() => read(opened));
+    }
+    this.cache.makeRoom();
+    const descriptor = openFirst(this.cache.disk, this.lane.changes.pathsBefore(opening));
+    try {
+      return read(descriptor);
+    } finally {
+      descriptor.closeSync();
     }
   }
 
@@ -79,16 +191,16 @@ export class FileInLane implements DiskFile {
   }
 
   read(target: Buffer, offset: number, length: number, position: number): Promise<number> {
-    return this.inOrder(() => this.opened.read(target, offset, length, position), 'read');
+    return this.inOrder(() => this.use(file => file.read(target, offset, length, position)), 'read');
   }
 
   isCached(position: number, length: number): boolean {
-    return !this.isDeferring && this.file?.isCached?.(position, length) === true;
+    return !this.isDeferring && this.descriptor?.isCached?.(position, length) === true;
   }
 
   sendCached(socket: number, position: number, length: number): number {
     if (this.isDeferring) return 0;
-    return this.lane.timed(() => this.file?.sendCached?.(socket, position, length) ?? 0);
+    return this.lane.timed(() => this.descriptor?.sendCached?.(socket, position, length) ?? 0);
   }
 
   writeSync(chunks: readonly Uint8Array[], position: number): void {
@@ -108,7 +220,7 @@ export class FileInLane implements DiskFile {
    */
   private async writeSmall(bytes: Buffer, position: number): Promise<void> {
     try {
-      await this.opened.write([bytes], position);
+      await this.use(file => file.write([bytes], position));
     } catch (error) {
       if (!isNoRoom(error) || this.path.endsWith(TRANSACTION_INDEX_SUFFIX)) throw error;
       this.lane.onNoRoom();
@@ -116,16 +228,19 @@ export class FileInLane implements DiskFile {
   }
 
   write(chunks: readonly Uint8Array[], position: number): Promise<void> {
-    return this.lane.afterChanges(this.path, async () => this.lane.write(this.opened, chunks, position));
+    const { lane } = this;
+    return lane.afterChanges(this.path, () =>
+      lane.write(chunks, () => this.use(file => file.write(chunks, position))),
+    );
   }
 
   truncateSync(size: number): void {
-    const change = { kind: 'truncate', path: this.path, run: () => this.opened.truncate(size) } as const;
-    this.lane.change(change, () => this.opened.truncateSync(size));
+    const run = () => this.use(file => file.truncate(size));
+    this.lane.change({ kind: 'truncate', path: this.path, run }, () => this.opened.truncateSync(size));
   }
 
   truncate(size: number): Promise<void> {
-    return this.inOrder(() => this.opened.truncate(size));
+    return this.inOrder(() => this.use(file => file.truncate(size)));
   }
 
   syncSync(): void {
@@ -136,7 +251,7 @@ export class FileInLane implements DiskFile {
 
   sync(): Promise<void> {
     return this.inOrder(async () => {
-      await this.opened.sync();
+      await this.use(file => file.sync());
       // A write that was lost when the file was parked is not reported again by the fsync.
       this.lane.changes.throwIfFailed();
     });
@@ -144,16 +259,22 @@ export class FileInLane implements DiskFile {
 
   /** Never throws: an error takes the directory of this file offline, whichever log has caused the call. */
   closeSync(): void {
-    const change = { kind: 'close', path: this.path, run: async () => this.file?.close() } as const;
+    this.owner = undefined;
+    const change = {
+      kind: 'close',
+      path: this.path,
+      run: async () => this.release(CLOSED)?.close(),
+    } as const;
     try {
-      this.lane.change(change, () => this.file?.closeSync());
+      this.lane.change(change, () => this.release(CLOSED)?.closeSync());
+      this.cache.noteClosing(this);
     } catch (error) {
       this.lane.changes.fail(error as Error);
     }
   }
 
   close(): Promise<void> {
-    return this.inOrder(async () => this.file?.close()).catch((error: Error) => {
+    return this.inOrder(async () => this.release(CLOSED)?.close()).catch((error: Error) => {
       this.lane.changes.fail(error);
       throw error;
     });
@@ -165,7 +286,7 @@ export class FileInLane implements DiskFile {
 }
 
 /** Opens the first of `paths` that exists, for reading. */
-function openFirst(disk: NamedFiles, [path, ...others]: readonly string[]): DiskFile {
+function openFirst(disk: Disk, [path, ...others]: readonly string[]): DiskFile {
   try {
     return disk.openSync(path!, 'read');
   } catch (error) {

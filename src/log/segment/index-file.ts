@@ -1,5 +1,5 @@
 import type { DiskFile } from '../../runtime/runtime.ts';
-import type { LogFile } from './file-handle-cache.ts';
+import type { LogFile } from './log-file.ts';
 import type { ReadSteps } from './read-steps.ts';
 
 const EMPTY = Buffer.alloc(0);

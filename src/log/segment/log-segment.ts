@@ -12,21 +12,15 @@ import type { LogConfig } from '../../config/log-config.ts';
 import { OffsetOrder } from '../../record/offset-order.ts';
 import { BATCH_LENGTH_POSITION, LOG_OVERHEAD, type RecordBatch } from '../../record/record-batch.ts';
 import { storedBatch } from '../../record/stored-batch.ts';
-import type { Disk } from '../../runtime/runtime.ts';
 import { type BatchVisitor, isConsistent, type ScanResult, scanSteps } from './batch-scanner.ts';
 import { DELETED_SUFFIX, LOG_SUFFIX, offsetPrefix } from '../log-file-names.ts';
-import { LogFile } from './file-handle-cache.ts';
+import { LogFile } from './log-file.ts';
 import type { OffsetPosition } from './offset-index.ts';
 import { type ReadSteps, runInTurns, runNow } from './read-steps.ts';
-import { type IndexEnvironment, type IndexFilesOnDisk, SegmentIndexes } from './segment-indexes.ts';
+import { type IndexFilesOnDisk, type SegmentEnvironment, SegmentIndexes } from './segment-indexes.ts';
 
 /** The largest offset, relative to the base offset, that fits into the 32 bits of an index entry. */
 export const MAX_RELATIVE_OFFSET = 0x7fff_ffff;
-
-/** Shared by the segments of all logs of a broker. */
-export interface SegmentEnvironment extends IndexEnvironment {
-  readonly disk: Disk;
-}
 
 /** The files of a segment that a listing of its directory shows. */
 export interface SegmentFiles extends IndexFilesOnDisk {
@@ -117,7 +111,7 @@ export class LogSegment {
     this.baseOffset = baseOffset;
     this.createdMs = createdMs;
     this.rollJitterMs = rollJitterMs;
-    this.log = new LogFile(environment.handles, prefix + LOG_SUFFIX, files.hasLog);
+    this.log = new LogFile(environment.disk, prefix + LOG_SUFFIX, files.hasLog);
     this.stagedBytes = files.logBytes;
     this.writtenBytes = files.logBytes;
     this.syncedBytes = files.logBytes;
@@ -450,12 +444,12 @@ export class LogSegment {
 
   /** Renames the file at `copy` over the .log, which must not be pinned. */
   replaceLog(copy: string): void {
-    const { disk, handles } = this.environment;
+    const { disk } = this.environment;
     const { path } = this.log;
     this.log.close();
     disk.renameSync(copy, path);
     this.log.retire();
-    this.log = new LogFile(handles, path, true);
+    this.log = new LogFile(disk, path, true);
   }
 
   /** Whether a cut of the .log at `writtenBytes` could change a page that a socket holds. */

@@ -1,10 +1,11 @@
 import { add64, min64, type Offset, type Timestamp } from '../../base/int64.ts';
 import { OffsetOrder } from '../../record/offset-order.ts';
 import type { RecordBatch } from '../../record/record-batch.ts';
+import type { Disk } from '../../runtime/runtime.ts';
 import { isNoRoom } from '../disk/log-dir-space.ts';
 import { OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX, TRANSACTION_INDEX_SUFFIX } from '../log-file-names.ts';
 import type { BatchVisitor, ScanResult } from './batch-scanner.ts';
-import { type FileHandleCache, LogFile } from './file-handle-cache.ts';
+import { LogFile } from './log-file.ts';
 import { CorruptIndexError } from './index-file.ts';
 import type { IndexMemory } from './index-memory.ts';
 import { OFFSET_INDEX_ENTRY_BYTES, OffsetIndex } from './offset-index.ts';
@@ -23,8 +24,9 @@ const NO_INDEX_FILES: IndexFilesOnDisk = {
   hasTransactionIndex: false,
 };
 
-export interface IndexEnvironment {
-  readonly handles: FileHandleCache;
+/** Shared by the segments of all logs of a broker. */
+export interface SegmentEnvironment {
+  readonly disk: Disk;
   readonly indexMemory: IndexMemory;
 }
 
@@ -60,7 +62,7 @@ export class SegmentIndexes {
   /** Set while {@link prepare} reads or rebuilds the indexes off the event loop. Rejects with the error of a read. */
   preparing: Promise<void> | undefined;
 
-  private readonly environment: IndexEnvironment;
+  private readonly environment: SegmentEnvironment;
   private readonly segment: IndexedSegment;
   /** The indexes were verified against the .log, or built by this process. They may be unloaded nevertheless. */
   private isVerified = false;
@@ -71,25 +73,22 @@ export class SegmentIndexes {
 
   /** `prefix`: the path of the index files without their suffixes. */
   constructor(
-    environment: IndexEnvironment,
+    environment: SegmentEnvironment,
     prefix: string,
     files: IndexFilesOnDisk,
     segment: IndexedSegment,
   ) {
-    const { handles } = environment;
+    const { disk } = environment;
     const { baseOffset } = segment;
     this.environment = environment;
     this.segment = segment;
     this.offsets = new OffsetIndex(
-      new LogFile(handles, prefix + OFFSET_INDEX_SUFFIX, files.hasOffsetIndex),
+      new LogFile(disk, prefix + OFFSET_INDEX_SUFFIX, files.hasOffsetIndex),
       baseOffset,
     );
-    this.times = new TimeIndex(
-      new LogFile(handles, prefix + TIME_INDEX_SUFFIX, files.hasTimeIndex),
-      baseOffset,
-    );
+    this.times = new TimeIndex(new LogFile(disk, prefix + TIME_INDEX_SUFFIX, files.hasTimeIndex), baseOffset);
     this.transactions = new TransactionIndex(
-      new LogFile(handles, prefix + TRANSACTION_INDEX_SUFFIX, files.hasTransactionIndex),
+      new LogFile(disk, prefix + TRANSACTION_INDEX_SUFFIX, files.hasTransactionIndex),
     );
     if (segment.writtenBytes === 0 && !files.hasOffsetIndex && !files.hasTimeIndex) {
       this.isVerified = true;

@@ -1,5 +1,5 @@
 import { type Offset, type ProducerId, readInt64, writeInt64 } from '../../base/int64.ts';
-import type { LogFile } from './file-handle-cache.ts';
+import type { LogFile } from './log-file.ts';
 import { CorruptIndexError, IndexFile } from './index-file.ts';
 import type { ReadSteps } from './read-steps.ts';
 

@@ -4,7 +4,7 @@ import { diff64, type LeaderEpoch, max64, type Offset, sub64 } from '../../base/
 import type { Logger } from '../../base/logger.ts';
 import { METADATA_TOPIC_ID } from '../../base/uuid.ts';
 import type { LogConfig } from '../../config/log-config.ts';
-import { FileHandleCache } from '../../log/segment/file-handle-cache.ts';
+import { DirectoryLanes } from '../../log/disk/directory-lanes.ts';
 import { IndexMemory } from '../../log/segment/index-memory.ts';
 import { LogDirectoryState, type LogEnvironment } from '../../log/log-environment.ts';
 import { loadLog } from '../../log/log-loader.ts';
@@ -67,6 +67,7 @@ export class KafkaMetadataLog implements ReplicatedLog {
   private readonly runtime: Runtime;
   private readonly logger: Logger;
   private readonly options: KafkaMetadataLogOptions;
+  private readonly disk: DirectoryLanes;
   private readonly log: UnifiedLog;
   private readonly snapshots: SnapshotFiles;
   private readonly dirFailure: () => Error | undefined;
@@ -75,12 +76,14 @@ export class KafkaMetadataLog implements ReplicatedLog {
     runtime: Runtime;
     logger: Logger;
     options: KafkaMetadataLogOptions;
+    disk: DirectoryLanes;
     log: UnifiedLog;
     dirFailure: () => Error | undefined;
   }) {
     this.runtime = parts.runtime;
     this.logger = parts.logger;
     this.options = parts.options;
+    this.disk = parts.disk;
     this.log = parts.log;
     this.dirFailure = parts.dirFailure;
     this.directory = parts.log.directory;
@@ -96,19 +99,19 @@ export class KafkaMetadataLog implements ReplicatedLog {
    */
   static open(runtime: Runtime, parentLogger: Logger, options: KafkaMetadataLogOptions): KafkaMetadataLog {
     const logger = parentLogger.child('metadata-log');
-    const { disk } = runtime;
+    const disk = new DirectoryLanes(runtime, [options.metadataLogDir], { maxOpenFiles: MAX_OPEN_FILES });
     const directory = `${options.metadataLogDir}/${METADATA_DIRECTORY}`;
     const exists = disk.statSync(directory) !== undefined;
     if (!exists) disk.makeDirectorySync(directory);
     let failure: Error | undefined;
-    const dir = new LogDirectoryState(options.metadataLogDir, error => {
+    const onFailure = (error: Error): void => {
       failure = error;
-    });
+    };
+    const dir = new LogDirectoryState(options.metadataLogDir, onFailure, undefined, disk.laneOf(directory));
     const environment: LogEnvironment = {
       runtime,
       logger,
       disk,
-      handles: new FileHandleCache(disk, MAX_OPEN_FILES, error => dir.fail(error)),
       indexMemory: new IndexMemory(INDEX_MEMORY_BYTES),
       tailCache: new TailCache(TAIL_CACHE_BYTES, TAIL_CACHE_BYTES),
       writer: new LogWriter(runtime.timers, 'synchronous'),
@@ -128,7 +131,7 @@ export class KafkaMetadataLog implements ReplicatedLog {
     });
     const log = new UnifiedLog(environment, dir, loaded);
     log.assignTopicId(METADATA_TOPIC_ID);
-    return new KafkaMetadataLog({ runtime, logger, options, log, dirFailure: () => failure });
+    return new KafkaMetadataLog({ runtime, logger, options, disk, log, dirFailure: () => failure });
   }
 
   get startOffset(): Offset {
@@ -316,8 +319,11 @@ export class KafkaMetadataLog implements ReplicatedLog {
     }
   }
 
-  close(): Promise<void> {
-    return this.log.close();
+  async close(): Promise<void> {
+    const hadFailed = this.dirFailure() !== undefined;
+    await this.log.close().finally(() => this.disk.close());
+    // Closing a file may have reported a lost write.
+    if (!hadFailed) this.throwIfFailed();
   }
 
   /**

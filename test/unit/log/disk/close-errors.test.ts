@@ -2,10 +2,12 @@ import { mkdtempSync, renameSync, rmSync, statfsSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { silentLogger } from '../../../../src/base/logger.ts';
 import type { LogManagerOptions } from '../../../../src/log/directories/log-manager.ts';
 import { DirectoryLanes } from '../../../../src/log/disk/directory-lanes.ts';
-import { FileHandleCache, LogFile } from '../../../../src/log/segment/file-handle-cache.ts';
+import { LogFile } from '../../../../src/log/segment/log-file.ts';
 import { NodeDisk } from '../../../../src/runtime/node/node-disk.ts';
+import { KafkaMetadataLog } from '../../../../src/server/quorum/kafka-metadata-log.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
 import { MemoryFile } from '../../../support/memory-disk.ts';
 import { batchOf, closeManager, LOG_CONFIG, openManager } from '../log-fixture.ts';
@@ -67,15 +69,50 @@ describe('an error of close() takes the directory of that file offline, and no o
   });
 });
 
-test('a cache over a plain disk reports an error of close() to its owner', () => {
-  const { disk } = new ManualRuntime();
-  disk.makeDirectorySync('/a');
+test('an error while a file is parked fails its directory, even if the file is then only closed', async () => {
+  const runtime = new ManualRuntime();
+  runtime.disk.makeDirectorySync('/a');
+  const lanes = new DirectoryLanes(runtime, ['/a'], { maxDescriptors: 1 });
   const errors: Error[] = [];
-  const handles = new FileHandleCache(disk, 1, error => errors.push(error));
-  new LogFile(handles, '/a/0.log', false).open();
+  lanes.laneOf('/a').changes.onFailure = error => errors.push(error);
+  const file = lanes.openSync('/a/0.log', 'write');
   failNextClose('/a');
-  expect(() => new LogFile(handles, '/a/1.log', false).open()).toThrow('EIO');
+  const other = lanes.openSync('/a/1.log', 'write');
+  file.closeSync();
+  expect(() => other.syncSync()).toThrow('EIO');
+  await runtime.settle();
   expect(errors).toHaveLength(1);
+});
+
+describe('an error of close() in the metadata log', () => {
+  const append = (log: KafkaMetadataLog) => log.appendAsLeader(batchOf({ partitionLeaderEpoch: 1 }), 1);
+  function openLog(): KafkaMetadataLog {
+    const log = KafkaMetadataLog.open(new ManualRuntime(), silentLogger, {
+      metadataLogDir: '/a',
+      baseConfig: LOG_CONFIG,
+      segmentBytes: 100,
+      segmentMs: 600_000,
+      retentionBytes: -1,
+      retentionMs: -1,
+      isObserver: false,
+    });
+    append(log);
+    return log;
+  }
+
+  test('fails the appends that follow the eviction', () => {
+    const log = openLog();
+    failNextClose('/a');
+    expect(() => {
+      for (let i = 0; i < 40; i++) append(log);
+    }).toThrow('EIO');
+  });
+
+  test('fails its close', async () => {
+    const log = openLog();
+    failNextClose('/a');
+    await expect(log.close()).rejects.toThrow('EIO');
+  });
 });
 
 describe.each([
@@ -85,14 +122,19 @@ describe.each([
   function closedFile() {
     const folder = mkdtempSync(join(tmpdir(), 'odradek-replaced-'));
     const disk = new NodeDisk();
-    const lanes = new DirectoryLanes({ ...new ManualRuntime(), disk }, [folder], maxDescriptors);
-    const handles = new FileHandleCache(lanes, maxOpenFiles);
-    const [file, other] = ['0.log', '1.log'].map(name => new LogFile(handles, join(folder, name), false));
+    const lanes = new DirectoryLanes({ ...new ManualRuntime(), disk }, [folder], {
+      maxOpenFiles,
+      maxDescriptors,
+    });
+    const [file, other] = ['0.log', '1.log'].map(name => new LogFile(lanes, join(folder, name), false));
     onTestFinished(() => {
+      if (file!.pinned) file!.unpin();
       for (const each of [file, other]) each!.close();
       lanes.close();
       rmSync(folder, { recursive: true });
     });
+    // A file that is not pinned would be closed instead of parked.
+    if (maxDescriptors !== undefined) file!.pin();
     const write = () => file!.open().writeSync([Buffer.from('x')], 0);
     write();
     other!.open();

@@ -113,7 +113,7 @@ describe('the lane of a log directory', () => {
       });
       for (let i = 0; i < 20; i++) {
         runtime.disk.hangs = () => true;
-        const write = lane.write(file, [Buffer.from('x')], 0);
+        const write = lane.write([Buffer.from('x')], () => file.write([Buffer.from('x')], 0));
         if (isDiskSlow) await runtime.pass(100);
         else runtime.nowMs += 100;
         runtime.disk.release();

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { FileHandleCache, LogFile } from '../../../../src/log/segment/file-handle-cache.ts';
+import { LogFile } from '../../../../src/log/segment/log-file.ts';
 import { CorruptIndexError } from '../../../../src/log/segment/index-file.ts';
 import { OffsetIndex } from '../../../../src/log/segment/offset-index.ts';
 import { runNow } from '../../../../src/log/segment/read-steps.ts';
@@ -11,11 +11,11 @@ import { MemoryDisk } from '../../../support/memory-disk.ts';
 
 const PATH = '/i/00000000000000000100.index';
 
-function diskWith(content?: Buffer): { disk: MemoryDisk; handles: FileHandleCache } {
+function diskWith(content?: Buffer): MemoryDisk {
   const disk = new MemoryDisk();
   disk.makeDirectorySync('/i');
   if (content !== undefined) disk.setContent(PATH, content);
-  return { disk, handles: new FileHandleCache(disk, 4) };
+  return disk;
 }
 
 const gaps = fc.array(fc.tuple(fc.integer({ min: 1, max: 50 }), fc.integer({ min: 1, max: 5000 })), {
@@ -26,8 +26,8 @@ describe('OffsetIndex', () => {
   it('finds the last entry at or below an offset, also from its file, padded or not', () => {
     fc.assert(
       fc.property(gaps, fc.nat(40), (steps, padding) => {
-        const { disk, handles } = diskWith();
-        const index = new OffsetIndex(new LogFile(handles, PATH, false), 100);
+        const disk = diskWith();
+        const index = new OffsetIndex(new LogFile(disk, PATH, false), 100);
         const entries: { offset: number; position: number }[] = [];
         let offset = 100;
         let position = 0;
@@ -39,7 +39,7 @@ describe('OffsetIndex', () => {
         }
         index.index.persist();
         disk.setContent(PATH, Buffer.concat([disk.contentOf(PATH), Buffer.alloc(padding * 8)]));
-        const again = new OffsetIndex(new LogFile(handles, PATH, true), 100);
+        const again = new OffsetIndex(new LogFile(disk, PATH, true), 100);
         runNow(again.load(position + 1));
         for (const one of [index, again]) {
           expect(one.entries).toBe(entries.length);
@@ -72,8 +72,8 @@ describe('OffsetIndex', () => {
       entries(5, 1000),
       entries(-1, 10),
     ]) {
-      const { handles } = diskWith(content);
-      const index = new OffsetIndex(new LogFile(handles, PATH, true), 100);
+      const disk = diskWith(content);
+      const index = new OffsetIndex(new LogFile(disk, PATH, true), 100);
       expect(() => runNow(index.load(1000))).toThrow(CorruptIndexError);
     }
   });
@@ -81,8 +81,8 @@ describe('OffsetIndex', () => {
 
 describe('TimeIndex', () => {
   it('keeps only timestamps that go up, finds them again, and cuts them with the log', () => {
-    const { disk, handles } = diskWith();
-    const index = new TimeIndex(new LogFile(handles, PATH, false), 100);
+    const disk = diskWith();
+    const index = new TimeIndex(new LogFile(disk, PATH, false), 100);
     const huge = 2n ** 62n;
     for (const [timestamp, offset] of [
       [50, 101],
@@ -94,7 +94,7 @@ describe('TimeIndex', () => {
       index.maybeAppend(timestamp, offset);
     index.index.persist();
     disk.setContent(PATH, Buffer.concat([disk.contentOf(PATH), Buffer.alloc(120)]));
-    const again = new TimeIndex(new LogFile(handles, PATH, true), 100);
+    const again = new TimeIndex(new LogFile(disk, PATH, true), 100);
     runNow(again.load());
     for (const one of [index, again]) {
       expect(one.entries).toBe(3);
@@ -110,12 +110,12 @@ describe('TimeIndex', () => {
 
 describe('TransactionIndex', () => {
   it('collects what overlaps, and knows when no later segment can add to it', () => {
-    const { handles } = diskWith();
-    const index = new TransactionIndex(new LogFile(handles, PATH, false));
+    const disk = diskWith();
+    const index = new TransactionIndex(new LogFile(disk, PATH, false));
     index.append({ producerId: 1, firstOffset: 100, lastOffset: 110, lastStableOffset: 105 });
     index.append({ producerId: 2n ** 60n, firstOffset: 105, lastOffset: 120, lastStableOffset: 121 });
     index.index.persist();
-    const again = new TransactionIndex(new LogFile(handles, PATH, true));
+    const again = new TransactionIndex(new LogFile(disk, PATH, true));
     runNow(again.load());
     const collect = (from: number, to: number) => {
       const found: { producerId: unknown }[] = [];
@@ -129,8 +129,8 @@ describe('TransactionIndex', () => {
   it('finds by halves, and keeps, what a walk through all entries would', () => {
     fc.assert(
       fc.property(gaps, fc.nat(4_000), fc.nat(1_000), (steps, from, length) => {
-        const { handles } = diskWith();
-        const index = new TransactionIndex(new LogFile(handles, PATH, false));
+        const disk = diskWith();
+        const index = new TransactionIndex(new LogFile(disk, PATH, false));
         const all: AbortedTxn[] = [];
         let end = 100;
         for (const [gap, back] of steps) {
@@ -153,24 +153,6 @@ describe('TransactionIndex', () => {
         expect(index.entries).toBe(all.filter(({ lastOffset }) => lastOffset < from).length);
       }),
     );
-  });
-});
-
-describe('FileHandleCache', () => {
-  it('closes what was not used lately, and never what is pinned', () => {
-    const { disk, handles } = diskWith();
-    const files = Array.from({ length: 12 }, (_, i) => new LogFile(handles, `/i/${i}`, false));
-    files[0]!.pin();
-    for (const file of files) file.open();
-    expect(handles.openFiles).toBeLessThanOrEqual(5);
-    const handle = files[0]!.open();
-    handle.writeSync([Buffer.from('x')], 0);
-    files[0]!.close();
-    expect(handle.sizeSync()).toBe(1);
-    files[0]!.unpin();
-    expect(() => handle.sizeSync()).toThrow(/EBADF/);
-    for (const file of files) file.close();
-    expect([handles.openFiles, disk.openHandles]).toEqual([0, 0]);
   });
 });
 

@@ -16,7 +16,7 @@ const [folder, spares] = process.argv.slice(1);
 spareDescriptors.keep(Number(spares));
 const runtime = new NodeRuntime();
 const { disk } = runtime;
-const logs = new DirectoryLanes(runtime, [folder], 1000);
+const logs = new DirectoryLanes(runtime, [folder]);
 const flood = () => { try { for (;;) openSync('/dev/null', 'r'); } catch {} };
 const files = [];
 try {
