@@ -102,7 +102,7 @@ export class CleanerHolds implements CleanerGuard {
         offset,
         movedMs,
         epochs: [...log.epochEntries],
-        isDeleted: offset > firstOffset,
+        isDeleted: log.isStartRequested || (offset > firstOffset && !log.isTiered),
         isNew,
       };
       const backedUpStart = last?.start.offset ?? (isNew ? 0 : offset);

@@ -6,7 +6,8 @@ import { type DeletedRecords, RECENT_MS } from './copy-plan.ts';
  * Kafka Streams deletes the records of a repartition topic when it has committed their results, and the share
  * coordinator deletes states when it has written later ones. A restore may lack or undo these commits and states. So
  * an entry lists the log starts that DeleteRecords has left in the last minutes, and its pieces go back to the lowest.
- * A round reads deleted records that no round has seen from their segments, which are still on the disk.
+ * A round reads deleted records that no round has seen from their segments, which are still on the disk. The entry of a
+ * tiered log has the list without the records, so that a restore can name them.
  */
 
 /** The start of a log when a round has read its high watermark. */
@@ -26,7 +27,7 @@ export interface Starts extends DeletedRecords {
   readonly earlierStarts: PartitionEntry['earlierStarts'];
 }
 
-/** The starts of the next entry of an untiered log whose first segment begins at `firstOffset` now. */
+/** The starts of the next entry of a log whose first segment begins at `firstOffset` now. */
 export function startsOf(
   start: CapturedStart,
   firstOffset: Offset,

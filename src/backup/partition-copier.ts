@@ -73,10 +73,9 @@ export class PartitionCopier {
     const { log, highWatermark } = led;
     // A deletion of records during the copy moves the log start, and cuts the epochs with it.
     const start = round.holds.startOf(log);
-    const starts =
-      start === undefined || log.isTiered
-        ? undefined
-        : startsOf(start, log.segments.first!.baseOffset, previous, round.capturedMs);
+    const firstOffset = log.isTiered ? 0 : log.segments.first!.baseOffset;
+    const allStarts = start && startsOf(start, firstOffset, previous, round.capturedMs);
+    const starts = log.isTiered ? undefined : allStarts;
     // A tiered log keeps no deleted records for the round. With the earlier start, a restore names them as missing.
     const logStartOffset =
       starts?.baseOffset ?? min64(start?.offset ?? log.logStartOffset, log.logStartOffset);
@@ -120,7 +119,7 @@ export class PartitionCopier {
       epochs,
       pieces: [...plan.kept, ...copied.pieces],
       cleanedTo,
-      earlierStarts: starts?.earlierStarts ?? [],
+      earlierStarts: allStarts?.earlierStarts ?? [],
       ...namedSegments(lineage, { logStartOffset, baseOffset }, previous),
     };
   }

@@ -35,13 +35,13 @@ export interface CutLog extends RetainedLog {
 export class LogCutter {
   /** When this process has last raised the log start offset, on the wall clock. */
   startMovedMs: number | undefined;
+  /** Why the log start offset was last moved. */
+  startMovedBy = 'an earlier process';
   private readonly environment: LogEnvironment;
   private readonly log: CutLog;
   private readonly local: LocalLog;
   private readonly offsets: LogOffsets;
   private readonly roller: LogRoller;
-  /** Why the log start offset was last moved. */
-  private startMovedBy = 'an earlier process';
 
   constructor(
     environment: LogEnvironment,

@@ -155,6 +155,11 @@ export class UnifiedLog implements LocalLogOwner {
     return this.cutter.startMovedMs;
   }
 
+  /** Whether a request to this replica has set `logStartOffset`, and not retention. */
+  get isStartRequested(): boolean {
+    return this.cutter.startMovedBy === 'DeleteRecords';
+  }
+
   /** The offset after the last written record; with `log.durability=fsync`, after the last synced one. */
   get logEndOffset(): Offset {
     return this.local.logEndOffset;

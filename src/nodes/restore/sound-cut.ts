@@ -93,13 +93,17 @@ async function cutOf(
   return { source, plans, oldestMs, cut, overCompacted, deletedFrom };
 }
 
-/** Gives the untiered logs the records back that DeleteRecords has removed after `timeMs`. */
+/** Gives the untiered logs the records back that DeleteRecords has removed after `timeMs`, and names the others. */
 function startingAt({ survey }: RestoreSource, planned: readonly PartitionPlan[], timeMs: number) {
   const deletedFrom = new Map<string, Offset>();
   const plans = planned.map((plan): PartitionPlan => {
     const entry = survey.entries.get(entryKey(plan.partition));
-    if (entry === undefined || entry.earlierStarts.length === 0 || plan.segments.length > 0) return plan;
+    if (entry === undefined || entry.earlierStarts.length === 0) return plan;
     const wanted = startAt(entry, timeMs);
+    if (plan.segments.length > 0 || entry.baseOffset > entry.logStartOffset) {
+      if (wanted < entry.logStartOffset) deletedFrom.set(plan.name, wanted);
+      return plan;
+    }
     const start = max64(wanted, min64(entry.pieces[0]?.startOffset ?? entry.baseOffset, entry.baseOffset));
     if (start > wanted) deletedFrom.set(plan.name, wanted);
     const pieces = entry.pieces.filter(({ endOffset }) => endOffset > start);

@@ -182,6 +182,30 @@ describe('records that DeleteRecords has removed', () => {
     expect(hasLosses(report)).toBe(true);
   });
 
+  test.each([
+    {
+      reason: 'DeleteRecords',
+      lost: [{ partition: 'orders-0', firstOffset: 0, lastOffset: 0, reason: 'deleted' }],
+    },
+    { reason: 'retention.ms', lost: [] },
+  ])('are named if the log is tiered, unlike expired ones: $reason', async ({ reason, lost }) => {
+    const site = await backedUpLog({ cleanupPolicy: new Set(['delete']) });
+    site.write(['a', 'a']);
+    site.start();
+    await site.pass(5);
+    vi.spyOn(site.log, 'isTiered', 'get').mockReturnValue(true);
+    const oldestMs = site.runtime.clock.wallMs();
+    await site.pass(10);
+    site.write(['b', 'b']);
+    site.log.maybeIncrementLogStartOffset(1, reason);
+    await site.pass(20);
+    const { report } = await restore(site, { oldestMs });
+    expect([startOf(report), report.lost]).toEqual([1, lost]);
+    const withRemotePart = await restore(site, { oldestMs, change: { baseOffset: 2, pieces: [] } });
+    expect(withRemotePart.report.lost.filter(each => each.reason === 'deleted')).toHaveLength(lost.length);
+    expect((await restore(site, { oldestMs: oldestMs + 13_000 })).report.lost).toEqual([]);
+  });
+
   test('during a round are in its entry: the reason for their deletion may lie beyond its end', async () => {
     const site = await backedUpLog({ cleanupPolicy: new Set(['delete']) });
     site.write(['state', 'old']);
