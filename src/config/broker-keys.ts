@@ -1,5 +1,5 @@
 import { nearest } from './edit-distance.ts';
-import { type KeyDefinition, type KeyStatus, noEffect } from './key-definition.ts';
+import { type KeyDefinition, type KeyStatus, type KeyType, type NameOf, noEffect } from './key-definition.ts';
 import { BACKUP_KEYS } from './keys/backup-keys.ts';
 import { GROUP_KEYS } from './keys/group-keys.ts';
 import { LISTENER_KEYS } from './keys/listener-keys.ts';
@@ -12,12 +12,9 @@ import { SHARE_KEYS } from './keys/share-keys.ts';
 import { TOPIC_AND_REPLICATION_KEYS } from './keys/topic-and-replication-keys.ts';
 import { TRANSACTION_KEYS } from './keys/transaction-keys.ts';
 import { statusOfOtherKey } from './other-keys.ts';
+import { TOPIC_TABLE, type TopicKey } from './topic-keys.ts';
 
-/** The keys of `server.properties` by subject, in the order of the documentation. */
-export const BROKER_KEY_GROUPS: readonly {
-  readonly title: string;
-  readonly keys: readonly KeyDefinition[];
-}[] = [
+const SUBJECTS = [
   { title: 'Nodes and the quorum of controllers', keys: NODE_KEYS },
   { title: 'Listeners and connections', keys: LISTENER_KEYS },
   { title: 'Logs', keys: LOG_KEYS },
@@ -29,17 +26,54 @@ export const BROKER_KEY_GROUPS: readonly {
   { title: 'Backup', keys: BACKUP_KEYS },
   { title: 'Quotas, metrics, sources of values', keys: OPERATION_KEYS },
   { title: 'Security', keys: SECURITY_KEYS },
-];
+] as const;
+
+type BrokerKey = (typeof SUBJECTS)[number]['keys'][number] | NonNullable<TopicKey['inherits']>;
+
+/** The name of a key of `server.properties` that has one of the types `Type`. */
+export type BrokerKeyName<Type extends KeyType = KeyType> = NameOf<BrokerKey, Type>;
+
+/** The name of a key for one listener. {@link listenerKey} and {@link mechanismKey} make it. */
+type ListenerKeyName = `listener.name.${string}` & { readonly ofListener: true };
+
+/** The name of a key that can be read as text. Apache Kafka reads the last one without a definition. */
+export type TextKeyName = BrokerKeyName | ListenerKeyName | 'sasl.oauthbearer.header.urlencode';
+
+const LISTED = new Set(SUBJECTS.flatMap<KeyDefinition>(({ keys }) => keys));
+const UNLISTED = Object.values(TOPIC_TABLE).flatMap(({ inherits }) =>
+  inherits && !LISTED.has(inherits) ? [inherits] : [],
+);
+
+/**
+ * The keys of `server.properties` by subject, in the order of the documentation. A default of topics that no subject
+ * lists comes at the end of the keys of logs.
+ */
+export const BROKER_KEY_GROUPS: readonly { title: string; keys: readonly KeyDefinition[] }[] = SUBJECTS.map(
+  ({ title, keys }) => ({ title, keys: keys === LOG_KEYS ? [...keys, ...UNLISTED] : keys }),
+);
 
 /** Every key of `server.properties` by name. */
 export const BROKER_KEYS: ReadonlyMap<string, KeyDefinition> = new Map(
   BROKER_KEY_GROUPS.flatMap(group => group.keys).map(key => [key.name, key]),
 );
 
+/** Whether a name that was put together at run time is that of a key of type INT. */
+export function isIntKey(name: string): name is BrokerKeyName<'INT'> {
+  return BROKER_KEYS.get(name)?.type === 'INT';
+}
+
+export function listenerKey(listenerName: string, key: TextKeyName): ListenerKeyName {
+  return `listener.name.${listenerName.toLowerCase()}.${key}` as ListenerKeyName;
+}
+
+export function mechanismKey(listenerName: string, mechanism: string, key: TextKeyName): ListenerKeyName {
+  return listenerKey(`${listenerName}.${mechanism}`, key);
+}
+
 const LISTENER_PREFIX = /^listener\.name\.([^.]+)\.(.+)$/;
 
 /** The TLS keys of a listener. */
-export const LISTENER_TLS_KEYS: readonly string[] = [
+export const LISTENER_TLS_KEYS: readonly BrokerKeyName[] = [
   'ssl.allow.dn.changes',
   'ssl.allow.san.changes',
   'ssl.cipher.suites',
@@ -60,7 +94,7 @@ export const LISTENER_TLS_KEYS: readonly string[] = [
 ];
 
 /** The keys that can be overridden per listener. */
-const KEYS_OF_LISTENERS: ReadonlySet<string> = new Set([
+const KEYS_OF_LISTENERS: ReadonlySet<string> = new Set<BrokerKeyName>([
   'connections.max.reauth.ms',
   'max.connection.creation.rate',
   'max.connections',
@@ -125,8 +159,8 @@ function recognizeListenerKey(rest: string, name: string): RecognizedKey {
 }
 
 /** A key that supplies the value of an unset key, with the factor between their units. */
-export interface Fallback {
-  readonly key: string;
+export interface Fallback<Name = BrokerKeyName<'INT' | 'LONG'>> {
+  readonly key: Name;
   readonly factor: number;
 }
 
@@ -167,14 +201,14 @@ const FALLBACKS: ReadonlyMap<string, readonly Fallback[]> = new Map([
 ]);
 
 /** The keys that can supply the value of `name`, highest precedence first. For most keys, only the key itself. */
-export function brokerKeyFallbacks(name: string): readonly Fallback[] {
+export function brokerKeyFallbacks<Name extends string>(name: Name): readonly (Fallback | Fallback<Name>)[] {
   return FALLBACKS.get(name) ?? [{ key: name, factor: 1 }];
 }
 
 /** The synonyms of `name`, of higher or lower precedence. */
 export function brokerKeysOfOneThing(name: string): readonly string[] {
   for (const fallbacks of FALLBACKS.values()) {
-    const names = fallbacks.map(({ key }) => key);
+    const names: string[] = fallbacks.map(({ key }) => key);
     if (names.includes(name)) return names.filter(other => other !== name);
   }
   return [];

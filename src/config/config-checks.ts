@@ -1,3 +1,4 @@
+import { type BrokerKeyName, brokerKeyFallbacks } from './broker-keys.ts';
 import type { ConfigMessage } from './config-message.ts';
 import { type KafkaConfig, parsePairs } from './kafka-config.ts';
 import { type EndPoint, formatEndPoint, isWildcardHost } from './listeners.ts';
@@ -10,7 +11,7 @@ type Check = (config: KafkaConfig, report: (key: string, message: string) => voi
 export function checkKafkaConfig(config: KafkaConfig): ConfigMessage[] {
   const problems: ConfigMessage[] = [];
   const report = (key: string, message: string): void => {
-    problems.push({ key, source: config.source(key), message });
+    problems.push({ key, source: config.unchecked.source(key), message });
   };
   for (const check of CHECKS) check(config, report);
   return problems;
@@ -231,7 +232,7 @@ const checkTimes: Check = (config, report) => {
     report('log.cleaner.min.compaction.lag.ms', 'must not be more than log.cleaner.max.compaction.lag.ms');
   }
   // The interval is a broker's and the timeout a controller's: the default of another node's key says nothing.
-  const [interval, session] = ['broker.heartbeat.interval.ms', 'broker.session.timeout.ms'];
+  const [interval, session] = ['broker.heartbeat.interval.ms', 'broker.session.timeout.ms'] as const;
   const knowsBoth =
     (config.processRoles.has('broker') || config.isSet(interval)) &&
     (config.processRoles.has('controller') || config.isSet(session));
@@ -250,9 +251,8 @@ const checkTimes: Check = (config, report) => {
   }
 };
 
-function setKeyOf(config: KafkaConfig, name: string): string {
-  const keys = ['ms', 'minutes', 'hours'].map(unit => name.replace(/ms$/, unit));
-  return keys.find(key => config.isSet(key)) ?? name;
+function setKeyOf(config: KafkaConfig, name: BrokerKeyName): string {
+  return brokerKeyFallbacks(name).find(({ key }) => config.isSet(key))?.key ?? name;
 }
 
 const checkLimits: Check = (config, report) => {
@@ -278,8 +278,8 @@ const checkGroups: Check = (config, report) => {
   if (config.int('group.min.session.timeout.ms') > config.int('group.max.session.timeout.ms')) {
     report('group.min.session.timeout.ms', 'must not be more than group.max.session.timeout.ms');
   }
-  for (const kind of ['consumer', 'streams', 'share']) {
-    for (const what of ['session.timeout.ms', 'heartbeat.interval.ms', 'assignment.interval.ms']) {
+  for (const kind of ['consumer', 'streams', 'share'] as const) {
+    for (const what of ['session.timeout.ms', 'heartbeat.interval.ms', 'assignment.interval.ms'] as const) {
       checkWithin(
         config,
         `group.${kind}.${what}`,
@@ -292,25 +292,32 @@ const checkGroups: Check = (config, report) => {
       report(`group.${kind}.heartbeat.interval.ms`, `must be less than group.${kind}.session.timeout.ms`);
     }
   }
-  for (const what of ['delivery.count.limit', 'record.lock.duration.ms', 'partition.max.record.locks']) {
+  for (const what of [
+    'delivery.count.limit',
+    'record.lock.duration.ms',
+    'partition.max.record.locks',
+  ] as const) {
     checkWithin(config, `group.share.${what}`, `group.share.min.${what}`, `group.share.max.${what}`, report);
   }
   const [reports, least] = [
     'group.streams.task.offset.interval.ms',
     'group.streams.min.task.offset.interval.ms',
-  ];
+  ] as const;
   if (config.int(reports) < config.int(least)) report(reports, `must not be less than ${least}`);
-  for (const role of ['standby', 'warmup']) {
-    const [name, most] = [`group.streams.num.${role}.replicas`, `group.streams.max.${role}.replicas`];
+  for (const role of ['standby', 'warmup'] as const) {
+    const [name, most] = [
+      `group.streams.num.${role}.replicas`,
+      `group.streams.max.${role}.replicas`,
+    ] as const;
     if (config.int(name) > config.int(most)) report(name, `must not be more than ${most}`);
   }
 };
 
 function checkWithin(
   config: KafkaConfig,
-  name: string,
-  lowest: string,
-  highest: string,
+  name: BrokerKeyName<'INT'>,
+  lowest: BrokerKeyName<'INT'>,
+  highest: BrokerKeyName<'INT'>,
   report: (key: string, message: string) => void,
 ): void {
   if (config.int(lowest) > config.int(highest)) report(lowest, `must not be more than ${highest}`);

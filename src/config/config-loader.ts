@@ -107,7 +107,7 @@ export function inspectKafkaConfig(input: ConfigInput): ConfigReport {
     problems.push(...checkKafkaConfig(config), ...tier.problems);
     warnings.push(...tier.warnings);
     for (const { key, reason } of unreadListenerKeys(config)) {
-      warnings.push({ key, source: config.source(key), message: `has no effect: ${reason}` });
+      warnings.push({ key, source: config.unchecked.source(key), message: `has no effect: ${reason}` });
     }
   }
   return {

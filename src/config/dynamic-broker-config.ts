@@ -134,8 +134,8 @@ function changedKeys(before: KafkaConfig, after: KafkaConfig): ChangedKey[] {
   const changes: ChangedKey[] = [];
   const shown = (text: string | null): string | null => text && withoutSecrets(text);
   for (const name of new Set([...before.names(), ...after.names()])) {
-    if (before.text(name) === after.text(name)) continue;
-    const [from, to] = [shown(before.shownText(name)), shown(after.shownText(name))];
+    if (before.unchecked.text(name) === after.unchecked.text(name)) continue;
+    const [from, to] = [shown(before.unchecked.shownText(name)), shown(after.unchecked.shownText(name))];
     const isSensitive = !DYNAMIC_BROKER_KEYS.has(name) && isSensitiveBrokerKey(name);
     changes.push(isSensitive ? { name, from: null, to: null } : { name, from, to });
   }

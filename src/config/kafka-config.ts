@@ -1,10 +1,9 @@
 import { resolve } from 'node:path';
-import { BROKER_KEYS, brokerKeyFallbacks } from './broker-keys.ts';
+import { type BrokerKeyName, brokerKeyFallbacks, listenerKey, type TextKeyName } from './broker-keys.ts';
 import { type ConfigMachine, ConfigReferences, type Resolved } from './config-references.ts';
 import { LISTENER_SET_KEYS } from './dynamic-broker-keys.ts';
 import { BAD_REFERENCED_VALUE, type DynamicValue, readDynamicValues } from './dynamic-values.ts';
 import type { JaasFile } from './jaas-file.ts';
-import type { KeyDefinition } from './key-definition.ts';
 import type { ConfigValue } from './validators.ts';
 import {
   type EndPoint,
@@ -53,14 +52,55 @@ export interface ConfigSurroundings {
   readonly jaasFile?: JaasFile | undefined;
 }
 
+/** Reads by names that the compiler cannot check: keys from a file or a request, and keys with a configured prefix. */
+class UncheckedReads {
+  private readonly entries: ReadonlyMap<string, ConfigEntry>;
+
+  constructor(entries: ReadonlyMap<string, ConfigEntry>) {
+    this.entries = entries;
+  }
+
+  /** The value as text; `null` if unset. */
+  text(name: string): string | null {
+    return this.entries.get(name)?.text ?? null;
+  }
+
+  /** As {@link text}, for clients and the log: a dynamic value keeps its references. */
+  shownText(name: string): string | null {
+    return this.entries.get(name)?.reference ?? this.text(name);
+  }
+
+  /** As {@link text}, without dynamic values. */
+  staticText(name: string): string | undefined {
+    return this.layers(name).find(({ source }) => !source.kind.startsWith('dynamic'))?.text ?? undefined;
+  }
+
+  source(name: string): ConfigSource {
+    return this.entries.get(name)?.source ?? { kind: 'default' };
+  }
+
+  isSet(name: string): boolean {
+    return this.source(name).kind !== 'default';
+  }
+
+  /** All values of the key, including its default, highest precedence first. */
+  layers(name: string): ConfigEntry[] {
+    const layers: ConfigEntry[] = [];
+    for (let entry = this.entries.get(name); entry !== undefined; entry = entry.below) layers.push(entry);
+    return layers;
+  }
+}
+
 /**
- * The configuration of a node, all keys parsed and checked ({@link loadKafkaConfig} makes one). Read a key by name with
- * the getter for its type. Keys that may be unset have `optional` getters.
+ * The configuration of a node, all keys parsed and checked ({@link loadKafkaConfig} makes one). Read a key with the
+ * getter for its type: a misspelt name, or a key of another type, does not compile. Keys that may be unset have
+ * `optional` getters. Names that users supply are read through {@link unchecked}.
  */
 export class KafkaConfig {
   private readonly entries: ReadonlyMap<string, ConfigEntry>;
   private readonly surroundings: ConfigSurroundings;
 
+  readonly unchecked: UncheckedReads;
   readonly nodeId: number;
   readonly processRoles: ReadonlySet<'broker' | 'controller'>;
   /** All listeners, including the controller listeners. */
@@ -102,6 +142,7 @@ export class KafkaConfig {
     unreadable: ReadonlyMap<string, string> = new Map(),
   ) {
     this.entries = entries;
+    this.unchecked = new UncheckedReads(entries);
     this.unreadable = unreadable;
     this.surroundings = surroundings;
     const absolute = (directory: string): string => resolve(surroundings.workingDirectory, directory);
@@ -184,54 +225,49 @@ export class KafkaConfig {
     return protocolsOf(this).get(listenerName.toUpperCase());
   }
 
-  /** Of type BOOLEAN. */
-  boolean(name: string): boolean {
-    return this.required(name, 'BOOLEAN') as boolean;
+  boolean(name: BrokerKeyName<'BOOLEAN'>): boolean {
+    return this.required(name) as boolean;
   }
 
-  /** Of type INT or SHORT. */
-  int(name: string): number {
-    return this.required(name, 'INT', 'SHORT') as number;
+  int(name: BrokerKeyName<'INT' | 'SHORT'>): number {
+    return this.required(name) as number;
   }
 
-  /** Of type LONG (or INT). Past 2^53 it is rounded: such a value stands for "never". */
-  long(name: string): number {
-    return this.required(name, 'LONG', 'INT', 'SHORT') as number;
+  /** Past 2^53 the value is rounded: such a value stands for "never". */
+  long(name: BrokerKeyName<'LONG' | 'INT' | 'SHORT'>): number {
+    return this.required(name) as number;
   }
 
-  double(name: string): number {
-    return this.required(name, 'DOUBLE') as number;
+  double(name: BrokerKeyName<'DOUBLE'>): number {
+    return this.required(name) as number;
   }
 
-  /** Of type STRING or CLASS. */
-  string(name: string): string {
-    return this.required(name, 'STRING', 'CLASS') as string;
+  string(name: BrokerKeyName<'STRING' | 'CLASS'>): string {
+    return this.required(name) as string;
   }
 
-  list(name: string): readonly string[] {
-    return this.required(name, 'LIST') as readonly string[];
+  list(name: BrokerKeyName<'LIST'>): readonly string[] {
+    return this.required(name) as readonly string[];
   }
 
-  /** `null` if there is none. */
-  optionalString(name: string): string | null {
-    return this.value(name, 'STRING', 'CLASS', 'PASSWORD') as string | null;
+  optionalString(name: BrokerKeyName<'STRING' | 'CLASS' | 'PASSWORD'>): string | null {
+    return this.value(name) as string | null;
   }
 
-  /** `null` if there is none. Of type INT, SHORT or LONG. */
-  optionalNumber(name: string): number | null {
-    return this.value(name, 'INT', 'SHORT', 'LONG') as number | null;
+  optionalNumber(name: BrokerKeyName<'LONG' | 'INT' | 'SHORT'>): number | null {
+    return this.value(name) as number | null;
   }
 
   /** Empty if there is none. */
-  optionalList(name: string): readonly string[] {
-    return (this.value(name, 'LIST') as readonly string[] | null) ?? [];
+  optionalList(name: BrokerKeyName<'LIST'>): readonly string[] {
+    return (this.value(name) as readonly string[] | null) ?? [];
   }
 
   /**
    * A duration in ms that several keys can set (`log.retention.ms`, `.minutes`, `.hours`; `log.roll.ms`, ...). The
    * highest-precedence key with a value wins. Pass the name of the highest-precedence key.
    */
-  effectiveNumber(name: string): number {
+  effectiveNumber(name: BrokerKeyName<'LONG'>): number {
     for (const { key, factor } of brokerKeyFallbacks(name)) {
       const value = this.optionalNumber(key);
       if (value !== null) return value < 0 ? value : value * factor;
@@ -240,8 +276,8 @@ export class KafkaConfig {
   }
 
   /** A number of one listener, of type INT: `listener.name.<listener>.<name>` if that is given, else `name`. */
-  listenerInt(listenerName: string, name: string): number {
-    const own = this.text(`listener.name.${listenerName.toLowerCase()}.${name}`);
+  listenerInt(listenerName: string, name: BrokerKeyName<'INT'>): number {
+    const own = this.text(listenerKey(listenerName, name));
     return own === null ? this.int(name) : Number(own);
   }
 
@@ -255,18 +291,13 @@ export class KafkaConfig {
     return this.surroundings.machine?.environment[name]?.trim() || undefined;
   }
 
-  /** The value as text; `null` if unset. Also works for unknown keys that were given. */
-  text(name: string): string | null {
-    return this.entries.get(name)?.text ?? null;
-  }
-
-  /** As {@link text}, for clients and the log: a dynamic value keeps its references. */
-  shownText(name: string): string | null {
-    return this.entries.get(name)?.reference ?? this.text(name);
+  /** The value as text; `null` if unset. */
+  text(name: TextKeyName): string | null {
+    return this.unchecked.text(name);
   }
 
   /** Resolves the references of a value again: their files may have changed. `undefined` if the value has none. */
-  resolveAgain(name: string, readFile: ConfigMachine['readFile']): Resolved | undefined {
+  resolveAgain(name: TextKeyName, readFile: ConfigMachine['readFile']): Resolved | undefined {
     const { machine } = this.surroundings;
     const entry = this.entries.get(name);
     const text = entry?.reference ?? entry?.unresolved;
@@ -275,21 +306,9 @@ export class KafkaConfig {
     return this.references({ ...machine, readFile }, origin).resolve(text);
   }
 
-  source(name: string): ConfigSource {
-    return this.entries.get(name)?.source ?? { kind: 'default' };
-  }
-
   /** Whether the value was given, and is not the default. */
-  isSet(name: string): boolean {
-    const entry = this.entries.get(name);
-    return entry !== undefined && entry.source.kind !== 'default';
-  }
-
-  /** All values of the key, including its default, highest precedence first. */
-  layers(name: string): ConfigEntry[] {
-    const layers: ConfigEntry[] = [];
-    for (let entry = this.entries.get(name); entry !== undefined; entry = entry.below) layers.push(entry);
-    return layers;
+  isSet(name: TextKeyName): boolean {
+    return this.unchecked.isSet(name);
   }
 
   /** The names of all keys that have a value, in the order of the definitions, then of the file. */
@@ -347,22 +366,17 @@ export class KafkaConfig {
 
   private references(machine: ConfigMachine, origin: 'file' | 'dynamic'): ConfigReferences {
     // Only the file of the node says which providers and paths are allowed.
-    const textOf = (name: string): string | undefined =>
-      this.layers(name).find(({ source }) => !source.kind.startsWith('dynamic'))?.text ?? undefined;
+    const textOf = (name: string): string | undefined => this.unchecked.staticText(name);
     return new ConfigReferences(machine, this.surroundings.workingDirectory, textOf, origin);
   }
 
-  private required(name: string, ...types: KeyDefinition['type'][]): Exclude<ConfigValue, null> {
-    const value = this.value(name, ...types);
+  private required(name: BrokerKeyName): Exclude<ConfigValue, null> {
+    const value = this.value(name);
     if (value === null) throw new RangeError(`'${name}' has no value`);
     return value;
   }
 
-  private value(name: string, ...types: KeyDefinition['type'][]): ConfigValue {
-    const key = BROKER_KEYS.get(name);
-    if (key === undefined) throw new RangeError(`'${name}' is not a configuration key`);
-    if (!types.includes(key.type))
-      throw new TypeError(`'${name}' is of type ${key.type}, not ${types.join(' or ')}`);
+  private value(name: BrokerKeyName): ConfigValue {
     return this.entries.get(name)?.value ?? null;
   }
 }

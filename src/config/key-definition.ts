@@ -24,9 +24,9 @@ export type KeyStatus =
   | { readonly kind: 'refused'; readonly reason: string };
 
 /** One configuration key. */
-export interface KeyDefinition {
-  readonly name: string;
-  readonly type: KeyType;
+export interface KeyDefinition<Name extends string = string, Type extends KeyType = KeyType> {
+  readonly name: Name;
+  readonly type: Type;
   /** The default as written in a file; `null` for none; `undefined` if the key is required. */
   readonly defaultText: string | null | undefined;
   readonly importance: Importance;
@@ -39,6 +39,12 @@ export interface KeyDefinition {
   readonly internal: boolean;
 }
 
+/** The names of the keys in the union `Key` that have one of the types `Type`. */
+export type NameOf<Key extends KeyDefinition, Type extends KeyType = KeyType> = Extract<
+  Key,
+  { type: Type }
+>['name'];
+
 const SUPPORTED: KeyStatus = { kind: 'supported' };
 
 /** The optional properties of a key. */
@@ -48,47 +54,31 @@ export interface KeyOptions {
   readonly internal?: boolean;
 }
 
-type Default<T> = T | null | undefined;
-
-function define(
-  type: KeyType,
-  name: string,
-  defaultText: string | null | undefined,
-  importance: Importance,
-  documentation: string,
-  options: KeyOptions,
-): KeyDefinition {
-  const { check: validator, status = SUPPORTED, internal = false } = options;
-  const updateMode = updateModeOf(name);
-  return { name, type, defaultText, importance, documentation, validator, status, updateMode, internal };
-}
-
-type Definer<T> = (
-  name: string,
-  defaultValue: Default<T>,
-  importance: Importance,
-  documentation: string,
-  options?: KeyOptions,
-) => KeyDefinition;
-
-function definer<T extends boolean | number | bigint | string>(type: KeyType): Definer<T> {
-  return (name, defaultValue, importance, documentation, options = {}) => {
-    const text = defaultValue === null || defaultValue === undefined ? defaultValue : String(defaultValue);
-    return define(type, name, text, importance, documentation, options);
+function definer<Type extends KeyType, Default extends boolean | number | bigint | string>(type: Type) {
+  return <Name extends string>(
+    name: Name,
+    defaultValue: Default | null | undefined,
+    importance: Importance,
+    documentation: string,
+    { check: validator, status = SUPPORTED, internal = false }: KeyOptions = {},
+  ): KeyDefinition<Name, Type> => {
+    const defaultText = defaultValue === null ? null : defaultValue?.toString();
+    const updateMode = updateModeOf(name);
+    return { name, type, defaultText, importance, documentation, validator, status, updateMode, internal };
   };
 }
 
 /** The definers of keys, one for each type: `int('num.partitions', 1, 'MEDIUM', 'Partitions of ...', {...})`. */
-export const boolean: Definer<boolean> = definer('BOOLEAN');
-export const int: Definer<number> = definer('INT');
-export const short: Definer<number> = definer('SHORT');
-export const long: Definer<number | bigint> = definer('LONG');
+export const boolean = definer<'BOOLEAN', boolean>('BOOLEAN');
+export const int = definer<'INT', number>('INT');
+export const short = definer<'SHORT', number>('SHORT');
+export const long = definer<'LONG', number | bigint>('LONG');
 /** A DOUBLE's default is text: Kafka prints the largest one in its own way. */
-export const double: Definer<string> = definer('DOUBLE');
-export const string: Definer<string> = definer('STRING');
-export const className: Definer<string> = definer('CLASS');
-export const password: Definer<string> = definer('PASSWORD');
-export const list: Definer<string> = definer('LIST');
+export const double = definer<'DOUBLE', string>('DOUBLE');
+export const string = definer<'STRING', string>('STRING');
+export const className = definer<'CLASS', string>('CLASS');
+export const password = definer<'PASSWORD', string>('PASSWORD');
+export const list = definer<'LIST', string>('LIST');
 
 /** {@link KeyStatus} for a key that is read and checked, and changes nothing. */
 export function noEffect(reason: string): KeyStatus {

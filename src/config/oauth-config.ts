@@ -1,3 +1,4 @@
+import type { BrokerKeyName, TextKeyName } from './broker-keys.ts';
 import type { Parsed } from './listeners.ts';
 
 /* The configuration of OAUTHBEARER: how a listener checks tokens, and where a node gets its own. */
@@ -97,7 +98,7 @@ export interface TokenRefresh {
 /** The values of one mechanism at one listener, or those in a client's file. */
 export interface MechanismValues {
   /** `null` for none. */
-  text(key: string): string | null;
+  text(key: TextKeyName): string | null;
   /** The options of the JAAS entry. */
   readonly options: ReadonlyMap<string, string>;
   absolutePath(path: string): string;
@@ -105,7 +106,7 @@ export interface MechanismValues {
 
 /** A problem with the value of a key. */
 export interface KeyProblem {
-  readonly key: string;
+  readonly key: BrokerKeyName;
   readonly problem: string;
 }
 
@@ -122,6 +123,7 @@ const SERVER_HANDLER = 'sasl.server.callback.handler.class';
 const LOGIN_HANDLER = 'sasl.login.callback.handler.class';
 const KEYS_URL = 'sasl.oauthbearer.jwks.endpoint.url';
 const TOKEN_URL = 'sasl.oauthbearer.token.endpoint.url';
+const URL_ENCODE = 'sasl.oauthbearer.header.urlencode';
 const JWT_VALIDATOR = 'sasl.oauthbearer.jwt.validator.class';
 const JWT_RETRIEVER = 'sasl.oauthbearer.jwt.retriever.class';
 
@@ -144,7 +146,7 @@ export function tokenChecksOf(values: MechanismValues): TokenChecks | KeyProblem
     return [{ key: SERVER_HANDLER, problem }];
   }
   const problems: KeyProblem[] = [];
-  const report = (key: string, problem: string): void => void problems.push({ key, problem });
+  const report = (key: BrokerKeyName, problem: string): void => void problems.push({ key, problem });
   const validator = textOf(values, JWT_VALIDATOR);
   if (validator !== undefined && !/\.oauthbearer\.(Default|Broker)JwtValidator$/.test(validator)) {
     report(JWT_VALIDATOR, `must be ${PACKAGE}.BrokerJwtValidator, or not be given`);
@@ -281,14 +283,14 @@ function tokenOriginOf(values: MechanismValues): TokenOrigin | KeyProblem {
   if (assertion !== undefined && 'problem' in assertion) return assertion;
   if (assertion === undefined && (!clientId || !clientSecret)) {
     const missing = clientId ? 'secret' : 'id';
-    const key = `sasl.oauthbearer.client.credentials.client.${missing}`;
+    const key = `sasl.oauthbearer.client.credentials.client.${missing}` as const;
     const option = clientId ? 'clientSecret' : 'clientId';
     return {
       key,
       problem: `is missing: ${TOKEN_URL} asks for it. ${option} in sasl.jaas.config does as well`,
     };
   }
-  const timeouts = ['sasl.login.connect.timeout.ms', 'sasl.login.read.timeout.ms'].map(key =>
+  const timeouts = (['sasl.login.connect.timeout.ms', 'sasl.login.read.timeout.ms'] as const).map(key =>
     Number(textOf(values, key) ?? DEFAULT_TIMEOUT_MS),
   );
   return {
@@ -299,7 +301,7 @@ function tokenOriginOf(values: MechanismValues): TokenOrigin | KeyProblem {
     assertion,
     isGrantedByAssertion,
     scope: textOf(values, 'sasl.oauthbearer.scope') ?? options.get('scope'),
-    isEncoded: isTrue(values, 'sasl.oauthbearer.header.urlencode'),
+    isEncoded: isTrue(values, URL_ENCODE),
     timeoutMs: Math.max(1, timeouts[0]! + timeouts[1]!),
     retryBackoffMs: numberOf(values, 'sasl.login.retry.backoff.ms'),
     retryBackoffMaxMs: numberOf(values, 'sasl.login.retry.backoff.max.ms'),
@@ -309,7 +311,7 @@ function tokenOriginOf(values: MechanismValues): TokenOrigin | KeyProblem {
 
 /** The assertion of the client; `undefined` if it has a secret. */
 function assertionOf(values: MechanismValues, isNeeded: boolean): Assertion | KeyProblem | undefined {
-  const pathOf = (key: string): string | undefined => {
+  const pathOf = (key: BrokerKeyName): string | undefined => {
     const path = textOf(values, key);
     return path === undefined ? undefined : values.absolutePath(path);
   };
@@ -389,14 +391,14 @@ function tlsValuesOf({ options, absolutePath }: MechanismValues): ReadonlyMap<st
 }
 
 /** `undefined` for no value and for an empty one. */
-function textOf(values: MechanismValues, key: string): string | undefined {
+function textOf(values: MechanismValues, key: BrokerKeyName): string | undefined {
   return values.text(key)?.trim() || undefined;
 }
 
-function numberOf(values: MechanismValues, key: string): number {
+function numberOf(values: MechanismValues, key: BrokerKeyName<'INT' | 'SHORT' | 'LONG' | 'DOUBLE'>): number {
   return Number(values.text(key));
 }
 
-function isTrue(values: MechanismValues, key: string): boolean {
+function isTrue(values: MechanismValues, key: BrokerKeyName<'BOOLEAN'> | typeof URL_ENCODE): boolean {
   return values.text(key)?.toLowerCase() === 'true';
 }

@@ -2,7 +2,7 @@ import { hasReference } from './config-references.ts';
 import { parseConfigValue } from './config-value.ts';
 import { nearest } from './edit-distance.ts';
 import type { KafkaConfig } from './kafka-config.ts';
-import type { KeyDefinition } from './key-definition.ts';
+import type { KeyDefinition, NameOf } from './key-definition.ts';
 import type { ConfigValue } from './validators.ts';
 
 /** A value that keeps a part of the broker from working. The message continues a sentence that names the key. */
@@ -20,41 +20,41 @@ export class UnusableKeyError extends Error {
  * The keys of a plug-in, named without their prefix. Only the node's file and command line count: a dynamic value
  * would let a client send the broker's credentials elsewhere. The getters throw {@link UnusableKeyError}.
  */
-export class PrefixedKeys {
+export class PrefixedKeys<Key extends KeyDefinition> {
   private readonly config: KafkaConfig;
   private readonly prefix: string;
   private readonly definitions: ReadonlyMap<string, KeyDefinition>;
   private readonly asked = new Set<string>();
 
-  constructor(config: KafkaConfig, prefix: string, definitions: readonly KeyDefinition[]) {
+  constructor(config: KafkaConfig, prefix: string, definitions: readonly Key[]) {
     this.config = config;
     this.prefix = prefix;
     this.definitions = new Map(definitions.map(key => [key.name, key]));
   }
 
-  fullName(name: string): string {
+  fullName(name: Key['name']): string {
     return this.prefix + name;
   }
 
-  unusable(name: string, message: string): UnusableKeyError {
+  unusable(name: Key['name'], message: string): UnusableKeyError {
     return new UnusableKeyError(this.fullName(name), message);
   }
 
-  string(name: string): string | undefined {
+  string(name: NameOf<Key, 'STRING' | 'CLASS' | 'PASSWORD'>): string | undefined {
     return this.value(name) as string | undefined;
   }
 
-  requiredString(name: string): string {
+  requiredString(name: NameOf<Key, 'STRING' | 'CLASS' | 'PASSWORD'>): string {
     const value = this.string(name);
     if (value === undefined) throw this.unusable(name, 'is missing');
     return value;
   }
 
-  number(name: string): number | undefined {
+  number(name: NameOf<Key, 'LONG' | 'INT' | 'SHORT'>): number | undefined {
     return this.value(name) as number | undefined;
   }
 
-  boolean(name: string): boolean | undefined {
+  boolean(name: NameOf<Key, 'BOOLEAN'>): boolean | undefined {
     return this.value(name) as boolean | undefined;
   }
 
@@ -75,15 +75,14 @@ export class PrefixedKeys {
       return status.kind === 'supported' ? 'the chosen store does not use it' : status.reason;
     for (const [start, reason] of unused) if (name.startsWith(start)) return reason;
     const near = nearest(name, this.definitions.keys());
-    return `it is not a known key${near === undefined ? '' : `; the nearest known one is ${this.fullName(near)}`}`;
+    return `it is not a known key${near === undefined ? '' : `; the nearest known one is ${this.prefix}${near}`}`;
   }
 
   private text(name: string): string | undefined {
-    const layers = this.config.layers(this.fullName(name));
-    return layers.find(({ source }) => !source.kind.startsWith('dynamic'))?.text ?? undefined;
+    return this.config.unchecked.staticText(this.prefix + name);
   }
 
-  private value(name: string): Exclude<ConfigValue, null> | undefined {
+  private value(name: Key['name']): Exclude<ConfigValue, null> | undefined {
     const key = this.definitions.get(name)!;
     this.asked.add(name);
     const text = this.text(name) ?? key.defaultText ?? null;

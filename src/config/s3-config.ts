@@ -1,6 +1,7 @@
 import { type HttpProxies, httpProxiesOf } from './http-proxies.ts';
 import type { KafkaConfig } from './kafka-config.ts';
-import { httpUrl, regionName } from './keys/store-keys.ts';
+import type { NameOf } from './key-definition.ts';
+import { httpUrl, regionName, type StoreKey } from './keys/store-keys.ts';
 import type { PrefixedKeys } from './prefixed-keys.ts';
 
 export interface AwsCredentials {
@@ -72,6 +73,9 @@ export interface S3Config {
   readonly callTimeoutMs: number | undefined;
 }
 
+/** The keys with the prefix of the store, `rsm.config.` by default. */
+export type StoreKeys = PrefixedKeys<StoreKey>;
+
 const ENDPOINT = 'storage.s3.endpoint.url';
 const KEY_ID = 'storage.aws.access.key.id';
 const SECRET = 'storage.aws.secret.access.key';
@@ -95,7 +99,7 @@ const INSTANCE_IPV6_ORIGIN = 'http://[fd00:ec2::254]';
  */
 export function s3ConfigOf(
   config: KafkaConfig,
-  keys: PrefixedKeys,
+  keys: StoreKeys,
   bucket: string,
   defaultProvider?: string,
 ): S3Config {
@@ -133,8 +137,8 @@ function amazonUrl(service: string, region: string): string {
 /** The URL in the key `name`, or else in the first of `variables` that is set, without a slash at the end. */
 function urlOf(
   config: KafkaConfig,
-  keys: PrefixedKeys,
-  name: string,
+  keys: StoreKeys,
+  name: NameOf<StoreKey, 'STRING'>,
   ...variables: string[]
 ): string | undefined {
   const variable = variables.find(each => config.variable(each) !== undefined);
@@ -147,7 +151,7 @@ function urlOf(
 
 function credentialSourceOf(
   config: KafkaConfig,
-  keys: PrefixedKeys,
+  keys: StoreKeys,
   region: string,
   defaultProvider: string | undefined,
 ): CredentialSource {
@@ -155,7 +159,7 @@ function credentialSourceOf(
   const file = keys.string(FILE);
   const provider = keys.string(PROVIDER);
   if ([hasKeys, file !== undefined, provider !== undefined].filter(Boolean).length > 1) {
-    const sources = [KEY_ID, FILE, PROVIDER].map(name => keys.fullName(name)).join(', ');
+    const sources = ([KEY_ID, FILE, PROVIDER] as const).map(name => keys.fullName(name)).join(', ');
     throw keys.unusable(
       provider === undefined ? FILE : PROVIDER,
       `only one of these may be given: ${sources}`,
@@ -173,7 +177,7 @@ function credentialSourceOf(
 
 function providerOf(
   config: KafkaConfig,
-  keys: PrefixedKeys,
+  keys: StoreKeys,
   provider: string | undefined,
   region: string,
 ): CredentialSource {
@@ -206,7 +210,7 @@ function providerOf(
  * Amazon's order: the variables, a web identity, a profile, the container, the instance. The first place that is set up
  * is the only one that is asked: a failure of it must not give the broker another identity.
  */
-function chainOf(config: KafkaConfig, keys: PrefixedKeys, region: string): CredentialSource {
+function chainOf(config: KafkaConfig, keys: StoreKeys, region: string): CredentialSource {
   const environment = environmentOf(config, keys);
   if (environment.kind !== 'missing') return environment;
   const webIdentity = webIdentityOf(config, keys, region);
@@ -218,7 +222,7 @@ function chainOf(config: KafkaConfig, keys: PrefixedKeys, region: string): Crede
   return { ...profile, otherwise: isContainer ? EcsContainer : Ec2InstanceMetadata };
 }
 
-function environmentOf(config: KafkaConfig, keys: PrefixedKeys): CredentialSource {
+function environmentOf(config: KafkaConfig, keys: StoreKeys): CredentialSource {
   const origin = 'AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY';
   const accessKeyId = config.variable('AWS_ACCESS_KEY_ID');
   const secretAccessKey = config.variable('AWS_SECRET_ACCESS_KEY');
@@ -232,7 +236,7 @@ function environmentOf(config: KafkaConfig, keys: PrefixedKeys): CredentialSourc
   return { kind: 'keys', origin, credentials: { accessKeyId, secretAccessKey, sessionToken } };
 }
 
-function tokenServiceOf(config: KafkaConfig, keys: PrefixedKeys, region: string): TokenService {
+function tokenServiceOf(config: KafkaConfig, keys: StoreKeys, region: string): TokenService {
   return {
     url: urlOf(config, keys, PROVIDER_URL, 'AWS_ENDPOINT_URL_STS') ?? amazonUrl('sts', region),
     region,
@@ -240,7 +244,7 @@ function tokenServiceOf(config: KafkaConfig, keys: PrefixedKeys, region: string)
   };
 }
 
-function webIdentityOf(config: KafkaConfig, keys: PrefixedKeys, region: string): CredentialSource {
+function webIdentityOf(config: KafkaConfig, keys: StoreKeys, region: string): CredentialSource {
   const tokenPath = pathIn(config, 'AWS_WEB_IDENTITY_TOKEN_FILE');
   const roleArn = config.variable('AWS_ROLE_ARN');
   if (tokenPath === undefined || roleArn === undefined) {
@@ -249,7 +253,7 @@ function webIdentityOf(config: KafkaConfig, keys: PrefixedKeys, region: string):
   return { kind: 'web-identity', ...tokenServiceOf(config, keys, region), tokenPath, roleArn };
 }
 
-function profileOf(config: KafkaConfig, keys: PrefixedKeys, region: string): ProfileSource {
+function profileOf(config: KafkaConfig, keys: StoreKeys, region: string): ProfileSource {
   const home = config.variable('HOME') ?? config.variable('USERPROFILE');
   const fileOf = (variable: string, name: string): string | undefined => {
     const path = config.variable(variable) ?? (home && `~/.aws/${name}`);
@@ -274,7 +278,7 @@ function profileOf(config: KafkaConfig, keys: PrefixedKeys, region: string): Pro
   };
 }
 
-function containerOf(config: KafkaConfig, keys: PrefixedKeys): CredentialSource {
+function containerOf(config: KafkaConfig, keys: StoreKeys): CredentialSource {
   const [relativeVariable, fullVariable] = CONTAINER_VARIABLES;
   const relative = config.variable(relativeVariable);
   const url =
@@ -291,7 +295,7 @@ function containerOf(config: KafkaConfig, keys: PrefixedKeys): CredentialSource 
   };
 }
 
-function instanceOf(config: KafkaConfig, keys: PrefixedKeys): CredentialSource {
+function instanceOf(config: KafkaConfig, keys: StoreKeys): CredentialSource {
   const isIpv6 = config.variable('AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE')?.toLowerCase() === 'ipv6';
   const url = urlOf(config, keys, PROVIDER_URL, 'AWS_EC2_METADATA_SERVICE_ENDPOINT');
   return { kind: 'instance', url: url ?? (isIpv6 ? INSTANCE_IPV6_ORIGIN : INSTANCE_ORIGIN) };

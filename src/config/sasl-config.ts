@@ -2,7 +2,13 @@ import type { KafkaConfig } from './kafka-config.ts';
 import type { Parsed } from './listeners.ts';
 import { type JaasEntry, parseJaasEntry } from './jaas-config.ts';
 import { type JaasFile, loginOfSections } from './jaas-file.ts';
-import { BROKER_KEYS } from './broker-keys.ts';
+import {
+  BROKER_KEYS,
+  type BrokerKeyName,
+  listenerKey,
+  mechanismKey,
+  type TextKeyName,
+} from './broker-keys.ts';
 import {
   isTokenValidator,
   type MechanismValues,
@@ -113,7 +119,7 @@ export function checkSaslListener(config: KafkaConfig, listenerName: string, rep
   }
   const handler = 'sasl.server.callback.handler.class';
   const own = mechanisms.map(mechanism => mechanismKey(listenerName, mechanism, handler));
-  for (const name of [handler, listenerKey(listenerName, handler), ...own]) {
+  for (const name of [handler, listenerKey(listenerName, handler), ...own] as const) {
     const value = config.isSet(name) ? config.text(name) : null;
     // The OAUTHBEARER handler was already checked with the other OAUTHBEARER keys.
     if (!value || (mechanisms.includes('OAUTHBEARER') && isReadForTokens(name, value))) continue;
@@ -278,7 +284,7 @@ export function checkSaslLogin(config: KafkaConfig, listenerName: string, report
   }
 }
 
-function nodeMechanismKey(config: KafkaConfig, listenerName: string): string {
+function nodeMechanismKey(config: KafkaConfig, listenerName: string): BrokerKeyName<'STRING'> {
   return config.controllerListenerNames.includes(listenerName)
     ? 'sasl.mechanism.controller.protocol'
     : 'sasl.mechanism.inter.broker.protocol';
@@ -383,25 +389,26 @@ function mechanismValues(config: KafkaConfig, listenerName: string, mechanism: s
 }
 
 /** The name of the key that supplies the effective value for a listener's mechanism. */
-function givenKey(config: KafkaConfig, listenerName: string, mechanism: string, key: string): string {
+function givenKey(
+  config: KafkaConfig,
+  listenerName: string,
+  mechanism: string,
+  key: TextKeyName,
+): TextKeyName {
   const own = [mechanismKey(listenerName, mechanism, key), listenerKey(listenerName, key)];
   if (key === 'sasl.jaas.config') return own[0]!;
   return own.find(name => config.text(name) !== null) ?? key;
 }
 
 /** A number from the first of `own` keys that is given, else from `key`. */
-function numberOf(config: KafkaConfig, key: string, own: readonly string[]): number {
+function numberOf(
+  config: KafkaConfig,
+  key: BrokerKeyName<'INT' | 'LONG'>,
+  own: readonly TextKeyName[],
+): number {
   for (const each of own) {
     const text = config.text(each);
     if (text !== null) return Number(text);
   }
   return config.long(key);
-}
-
-function listenerKey(listenerName: string, key: string): string {
-  return `listener.name.${listenerName.toLowerCase()}.${key}`;
-}
-
-function mechanismKey(listenerName: string, mechanism: string, key: string): string {
-  return listenerKey(listenerName, `${mechanism.toLowerCase()}.${key}`);
 }

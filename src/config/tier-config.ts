@@ -11,7 +11,7 @@ import {
   UNUSED_STORE_KEYS,
 } from './keys/store-keys.ts';
 import { PrefixedKeys, UnusableKeyError } from './prefixed-keys.ts';
-import { DEFAULT_PROVIDER, type S3Config, s3ConfigOf } from './s3-config.ts';
+import { DEFAULT_PROVIDER, type S3Config, s3ConfigOf, type StoreKeys } from './s3-config.ts';
 
 /** The place and the form of the tier. It does not change while the broker runs. */
 export interface TierConfig {
@@ -65,10 +65,10 @@ export function checkTierConfig(config: KafkaConfig): {
 } {
   const about = (key: string, message: string): ConfigMessage => ({
     key,
-    source: config.source(key),
+    source: config.unchecked.source(key),
     message,
   });
-  const backupKey = ['backup.key', 'backup.key.file'].find(key => config.isSet(key));
+  const backupKey = (['backup.key', 'backup.key.file'] as const).find(key => config.isSet(key));
   if (backupKey !== undefined && config.processRoles.has('broker') && tierConfigOf(config) === undefined) {
     const message = `needs the store of the tier, with ${ENABLE}=true and ${URL_KEY} (${whyNoTier(config)})`;
     return { problems: [about(backupKey, message)], warnings: [] };
@@ -77,7 +77,7 @@ export function checkTierConfig(config: KafkaConfig): {
     const prefixes = PREFIX_KEYS.map(key => config.string(key));
     const isOfTier = (name: string): boolean =>
       name === URL_KEY || name === STORE_CLASS || prefixes.some(prefix => name.startsWith(prefix));
-    const given = [...config.names()].filter(name => isOfTier(name) && config.isSet(name));
+    const given = [...config.names()].filter(name => isOfTier(name) && config.unchecked.isSet(name));
     return { problems: [], warnings: given.map(key => about(key, `has no effect: ${ENABLE} is false`)) };
   }
   // A controller needs the switch, to allow tiered topics, and no store.
@@ -117,7 +117,7 @@ function readTier(config: KafkaConfig) {
   return { tier, storeKeys, catalogKeys };
 }
 
-function chosenTier(config: KafkaConfig, keys: PrefixedKeys): TierConfig {
+function chosenTier(config: KafkaConfig, keys: StoreKeys): TierConfig {
   const url = config.optionalString(URL_KEY);
   const className = config.optionalString(STORE_CLASS);
   if (url !== null && className !== null) {
@@ -145,7 +145,7 @@ function chosenTier(config: KafkaConfig, keys: PrefixedKeys): TierConfig {
   );
 }
 
-function placeAt(url: string, config: KafkaConfig, keys: PrefixedKeys): Place {
+function placeAt(url: string, config: KafkaConfig, keys: StoreKeys): Place {
   const [, scheme, rest = ''] = /^([a-z][a-z\d+]+):(.*)$/is.exec(url) ?? [];
   const path = scheme === undefined ? url : pathOfUrl(url);
   if (path !== undefined) return { store: directoryAt(path, URL_KEY, config), keyPrefix: '' };
@@ -170,7 +170,7 @@ function pathOfUrl(url: string): string | undefined {
   }
 }
 
-function aivenPlaceOf(config: KafkaConfig, keys: PrefixedKeys): Place {
+function aivenPlaceOf(config: KafkaConfig, keys: StoreKeys): Place {
   const backend = keys.requiredString('storage.backend.class');
   const keyPrefix = checkedPrefix(keys.requiredString('key.prefix'), keys.fullName('key.prefix'));
   if (backend === AIVEN_S3) {
@@ -187,7 +187,7 @@ function aivenPlaceOf(config: KafkaConfig, keys: PrefixedKeys): Place {
   );
 }
 
-function aivenLayoutOf(keys: PrefixedKeys): TierConfig['layout'] {
+function aivenLayoutOf(keys: StoreKeys): TierConfig['layout'] {
   if (keys.boolean('encryption.enabled')) {
     throw keys.unusable('encryption.enabled', "the encryption of Aiven's plug-in is not supported");
   }
@@ -219,7 +219,7 @@ function directoryAt(path: string, key: string, config: KafkaConfig): TierConfig
 }
 
 /** The controller reads these keys when it creates `__remote_log_metadata`: see `internal-topics`. */
-function checkCatalog(config: KafkaConfig, keys: PrefixedKeys): void {
+function checkCatalog(config: KafkaConfig, keys: PrefixedKeys<(typeof CATALOG_KEYS)[number]>): void {
   const className = config.string(CATALOG_CLASS);
   if (className !== TOPIC_BASED_CATALOG) {
     throw new UnusableKeyError(

@@ -1,11 +1,12 @@
 import { brokerKeyFallbacks } from './broker-keys.ts';
 import { parseConfigValue } from './config-value.ts';
 import type { KafkaConfig } from './kafka-config.ts';
+import type { NameOf } from './key-definition.ts';
 import type { ConfigValue } from './validators.ts';
-import type { LogCompressionType, LogConfig } from './log-config.ts';
+import type { LogConfig, TopicValues } from './log-config.ts';
 import { parseStoredValue } from './stored-value.ts';
 import { tierConfigOf, whyNoTier } from './tier-config.ts';
-import { TOPIC_KEYS, type TopicKeyDefinition } from './topic-keys.ts';
+import { TOPIC_KEYS, TOPIC_TABLE, type TopicKey, topicText } from './topic-keys.ts';
 
 /**
  * Returns why `name` cannot be set to `value`, as a sentence for the client (INVALID_CONFIG), or `undefined`. `null`
@@ -34,7 +35,7 @@ export function validateTopicConfigs(
     const problem = stored.get(name) === value ? undefined : validateTopicConfig(name, value);
     if (problem !== undefined) return problem;
   }
-  if (isTieredTopic(stored) && !isTieredTopic(configs) && !isTrue(configs, 'remote.log.delete.on.disable')) {
+  if (isTieredTopic(stored) && !isTieredTopic(configs) && !deletesOnDisable(configs)) {
     return (
       'remote.storage.enable must stay true: without it the records in the remote storage are lost. To give them up, ' +
       'set remote.log.delete.on.disable=true in the same request'
@@ -49,9 +50,9 @@ export function validateTopicConfigs(
     const obstacle = isTieredTopic(stored) ? undefined : obstacleToTiering(broker);
     if (obstacle !== undefined) return obstacle;
   }
-  const lag = (name: string): number => Number(configs.get(name) ?? TOPIC_KEYS.get(name)!.defaultText);
-  const shortest = values?.minCompactionLagMs ?? lag('min.compaction.lag.ms');
-  const longest = values?.maxCompactionLagMs ?? lag('max.compaction.lag.ms');
+  const lag = (key: TopicKey): number => Number(configs.get(key.name) ?? key.defaultText);
+  const shortest = values?.minCompactionLagMs ?? lag(TOPIC_TABLE.minCompactionLagMs);
+  const longest = values?.maxCompactionLagMs ?? lag(TOPIC_TABLE.maxCompactionLagMs);
   if (shortest > longest) {
     return `min.compaction.lag.ms, ${shortest}, must not be more than max.compaction.lag.ms, ${longest}`;
   }
@@ -74,8 +75,8 @@ function tieredTopicProblem(broker: KafkaConfig, own: ReadonlyMap<string, string
   if ((topicValue(broker, own, 'cleanup.policy') as readonly string[]).includes('compact')) {
     return 'remote.storage.enable cannot be true with cleanup.policy=compact: remote segments are never compacted';
   }
-  for (const unit of ['bytes', 'ms']) {
-    const [total, local, lag] = ['retention', 'local.retention', 'remote.copy.lag'].map(
+  for (const unit of ['bytes', 'ms'] as const) {
+    const [total, local, lag] = (['retention', 'local.retention', 'remote.copy.lag'] as const).map(
       name => topicValue(broker, own, `${name}.${unit}`) as number,
     ) as [number, number, number];
     if (total > -1 && (local === -1 || local > total)) {
@@ -97,10 +98,10 @@ function tieredTopicProblem(broker: KafkaConfig, own: ReadonlyMap<string, string
 }
 
 /** The default of a topic key as text, in the units of the topic key. */
-export function topicDefaultText(broker: KafkaConfig, key: TopicKeyDefinition): string | null {
-  if (key.brokerKey === undefined) return key.defaultText ?? null;
-  const fallbacks = brokerKeyFallbacks(key.brokerKey);
-  if (fallbacks.length === 1) return broker.text(key.brokerKey);
+export function topicDefaultText(broker: KafkaConfig, key: TopicKey): string | null {
+  if (key.inherits === undefined) return key.defaultText ?? null;
+  const fallbacks = brokerKeyFallbacks(key.inherits.name);
+  if (fallbacks.length === 1) return broker.text(key.inherits.name);
   for (const { key: name, factor } of fallbacks) {
     const text = broker.text(name);
     if (text === null) continue;
@@ -120,15 +121,15 @@ export function deletesOnDisable(own: ReadonlyMap<string, string>): boolean {
   return isTrue(own, 'remote.log.delete.on.disable');
 }
 
-function isTrue(values: ReadonlyMap<string, string>, name: string): boolean {
-  return values.get(name)?.trim().toLowerCase() === 'true';
+function isTrue(values: ReadonlyMap<string, string>, name: NameOf<TopicKey, 'BOOLEAN'>): boolean {
+  return topicText(values, name)?.trim().toLowerCase() === 'true';
 }
 
 /** The broker keys that decide which records are deleted, each with the topic key that it is the default of. */
 export const DELETION_BROKER_KEYS: ReadonlyMap<string, string> = new Map(
-  ['cleanup.policy', 'delete.retention.ms', 'min.compaction.lag.ms', 'retention.bytes', 'retention.ms'].map(
-    name => [TOPIC_KEYS.get(name)!.brokerKey!, name],
-  ),
+  (
+    ['cleanupPolicy', 'deleteRetentionMs', 'minCompactionLagMs', 'retentionBytes', 'retentionMs'] as const
+  ).map(field => [TOPIC_TABLE[field].inherits.name, TOPIC_TABLE[field].name]),
 );
 
 /**
@@ -153,7 +154,11 @@ export function unreadableTopicKeys(
 }
 
 /** The topic's own value if it can be read, and else the broker's. */
-function topicValue(broker: KafkaConfig, own: ReadonlyMap<string, string>, name: string): ConfigValue {
+function topicValue(
+  broker: KafkaConfig,
+  own: ReadonlyMap<string, string>,
+  name: TopicKey['name'],
+): ConfigValue {
   const key = TOPIC_KEYS.get(name)!;
   const given = own.get(name);
   if (given !== undefined) {
@@ -170,100 +175,23 @@ function topicValue(broker: KafkaConfig, own: ReadonlyMap<string, string>, name:
  * also replaces one that cannot be read, but then no record is deleted: see {@link LogConfig.unreadableKeys}.
  */
 export function logConfigOf(broker: KafkaConfig, overrides: ReadonlyMap<string, string>): LogConfig {
-  const value = (name: string): ConfigValue => topicValue(broker, overrides, name);
+  const entries = Object.entries(TOPIC_TABLE).map(([field, { name }]) => [
+    field,
+    topicValue(broker, overrides, name),
+  ]);
+  const values: TopicValues = Object.fromEntries(entries);
   const unreadableKeys = [...unreadableTopicKeys(broker, overrides).keys()];
-  const remoteStorageEnable = isTieredTopic(overrides);
-  const keepsAll = unreadableKeys.length > 0 || (remoteStorageEnable && tierConfigOf(broker) === undefined);
-  const policy = unreadableKeys.includes('cleanup.policy') ? [] : value('cleanup.policy');
-  const number = (name: string): number => value(name) as number;
-  return {
-    segmentBytes: (value('internal.segment.bytes') as number | null) ?? number('segment.bytes'),
-    segmentMs: number('segment.ms'),
-    segmentJitterMs: number('segment.jitter.ms'),
-    maxIndexSize: number('segment.index.bytes'),
-    flushMessages: Math.max(1, number('flush.messages')),
-    flushMs: number('flush.ms'),
-    retentionBytes: keepsAll ? -1 : number('retention.bytes'),
-    retentionMs: keepsAll ? -1 : Math.max(-1, number('retention.ms')),
-    localRetentionBytes: keepsAll ? -1 : number('local.retention.bytes'),
-    localRetentionMs: keepsAll ? -1 : number('local.retention.ms'),
-    remoteStorageEnable,
-    remoteCopyDisable: value('remote.log.copy.disable') === true,
-    remoteDeleteOnDisable: value('remote.log.delete.on.disable') === true,
-    remoteCopyLagMs: number('remote.copy.lag.ms'),
-    remoteCopyLagBytes: number('remote.copy.lag.bytes'),
-    maxMessageBytes: number('max.message.bytes'),
-    maxDecompressedMessageBytes: number('max.decompressed.message.bytes'),
-    indexIntervalBytes: number('index.interval.bytes'),
-    fileDeleteDelayMs: number('file.delete.delay.ms'),
-    deleteRetentionMs: number('delete.retention.ms'),
-    minCompactionLagMs: number('min.compaction.lag.ms'),
-    maxCompactionLagMs: number('max.compaction.lag.ms'),
-    minCleanableDirtyRatio: number('min.cleanable.dirty.ratio'),
-    cleanupPolicy: new Set(policy as ('delete' | 'compact')[]),
-    uncleanLeaderElection: value('unclean.leader.election.enable') as boolean,
-    minInsyncReplicas: number('min.insync.replicas'),
-    compressionType: value('compression.type') as LogCompressionType,
-    compressionGzipLevel: number('compression.gzip.level'),
-    compressionLz4Level: number('compression.lz4.level'),
-    compressionZstdLevel: number('compression.zstd.level'),
-    preallocate: value('preallocate') as boolean,
-    messageTimestampType: value('message.timestamp.type') as 'CreateTime' | 'LogAppendTime',
-    messageTimestampBeforeMaxMs: number('message.timestamp.before.max.ms'),
-    messageTimestampAfterMaxMs: number('message.timestamp.after.max.ms'),
-    leaderReplicationThrottledReplicas: value('leader.replication.throttled.replicas') as readonly string[],
-    followerReplicationThrottledReplicas: value(
-      'follower.replication.throttled.replicas',
-    ) as readonly string[],
-    durability: broker.string('log.durability') as 'page-cache' | 'fsync',
+  const keepsAll =
+    unreadableKeys.length > 0 || (values.remoteStorageEnable && tierConfigOf(broker) === undefined);
+  const derived = {
+    segmentBytes: topicValue(broker, overrides, 'internal.segment.bytes') ?? values.segmentBytes,
+    flushMessages: Math.max(1, values.flushMessages),
+    retentionMs: Math.max(-1, values.retentionMs),
+    ...(keepsAll && { retentionBytes: -1, retentionMs: -1, localRetentionBytes: -1, localRetentionMs: -1 }),
+    cleanupPolicy: new Set(unreadableKeys.includes('cleanup.policy') ? [] : values.cleanupPolicy),
+    durability: broker.string('log.durability'),
     unreadableKeys,
-  };
+  } satisfies Partial<Record<keyof LogConfig, unknown>>;
+  // Appends read this object. Object.fromEntries gives all of them one hidden class in V8; a loop of stores does not.
+  return Object.fromEntries([...entries, ...Object.entries(derived)]);
 }
-
-/** Kafka's default log configuration with `changes`, for code that runs without a broker. */
-export function defaultLogConfig(changes: Partial<LogConfig> = {}): LogConfig {
-  return { ...DEFAULT_LOG_CONFIG, ...changes };
-}
-
-const LONG_MAX = 2 ** 63;
-
-const DEFAULT_LOG_CONFIG: LogConfig = {
-  segmentBytes: 1073741824,
-  segmentMs: 604800000,
-  segmentJitterMs: 0,
-  maxIndexSize: 10485760,
-  flushMessages: LONG_MAX,
-  flushMs: LONG_MAX,
-  retentionBytes: -1,
-  retentionMs: 604800000,
-  localRetentionBytes: -2,
-  localRetentionMs: -2,
-  remoteStorageEnable: false,
-  remoteCopyDisable: false,
-  remoteDeleteOnDisable: false,
-  remoteCopyLagMs: 0,
-  remoteCopyLagBytes: -1,
-  maxMessageBytes: 1048588,
-  maxDecompressedMessageBytes: 2147483639,
-  indexIntervalBytes: 4096,
-  fileDeleteDelayMs: 60000,
-  deleteRetentionMs: 86400000,
-  minCompactionLagMs: 0,
-  maxCompactionLagMs: LONG_MAX,
-  minCleanableDirtyRatio: 0.5,
-  cleanupPolicy: new Set(['delete']),
-  uncleanLeaderElection: false,
-  minInsyncReplicas: 1,
-  compressionType: 'producer',
-  compressionGzipLevel: -1,
-  compressionLz4Level: 9,
-  compressionZstdLevel: 3,
-  preallocate: false,
-  messageTimestampType: 'CreateTime',
-  messageTimestampBeforeMaxMs: LONG_MAX,
-  messageTimestampAfterMaxMs: 3600000,
-  leaderReplicationThrottledReplicas: [],
-  followerReplicationThrottledReplicas: [],
-  durability: 'page-cache',
-  unreadableKeys: [],
-};

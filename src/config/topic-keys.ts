@@ -1,31 +1,413 @@
-import { BROKER_KEYS } from './broker-keys.ts';
-import { boolean, int, type KeyDefinition, list } from './key-definition.ts';
-import { atLeast, throttledReplicas } from './validators.ts';
+import {
+  boolean,
+  double,
+  int,
+  type KeyDefinition,
+  type KeyType,
+  LONG_MAX,
+  list,
+  long,
+  noEffect,
+  string,
+} from './key-definition.ts';
+import { anyOf, atLeast, between, betweenOr, oneOf, throttledReplicas } from './validators.ts';
 
 /** A configuration key of a topic. */
-export interface TopicKeyDefinition extends KeyDefinition {
+export interface TopicKeyDefinition<
+  Name extends string = string,
+  Type extends KeyType = KeyType,
+  Inherits = KeyDefinition | undefined,
+> extends KeyDefinition<Name, Type> {
   /** The broker's key that gives the default, if there is one (the strongest, see `brokerKeyFallbacks`). */
-  readonly brokerKey: string | undefined;
+  readonly inherits: Inherits;
 }
 
-/** The key `name` with the type, limits, default and documentation of the broker's key that gives its default. */
-function like(name: string, brokerKey: string, changes: Partial<KeyDefinition> = {}): TopicKeyDefinition {
-  const definition = BROKER_KEYS.get(brokerKey);
-  if (definition === undefined) throw new RangeError(`'${brokerKey}' is not a configuration key`);
-  return { ...definition, importance: 'MEDIUM', updateMode: 'cluster-wide', ...changes, name, brokerKey };
+/** Defines the topic key `name` and its synonym on the broker. They share type, limits, default and documentation. */
+function inherited<Name extends string, BrokerName extends string, Type extends KeyType>(
+  name: Name,
+  brokerKey: KeyDefinition<BrokerName, Type>,
+  changes: Partial<Pick<KeyDefinition, 'defaultText' | 'validator' | 'documentation'>> = {},
+): TopicKeyDefinition<Name, Type, KeyDefinition<BrokerName, Type>> {
+  const inherits = { ...brokerKey, updateMode: 'cluster-wide' } as const;
+  return { ...inherits, importance: 'MEDIUM', ...changes, name, inherits };
 }
 
-function own(definition: KeyDefinition): TopicKeyDefinition {
-  return { ...definition, updateMode: 'cluster-wide', brokerKey: undefined };
+/** Defines a topic key that has no synonym on the broker. */
+function own<Name extends string, Type extends KeyType>(
+  key: KeyDefinition<Name, Type>,
+): TopicKeyDefinition<Name, Type, undefined> {
+  return { ...key, updateMode: 'cluster-wide', inherits: undefined };
 }
 
-const TOPIC_KEY_LIST: readonly TopicKeyDefinition[] = [
-  like('cleanup.policy', 'log.cleanup.policy'),
-  like('compression.gzip.level', 'compression.gzip.level'),
-  like('compression.lz4.level', 'compression.lz4.level'),
-  like('compression.type', 'compression.type'),
-  like('compression.zstd.level', 'compression.zstd.level'),
-  like('delete.retention.ms', 'log.cleaner.delete.retention.ms'),
+export const COMPRESSION_TYPES = ['uncompressed', 'zstd', 'lz4', 'snappy', 'gzip', 'producer'] as const;
+
+/** The keys of topics, each under the name of its field in `LogConfig`. Every row needs a default. */
+export const TOPIC_TABLE = {
+  segmentBytes: inherited(
+    'segment.bytes',
+    int('log.segment.bytes', 1073741824, 'HIGH', 'The size in bytes of a segment file.', {
+      check: atLeast(1048576),
+    }),
+  ),
+  segmentMs: inherited(
+    'segment.ms',
+    long(
+      'log.roll.ms',
+      null,
+      'HIGH',
+      'A new segment begins when the current one is this many ms old. The default is log.roll.hours.',
+    ),
+    {
+      defaultText: '604800000',
+      validator: atLeast(1),
+      documentation: 'A new segment begins when the current one is this many ms old.',
+    },
+  ),
+  segmentJitterMs: inherited(
+    'segment.jitter.ms',
+    long(
+      'log.roll.jitter.ms',
+      null,
+      'HIGH',
+      'Each segment ends earlier than log.roll.ms by a random time of up to this many ms. The default is ' +
+        'log.roll.jitter.hours.',
+    ),
+    {
+      defaultText: '0',
+      validator: atLeast(0),
+      documentation: 'Each segment ends earlier than segment.ms by a random time of up to this many ms.',
+    },
+  ),
+  maxIndexSize: inherited(
+    'segment.index.bytes',
+    int('log.index.size.max.bytes', 10485760, 'MEDIUM', 'The maximum size in bytes of an index file.', {
+      check: atLeast(4),
+    }),
+  ),
+  flushMessages: inherited(
+    'flush.messages',
+    long(
+      'log.flush.interval.messages',
+      LONG_MAX,
+      'HIGH',
+      'A partition is fsynced when it has this many new records.',
+      { check: atLeast(1) },
+    ),
+  ),
+  flushMs: inherited(
+    'flush.ms',
+    long(
+      'log.flush.interval.ms',
+      null,
+      'HIGH',
+      'The longest time in ms before new records are fsynced. The default is log.flush.scheduler.interval.ms.',
+    ),
+    {
+      defaultText: '9223372036854775807',
+      validator: atLeast(0),
+      documentation: 'The longest time in ms before new records are fsynced.',
+    },
+  ),
+  retentionBytes: inherited(
+    'retention.bytes',
+    long(
+      'log.retention.bytes',
+      -1,
+      'HIGH',
+      'The size in bytes of a partition above which its oldest segments are deleted. -1 means no limit.',
+    ),
+  ),
+  retentionMs: inherited(
+    'retention.ms',
+    long(
+      'log.retention.ms',
+      null,
+      'HIGH',
+      'The age in ms after which records may be deleted; -1 means never. The default is log.retention.minutes.',
+    ),
+    {
+      defaultText: '604800000',
+      validator: atLeast(-1),
+      documentation: 'The age in ms after which records may be deleted; -1 means never.',
+    },
+  ),
+  localRetentionBytes: inherited(
+    'local.retention.bytes',
+    long(
+      'log.local.retention.bytes',
+      -2,
+      'MEDIUM',
+      'The number of bytes of a tiered partition that stay on the disk. -1 means all, and -2 means the same as ' +
+        'the total retention.',
+      { check: atLeast(-2) },
+    ),
+  ),
+  localRetentionMs: inherited(
+    'local.retention.ms',
+    long(
+      'log.local.retention.ms',
+      -2,
+      'MEDIUM',
+      'The age in ms after which records that are in tiered storage leave the disk. -1 means never, and -2 ' +
+        'means the same as the total retention.',
+      { check: atLeast(-2) },
+    ),
+  ),
+  remoteStorageEnable: own(
+    boolean(
+      'remote.storage.enable',
+      false,
+      'MEDIUM',
+      'Whether old segments of the topic go to tiered storage.',
+    ),
+  ),
+  remoteCopyDisable: own(
+    boolean(
+      'remote.log.copy.disable',
+      false,
+      'MEDIUM',
+      'Whether copying to tiered storage is stopped. The stored segments are still read, and expire.',
+    ),
+  ),
+  remoteDeleteOnDisable: own(
+    boolean(
+      'remote.log.delete.on.disable',
+      false,
+      'MEDIUM',
+      'Whether the records in tiered storage are deleted while remote.storage.enable is false.',
+    ),
+  ),
+  remoteCopyLagMs: inherited(
+    'remote.copy.lag.ms',
+    long(
+      'log.remote.copy.lag.ms',
+      0,
+      'MEDIUM',
+      'A closed segment is copied to the store when it is this many ms old, or earlier if its lag in bytes is ' +
+        'reached. 0 means at once, and -1 means the local retention in ms.',
+      { check: atLeast(-1) },
+    ),
+  ),
+  remoteCopyLagBytes: inherited(
+    'remote.copy.lag.bytes',
+    long(
+      'log.remote.copy.lag.bytes',
+      -1,
+      'MEDIUM',
+      'A closed segment is copied to the store when this many bytes follow it, or earlier if its lag in ms has ' +
+        'passed. -1 means the local retention in bytes.',
+      { check: atLeast(-1) },
+    ),
+  ),
+  maxMessageBytes: inherited(
+    'max.message.bytes',
+    int(
+      'message.max.bytes',
+      1048588,
+      'HIGH',
+      'The maximum size in bytes of a record batch, after compression.',
+      { check: atLeast(0) },
+    ),
+  ),
+  maxDecompressedMessageBytes: inherited(
+    'max.decompressed.message.bytes',
+    int(
+      'max.decompressed.message.bytes',
+      2147483639,
+      'MEDIUM',
+      'The maximum decompressed size in bytes of one record in a compressed batch. A larger record is refused ' +
+        'with INVALID_RECORD.',
+      { check: between(1, 2147483639) },
+    ),
+  ),
+  indexIntervalBytes: inherited(
+    'index.interval.bytes',
+    int(
+      'log.index.interval.bytes',
+      4096,
+      'MEDIUM',
+      'An index gets one entry for about this many bytes of records.',
+      { check: atLeast(0) },
+    ),
+  ),
+  fileDeleteDelayMs: inherited(
+    'file.delete.delay.ms',
+    long(
+      'log.segment.delete.delay.ms',
+      60000,
+      'HIGH',
+      'The time in ms for which the files of a deleted segment stay on the disk.',
+      { check: atLeast(0) },
+    ),
+  ),
+  deleteRetentionMs: inherited(
+    'delete.retention.ms',
+    long(
+      'log.cleaner.delete.retention.ms',
+      86400000,
+      'MEDIUM',
+      'The time in ms that tombstones stay in a compacted log.',
+      { check: atLeast(0) },
+    ),
+  ),
+  minCompactionLagMs: inherited(
+    'min.compaction.lag.ms',
+    long(
+      'log.cleaner.min.compaction.lag.ms',
+      0,
+      'MEDIUM',
+      'Compaction does not remove a record that is younger than this many ms.',
+      { check: atLeast(0) },
+    ),
+  ),
+  maxCompactionLagMs: inherited(
+    'max.compaction.lag.ms',
+    long(
+      'log.cleaner.max.compaction.lag.ms',
+      LONG_MAX,
+      'MEDIUM',
+      'A log is due for compaction when it has an uncompacted record that is older than this many ms.',
+      { check: atLeast(1) },
+    ),
+  ),
+  minCleanableDirtyRatio: inherited(
+    'min.cleanable.dirty.ratio',
+    double(
+      'log.cleaner.min.cleanable.ratio',
+      '0.5',
+      'MEDIUM',
+      'A log is compacted when more than this fraction of its bytes has not been compacted yet.',
+      { check: between(0, 1) },
+    ),
+  ),
+  cleanupPolicy: inherited(
+    'cleanup.policy',
+    list(
+      'log.cleanup.policy',
+      'delete',
+      'MEDIUM',
+      'The treatment of old records: delete removes them, and compact keeps the last one of each key. Both may ' +
+        'be given; an empty list keeps everything.',
+      { check: anyOf('compact', 'delete') },
+    ),
+  ),
+  uncleanLeaderElection: inherited(
+    'unclean.leader.election.enable',
+    boolean(
+      'unclean.leader.election.enable',
+      false,
+      'HIGH',
+      'Whether a replica that is not in sync may become the leader when no other can. That can lose records.',
+    ),
+  ),
+  minInsyncReplicas: inherited(
+    'min.insync.replicas',
+    int(
+      'min.insync.replicas',
+      1,
+      'HIGH',
+      'A write with acks=all is refused if fewer replicas than this are in sync.',
+      { check: atLeast(1) },
+    ),
+  ),
+  compressionType: inherited(
+    'compression.type',
+    string(
+      'compression.type',
+      'producer',
+      'HIGH',
+      'The codec of record batches on the disk. The value producer keeps the codec that the producer has used.',
+      { check: oneOf(...COMPRESSION_TYPES) },
+    ),
+  ),
+  compressionGzipLevel: inherited(
+    'compression.gzip.level',
+    int(
+      'compression.gzip.level',
+      -1,
+      'MEDIUM',
+      "The compression level if compression.type is gzip. -1 means gzip's default.",
+      { check: betweenOr(1, 9, -1) },
+    ),
+  ),
+  compressionLz4Level: inherited(
+    'compression.lz4.level',
+    int('compression.lz4.level', 9, 'MEDIUM', 'The compression level if compression.type is lz4.', {
+      check: between(1, 17),
+    }),
+  ),
+  compressionZstdLevel: inherited(
+    'compression.zstd.level',
+    int('compression.zstd.level', 3, 'MEDIUM', 'The compression level if compression.type is zstd.', {
+      check: between(-131072, 22),
+    }),
+  ),
+  preallocate: inherited(
+    'preallocate',
+    boolean(
+      'log.preallocate',
+      false,
+      'MEDIUM',
+      'Whether a new segment takes its whole size on disk at once.',
+      {
+        status: noEffect('segments grow as they are written'),
+      },
+    ),
+  ),
+  messageTimestampType: inherited(
+    'message.timestamp.type',
+    string(
+      'log.message.timestamp.type',
+      'CreateTime',
+      'MEDIUM',
+      'Whether a record keeps the time of its producer (CreateTime) or gets that of the broker (LogAppendTime).',
+      { check: oneOf('CreateTime', 'LogAppendTime') },
+    ),
+  ),
+  messageTimestampBeforeMaxMs: inherited(
+    'message.timestamp.before.max.ms',
+    long(
+      'log.message.timestamp.before.max.ms',
+      LONG_MAX,
+      'MEDIUM',
+      "A record is refused if its timestamp is more than this many ms behind the broker's clock. This applies " +
+        'only with CreateTime.',
+      { check: atLeast(0) },
+    ),
+  ),
+  messageTimestampAfterMaxMs: inherited(
+    'message.timestamp.after.max.ms',
+    long(
+      'log.message.timestamp.after.max.ms',
+      3600000,
+      'MEDIUM',
+      "A record is refused if its timestamp is more than this many ms ahead of the broker's clock. This " +
+        'applies only with CreateTime.',
+      { check: atLeast(0) },
+    ),
+  ),
+  leaderReplicationThrottledReplicas: own(
+    list(
+      'leader.replication.throttled.replicas',
+      '',
+      'MEDIUM',
+      'The replicas whose replication is throttled while they lead.',
+      { check: throttledReplicas },
+    ),
+  ),
+  followerReplicationThrottledReplicas: own(
+    list(
+      'follower.replication.throttled.replicas',
+      '',
+      'MEDIUM',
+      'The replicas whose replication is throttled while they follow.',
+      { check: throttledReplicas },
+    ),
+  ),
+} as const;
+
+/** The keys of topics that have no field in `LogConfig`. */
+const KEYS_WITHOUT_FIELD = [
   own(
     boolean(
       'errors.deadletterqueue.group.enable',
@@ -34,107 +416,27 @@ const TOPIC_KEY_LIST: readonly TopicKeyDefinition[] = [
       'Whether share groups may use the topic as their dead-letter topic.',
     ),
   ),
-  like('file.delete.delay.ms', 'log.segment.delete.delay.ms'),
-  like('flush.messages', 'log.flush.interval.messages'),
-  like('flush.ms', 'log.flush.interval.ms', {
-    defaultText: '9223372036854775807',
-    validator: atLeast(0),
-    documentation: 'The longest time in ms before new records are fsynced.',
-  }),
-  own(
-    list(
-      'follower.replication.throttled.replicas',
-      '',
-      'MEDIUM',
-      'The replicas whose replication is throttled while they follow.',
-      {
-        check: throttledReplicas,
-      },
-    ),
-  ),
-  like('index.interval.bytes', 'log.index.interval.bytes'),
   own(
     int(
       'internal.segment.bytes',
       null,
       'MEDIUM',
       'The same as segment.bytes, but without its lower limit. It is meant for tests.',
-      {
-        internal: true,
-      },
+      { internal: true },
     ),
   ),
-  own(
-    list(
-      'leader.replication.throttled.replicas',
-      '',
-      'MEDIUM',
-      'The replicas whose replication is throttled while they lead.',
-      {
-        check: throttledReplicas,
-      },
-    ),
-  ),
-  like('local.retention.bytes', 'log.local.retention.bytes'),
-  like('local.retention.ms', 'log.local.retention.ms'),
-  like('max.compaction.lag.ms', 'log.cleaner.max.compaction.lag.ms'),
-  like('max.decompressed.message.bytes', 'max.decompressed.message.bytes'),
-  like('max.message.bytes', 'message.max.bytes'),
-  like('message.timestamp.after.max.ms', 'log.message.timestamp.after.max.ms'),
-  like('message.timestamp.before.max.ms', 'log.message.timestamp.before.max.ms'),
-  like('message.timestamp.type', 'log.message.timestamp.type'),
-  like('min.cleanable.dirty.ratio', 'log.cleaner.min.cleanable.ratio'),
-  like('min.compaction.lag.ms', 'log.cleaner.min.compaction.lag.ms'),
-  like('min.insync.replicas', 'min.insync.replicas'),
-  like('preallocate', 'log.preallocate'),
-  like('remote.copy.lag.bytes', 'log.remote.copy.lag.bytes'),
-  like('remote.copy.lag.ms', 'log.remote.copy.lag.ms'),
-  own(
-    boolean(
-      'remote.log.copy.disable',
-      false,
-      'MEDIUM',
-      'Whether copying to tiered storage is stopped. The stored segments are still read, and expire.',
-    ),
-  ),
-  own(
-    boolean(
-      'remote.log.delete.on.disable',
-      false,
-      'MEDIUM',
-      'Whether the records in tiered storage are deleted while remote.storage.enable is false.',
-    ),
-  ),
-  own(
-    boolean(
-      'remote.storage.enable',
-      false,
-      'MEDIUM',
-      'Whether old segments of the topic go to tiered storage.',
-    ),
-  ),
-  like('retention.bytes', 'log.retention.bytes'),
-  like('retention.ms', 'log.retention.ms', {
-    defaultText: '604800000',
-    validator: atLeast(-1),
-    documentation: 'The age in ms after which records may be deleted; -1 means never.',
-  }),
-  like('segment.bytes', 'log.segment.bytes'),
-  like('segment.index.bytes', 'log.index.size.max.bytes'),
-  like('segment.jitter.ms', 'log.roll.jitter.ms', {
-    defaultText: '0',
-    validator: atLeast(0),
-    documentation: 'Each segment ends earlier than segment.ms by a random time of up to this many ms.',
-  }),
-  like('segment.ms', 'log.roll.ms', {
-    defaultText: '604800000',
-    validator: atLeast(1),
-    documentation: 'A new segment begins when the current one is this many ms old.',
-  }),
-  like('unclean.leader.election.enable', 'unclean.leader.election.enable'),
-];
+] as const;
+
+export type TopicKey = (typeof TOPIC_TABLE)[keyof typeof TOPIC_TABLE] | (typeof KEYS_WITHOUT_FIELD)[number];
 
 /** Every configuration key of topics by name, in alphabetical order. */
-export const TOPIC_KEYS: ReadonlyMap<string, TopicKeyDefinition> = new Map(
-  TOPIC_KEY_LIST.map(key => [key.name, key]),
+export const TOPIC_KEYS: ReadonlyMap<string, TopicKey> = new Map(
+  [...Object.values(TOPIC_TABLE), ...KEYS_WITHOUT_FIELD]
+    .sort((a, b) => (a.name < b.name ? -1 : 1))
+    .map(key => [key.name, key]),
 );
+
+/** The text that a topic with `own` values has set for a key; `undefined` if it has set none. */
+export function topicText(own: ReadonlyMap<string, string>, name: TopicKey['name']): string | undefined {
+  return own.get(name);
+}

@@ -1,4 +1,4 @@
-import { recognizeBrokerKey } from '../config/broker-keys.ts';
+import { type BrokerKeyName, recognizeBrokerKey } from '../config/broker-keys.ts';
 import { cordonedProblem } from '../config/config-checks.ts';
 import { hasReference } from '../config/config-references.ts';
 import { listenerChangeProblem, newProblem } from '../config/dynamic-broker-config.ts';
@@ -50,7 +50,7 @@ const CLUSTER_WIDE_OF_LISTENERS: ReadonlySet<string> = new Set([
 ]);
 
 /** Thread counts. As in Kafka, one change may at most halve or double them. */
-const THREADS: readonly string[] = [
+const THREADS: readonly BrokerKeyName<'INT'>[] = [
   'background.threads',
   'log.cleaner.threads',
   'num.io.threads',
@@ -149,7 +149,7 @@ function valueProblemOf(
   const isReference = hasReference(given) && !DYNAMIC_BROKER_KEYS.has(name);
   if (isReference && !isLocalBroker) return undefined;
   if (isReference && after.unreadable.has(name)) return `${name}: ${after.unreadable.get(name)}`;
-  const value = isReference ? (after.text(name) ?? given) : given;
+  const value = isReference ? (after.unchecked.text(name) ?? given) : given;
   const problem = valueProblem(key, value, name);
   if (problem !== undefined) return isReference ? `${name}: ${BAD_REFERENCED_VALUE}` : problem;
   if (key.status.kind === 'refused' && value !== key.defaultText) return `${name}: ${key.status.reason}`;
@@ -174,7 +174,7 @@ function threadsProblem({ before, after, isLocalBroker, changed }: BrokerConfigC
 
 /** Checks that local retention (tiered storage) does not exceed total retention. -2 means the same as the total. */
 function localRetentionProblem(config: KafkaConfig): string | undefined {
-  const limits: [string, number, string][] = [
+  const limits: [BrokerKeyName<'LONG'>, number, string][] = [
     ['log.local.retention.ms', config.effectiveNumber('log.retention.ms'), 'log.retention.ms'],
     ['log.local.retention.bytes', config.long('log.retention.bytes'), 'log.retention.bytes'],
   ];
@@ -189,14 +189,14 @@ function localRetentionProblem(config: KafkaConfig): string | undefined {
 
 /** Checks that a segment does not wait longer for its copy than it stays on the disk. An old conflict may stay. */
 function copyLagProblem({ before, after }: BrokerConfigChange): string | undefined {
-  const problemOf = (config: KafkaConfig, unit: string): string | undefined => {
+  const problemOf = (config: KafkaConfig, unit: 'ms' | 'bytes'): string | undefined => {
     const local = config.long(`log.local.retention.${unit}`);
     const kept = local === -2 ? config.effectiveNumber(`log.retention.${unit}`) : local;
     const lag = config.long(`log.remote.copy.lag.${unit}`);
     if (kept < 0 || lag <= kept) return undefined;
     return `log.remote.copy.lag.${unit}, ${lag}, must not be more than the local retention, ${kept}`;
   };
-  for (const unit of ['ms', 'bytes']) {
+  for (const unit of ['ms', 'bytes'] as const) {
     const problem = problemOf(after, unit);
     if (problem !== undefined && problem !== problemOf(before, unit)) return problem;
   }

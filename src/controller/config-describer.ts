@@ -77,7 +77,7 @@ export function describeTopicConfigs(
   const described: DescribedConfig[] = [];
   for (const key of TOPIC_KEYS.values()) {
     if (key.internal && !own.has(key.name)) continue;
-    const inherited = key.brokerKey === undefined ? [] : brokerSynonyms(broker, key.brokerKey);
+    const inherited = key.inherits === undefined ? [] : brokerSynonyms(broker, key.inherits.name);
     const value = own.get(key.name);
     const synonyms =
       value === undefined
@@ -115,15 +115,15 @@ export function describeBrokerConfigs(config: KafkaConfig): DescribedConfig[] {
   const described: DescribedConfig[] = [];
   for (const name of names) {
     const key = brokerKey(name);
-    if (key?.internal && !config.isSet(name)) continue;
+    if (key?.internal && !config.unchecked.isSet(name)) continue;
     const synonyms = brokerSynonyms(config, name);
     if (key !== undefined) {
       described.push(entry(key, shownText(config, name), synonyms, key.updateMode === 'read-only'));
     } else if (recognizeBrokerKey(name).kind === 'listener') {
       const listenerKey = { ...runningBrokerKey(name)!, name };
-      described.push(entry(listenerKey, config.shownText(name), synonyms, false));
+      described.push(entry(listenerKey, config.unchecked.shownText(name), synonyms, false));
     } else {
-      described.push(unknownEntry(name, config.text(name), synonyms));
+      described.push(unknownEntry(name, config.unchecked.text(name), synonyms));
     }
   }
   const notes = new Map<string, string>();
@@ -185,7 +185,7 @@ function brokerSynonyms(broker: KafkaConfig, name: string): DescribedSynonym[] {
   const names = ofAll === undefined ? brokerKeyFallbacks(name).map(({ key }) => key) : [name, ofAll];
   const synonyms: DescribedSynonym[] = [];
   for (const key of names) {
-    for (const { text, reference, source } of broker.layers(key)) {
+    for (const { text, reference, source } of broker.unchecked.layers(key)) {
       if (text !== null) synonyms.push({ name: key, value: reference ?? text, source: sourceCode(source) });
     }
   }
@@ -205,9 +205,9 @@ function brokerSynonyms(broker: KafkaConfig, name: string): DescribedSynonym[] {
 function shownText(config: KafkaConfig, name: string): string | null {
   if (name === 'broker.id') return String(config.nodeId);
   const isHidden =
-    (config.source(name).kind === 'file' || config.source(name).kind === 'override') &&
-    brokerKeysOfOneThing(name).some(other => config.source(other).kind.startsWith('dynamic'));
-  return isHidden ? (brokerKey(name)?.defaultText ?? null) : config.shownText(name);
+    (config.unchecked.source(name).kind === 'file' || config.unchecked.source(name).kind === 'override') &&
+    brokerKeysOfOneThing(name).some(other => config.unchecked.source(other).kind.startsWith('dynamic'));
+  return isHidden ? (brokerKey(name)?.defaultText ?? null) : config.unchecked.shownText(name);
 }
 
 function entry(

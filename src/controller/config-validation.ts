@@ -1,4 +1,4 @@
-import { BROKER_KEYS } from '../config/broker-keys.ts';
+import { BROKER_KEYS, isIntKey } from '../config/broker-keys.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { KeyDefinition } from '../config/key-definition.ts';
 import { validateTopicConfigs } from '../config/topic-config.ts';
@@ -122,9 +122,10 @@ function assignorProblem(name: string | undefined, config: KafkaConfig): string 
 
 /** Checks that the session of a member lasts longer than the time between its heartbeats. */
 function sessionProblem(values: ReadonlyMap<string, string>, config: KafkaConfig): string | undefined {
-  const numberOf = (name: string): number => Number(values.get(name) ?? config.int(`group.${name}`));
-  for (const kind of ['consumer', 'share', 'streams']) {
-    const [session, heartbeat] = [`${kind}.session.timeout.ms`, `${kind}.heartbeat.interval.ms`];
+  for (const kind of ['consumer', 'share', 'streams'] as const) {
+    const [session, heartbeat] = [`${kind}.session.timeout.ms`, `${kind}.heartbeat.interval.ms`] as const;
+    const numberOf = (name: typeof session | typeof heartbeat): number =>
+      Number(values.get(name) ?? config.int(`group.${name}`));
     if (numberOf(session) > numberOf(heartbeat)) continue;
     return `${session}, ${numberOf(session)}, must be more than ${heartbeat}, ${numberOf(heartbeat)}`;
   }
@@ -141,10 +142,10 @@ function groupLimitProblem(values: ReadonlyMap<string, string>, config: KafkaCon
     const what = parts[2]!.replace(/^num\./, '');
     const least = `${parts[1]}.min.${what}`;
     const most = `${parts[1]}.max.${what}`;
-    if (BROKER_KEYS.has(least) && Number(value) < config.int(least)) {
+    if (isIntKey(least) && Number(value) < config.int(least)) {
       return `${name} may not be below the broker's ${least}, ${config.int(least)}`;
     }
-    if (BROKER_KEYS.has(most) && Number(value) > config.int(most)) {
+    if (isIntKey(most) && Number(value) > config.int(most)) {
       return `${name} may not be above the broker's ${most}, ${config.int(most)}`;
     }
   }

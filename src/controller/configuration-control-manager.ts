@@ -8,7 +8,7 @@ import {
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { LogConfig } from '../config/log-config.ts';
 import { logConfigOf, topicDefaultText } from '../config/topic-config.ts';
-import { TOPIC_KEYS } from '../config/topic-keys.ts';
+import { TOPIC_KEYS, topicText } from '../config/topic-keys.ts';
 import { type ConfigResource, configResourceKey, ConfigResourceType } from '../metadata/config-resource.ts';
 import type { ConfigurationsImage } from '../metadata/configurations-image.ts';
 import { FeatureName, OWN_NODE_FEATURE } from '../metadata/features.ts';
@@ -87,12 +87,12 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
   }
 
   minInsyncReplicas(image: MetadataImage, topic: string): number {
-    const own = Number(image.configs.topic(topic).get('min.insync.replicas') ?? Number.NaN);
+    const own = Number(topicText(image.configs.topic(topic), 'min.insync.replicas') ?? Number.NaN);
     return Number.isInteger(own) ? own : this.defaultsOfTopics(image).minInsyncReplicas;
   }
 
   uncleanLeaderElection(image: MetadataImage, topic: string): boolean {
-    const own = image.configs.topic(topic).get('unclean.leader.election.enable');
+    const own = topicText(image.configs.topic(topic), 'unclean.leader.election.enable');
     return own === undefined
       ? this.defaultsOfTopics(image).uncleanLeaderElection
       : own.toLowerCase() === 'true';
@@ -309,7 +309,7 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
       const key = TOPIC_KEYS.get(name);
       return key === undefined ? null : topicDefaultText(this.brokerConfig(image), key);
     }
-    if (resource.type === ConfigResourceType.BROKER) return this.staticConfig.text(name);
+    if (resource.type === ConfigResourceType.BROKER) return this.staticConfig.unchecked.text(name);
     return keysOf(resource.type)?.get(name)?.defaultText ?? null;
   }
 

@@ -1,16 +1,18 @@
+import type { BrokerKeyName } from '../config/broker-keys.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
+import type { TopicKey } from '../config/topic-keys.ts';
 import { InternalTopic } from '../metadata/topic-name.ts';
 import type { CreatableTopic } from './topic-control-manager.ts';
 
 /** The key that sets the replication factor of each internal topic. */
-const REPLICATION_FACTOR_KEYS: ReadonlyMap<string, string> = new Map([
+const REPLICATION_FACTOR_KEYS: ReadonlyMap<string, BrokerKeyName<'INT' | 'SHORT'>> = new Map([
   [InternalTopic.CONSUMER_OFFSETS, 'offsets.topic.replication.factor'],
   [InternalTopic.TRANSACTION_STATE, 'transaction.state.log.replication.factor'],
   [InternalTopic.SHARE_GROUP_STATE, 'share.coordinator.state.topic.replication.factor'],
 ]);
 
 /** The key that sets `min.insync.replicas` of the internal topics that have their own. */
-export const MIN_ISR_KEYS: ReadonlyMap<string, string> = new Map([
+export const MIN_ISR_KEYS: ReadonlyMap<string, BrokerKeyName<'INT' | 'SHORT'>> = new Map([
   [InternalTopic.TRANSACTION_STATE, 'transaction.state.log.min.isr'],
   [InternalTopic.SHARE_GROUP_STATE, 'share.coordinator.state.topic.min.isr'],
 ]);
@@ -33,10 +35,11 @@ export function internalReplicationFactor(
   brokerCount: number,
 ): InternalReplicationFactor | undefined {
   const isCatalog = name === InternalTopic.REMOTE_LOG_METADATA;
-  const key = isCatalog ? catalogKey(config, 'replication.factor') : REPLICATION_FACTOR_KEYS.get(name);
+  const brokerKey = REPLICATION_FACTOR_KEYS.get(name);
+  const key = isCatalog ? catalogKey(config, 'replication.factor') : brokerKey;
   if (key === undefined) return undefined;
-  const configured = isCatalog ? countOf(config.text(key) ?? '3') : config.int(key);
-  if (config.isSet(key)) return { key, factor: configured, isSet: true };
+  const configured = brokerKey ? config.int(brokerKey) : countOf(config.unchecked.text(key) ?? '3');
+  if (config.unchecked.isSet(key)) return { key, factor: configured, isSet: true };
   return { key, factor: Math.max(1, Math.min(configured, brokerCount)), isSet: false };
 }
 
@@ -52,6 +55,7 @@ export function internalTopic(
   const replication = internalReplicationFactor(name, config, brokerCount);
   if (replication === undefined) return undefined;
   const { factor } = replication;
+  const catalogText = (ending: string): string | null => config.unchecked.text(catalogKey(config, ending));
   switch (name) {
     case InternalTopic.CONSUMER_OFFSETS:
       return topic(name, config.int('offsets.topic.num.partitions'), factor, {
@@ -76,10 +80,10 @@ export function internalTopic(
         'retention.ms': '-1',
       });
     case InternalTopic.REMOTE_LOG_METADATA:
-      return topic(name, countOf(config.text(catalogKey(config, 'num.partitions')) ?? '50'), factor, {
+      return topic(name, countOf(catalogText('num.partitions') ?? '50'), factor, {
         'cleanup.policy': 'delete',
-        'retention.ms': config.text(catalogKey(config, 'retention.ms')) ?? '-1',
-        'min.insync.replicas': config.text(catalogKey(config, 'min.isr')) ?? '2',
+        'retention.ms': catalogText('retention.ms') ?? '-1',
+        'min.insync.replicas': catalogText('min.isr') ?? '2',
         'remote.storage.enable': 'false',
         // The last three are not Apache Kafka's. Local segments are deleted on the word of a record, so no power cut,
         // election or limit for all topics may take that record back.
@@ -106,7 +110,7 @@ function topic(
   name: string,
   numPartitions: number,
   replicationFactor: number,
-  configs: Readonly<Record<string, string>>,
+  configs: Partial<Record<TopicKey['name'], string>>,
 ): CreatableTopic {
   const entries = Object.entries(configs).map(([key, value]) => ({ name: key, value }));
   return { name, numPartitions, replicationFactor, assignments: [], configs: entries };

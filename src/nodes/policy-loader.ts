@@ -1,6 +1,7 @@
 import { extname, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Logger } from '../base/logger.ts';
+import type { BrokerKeyName } from '../config/broker-keys.ts';
 import { formatConfigMessage } from '../config/config-message.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { AlterConfigPolicy, CreateTopicPolicy, Policies } from '../controller/policies.ts';
@@ -23,7 +24,7 @@ export async function loadPolicies(
   config: KafkaConfig,
   workingDirectory: string,
 ): Promise<Policies | undefined> {
-  const load = async (key: string): Promise<unknown> => {
+  const load = async (key: BrokerKeyName<'STRING'>): Promise<unknown> => {
     const file = config.optionalString(key);
     if (file === null || file === '') return undefined;
     if (!config.processRoles.has('controller')) {
@@ -38,7 +39,7 @@ export async function loadPolicies(
     } catch (error) {
       if (!(error instanceof UnusableModuleError)) throw error;
       const message = `${path}: ${error.message}`;
-      throw new ToolError(formatConfigMessage({ key, source: config.source(key), message }));
+      throw new ToolError(formatConfigMessage({ key, source: config.unchecked.source(key), message }));
     }
   };
   const createTopic = (await load('create.topic.policy')) as CreateTopicPolicy | undefined;

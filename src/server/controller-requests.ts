@@ -1,4 +1,5 @@
 import type { BrokerEpoch } from '../base/int64.ts';
+import type { BrokerKeyName } from '../config/broker-keys.ts';
 import type { KafkaConfig } from '../config/kafka-config.ts';
 import { internalReplicationFactor, internalTopic } from '../controller/internal-topics.ts';
 import type { ProducerIdBlock } from '../coordinator/transaction/producer-id-manager.ts';
@@ -66,6 +67,6 @@ export async function createTopicsOnDemand(
  * -1, which stands for the controller's.
  */
 export function onDemandCounts(config: KafkaConfig): { numPartitions: number; replicationFactor: number } {
-  const own = (key: string): number => (config.isSet(key) ? config.int(key) : -1);
+  const own = (key: BrokerKeyName<'INT'>): number => (config.isSet(key) ? config.int(key) : -1);
   return { numPartitions: own('num.partitions'), replicationFactor: own('default.replication.factor') };
 }

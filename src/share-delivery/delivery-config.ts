@@ -1,3 +1,5 @@
+import type { BrokerKeyName } from '../config/broker-keys.ts';
+import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { FetchIsolation } from '../log/read/fetch-data-info.ts';
 
 /** Where a share group starts in a new partition: `share.auto.offset.reset`. */
@@ -22,21 +24,18 @@ export interface ShareDeliveryConfig {
   readonly copiesDeadLetters: boolean;
 }
 
-/** Values of the broker's configuration, by key. */
-export interface BrokerValues {
-  int(key: string): number;
-}
+type IntKey = BrokerKeyName<'INT'>;
 
 /**
  * Combines a group's `own` configuration with the broker's. As in Kafka, values are clamped to the broker's limits.
  * `hasDeadLetters` is true if the cluster supports dead-letter topics.
  */
 export function shareDeliveryConfig(
-  broker: BrokerValues,
+  broker: Pick<KafkaConfig, 'int'>,
   own: ReadonlyMap<string, string>,
   hasDeadLetters: boolean,
 ): ShareDeliveryConfig {
-  const bounded = (key: string, brokerKey: string, minKey: string, maxKey: string): number => {
+  const bounded = (key: string, brokerKey: IntKey, minKey: IntKey, maxKey: IntKey): number => {
     const value = own.get(key);
     if (value === undefined) return broker.int(brokerKey);
     return Math.min(Math.max(Number(value), broker.int(minKey)), broker.int(maxKey));

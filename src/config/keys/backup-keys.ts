@@ -1,8 +1,8 @@
-import { int, type KeyDefinition, list, LONG_MAX, long, password, string } from '../key-definition.ts';
+import { int, list, LONG_MAX, long, password, string } from '../key-definition.ts';
 import { atLeast, between, nonEmpty } from '../validators.ts';
 
 /** The backup in the store of the tier. Apache Kafka has none of these keys. */
-export const BACKUP_KEYS: readonly KeyDefinition[] = [
+export const BACKUP_KEYS = [
   password(
     'backup.key',
     null,
@@ -53,4 +53,4 @@ export const BACKUP_KEYS: readonly KeyDefinition[] = [
     'LOW',
     'The topics whose records the backup leaves out. A * at the end of a name matches any ending.',
   ),
-];
+] as const;

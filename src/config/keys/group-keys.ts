@@ -16,7 +16,7 @@ import { INTERNAL, THREADS } from './statuses.ts';
 const TOPOLOGY_DESCRIPTIONS = 'org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin';
 
 /** Consumer groups and their offsets. */
-export const GROUP_KEYS: readonly KeyDefinition[] = [
+export const GROUP_KEYS = [
   int(
     'group.min.session.timeout.ms',
     6000,
@@ -177,7 +177,7 @@ export const GROUP_KEYS: readonly KeyDefinition[] = [
       check: atLeast(1),
     },
   ),
-  ...timings('consumer', 'a member of the consumer protocol', {}),
+  ...timings('consumer', 'a member of the consumer protocol'),
   int(
     'group.consumer.regex.refresh.interval.ms',
     600000,
@@ -189,7 +189,7 @@ export const GROUP_KEYS: readonly KeyDefinition[] = [
   int('group.streams.max.size', INT_MAX, 'MEDIUM', 'The maximum number of members in a streams group.', {
     check: atLeast(1),
   }),
-  ...timings('streams', 'a member of a streams group', {}),
+  ...timings('streams', 'a member of a streams group'),
   int(
     'group.streams.initial.rebalance.delay.ms',
     3000,
@@ -278,11 +278,13 @@ export const GROUP_KEYS: readonly KeyDefinition[] = [
     'The lowest streams.task.offset.interval.ms that a group may set.',
     { check: atLeast(1), internal: true },
   ),
-  ...['consumer', 'share', 'streams'].map(kind => offloadKey(`group.${kind}.assignor.offload.enable`)),
-];
+  ...(['consumer', 'share', 'streams'] as const).map(kind =>
+    offloadKey(`group.${kind}.assignor.offload.enable`),
+  ),
+] as const;
 
 /** A key that lets Apache Kafka compute assignments in another thread. Each group protocol has one. */
-export function offloadKey(name: string): KeyDefinition {
+export function offloadKey<Name extends string>(name: Name): KeyDefinition<Name, 'BOOLEAN'> {
   return boolean(name, true, 'MEDIUM', 'Whether assignments are computed in the background.', {
     ...INTERNAL,
     internal: true,
@@ -290,14 +292,10 @@ export function offloadKey(name: string): KeyDefinition {
 }
 
 /** The timing keys that consumer, streams and share groups have alike. */
-export function timings(
-  kind: string,
-  member: string,
-  status: { status?: KeyDefinition['status'] },
-): KeyDefinition[] {
-  const positive = { check: atLeast(1), ...status };
-  const natural = { check: atLeast(0), ...status };
-  const name = (rest: string): string => `group.${kind}.${rest}`;
+export function timings<Kind extends string>(kind: Kind, member: string) {
+  const positive = { check: atLeast(1) };
+  const natural = { check: atLeast(0) };
+  const name = <Rest extends string>(rest: Rest) => `group.${kind}.${rest}` as const;
   const lowest = (rest: string): string => `The lowest ${kind}.${rest} that a group may set.`;
   const highest = (rest: string): string => `The highest ${kind}.${rest} that a group may set.`;
   return [

@@ -1,11 +1,11 @@
 import { atLeast, distinct, oneOf } from '../validators.ts';
-import { INT_MAX, int, type KeyDefinition, list, long, noEffect, string } from '../key-definition.ts';
+import { INT_MAX, int, list, long, noEffect, string } from '../key-definition.ts';
 import { NO_GROWTH, THREADS } from './statuses.ts';
 
 const OWN_BUFFERS = { status: noEffect('the operating system sizes the buffers of sockets; Node cannot') };
 
 /** Where the broker listens, and how it treats connections. */
-export const LISTENER_KEYS: readonly KeyDefinition[] = [
+export const LISTENER_KEYS = [
   list(
     'listeners',
     'PLAINTEXT://:9092',
@@ -209,4 +209,4 @@ export const LISTENER_KEYS: readonly KeyDefinition[] = [
     'The maximum number of partitions in one DescribeTopicPartitions response.',
     { check: atLeast(1) },
   ),
-];
+] as const;

@@ -1,9 +1,9 @@
 import { atLeast, distinct, someOf } from '../validators.ts';
-import { boolean, int, type KeyDefinition, LONG_MAX, list, long, string } from '../key-definition.ts';
+import { boolean, int, LONG_MAX, list, long, string } from '../key-definition.ts';
 import { CONTROLLER_TIMEOUT, INTERNAL, TURN } from './statuses.ts';
 
 /** The node's identity and the controller quorum. */
-export const NODE_KEYS: readonly KeyDefinition[] = [
+export const NODE_KEYS = [
   list('process.roles', undefined, 'HIGH', 'The roles of this node: broker, controller, or both.', {
     check: someOf(['broker', 'controller']),
   }),
@@ -288,4 +288,4 @@ export const NODE_KEYS: readonly KeyDefinition[] = [
       ...INTERNAL,
     },
   ),
-];
+] as const;

@@ -1,9 +1,9 @@
 import { atLeast, metricsListener } from '../validators.ts';
-import { className, int, type KeyDefinition, list, long, string } from '../key-definition.ts';
+import { className, int, list, long, string } from '../key-definition.ts';
 import { JAVA_CLASS, METRICS, NO_MOVE_QUOTA } from './statuses.ts';
 
 /** Quotas, metrics, and where values come from. */
-export const OPERATION_KEYS: readonly KeyDefinition[] = [
+export const OPERATION_KEYS = [
   string(
     'metrics.listener',
     null,
@@ -141,4 +141,4 @@ export const OPERATION_KEYS: readonly KeyDefinition[] = [
     'The names of the sources to which values in this file may refer, each with its class in ' +
       'config.providers.<name>.class. The sources env, file and directory need not be named.',
   ),
-];
+] as const;

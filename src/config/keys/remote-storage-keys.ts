@@ -1,14 +1,6 @@
 import { atLeast, between, nonEmpty } from '../validators.ts';
-import {
-  boolean,
-  double,
-  int,
-  type KeyDefinition,
-  LONG_MAX,
-  long,
-  noEffect,
-  string,
-} from '../key-definition.ts';
+import { boolean, double, int, LONG_MAX, long, noEffect, string } from '../key-definition.ts';
+import { TOPIC_TABLE } from '../topic-keys.ts';
 import { NO_JAVA, THREADS } from './statuses.ts';
 
 const POSITIVE = { check: atLeast(1) };
@@ -21,7 +13,7 @@ export const TOPIC_BASED_CATALOG =
   'org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager';
 
 /** Tiered storage. The keys after `rsm.config.` and `rlmm.config.` are in `store-keys`. */
-export const REMOTE_STORAGE_KEYS: readonly KeyDefinition[] = [
+export const REMOTE_STORAGE_KEYS = [
   boolean(
     'remote.log.storage.system.enable',
     false,
@@ -245,20 +237,6 @@ export const REMOTE_STORAGE_KEYS: readonly KeyDefinition[] = [
     'The longest time in ms that ListOffsets waits for the store.',
     POSITIVE,
   ),
-  long(
-    'log.remote.copy.lag.bytes',
-    -1,
-    'MEDIUM',
-    'A closed segment is copied to the store when this many bytes follow it, or earlier if its lag in ms has ' +
-      'passed. -1 means the local retention in bytes.',
-    { check: atLeast(-1) },
-  ),
-  long(
-    'log.remote.copy.lag.ms',
-    0,
-    'MEDIUM',
-    'A closed segment is copied to the store when it is this many ms old, or earlier if its lag in bytes is ' +
-      'reached. 0 means at once, and -1 means the local retention in ms.',
-    { check: atLeast(-1) },
-  ),
-];
+  TOPIC_TABLE.remoteCopyLagBytes.inherits,
+  TOPIC_TABLE.remoteCopyLagMs.inherits,
+] as const;

@@ -12,7 +12,6 @@ import {
   className,
   double,
   int,
-  type KeyDefinition,
   list,
   long,
   noEffect,
@@ -27,7 +26,7 @@ const NO_KERBEROS = { status: noEffect('this version has no Kerberos') };
 const TLS_OF_NODE = { status: noEffect('it is for the TLS of Java, and this broker has that of Node') };
 
 /** Authorization, TLS, SASL, delegation tokens. */
-export const SECURITY_KEYS: readonly KeyDefinition[] = [
+export const SECURITY_KEYS = [
   string(
     'authorizer.class.name',
     '',
@@ -496,4 +495,4 @@ export const SECURITY_KEYS: readonly KeyDefinition[] = [
     'MEDIUM',
     'The password of the private key that signs assertions.',
   ),
-];
+] as const;

@@ -1,11 +1,11 @@
 import { atLeast, between, distinct } from '../validators.ts';
-import { boolean, int, type KeyDefinition, list, short, string } from '../key-definition.ts';
+import { boolean, int, list, short, string } from '../key-definition.ts';
 import { timings } from './group-keys.ts';
 import { INTERNAL, NO_PURGATORY, ONE_ASSIGNOR, STATE_PERSISTER, THREADS } from './statuses.ts';
 
 /** Share groups and the coordinator of their state. */
-export const SHARE_KEYS: readonly KeyDefinition[] = [
-  ...timings('share', 'a member of a share group', {}),
+export const SHARE_KEYS = [
+  ...timings('share', 'a member of a share group'),
   list(
     'group.share.assignors',
     'simple',
@@ -259,4 +259,4 @@ export const SHARE_KEYS: readonly KeyDefinition[] = [
     'MEDIUM',
     'The name of a dead-letter topic must begin with this text.',
   ),
-];
+] as const;

@@ -1,13 +1,4 @@
-import {
-  boolean,
-  int,
-  type KeyDefinition,
-  long,
-  noEffect,
-  password,
-  short,
-  string,
-} from '../key-definition.ts';
+import { boolean, int, long, noEffect, password, short, string } from '../key-definition.ts';
 import { atLeast, between, nonEmpty, oneOf, type Validator } from '../validators.ts';
 
 /*
@@ -44,7 +35,7 @@ const WRITTEN_PLAIN = {
 const ALWAYS_CHECKSUMS = { status: noEffect('every upload has a checksum') };
 
 /** The keys after `rsm.config.`: those of Aiven's plug-in and of LocalTieredStorage, and two of our own. */
-export const STORE_KEYS: readonly KeyDefinition[] = [
+export const STORE_KEYS = [
   string(
     'storage.backend.class',
     null,
@@ -212,7 +203,9 @@ export const STORE_KEYS: readonly KeyDefinition[] = [
   boolean('storage.overwrite.enabled', false, 'LOW', 'Whether files may be replaced.', {
     status: noEffect('each upload of a segment has a new name'),
   }),
-];
+] as const;
+
+export type StoreKey = (typeof STORE_KEYS)[number];
 
 /** The beginnings of further keys after `rsm.config.`, each with the reason why they have no effect. */
 export const UNUSED_STORE_KEYS: ReadonlyMap<string, string> = new Map([
@@ -226,7 +219,7 @@ export const UNUSED_STORE_KEYS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** The keys after `rlmm.config.`. */
-export const CATALOG_KEYS: readonly KeyDefinition[] = [
+export const CATALOG_KEYS = [
   int(
     'remote.log.metadata.topic.num.partitions',
     50,
@@ -257,7 +250,7 @@ export const CATALOG_KEYS: readonly KeyDefinition[] = [
     'The retention.ms of __remote_log_metadata. It must be longer than that of every tiered topic.',
     { check: atLeast(-1) },
   ),
-];
+] as const;
 
 const OWN_CLIENT = 'brokers reach the topic as they reach each other';
 

@@ -1,12 +1,13 @@
 import { atLeast, oneOf } from '../validators.ts';
-import { boolean, className, int, type KeyDefinition, long, refused, string } from '../key-definition.ts';
+import { boolean, className, int, long, refused, string } from '../key-definition.ts';
+import { TOPIC_TABLE } from '../topic-keys.ts';
 import { NO_JAVA, NO_PURGATORY, SYSTEM_BUFFERS } from './statuses.ts';
 
 const ROLE_OF_COUNT =
   "The active controller's value applies, but a broker with this key in its file uses its own for the topics that it creates on demand.";
 
 /** The creation of topics, and how they are replicated. */
-export const TOPIC_AND_REPLICATION_KEYS: readonly KeyDefinition[] = [
+export const TOPIC_AND_REPLICATION_KEYS = [
   boolean(
     'auto.create.topics.enable',
     true,
@@ -29,19 +30,8 @@ export const TOPIC_AND_REPLICATION_KEYS: readonly KeyDefinition[] = [
     'MEDIUM',
     `The number of replicas of a new topic that does not specify one. ${ROLE_OF_COUNT}`,
   ),
-  int(
-    'min.insync.replicas',
-    1,
-    'HIGH',
-    'A write with acks=all is refused if fewer replicas than this are in sync.',
-    { check: atLeast(1) },
-  ),
-  boolean(
-    'unclean.leader.election.enable',
-    false,
-    'HIGH',
-    'Whether a replica that is not in sync may become the leader when no other can. That can lose records.',
-  ),
+  TOPIC_TABLE.minInsyncReplicas.inherits,
+  TOPIC_TABLE.uncleanLeaderElection.inherits,
   className(
     'create.topic.policy.class.name',
     null,
@@ -173,4 +163,4 @@ export const TOPIC_AND_REPLICATION_KEYS: readonly KeyDefinition[] = [
     'The number of completed DeleteRecords requests that are kept before a purge.',
     NO_PURGATORY,
   ),
-];
+] as const;

@@ -1,11 +1,11 @@
 import { atLeast } from '../validators.ts';
-import { boolean, int, type KeyDefinition, short } from '../key-definition.ts';
+import { boolean, int, short } from '../key-definition.ts';
 import { INTERNAL, NO_TWO_PHASE_COMMIT } from './statuses.ts';
 
 const POSITIVE = { check: atLeast(1) };
 
 /** Transactions and the coordinator of their state. */
-export const TRANSACTION_KEYS: readonly KeyDefinition[] = [
+export const TRANSACTION_KEYS = [
   int(
     'transaction.max.timeout.ms',
     900000,
@@ -99,4 +99,4 @@ export const TRANSACTION_KEYS: readonly KeyDefinition[] = [
       'transaction is still ending.',
     { check: atLeast(0) },
   ),
-];
+] as const;

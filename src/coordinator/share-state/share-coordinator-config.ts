@@ -1,4 +1,5 @@
 import type { CompressionType } from '../../compression/compression-type.ts';
+import type { KafkaConfig } from '../../config/kafka-config.ts';
 
 /** The broker keys that the share coordinator uses. Times are in ms. */
 export interface ShareCoordinatorConfig {
@@ -29,13 +30,8 @@ export const DEFAULT_SHARE_COORDINATOR_CONFIG: ShareCoordinatorConfig = {
   appendLingerMs: -1,
 };
 
-/** The part of `KafkaConfig` that is read here. */
-export interface ConfigValues {
-  int(key: string): number;
-}
-
 /** The coordinator's part of a broker configuration. */
-export function shareCoordinatorConfigOf(config: ConfigValues): ShareCoordinatorConfig {
+export function shareCoordinatorConfigOf(config: KafkaConfig): ShareCoordinatorConfig {
   return {
     topicPartitions: config.int('share.coordinator.state.topic.num.partitions'),
     topicCompression: config.int('share.coordinator.state.topic.compression.codec') as CompressionType,

@@ -1,3 +1,5 @@
+import type { KafkaConfig } from '../../config/kafka-config.ts';
+
 /** The broker keys that the transaction coordinator uses. Times are in ms. */
 export interface TransactionCoordinatorConfig {
   /** `transaction.state.log.num.partitions`, used when `__transaction_state` is created. */
@@ -27,14 +29,8 @@ export const DEFAULT_TRANSACTION_COORDINATOR_CONFIG: TransactionCoordinatorConfi
   writeTimeoutMs: 30_000,
 };
 
-/** The part of `KafkaConfig` that is read here. */
-export interface ConfigValues {
-  int(key: string): number;
-  boolean(key: string): boolean;
-}
-
 /** The coordinator's part of a broker configuration. */
-export function transactionCoordinatorConfigOf(config: ConfigValues): TransactionCoordinatorConfig {
+export function transactionCoordinatorConfigOf(config: KafkaConfig): TransactionCoordinatorConfig {
   return {
     topicPartitions: config.int('transaction.state.log.num.partitions'),
     maxTimeoutMs: config.int('transaction.max.timeout.ms'),

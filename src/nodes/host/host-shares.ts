@@ -1,3 +1,4 @@
+import { listenerKey } from '../../config/broker-keys.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import { DOUBLE_MAX, INT_MAX } from '../../config/key-definition.ts';
 
@@ -29,7 +30,7 @@ export function sharesOf(config: KafkaConfig, count: number): HostShare[] {
   for (const key of LISTENER_LIMITS) {
     const limits: [string, number][] = [[key, config.int(key)]];
     for (const { listenerName } of config.brokerListeners) {
-      const own = `listener.name.${listenerName.toLowerCase()}.${key}`;
+      const own = listenerKey(listenerName, key);
       if (config.text(own) !== null) limits.push([own, config.listenerInt(listenerName, key)]);
     }
     for (const [name, limit] of limits) if (limit < INT_MAX) divide(name, limit);

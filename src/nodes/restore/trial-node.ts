@@ -73,8 +73,8 @@ export async function withTrialNode<Result>(
 function storeSettingsOf(config: KafkaConfig): [string, string][] {
   const prefixes = ['remote.log.storage.', config.string(PREFIX_KEYS[0])];
   return [...config.names()]
-    .filter(name => config.isSet(name) && prefixes.some(prefix => name.startsWith(prefix)))
-    .map(name => [name, config.text(name) ?? '']);
+    .filter(name => config.unchecked.isSet(name) && prefixes.some(prefix => name.startsWith(prefix)))
+    .map(name => [name, config.unchecked.text(name) ?? '']);
 }
 
 async function freePorts({ network }: Runtime): Promise<[number, number]> {

@@ -1,5 +1,10 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { LISTENER_TLS_KEYS } from '../../config/broker-keys.ts';
+import {
+  type BrokerKeyName,
+  LISTENER_TLS_KEYS,
+  listenerKey,
+  type TextKeyName,
+} from '../../config/broker-keys.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import { hasKeyMaterial, withoutSecrets } from '../../config/secret-text.ts';
 import type { TlsSettings, TlsVersion } from '../../runtime/runtime.ts';
@@ -53,11 +58,11 @@ const VERSIONS: readonly TlsVersion[] = ['TLSv1.2', 'TLSv1.3'];
 
 /** The names of the configuration keys of a store. */
 interface StoreKeys {
-  readonly type: string;
-  readonly location: string;
-  readonly password: string;
+  readonly type: BrokerKeyName;
+  readonly location: BrokerKeyName;
+  readonly password: BrokerKeyName;
   /** The key whose value is PEM text, an alternative to `location`. */
-  readonly inline: string;
+  readonly inline: BrokerKeyName;
 }
 
 const KEY_STORE: StoreKeys = {
@@ -80,12 +85,12 @@ const STORE_TYPES: ReadonlySet<string> = new Set(['JKS', 'JCEKS', 'PKCS12', 'PEM
 export function tlsValuesOf(
   config: KafkaConfig,
   listenerName: string,
-  textOf = (key: string): string | null => config.text(key),
+  textOf = (key: TextKeyName): string | null => config.text(key),
 ): Map<string, string> {
   const values = new Map<string, string>();
   const isLogin = config.protocolOf(listenerName) === 'SASL_SSL';
   for (const key of LISTENER_TLS_KEYS) {
-    const own = textOf(`listener.name.${listenerName.toLowerCase()}.${key}`);
+    const own = textOf(listenerKey(listenerName, key));
     // As in Apache Kafka, clients that log in by SASL need a certificate only if the listener itself asks for one.
     const value = isLogin && key === 'ssl.client.auth' ? own : (own ?? textOf(key));
     // An empty value of the listener removes the value for all listeners.
@@ -265,11 +270,11 @@ class ListenerStores {
     }
   }
 
-  private text(key: string): string | undefined {
+  private text(key: BrokerKeyName): string | undefined {
     return this.input.values.get(key);
   }
 
-  private list(key: string): string[] {
+  private list(key: BrokerKeyName<'LIST'>): string[] {
     return (this.text(key) ?? '')
       .split(',')
       .map(each => each.trim())

@@ -1,3 +1,4 @@
+import type { BrokerKeyName } from '../../config/broker-keys.ts';
 import { INT_MAX } from '../../config/key-definition.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
@@ -43,7 +44,7 @@ export function connectionRateLimits(config: KafkaConfig): ConnectionRateLimits 
   };
 }
 
-function ofListeners(config: KafkaConfig, key: string): Map<string, number> {
+function ofListeners(config: KafkaConfig, key: BrokerKeyName<'INT'>): Map<string, number> {
   return new Map(
     config.listeners.map(({ listenerName }) => [listenerName, config.listenerInt(listenerName, key)]),
   );

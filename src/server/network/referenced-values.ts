@@ -1,4 +1,5 @@
 import type { Logger } from '../../base/logger.ts';
+import type { TextKeyName } from '../../config/broker-keys.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import type { Disk } from '../../runtime/runtime.ts';
 
@@ -23,7 +24,7 @@ export class ReferencedValues {
     this.logger = logger;
   }
 
-  text(config: KafkaConfig, key: string): string | null {
+  text(config: KafkaConfig, key: TextKeyName): string | null {
     const configured = config.text(key);
     const resolved = config.resolveAgain(key, path => this.readFile(path));
     if (resolved === undefined) return configured;

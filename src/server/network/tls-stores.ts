@@ -363,7 +363,10 @@ function refuseOtherNames(
 /** Returns a dynamic TLS key that has a reference and is not secret. Messages quote the values of such keys. */
 function quotableReferenceOf(config: KafkaConfig): string | undefined {
   return [...config.names()].find(
-    key => key.includes('ssl.') && !isSensitiveBrokerKey(key) && config.shownText(key) !== config.text(key),
+    key =>
+      key.includes('ssl.') &&
+      !isSensitiveBrokerKey(key) &&
+      config.unchecked.shownText(key) !== config.unchecked.text(key),
   );
 }
 

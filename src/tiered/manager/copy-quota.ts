@@ -1,4 +1,5 @@
 import { TokenBucket } from '../../base/token-bucket.ts';
+import type { BrokerKeyName } from '../../config/broker-keys.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { Sleepers } from '../../runtime/waits.ts';
@@ -15,7 +16,7 @@ export class CopyQuota {
   throttledMs = 0;
   private readonly runtime: Runtime;
   private readonly config: () => KafkaConfig;
-  private readonly rateKey: string;
+  private readonly rateKey: BrokerKeyName<'LONG'>;
   private readonly bucket: TokenBucket;
   /** Settles when the latest caller has had its turn. */
   private queue: Promise<unknown> = Promise.resolve();
@@ -24,7 +25,7 @@ export class CopyQuota {
   constructor(
     runtime: Runtime,
     config: () => KafkaConfig,
-    rateKey = 'remote.log.manager.copy.max.bytes.per.second',
+    rateKey: BrokerKeyName<'LONG'> = 'remote.log.manager.copy.max.bytes.per.second',
   ) {
     this.runtime = runtime;
     this.throttled = new Sleepers(runtime.timers);

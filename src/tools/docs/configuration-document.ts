@@ -66,8 +66,9 @@ export function configurationDocument(): string {
     '| key | type | default | key of the server | what it does |',
     '|---|---|---|---|---|',
     ...topicKeys.map(key => {
-      const synonyms =
-        key.brokerKey === undefined ? [] : brokerKeyFallbacks(key.brokerKey).map(each => `\`${each.key}\``);
+      const synonyms = (key.inherits ? brokerKeyFallbacks(key.inherits.name) : []).map(
+        each => `\`${each.key}\``,
+      );
       return `| \`${key.name}\` | ${key.type} | ${defaultCell(key)} | ${synonyms.join(', ')} | ${whatItDoes(key)} |`;
     }),
     '',

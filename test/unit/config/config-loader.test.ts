@@ -116,11 +116,11 @@ describe('loading a configuration', () => {
       ['num.partitions', '7'],
     ]);
     expect(config.int('num.partitions')).toBe(7);
-    expect(config.source('num.partitions')).toEqual({ kind: 'override' });
-    expect(config.source('node.id')).toEqual({ kind: 'file', file: 'server.properties', line: 2 });
-    expect(config.source('num.io.threads')).toEqual({ kind: 'default' });
+    expect(config.unchecked.source('num.partitions')).toEqual({ kind: 'override' });
+    expect(config.unchecked.source('node.id')).toEqual({ kind: 'file', file: 'server.properties', line: 2 });
+    expect(config.unchecked.source('num.io.threads')).toEqual({ kind: 'default' });
     expect([config.isSet('node.id'), config.isSet('num.io.threads')]).toEqual([true, false]);
-    expect(config.layers('num.partitions').map(layer => layer.text)).toEqual(['7', '1']);
+    expect(config.unchecked.layers('num.partitions').map(layer => layer.text)).toEqual(['7', '1']);
   });
 
   test('takes the strongest of the keys for one thing', () => {
@@ -240,7 +240,7 @@ describe('loading a configuration', () => {
       new Map([['min.insync.replicas', '3']]),
     );
     expect(config.int('min.insync.replicas')).toBe(3);
-    expect(config.layers('min.insync.replicas').map(layer => layer.source.kind)).toEqual([
+    expect(config.unchecked.layers('min.insync.replicas').map(layer => layer.source.kind)).toEqual([
       'dynamic-broker',
       'dynamic-default',
       'file',
@@ -251,10 +251,8 @@ describe('loading a configuration', () => {
     expect(config.int('message.max.bytes')).toBe(1_048_588);
   });
 
-  test('refuses a getter of the wrong type and a key that is none', () => {
+  test('refuses to read a value that is not there', () => {
     const config = load(MINIMAL);
-    expect(() => config.int('listeners')).toThrow("'listeners' is of type LIST");
-    expect(() => config.int('num.partitons')).toThrow('is not a configuration key');
     expect(() => config.string('broker.rack')).toThrow('has no value');
   });
 });

@@ -26,7 +26,9 @@ describe('the configuration of a running broker', () => {
     expect(config.current.int('log.segment.bytes')).toBe(2_000_000);
     config.update(NONE, NONE);
     expect(retention()).toBe(3_600_000);
-    expect(config.current.layers('log.retention.ms').map(layer => layer.source.kind)).toEqual(['default']);
+    expect(config.current.unchecked.layers('log.retention.ms').map(layer => layer.source.kind)).toEqual([
+      'default',
+    ]);
   });
 
   test('reports no private key that was set in place of a path', () => {
@@ -47,7 +49,7 @@ describe('the configuration of a running broker', () => {
     ]);
     // The same value of another place changes nothing for anybody.
     expect(config.update(NONE, set({ 'max.connections.per.ip': '3' }))).toEqual([]);
-    expect(config.current.source('max.connections.per.ip').kind).toBe('dynamic-broker');
+    expect(config.current.unchecked.source('max.connections.per.ip').kind).toBe('dynamic-broker');
     config.update(NONE, NONE);
     expect(heard).toEqual([
       [undefined, 2147483647],
@@ -156,7 +158,7 @@ describe('the configuration of a running broker', () => {
     const config = new DynamicBrokerConfig(brokerConfig());
     const name = 'listener.name.plaintext.ssl.keystore.password';
     expect(config.update(NONE, set({ [name]: 'hunter2' }))).toEqual([{ name, from: null, to: null }]);
-    expect(config.current.text(name)).toBe('hunter2');
+    expect(config.current.unchecked.text(name)).toBe('hunter2');
     const rate = 'leader.replication.throttled.rate';
     expect(config.update(set({ [rate]: '5' }), set({ [name]: 'hunter2' }))).toEqual([
       { name: rate, from: null, to: '5' },
@@ -182,7 +184,7 @@ describe('a reference in a dynamic value', () => {
     ['config.providers=env', 'env:JAAS'],
     ['config.providers=f\nconfig.providers.f.class=x.FileConfigProvider', 'f:/etc/b:jaas'],
   ])('is resolved with %j', (lines, inner) => {
-    expect(resolved(lines, JAAS, inner).text(JAAS)).toBe(LOGIN);
+    expect(resolved(lines, JAAS, inner).unchecked.text(JAAS)).toBe(LOGIN);
   });
 
   test.each([
@@ -195,7 +197,7 @@ describe('a reference in a dynamic value', () => {
     ],
   ])('is not resolved with %j: %s', (lines, inner, reason) => {
     const config = resolved(lines, JAAS, inner);
-    expect(config.text(JAAS)).toBeNull();
+    expect(config.unchecked.text(JAAS)).toBeNull();
     expect(config.unreadable.get(JAAS)).toContain(reason);
   });
 

@@ -34,8 +34,8 @@ function usedKeys(): Set<string> {
       .map(name => readFileSync(join(sources, 'config', name), 'utf8'))
       .join('\n');
   const quoted = new Set([...text.matchAll(/'([a-z]+(?:\.[a-z]+)*)'/g)].map(match => match[1]!));
-  for (const { brokerKey } of TOPIC_KEYS.values()) {
-    if (brokerKey !== undefined) for (const { key } of brokerKeyFallbacks(brokerKey)) quoted.add(key);
+  for (const { inherits } of TOPIC_KEYS.values()) {
+    if (inherits !== undefined) for (const { key } of brokerKeyFallbacks(inherits.name)) quoted.add(key);
   }
   return quoted;
 }

@@ -1,8 +1,8 @@
+import { setFlagsFromString } from 'node:v8';
 import { describe, expect, test } from 'vitest';
-import { allowsCompaction } from '../../../src/config/log-config.ts';
+import { allowsCompaction, type LogConfig } from '../../../src/config/log-config.ts';
 import type { KafkaConfig } from '../../../src/config/kafka-config.ts';
 import {
-  defaultLogConfig,
   logConfigOf,
   topicDefaultText,
   validateTopicConfig,
@@ -11,9 +11,68 @@ import {
 import { TOPIC_KEYS } from '../../../src/config/topic-keys.ts';
 import { brokerConfig } from '../../support/broker-config.ts';
 
+function defaultLogConfig(changes: Partial<LogConfig> = {}): LogConfig {
+  return { ...logConfigOf(brokerConfig(), new Map()), ...changes };
+}
+
 describe('the configuration of a log', () => {
   test('is that of Kafka by default', () => {
-    expect(logConfigOf(brokerConfig(), new Map())).toEqual(defaultLogConfig());
+    expect(defaultLogConfig()).toMatchObject({
+      segmentBytes: 1073741824,
+      segmentMs: 604800000,
+      segmentJitterMs: 0,
+      maxIndexSize: 10485760,
+      flushMessages: 2 ** 63,
+      flushMs: 2 ** 63,
+      retentionBytes: -1,
+      retentionMs: 604800000,
+      localRetentionBytes: -2,
+      localRetentionMs: -2,
+      remoteStorageEnable: false,
+      remoteCopyDisable: false,
+      remoteDeleteOnDisable: false,
+      remoteCopyLagMs: 0,
+      remoteCopyLagBytes: -1,
+      maxMessageBytes: 1048588,
+      maxDecompressedMessageBytes: 2147483639,
+      indexIntervalBytes: 4096,
+      fileDeleteDelayMs: 60000,
+      deleteRetentionMs: 86400000,
+      minCompactionLagMs: 0,
+      maxCompactionLagMs: 2 ** 63,
+      minCleanableDirtyRatio: 0.5,
+      cleanupPolicy: new Set(['delete']),
+      uncleanLeaderElection: false,
+      minInsyncReplicas: 1,
+      compressionType: 'producer',
+      compressionGzipLevel: -1,
+      compressionLz4Level: 9,
+      compressionZstdLevel: 3,
+      preallocate: false,
+      messageTimestampType: 'CreateTime',
+      messageTimestampBeforeMaxMs: 2 ** 63,
+      messageTimestampAfterMaxMs: 3600000,
+      leaderReplicationThrottledReplicas: [],
+      followerReplicationThrottledReplicas: [],
+      durability: 'page-cache',
+      unreadableKeys: [],
+    });
+  });
+
+  test('has a value in every field', () => {
+    expect(Object.entries(defaultLogConfig()).filter(([, value]) => value == null)).toEqual([]);
+  });
+
+  test('has fast properties and one hidden class, whatever the topic sets', () => {
+    setFlagsFromString('--allow-natives-syntax');
+    const isFastLike = new Function('a', 'b', 'return %HasFastProperties(a) && %HaveSameMap(a, b)');
+    const broker = brokerConfig();
+    const settings = [{}, { 'retention.ms': 'x' }, { 'internal.segment.bytes': '99' }, { 'flush.ms': '1' }];
+    const all = () => settings.map(own => logConfigOf(broker, new Map(Object.entries(own))));
+    // The first round settles which fields hold small integers only.
+    all();
+    const configs = all();
+    expect(configs.map(config => isFastLike(config, configs[0]))).toEqual([true, true, true, true]);
   });
 
   test('comes from the broker where the topic says nothing', () => {

@@ -1,5 +1,6 @@
 import { silentLogger, type Logger } from '../../../src/base/logger.ts';
 import type { LogConfig } from '../../../src/config/log-config.ts';
+import { logConfigOf } from '../../../src/config/topic-config.ts';
 import { LogManager, type LogManagerOptions } from '../../../src/log/directories/log-manager.ts';
 import type { UnifiedLog } from '../../../src/log/unified-log.ts';
 import type { RecordBatchOptions } from '../../../src/record/record-batch-builder.ts';
@@ -8,46 +9,16 @@ import { batchesOf } from '../../../src/record/record-batch.ts';
 import type { FetchDataInfo } from '../../../src/log/read/fetch-data-info.ts';
 import type { Offset } from '../../../src/base/int64.ts';
 import { ManualRuntime, NOW_MS } from '../../support/manual-runtime.ts';
+import { MINIMAL_LINES, readConfig } from '../config/config-of-text.ts';
 
 export const LOG_CONFIG: LogConfig = {
+  ...logConfigOf(readConfig(MINIMAL_LINES).config!, new Map()),
   segmentBytes: 1024 * 1024,
-  segmentMs: 604_800_000,
-  segmentJitterMs: 0,
-  maxIndexSize: 10 * 1024 * 1024,
   flushMessages: Number.MAX_SAFE_INTEGER,
   flushMs: Number.MAX_SAFE_INTEGER,
-  retentionBytes: -1,
   retentionMs: -1,
-  localRetentionBytes: -2,
-  localRetentionMs: -2,
-  remoteStorageEnable: false,
-  remoteCopyDisable: false,
-  remoteDeleteOnDisable: false,
-  remoteCopyLagMs: 0,
-  remoteCopyLagBytes: -1,
-  maxMessageBytes: 1_048_588,
-  maxDecompressedMessageBytes: 2_147_483_639,
-  indexIntervalBytes: 4096,
-  fileDeleteDelayMs: 60_000,
-  deleteRetentionMs: 86_400_000,
-  minCompactionLagMs: 0,
   maxCompactionLagMs: Number.MAX_SAFE_INTEGER,
-  minCleanableDirtyRatio: 0.5,
-  cleanupPolicy: new Set(['delete'] as const),
-  uncleanLeaderElection: false,
-  minInsyncReplicas: 1,
-  compressionType: 'producer',
-  compressionGzipLevel: -1,
-  compressionLz4Level: 9,
-  compressionZstdLevel: 3,
-  preallocate: false,
-  messageTimestampType: 'CreateTime',
-  messageTimestampBeforeMaxMs: 2 ** 63,
   messageTimestampAfterMaxMs: 2 ** 63,
-  leaderReplicationThrottledReplicas: [],
-  followerReplicationThrottledReplicas: [],
-  durability: 'page-cache',
-  unreadableKeys: [],
 };
 
 export const TP = { topic: 'orders', partition: 0 };

@@ -31,11 +31,11 @@ export async function restartWith(
   machine?: ConfigMachine,
 ): Promise<void> {
   await node.server.stop();
-  const given = [...node.config.names()].filter(name => node.config.isSet(name));
+  const given = [...node.config.names()].filter(name => node.config.unchecked.isSet(name));
   const { config } = loadKafkaConfig({
     file: undefined,
     overrides: [
-      ...given.map(name => [name, node.config.text(name)!] as const),
+      ...given.map(name => [name, node.config.unchecked.text(name)!] as const),
       ...Object.entries(properties),
     ],
     workingDirectory: '/',

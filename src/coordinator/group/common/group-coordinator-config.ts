@@ -1,4 +1,5 @@
 import type { CompressionType } from '../../../compression/compression-type.ts';
+import type { KafkaConfig } from '../../../config/kafka-config.ts';
 
 /** The broker keys that the group coordinator uses. Times are in ms, sizes in bytes. */
 export interface GroupCoordinatorConfig {
@@ -46,20 +47,14 @@ export const DEFAULT_GROUP_COORDINATOR_CONFIG: GroupCoordinatorConfig = {
   newMemberJoinTimeoutMs: 5 * 60 * 1000,
 };
 
-/** The part of `KafkaConfig` that is read here. */
-export interface ConfigValues {
-  int(key: string): number;
-  long(key: string): number | bigint;
-}
-
 /** The coordinator's part of a broker configuration. */
-export function groupCoordinatorConfigOf(config: ConfigValues): GroupCoordinatorConfig {
+export function groupCoordinatorConfigOf(config: KafkaConfig): GroupCoordinatorConfig {
   return {
     offsetsTopicPartitions: config.int('offsets.topic.num.partitions'),
     offsetsTopicCompression: config.int('offsets.topic.compression.codec') as CompressionType,
     offsetMetadataMaxBytes: config.int('offset.metadata.max.bytes'),
     offsetsRetentionMs: config.int('offsets.retention.minutes') * 60_000,
-    offsetsRetentionCheckIntervalMs: Number(config.long('offsets.retention.check.interval.ms')),
+    offsetsRetentionCheckIntervalMs: config.long('offsets.retention.check.interval.ms'),
     offsetCommitTimeoutMs: config.int('offsets.commit.timeout.ms'),
     appendLingerMs: config.int('group.coordinator.append.linger.ms'),
     initialRebalanceDelayMs: config.int('group.initial.rebalance.delay.ms'),

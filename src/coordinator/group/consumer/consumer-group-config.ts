@@ -1,5 +1,5 @@
+import type { KafkaConfig } from '../../../config/kafka-config.ts';
 import {
-  type ConfigReader,
   DEFAULT_GROUP_TIMINGS,
   type ModernGroupConfig,
   perConfiguration,
@@ -32,11 +32,11 @@ export const DEFAULT_CONSUMER_GROUP_CONFIG: ConsumerGroupConfig = {
 /**
  * Returns a function that gives the current values. The keys are read again only after the configuration has changed.
  */
-export function currentConsumerGroupConfig(current: () => ConfigReader): () => ConsumerGroupConfig {
+export function currentConsumerGroupConfig(current: () => KafkaConfig): () => ConsumerGroupConfig {
   return perConfiguration(current, consumerGroupConfigOf);
 }
 
-function consumerGroupConfigOf(config: ConfigReader): ConsumerGroupConfig {
+function consumerGroupConfigOf(config: KafkaConfig): ConsumerGroupConfig {
   // Ignore the names of Java classes: only the built-in assignors exist.
   const assignors = config.list('group.consumer.assignors').filter(name => CONSUMER_ASSIGNORS.has(name));
   return {

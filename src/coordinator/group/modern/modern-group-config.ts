@@ -1,4 +1,5 @@
-import type { ConfigValues } from '../common/group-coordinator-config.ts';
+import type { BrokerKeyName } from '../../../config/broker-keys.ts';
+import type { KafkaConfig } from '../../../config/kafka-config.ts';
 
 /** A broker's value for groups, with the bounds for a group's own value. Timings are in ms. */
 export interface GroupTiming {
@@ -31,20 +32,16 @@ export const GROUP_TIMING_KEYS = {
   assignmentIntervalMs: 'assignment.interval.ms',
 } as const;
 
-export interface ConfigReader extends ConfigValues {
-  string(key: string): string;
-  optionalString(key: string): string | null;
-  list(key: string): readonly string[];
-}
+type IntKey = BrokerKeyName<'INT'>;
 
 /** Reads a timing from the keys for its value, minimum and maximum. */
-export function readTiming(config: ConfigReader, value: string, min: string, max: string): GroupTiming {
+export function readTiming(config: KafkaConfig, value: IntKey, min: IntKey, max: IntKey): GroupTiming {
   return { value: config.int(value), min: config.int(min), max: config.int(max) };
 }
 
 /** Returns a function that applies `read` to the current configuration, and caches the result until that changes. */
-export function perConfiguration<T>(current: () => ConfigReader, read: (config: ConfigReader) => T): () => T {
-  let last: { readonly config: ConfigReader; readonly result: T } | undefined;
+export function perConfiguration<T>(current: () => KafkaConfig, read: (config: KafkaConfig) => T): () => T {
+  let last: { readonly config: KafkaConfig; readonly result: T } | undefined;
   return () => {
     const config = current();
     if (last?.config !== config) last = { config, result: read(config) };

@@ -1,5 +1,5 @@
+import type { KafkaConfig } from '../../../config/kafka-config.ts';
 import {
-  type ConfigReader,
   DEFAULT_GROUP_TIMINGS,
   type ModernGroupConfig,
   perConfiguration,
@@ -22,7 +22,7 @@ export const DEFAULT_SHARE_GROUP_CONFIG: ShareGroupConfig = {
 /**
  * Returns a function that gives the current values. The keys are read again only after the configuration has changed.
  */
-export function currentShareGroupConfig(current: () => ConfigReader): () => ShareGroupConfig {
+export function currentShareGroupConfig(current: () => KafkaConfig): () => ShareGroupConfig {
   return perConfiguration(current, config => {
     return {
       maxSize: config.int('group.share.max.size'),

@@ -1,5 +1,5 @@
+import type { KafkaConfig } from '../../../config/kafka-config.ts';
 import {
-  type ConfigReader,
   DEFAULT_GROUP_TIMINGS,
   type GroupTiming,
   type ModernGroupConfig,
@@ -44,7 +44,7 @@ export const DEFAULT_STREAMS_GROUP_CONFIG: StreamsGroupConfig = {
 /**
  * Returns a function that gives the current values. The keys are read again only after the configuration has changed.
  */
-export function currentStreamsGroupConfig(current: () => ConfigReader): () => StreamsGroupConfig {
+export function currentStreamsGroupConfig(current: () => KafkaConfig): () => StreamsGroupConfig {
   return perConfiguration(current, config => {
     return {
       maxSize: config.int('group.streams.max.size'),

@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { silentLogger } from '../../../../src/base/logger.ts';
 import { METADATA_TOPIC_ID } from '../../../../src/base/uuid.ts';
-import { defaultLogConfig } from '../../../../src/config/topic-config.ts';
+import { logConfigOf } from '../../../../src/config/topic-config.ts';
 import { FileQuorumStateStore } from '../../../../src/raft/quorum-state-store.ts';
 import { encodeDataBatch } from '../../../../src/raft/raft-batch.ts';
 import type {
@@ -35,6 +35,9 @@ import {
 } from '../../../../src/server/quorum/kafka-metadata-log.ts';
 import { parseSnapshotFileName, snapshotFileName } from '../../../../src/server/quorum/snapshot-files.ts';
 import { DYNAMIC_FIRST_BATCH, FORMATTED_CHECKPOINT } from '../../raft/support/kafka-bytes.ts';
+import { MINIMAL_LINES, readConfig } from '../../config/config-of-text.ts';
+
+const DEFAULT_CONFIG = logConfigOf(readConfig(MINIMAL_LINES).config!, new Map());
 
 const runtime = new NodeRuntime();
 const DIRECTORY_ID = 'LBZNBVmqTZWO3bA5eT8ptQ';
@@ -50,7 +53,7 @@ afterEach(() => rmSync(root, { recursive: true, force: true }));
 function open(changes: Partial<KafkaMetadataLogOptions> = {}): KafkaMetadataLog {
   return KafkaMetadataLog.open(runtime, silentLogger, {
     metadataLogDir: root,
-    baseConfig: defaultLogConfig(),
+    baseConfig: DEFAULT_CONFIG,
     segmentBytes: 1024 * 1024,
     segmentMs: 600_000,
     retentionBytes: -1,
@@ -151,7 +154,7 @@ describe('an append', () => {
   });
 
   it('is there when it returns, whatever the policy for topics is', () => {
-    const baseConfig = { ...defaultLogConfig(), durability: 'fsync', flushMessages: 1 } as const;
+    const baseConfig = { ...DEFAULT_CONFIG, durability: 'fsync', flushMessages: 1 } as const;
     const log = open({ baseConfig });
     append(log, 1, 'a', 'b');
     expect(log.endOffset).toBe(2);
