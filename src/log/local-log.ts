@@ -3,8 +3,8 @@ import { diff64, type LeaderEpoch, max64, min64, type Offset, sub64, type Timest
 import type { LogConfig } from '../config/log-config.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import { AppendQueue, type AppendQueueOwner } from './append/append-queue.ts';
-import { hasDeferredChanges } from './disk/directory-lanes.ts';
 import { DirectoryNames } from './disk/directory-names.ts';
+import type { DiskState } from './disk/disk-state.ts';
 import { isNoRoom } from './disk/log-dir-space.ts';
 import type { LogDirectoryState, LogEnvironment } from './log-environment.ts';
 import type { LoadedLog } from './log-loader.ts';
@@ -185,12 +185,8 @@ export class LocalLog implements AppendQueueOwner {
     return this.config.durability === 'fsync' || unsyncedRecords >= this.config.flushMessages;
   }
 
-  get isDiskSlow(): boolean {
-    return this.dir.isSlow;
-  }
-
-  get defersChanges(): boolean {
-    return this.dir.defers(this.currentDirectory);
+  get diskState(): DiskState {
+    return this.dir.lane.stateAt(this.currentDirectory);
   }
 
   onLoop(work: () => void): void {
@@ -604,8 +600,7 @@ export class LocalLog implements AppendQueueOwner {
 
   /** See `UnifiedLog.finishAppends`. */
   finishAppends(evenIfSlow: boolean): void {
-    const isForced = evenIfSlow && !hasDeferredChanges(this.environment.disk, this.currentDirectory);
-    if (isForced) this.onLoop(() => this.queue.finishNow());
+    if (evenIfSlow && !this.diskState.isBehind) this.onLoop(() => this.queue.finishNow());
     else this.queue.finishNow();
   }
 

@@ -53,45 +53,29 @@ export class LogDirectoryState {
   readonly space: LogDirSpace | undefined;
   /** Tracks whether the names of the partition directories are on disk. */
   readonly names: DirectoryNames;
+  /** Runs the asynchronous disk operations, and knows the state of the disk. */
+  readonly lane: DirectoryLane;
   private readonly onFailure: (error: Error) => void;
-  private readonly lane: DirectoryLane | undefined;
   private failure: Error | undefined;
 
-  /** `lane` runs the asynchronous disk operations. Without it the directory never counts as slow. */
-  constructor(path: string, onFailure: (error: Error) => void, space?: LogDirSpace, lane?: DirectoryLane) {
+  constructor(path: string, onFailure: (error: Error) => void, lane: DirectoryLane, space?: LogDirSpace) {
     this.path = path;
     this.names = new DirectoryNames(() => path);
     this.onFailure = onFailure;
     this.space = space;
     this.lane = lane;
-    if (lane === undefined) return;
     lane.changes.onFailure = error => this.fail(error);
     lane.onNoRoom = () => space?.onNoRoom();
   }
 
-  /** Whether a write on the event loop could block the loop. */
-  get isSlow(): boolean {
-    return this.lane?.isSlow === true;
-  }
-
-  /** Whether the disk is not slow and has carried out all deferred changes. */
-  get isUpToDate(): boolean {
-    return !this.isSlow && this.lane?.changes.isEmpty !== false;
-  }
-
-  /** See {@link DirectoryLane.defers}. */
-  defers(path: string): boolean {
-    return this.lane?.defers(path) === true;
-  }
-
   /** Resolves when the deferred changes at `path` are done; `undefined` if there are none. Rejects if one has failed. */
   changesDone(path: string): Promise<void> | undefined {
-    return this.lane?.changes.done(path);
+    return this.lane.changes.done(path);
   }
 
   /** See {@link DirectoryLane.onLoop}. */
   onLoop<T>(path: string, work: () => T): T {
-    return this.lane === undefined ? work() : this.lane.onLoop(path, work);
+    return this.lane.onLoop(path, work);
   }
 
   get isOffline(): boolean {

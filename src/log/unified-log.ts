@@ -656,7 +656,7 @@ export class UnifiedLog implements LocalLogOwner {
 
   /** Whether the last step of a move into this log's directory would hold up the event loop. */
   get isDiskSlow(): boolean {
-    return !this.dir.isUpToDate;
+    return !this.dir.lane.stateAt().isFast;
   }
 
   /**

@@ -1,6 +1,7 @@
 import { invariant } from '../../base/assert.ts';
 import type { Offset } from '../../base/int64.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
+import type { DiskState } from '../disk/disk-state.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogWriter } from './log-writer.ts';
 import type { PendingAppend } from './pending-append.ts';
@@ -14,11 +15,8 @@ export interface AppendQueueOwner {
   mustSync(unsyncedRecords: number): boolean;
   /** Called after each write with the number of bytes written to the segment files. */
   onBytesWritten(bytes: number): void;
-  /** Whether a write on the event loop could block the loop. */
-  readonly isDiskSlow: boolean;
-  /** Whether the disk defers the changes of this log, so that records must not be written on the event loop. */
-  readonly defersChanges: boolean;
-  /** Runs `work`. Its changes are in the files when it returns. Not allowed while {@link defersChanges} is true. */
+  readonly diskState: DiskState;
+  /** Runs `work`. Its changes are in the files when it returns. Not allowed while the disk defers changes. */
   onLoop(work: () => void): void;
   /**
    * fsyncs the directory entries of new files, without which an fsync of their data is no guarantee. Returns
@@ -122,7 +120,7 @@ export class AppendQueue {
     this.scheduled = false;
     if (this.staged.length === 0 || this.writing || this.isHeld) return;
     const { mode } = this.writer;
-    if (mode === 'pooled' || (mode === 'adaptive' && this.owner.isDiskSlow)) this.writePooled();
+    if (mode === 'pooled' || (mode === 'adaptive' && !this.owner.diskState.isFast)) this.writePooled();
     else this.writeNow();
   }
 
@@ -132,7 +130,7 @@ export class AppendQueue {
    */
   writeNow(): void {
     if (this.staged.length === 0 || this.writing || this.isHeld) return;
-    if (this.owner.defersChanges) {
+    if (this.owner.diskState.defers) {
       this.writePooled();
       return;
     }
@@ -271,7 +269,7 @@ export class AppendQueue {
    * Does less if an fsync or a pooled write is already in progress, or if the disk defers changes.
    */
   finishNow(): void {
-    if (this.owner.defersChanges) this.write();
+    if (this.owner.diskState.defers) this.write();
     else this.owner.onLoop(() => this.finishOnLoop());
   }
 

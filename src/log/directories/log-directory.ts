@@ -62,13 +62,13 @@ export class LogDirectory {
     path: string,
     minFreeBytes: () => number,
     onFailure: (error: Error) => void,
-    lane?: DirectoryLane,
+    lane: DirectoryLane,
   ) {
     this.disk = disk;
     this.logger = logger;
     this.path = path;
     this.space = new LogDirSpace(disk, logger, path, minFreeBytes);
-    this.state = new LogDirectoryState(path, onFailure, this.space, lane);
+    this.state = new LogDirectoryState(path, onFailure, lane, this.space);
     this.recoveryPoints = new OffsetCheckpointFile(disk, `${path}/${RECOVERY_POINT_CHECKPOINT}`);
     this.logStartOffsets = new OffsetCheckpointFile(disk, `${path}/${LOG_START_OFFSET_CHECKPOINT}`);
     this.highWatermarks = new OffsetCheckpointFile(disk, `${path}/${HIGH_WATERMARK_CHECKPOINT}`);

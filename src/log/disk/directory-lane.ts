@@ -1,6 +1,7 @@
 import { invariant } from '../../base/assert.ts';
 import type { Clock, DiskFile, Timer, Timers } from '../../runtime/runtime.ts';
 import { type DeferredChange, DeferredChanges } from './deferred-changes.ts';
+import { BEHIND, DEFERRING, type DiskState, FAST, SLOW } from './disk-state.ts';
 import { DiskStopwatch } from './disk-stopwatch.ts';
 import { FairSlots, type WorkKind } from './fair-slots.ts';
 
@@ -66,14 +67,16 @@ export class DirectoryLane {
     return false;
   }
 
-  /** Whether a change at `path` would be deferred: the disk is slow, or the change must wait for earlier ones. */
-  defers(path: string): boolean {
-    return this.changes.has(path) || (this.isSlow && !this.isHeldOnLoop && this.mayDefer());
+  /** The state of the disk for the partition directory that is or contains `path`; without it, for all of them. */
+  stateAt(path?: string): DiskState {
+    if (path === undefined ? !this.changes.isEmpty : this.changes.has(path)) return BEHIND;
+    if (!this.isSlow) return FAST;
+    return !this.isHeldOnLoop && this.mayDefer() ? DEFERRING : SLOW;
   }
 
   /** Defers `change`, or makes it on the event loop by calling `now`. */
   change(change: DeferredChange, now: () => void): void {
-    if (this.defers(change.path)) this.changes.add(change);
+    if (this.stateAt(change.path).defers) this.changes.add(change);
     else this.timed(now);
   }
 

@@ -10,6 +10,7 @@ import type {
 } from '../../runtime/runtime.ts';
 import { DescriptorCache, type DescriptorLimits } from './descriptor-cache.ts';
 import { DirectoryLane } from './directory-lane.ts';
+import { type DiskState, FAST } from './disk-state.ts';
 import { FileInLane, type FileOwner } from './file-in-lane.ts';
 import { sameFile } from './same-file.ts';
 
@@ -31,7 +32,7 @@ interface KnownSpace {
  * | rename, removal of a file, new directory       | log directory offline                                          |
  * | any asynchronous operation                     | waits for the earlier changes, so an fsync includes them       |
  * | {@link spaceSync}, {@link hasDirectory}        | is answered from memory                                        |
- * | synchronous read                               | runs on the event loop: callers ask {@link isSlowAt} first     |
+ * | synchronous read                               | runs on the event loop: callers ask {@link diskStateAt} first  |
  * | synchronous fsync, {@link replaceFileSync}     | is allowed only within {@link DirectoryLane.onLoop}            |
  */
 export class DirectoryLanes implements Disk {
@@ -103,7 +104,7 @@ export class DirectoryLanes implements Disk {
   /** Whether a log directory has the partition directory `path`. */
   hasDirectory(path: string): boolean {
     const listing = this.listingAround(path);
-    if (listing !== undefined && this.laneOf(path).defers(path)) return listing.has(path);
+    if (listing !== undefined && this.laneOf(path).stateAt(path).defers) return listing.has(path);
     return this.statSync(path) !== undefined;
   }
 
@@ -177,7 +178,7 @@ export class DirectoryLanes implements Disk {
   spaceSync(path: string): DiskSpace {
     const lane = this.laneOf(path);
     const known = this.spaces.get(path);
-    if (known === undefined || !lane.defers(path)) {
+    if (known === undefined || !lane.stateAt(path).defers) {
       const answer = lane.timed(() => this.disk.spaceSync(path));
       this.spaces.set(path, { answer, writtenBytes: lane.writtenBytes, isQueried: false });
       return answer;
@@ -219,12 +220,7 @@ export function openFor(owner: FileOwner, disk: Disk, path: string, mode: OpenMo
   return sameFile(disk.openSync(path, mode), owner.identity);
 }
 
-/** Whether the event loop must stay away from the file at `path`, because `disk` defers the changes there. */
-export function isSlowAt(disk: Disk, path: string): boolean {
-  return disk instanceof DirectoryLanes && disk.laneOf(path).defers(path);
-}
-
-/** Whether `disk` has not yet carried out some change in the partition directory of `path`. */
-export function hasDeferredChanges(disk: Disk, path: string): boolean {
-  return disk instanceof DirectoryLanes && disk.laneOf(path).changes.has(path);
+/** The state of `disk` at `path`. Only {@link DirectoryLanes} are ever slow. */
+export function diskStateAt(disk: Disk, path: string): DiskState {
+  return disk instanceof DirectoryLanes ? disk.laneOf(path).stateAt(path) : FAST;
 }

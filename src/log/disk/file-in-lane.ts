@@ -4,6 +4,7 @@ import { TRANSACTION_INDEX_SUFFIX } from '../log-file-names.ts';
 import type { DeferredChange } from './deferred-changes.ts';
 import type { CachedFile, DescriptorCache } from './descriptor-cache.ts';
 import type { DirectoryLane } from './directory-lane.ts';
+import type { DiskState } from './disk-state.ts';
 import type { WorkKind } from './fair-slots.ts';
 import { isNoRoom } from './log-dir-space.ts';
 import { sameFile } from './same-file.ts';
@@ -53,7 +54,7 @@ export class FileInLane implements DiskFile, CachedFile {
     this.lane = lane;
     this.mode = mode;
     this.owner = owner;
-    if (this.isDeferring) {
+    if (this.diskState.defers) {
       this.opening = { kind: 'open', path, run: () => this.openAside() };
       lane.changes.add(this.opening);
     } else {
@@ -62,8 +63,8 @@ export class FileInLane implements DiskFile, CachedFile {
     }
   }
 
-  get isDeferring(): boolean {
-    return this.lane.defers(this.path);
+  get diskState(): DiskState {
+    return this.lane.stateAt(this.path);
   }
 
   get isOpening(): boolean {
@@ -195,17 +196,17 @@ export class FileInLane implements DiskFile, CachedFile {
   }
 
   isCached(position: number, length: number): boolean {
-    return !this.isDeferring && this.descriptor?.isCached?.(position, length) === true;
+    return !this.diskState.defers && this.descriptor?.isCached?.(position, length) === true;
   }
 
   sendCached(socket: number, position: number, length: number): number {
-    if (this.isDeferring) return 0;
+    if (this.diskState.defers) return 0;
     return this.lane.timed(() => this.descriptor?.sendCached?.(socket, position, length) ?? 0);
   }
 
   writeSync(chunks: readonly Uint8Array[], position: number): void {
     const { lane, path } = this;
-    if (!this.isDeferring) {
+    if (!this.diskState.defers) {
       lane.writeNow(this.opened, chunks, position);
       return;
     }

@@ -41,7 +41,7 @@ export function collectAbortedTxns(
   for (const segment of log.segments.overlapping(startOffset, log.logEndOffset)) {
     const { indexes } = segment;
     if (indexes.transactions.isEmpty && !indexes.transactionsLost) continue;
-    if (!indexes.transactions.index.isLoaded || !segment.log.isOnSlowDisk) indexes.prepareNow();
+    if (!indexes.transactions.index.isLoaded || !segment.log.diskState.defers) indexes.prepareNow();
     if (indexes.transactionsLost) rebuildTransactionIndex(environment, log, segment);
     if (indexes.transactions.collect(startOffset, upperBound, found)) break;
   }
@@ -57,7 +57,7 @@ export function readTransactionIndexes(
   startOffset: Offset,
   upperBound: Offset,
 ): LogSegment | undefined {
-  if (!log.segments.active.log.isOnSlowDisk) return undefined;
+  if (!log.segments.active.log.diskState.defers) return undefined;
   for (const segment of log.segments.overlapping(startOffset, log.logEndOffset)) {
     const { indexes } = segment;
     if (!indexes.transactions.index.isLoaded && !indexes.prepare()) return segment;

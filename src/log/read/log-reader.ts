@@ -135,7 +135,7 @@ export class LogReader {
       hinted?.position ?? (segment.writtenBytes === 0 ? 0 : this.floorPosition(segment, startOffset));
     // On a slow disk, waiting for the index takes less time than reading the segment from its start.
     const awaitsIndex =
-      hinted === undefined && segment.indexes.preparing !== undefined && segment.log.isOnSlowDisk;
+      hinted === undefined && segment.indexes.preparing !== undefined && segment.log.diskState.defers;
     if (awaitsIndex)
       return this.planAfterIndex(segment, startOffset, maxBytes, maxOffset, minOneMessage, isBounded);
     // If no batch at the end of the segment holds the offset (after compaction, for example), start in the next one.

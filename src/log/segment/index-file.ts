@@ -84,7 +84,7 @@ export class IndexFile {
   private *readWhole(): ReadSteps<Buffer> {
     const file = this.file.pin();
     try {
-      if (this.file.isOnSlowDisk) return yield* readWithoutSize(file);
+      if (this.file.diskState.defers) return yield* readWithoutSize(file);
       const length = file.sizeSync();
       const target = Buffer.allocUnsafeSlow(length);
       const count = yield { file, target, length, position: 0 };
@@ -177,7 +177,7 @@ export class IndexFile {
   /** Frees the memory if all entries are in the file. The next use reads them again. */
   unload(): void {
     if (!this.loaded || !this.file.exists || this.persisted !== this.count) return;
-    if (this.fileBytes !== this.count * this.entrySize || this.file.hasDeferredChanges) return;
+    if (this.fileBytes !== this.count * this.entrySize || this.file.diskState.isBehind) return;
     this.bytes = EMPTY;
     this.count = 0;
     this.persisted = 0;

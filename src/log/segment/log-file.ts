@@ -1,7 +1,8 @@
 import { invariant } from '../../base/assert.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import type { Disk, DiskFile } from '../../runtime/runtime.ts';
-import { hasDeferredChanges, isSlowAt, openFor } from '../disk/directory-lanes.ts';
+import { diskStateAt, openFor } from '../disk/directory-lanes.ts';
+import type { DiskState } from '../disk/disk-state.ts';
 import type { FileOwner } from '../disk/file-in-lane.ts';
 import { DELETED_SUFFIX } from '../log-file-names.ts';
 
@@ -34,14 +35,8 @@ export class LogFile implements FileOwner {
     return this.existsNow;
   }
 
-  /** Whether the file must be read off the event loop. */
-  get isOnSlowDisk(): boolean {
-    return isSlowAt(this.disk, this.pathNow);
-  }
-
-  /** Whether the file may lack bytes that were written to it, so that a synchronous read would miss them. */
-  get hasDeferredChanges(): boolean {
-    return hasDeferredChanges(this.disk, this.pathNow);
+  get diskState(): DiskState {
+    return diskStateAt(this.disk, this.pathNow);
   }
 
   get identity(): string | undefined {

@@ -167,7 +167,7 @@ export class LogSegment {
 
   /** Returns whether {@link firstBatchTimestamp} answers without a read from a slow disk. If not, starts that read. */
   prepareFirstTimestamp(): boolean {
-    if (this.firstBatchTimestampMs !== undefined || this.writtenBytes === 0 || !this.log.isOnSlowDisk)
+    if (this.firstBatchTimestampMs !== undefined || this.writtenBytes === 0 || !this.log.diskState.defers)
       return true;
     this.readAside(this.firstTimestampSteps());
     return false;
@@ -217,7 +217,7 @@ export class LogSegment {
   /** When records were last written to the segment. Wall clock, ms. */
   get lastWrittenMs(): number {
     if (this.recordsWrittenMs !== undefined) return this.recordsWrittenMs;
-    if (this.log.isOnSlowDisk) return this.lastStagedMs ?? this.createdMs;
+    if (this.log.diskState.defers) return this.lastStagedMs ?? this.createdMs;
     return this.environment.disk.statSync(this.log.path)?.modifiedMs ?? this.createdMs;
   }
 
@@ -315,7 +315,7 @@ export class LogSegment {
   endOffset(): Offset | undefined {
     if (this.knownEndOffset !== undefined) return this.knownEndOffset;
     if (this.writtenBytes < this.stagedBytes || !this.indexes.prepare()) return undefined;
-    if (this.log.isOnSlowDisk) this.readAside(this.endOffsetSteps());
+    if (this.log.diskState.defers) this.readAside(this.endOffsetSteps());
     else runNow(this.endOffsetSteps());
     return this.knownEndOffset;
   }

@@ -39,7 +39,7 @@ export function runInTurns<T>(steps: ReadSteps<T>, nowBytes = READ_NOW_BYTES): T
   while (step.done !== true) {
     bytes += step.value.length;
     const { file } = step.value;
-    if (bytes > nowBytes || (file instanceof FileInLane && file.isDeferring))
+    if (bytes > nowBytes || (file instanceof FileInLane && file.diskState.defers))
       return runAside(steps, step.value);
     step = readNow(steps, step.value);
   }

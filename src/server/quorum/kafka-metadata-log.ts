@@ -107,7 +107,7 @@ export class KafkaMetadataLog implements ReplicatedLog {
     const onFailure = (error: Error): void => {
       failure = error;
     };
-    const dir = new LogDirectoryState(options.metadataLogDir, onFailure, undefined, disk.laneOf(directory));
+    const dir = new LogDirectoryState(options.metadataLogDir, onFailure, disk.laneOf(directory));
     const environment: LogEnvironment = {
       runtime,
       logger,

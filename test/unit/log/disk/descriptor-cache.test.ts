@@ -5,6 +5,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { DescriptorCache, type DescriptorLimits } from '../../../../src/log/disk/descriptor-cache.ts';
 import { DirectoryLane } from '../../../../src/log/disk/directory-lane.ts';
 import { DirectoryLanes } from '../../../../src/log/disk/directory-lanes.ts';
+import { DEFERRING, FAST } from '../../../../src/log/disk/disk-state.ts';
 import { FileInLane } from '../../../../src/log/disk/file-in-lane.ts';
 import { LogFile } from '../../../../src/log/segment/log-file.ts';
 import { NodeDisk } from '../../../../src/runtime/node/node-disk.ts';
@@ -34,9 +35,9 @@ function openNow(cache: DescriptorCache, path: string, mode: OpenMode): FileInLa
 /** Opens a file off the event loop, as on a slow disk. */
 async function openAside(cache: DescriptorCache, path: string, mode: OpenMode): Promise<FileInLane> {
   const lane = newLane();
-  lane.defers = () => true;
+  lane.stateAt = () => DEFERRING;
   const file = new FileInLane(cache, lane, path, mode);
-  lane.defers = () => false;
+  lane.stateAt = () => FAST;
   await lane.changes.done(path);
   return file;
 }

@@ -205,7 +205,7 @@ it('the free space of a slow disk falls with each write, also before the disk ha
   lane.timed(() => {
     runtime.nowMs += 100;
   });
-  expect(lane.defers('/logs')).toBe(true);
+  expect(lane.stateAt('/logs').defers).toBe(true);
   for (let written = 1000; written < 5000; written += 1000) {
     expect(disk.spaceSync('/logs').usableBytes).toBe(10_000 - written);
     await runtime.settle();
