@@ -25,7 +25,7 @@ export interface FetchParams {
    * unless consumers read from them: a response per advance would double the replication requests.
    */
   readonly ignoresHighWatermark: boolean;
-  /** The records may stay in their files until the socket takes them: see `FetchDataInfo.inFile`. */
+  /** Whether the answer can carry ranges of files. `DiskReader.leaveInFile` decides which records stay in theirs. */
   readonly sendsFiles?: boolean;
   /** Whether the consumer may read a topic; left out where everybody may read everything. */
   readonly mayRead?: ((topic: string) => boolean) | undefined;

@@ -16,6 +16,7 @@ import { isDiskError, type LogDirectoryState, type LogEnvironment } from '../log
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
 import { findCachedRun, RUN_BYTES_MIN, type Run } from './cached-run.ts';
+import type { FetchIsolation } from './fetch-data-info.ts';
 import { damageIn, readSegment, SegmentRange, SHORTER_FILE } from './segment-range.ts';
 
 const EMPTY = Buffer.alloc(0);
@@ -98,8 +99,8 @@ export class DiskReader {
   }
 
   /**
-   * Returns the batches of {@link load} as a range of the file, if they are in the page cache and worth it: see
-   * {@link findCachedRun}. To be called in the turn in which the read was planned.
+   * Decides which reads get `sendfile`. Returns the batches of {@link load} as a range of the file, if that is safe,
+   * and if {@link findCachedRun} finds them. To be called in the turn in which the read was planned.
    */
   leaveInFile(
     segment: LogSegment,
@@ -107,8 +108,11 @@ export class DiskReader {
     startOffset: Offset,
     maxBytes: number,
     maxOffset: Offset,
+    isolation: FetchIsolation,
   ): FileRange | undefined {
     const { environment, directory } = this;
+    // Followers read beyond the high watermark. A truncation can cut there, and would then end their connection.
+    if (isolation === 'logEnd') return undefined;
     const isHinted = this.isHinted(segment, position, startOffset);
     const end = Math.min(segment.writtenBytes, position + maxBytes + (isHinted ? 0 : INDEX_SLACK_BYTES));
     if (end - position < RUN_BYTES_MIN || environment.verifyChecksumsOnRead) return undefined;

@@ -22,10 +22,7 @@ export interface FetchSlice {
    * of one read. It rejects with a `KafkaError` (CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR).
    */
   load(): Buffer | Promise<Buffer>;
-  /**
-   * In place of {@link load}: returns the batches as a range of their file, or `undefined` if they have to be loaded.
-   * Only for records below the high watermark, because a truncation of records that were sent is expensive.
-   */
+  /** In place of {@link load}: returns the batches as a range of their file, or `undefined` if they have to be loaded. */
   readonly leaveInFile?: (() => FileRange | undefined) | undefined;
   /**
    * Lets the pool reuse the memory of the batches. The owner of the slice calls it at most once, after its last read of

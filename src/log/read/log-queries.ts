@@ -63,7 +63,7 @@ export class LogQueries {
       maxBytes,
       maxOffset,
       minOneMessage,
-      committed,
+      isolation,
     );
     const unread = committed
       ? local.dir.onDisk(() => readTransactionIndexes(this.log, startOffset, upperBound))
@@ -84,7 +84,7 @@ export class LogQueries {
     const { local } = this;
     local.checkOnline();
     if (startOffset < local.segments.first!.baseOffset) this.offsets.checkInRange(startOffset);
-    return local.reader.plan(startOffset, maxBytes, local.logEndOffset, true, false);
+    return local.reader.plan(startOffset, maxBytes, local.logEndOffset, true, 'logEnd');
   }
 
   /** See `UnifiedLog.offsetMetadata`. */

@@ -6,14 +6,19 @@ import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
 import { cutAt, skipBelow } from './batch-cuts.ts';
 import { DiskReader } from './disk-reader.ts';
-import { type FetchSlice, LoadedSlice, type LogOffsetMetadata } from './fetch-data-info.ts';
+import {
+  type FetchIsolation,
+  type FetchSlice,
+  LoadedSlice,
+  type LogOffsetMetadata,
+} from './fetch-data-info.ts';
 import type { TailCacheOfLog } from './tail-cache.ts';
 
 export interface ReadPlan {
   readonly fetchOffset: LogOffsetMetadata;
   readonly slices: readonly FetchSlice[];
   readonly sizeInBytes: number;
-  /** An offset above all records of the slices. Without `isBounded` it may simply be the `maxOffset` of the plan. */
+  /** An offset above all records of the slices. Except with `txnCommitted` it may simply be the `maxOffset` of the plan. */
   readonly upperBound: Offset;
 }
 
@@ -44,18 +49,18 @@ export class LogReader {
 
   /**
    * Plans to read the batches from the one that holds `startOffset` up to the first that ends at `maxOffset` or above
-   * (not included). With `isBounded`, for readers of committed transactions, no slice reads past `upperBound`.
+   * (not included). With the isolation `txnCommitted`, no slice reads past `upperBound`.
    */
   plan(
     startOffset: Offset,
     maxBytes: number,
     maxOffset: Offset,
     minOneMessage: boolean,
-    isBounded: boolean,
+    isolation: FetchIsolation,
   ): ReadPlan {
     return (
       this.planCached(startOffset, maxBytes, maxOffset, minOneMessage) ??
-      this.planCold(startOffset, maxBytes, maxOffset, minOneMessage, isBounded)
+      this.planCold(startOffset, maxBytes, maxOffset, minOneMessage, isolation)
     );
   }
 
@@ -125,8 +130,9 @@ export class LogReader {
     maxBytes: number,
     maxOffset: Offset,
     minOneMessage: boolean,
-    isBounded: boolean,
+    isolation: FetchIsolation,
   ): ReadPlan {
+    const isBounded = isolation === 'txnCommitted';
     const hinted = this.disk.hintFor(startOffset);
     let segment = hinted?.segment ?? this.segments.floor(startOffset);
     if (segment === undefined)
@@ -169,7 +175,7 @@ export class LogReader {
       sizeInBytes,
       () =>
         this.disk.load(segment, position, startOffset, maxBytes, maxOffset, minOneMessage, staysInSegment),
-      () => this.disk.leaveInFile(segment, position, startOffset, maxBytes, maxOffset),
+      () => this.disk.leaveInFile(segment, position, startOffset, maxBytes, maxOffset, isolation),
     );
     return { fetchOffset, slices: [slice], sizeInBytes, upperBound };
   }

@@ -213,12 +213,7 @@ function paramsOf(
   return {
     mayRead,
     replicaId,
-    // A truncation can cut what lies behind the high watermark, and a range of a file would then end the connection.
-    sendsFiles:
-      context.sendsFiles === true &&
-      replicaId === CONSUMER &&
-      !isDebugging &&
-      !hasOldFormat(context.apiVersion),
+    sendsFiles: context.sendsFiles === true && !hasOldFormat(context.apiVersion),
     ignoresHighWatermark: replicaId !== CONSUMER && !broker.replicaManager.selectsByRack,
     replicaEpoch:
       context.apiVersion >= FIRST_VERSION_OF_REPLICA_STATE ? request.replicaState.replicaEpoch : -1,

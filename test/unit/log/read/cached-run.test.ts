@@ -88,6 +88,14 @@ describe('batches that are left in their file', () => {
     expect(rangeAt(damaged.log, 0)).toBeUndefined();
   });
 
+  test('are loaded for a reader that may pass the high watermark', async () => {
+    const { log } = await logOf(LARGE);
+    const isInFile = (['logEnd', 'highWatermark', 'txnCommitted'] as const).map(
+      isolation => log.read(0, 1024 * KIB, isolation, true).slices[0]!.leaveInFile!() !== undefined,
+    );
+    expect(isInFile).toEqual([false, true, true]);
+  });
+
   test('do not end with a batch whose base offset is too high', async () => {
     const damaged = await logOf(LARGE, (content, positions) => content.writeInt32BE(20, positions[4]! + 4));
     const { log } = await logOf(LARGE);
