@@ -1,14 +1,16 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, createCluster } from '../../src/cluster/create-cluster.ts';
 import { fetchApacheKafka, quietLogging } from '../support/apache-kafka.ts';
-import { fetchJq, fetchKcat, JAVA_FLAGS } from '../support/client-tools.ts';
-import { atBroker, documentSnippets, snippetWith } from '../support/document-snippets.ts';
+import { fetchJq, fetchKcat, fetchPrometheus, JAVA_FLAGS } from '../support/client-tools.ts';
+import { atBroker, propertiesOf, snippetWith } from '../support/document-snippets.ts';
+import { freePorts } from '../support/free-ports.ts';
 import { projectRoot } from '../support/project.ts';
 import { type CommandResult, runCommand } from '../support/run-command.ts';
+import { TestBroker } from '../support/test-broker.ts';
 
 /* The snippets of README.md and docs/ that need programs: they run as they are printed, but for the address. */
 
@@ -32,7 +34,6 @@ beforeAll(async () => {
     writeFileSync(join(root, 'bin', name), `#!/bin/sh\nexec ${command}\n`, { mode: 0o755 });
   const java = `java ${[...JAVA_FLAGS, ...quietLogging()].join(' ')} -cp '${libraries}/*'`;
   program('kafka-configs.sh', `${java} org.apache.kafka.tools.ConfigCommand "$@"`);
-  program('kafka-features.sh', `${java} org.apache.kafka.tools.FeatureCommand "$@"`);
   // Its default is the port of Apache Kafka, where another broker of this machine may listen.
   const odradek = join(projectRoot, 'bin/odradek.mjs');
   program('odradek.mjs', `${odradek} "$@" --bootstrap-server ${cluster.bootstrapServers}`);
@@ -68,13 +69,48 @@ test('a Java program produces a record', async () => {
   await runCommand('java', [...JAVA_FLAGS, '-cp', `${libraries}/*`, join(root, 'Main.java')]);
 });
 
-// Those of a secured cluster are run by security-init.check.ts.
-const kafkaCommands = documentSnippets().filter(
-  ({ text }) => /^kafka-(configs|features)\.sh/.test(text) && !text.includes('--command-config'),
-);
-
-test.each(kafkaCommands)('the command of Apache Kafka does what $place says', async ({ text }) => {
+test.each([
+  ['gives a user a password', snippetWith('SCRAM-SHA-512=[iterations=8192')],
+  ['sets quotas', snippetWith('connection_creation_rate=20')],
+  ['names another key store', snippetWith('broker1-2027.pem')],
+])('the command of Apache Kafka %s', async (_what, text) => {
   await sh(text);
+});
+
+test('a node publishes its metrics, and curl waits until it is ready', async () => {
+  const properties = propertiesOf(snippetWith('metrics.listener=').replace(':9404', ':0'));
+  const broker = await TestBroker.start({ properties });
+  onTestFinished(() => broker.close());
+  const wait = snippetWith('^until curl').replace(':9404', `:${broker.metricsPort}`);
+  expect((await sh(wait)).stdout).toBe('ready\n');
+});
+
+test('Prometheus accepts its configuration, with the shipped rules', async () => {
+  writeFileSync(join(root, 'prometheus.yml'), snippetWith('rule_files:'));
+  copyFileSync(join(projectRoot, 'config/prometheus-rules.yml'), join(root, 'prometheus-rules.yml'));
+  const promtool = join(await fetchPrometheus(), 'promtool');
+  const { stdout } = await runCommand(promtool, ['check', 'config', 'prometheus.yml'], { cwd: root });
+  expect(stdout).toContain('1 rule files found');
+});
+
+test('a node with a certificate of openssl serves a client that has only the authority', async () => {
+  await sh(snippetWith('openssl req -x509'));
+  const [port, controllerPort] = await freePorts(2);
+  const node = snippetWith('listeners=SSL://')
+    .replace('//:9092', `//127.0.0.1:${port}`)
+    .replace('//:9093', `//127.0.0.1:${controllerPort}`)
+    .replaceAll('location=', `location=${root}/`);
+  const broker = await TestBroker.start({
+    properties: {
+      ...propertiesOf(node),
+      'advertised.listeners': `SSL://127.0.0.1:${port}`,
+      'controller.quorum.voters': `1@127.0.0.1:${controllerPort}`,
+    },
+  });
+  onTestFinished(() => broker.close());
+  writeFileSync(join(root, 'client.properties'), snippetWith('security.protocol=SSL\n'));
+  const create = `topic create secret -b 127.0.0.1:${port} --command-config client.properties`;
+  expect((await sh(`'${projectRoot}/bin/odradek.mjs' ${create}`)).stdout).toContain('secret');
 });
 
 test('the log says who is throttled, picked out by jq', async () => {

@@ -19,14 +19,14 @@ import { PLAIN, type Properties, secured } from './security.ts';
 
 /** The commands of docs/operators/MIGRATION.md, each found by a part of its text. */
 const COMMANDS = {
-  checkCluster: 'odradek migrate check -b "$BROKERS"',
-  checkNode: 'odradek migrate check -c "$CONFIG"',
-  wait: 'odradek migrate status -b "$BROKERS"',
-  waitBack: 'odradek migrate status --back -b "$BROKERS"',
-  stop: 'odradek server stop "$CONFIG"',
-  elect: '"$ODRADEK/bin/kafka-leader-election.sh"',
-  odradek: '"$ODRADEK/bin/kafka-server-start.sh" "$CONFIG"',
-  'apache-kafka': '"$KAFKA/bin/kafka-server-start.sh" "$CONFIG"',
+  checkCluster: snippetWith('odradek migrate check -b "$BROKERS"'),
+  checkNode: snippetWith('odradek migrate check -c "$CONFIG"'),
+  wait: snippetWith('odradek migrate status -b "$BROKERS"'),
+  waitBack: snippetWith('odradek migrate status --back -b "$BROKERS"'),
+  stop: snippetWith('odradek server stop "$CONFIG"'),
+  elect: snippetWith('"$ODRADEK/bin/kafka-leader-election.sh"'),
+  odradek: snippetWith('"$ODRADEK/bin/kafka-server-start.sh" "$CONFIG"'),
+  'apache-kafka': snippetWith('"$KAFKA/bin/kafka-server-start.sh" "$CONFIG"'),
 } as const;
 
 export type Program = 'odradek' | 'apache-kafka';
@@ -81,7 +81,7 @@ export class Site {
       format: (file, clusterId, more) =>
         apache.format(file, clusterId, [...more, ...security.formatArguments]),
       command(file) {
-        const text = snippetWith(COMMANDS[site.programs.get(file) ?? 'apache-kafka']);
+        const text = COMMANDS[site.programs.get(file) ?? 'apache-kafka'];
         return { file: 'sh', args: ['-c', `exec ${text}`], env: site.environment(file) };
       },
     };
@@ -115,7 +115,7 @@ export class Site {
 
   /** Runs a command of the manual, for `node` if it needs one, with `more` arguments. Rejects if it fails. */
   run(name: keyof typeof COMMANDS, more: readonly string[] = [], node?: ClusterNode): Promise<CommandResult> {
-    const script = `exec ${snippetWith(COMMANDS[name]).trim()} "$@"`;
+    const script = `exec ${COMMANDS[name].trim()} "$@"`;
     return runCommand('sh', ['-c', script, 'sh', ...more], {
       env: this.environment(node?.process.configFile),
     });

@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ClusterNode } from '../support/cluster-process.ts';
-import { snippetWith } from '../support/document-snippets.ts';
 import { projectRoot } from '../support/project.ts';
 import { runCommand } from '../support/run-command.ts';
 
@@ -13,10 +12,13 @@ export interface RunbookSetting {
 }
 
 /**
- * Runs the snippet of docs/operators/OPERATIONS.md that begins with the comment `title`, line by line, on one node. `systemctl`
+ * Runs a snippet of docs/operators/OPERATIONS.md, whose first line is its title, line by line on one node. `systemctl`
  * starts and stops the node's process. Returns the output.
  */
-export async function runRunbook(title: string, { node, clusterId, words }: RunbookSetting): Promise<string> {
+export async function runRunbook(
+  snippet: string,
+  { node, clusterId, words }: RunbookSetting,
+): Promise<string> {
   const { process: server } = node;
   const metricsPort = /^metrics\.listener=(\d+)$/m.exec(readFileSync(server.configFile, 'utf8'))![1];
   const replacements = {
@@ -24,7 +26,7 @@ export async function runRunbook(title: string, { node, clusterId, words }: Runb
     'localhost:9404': `127.0.0.1:${metricsPort}`,
     ...words,
   };
-  let text = snippetWith(`# ${title}\n`);
+  let text = snippet;
   for (const [word, replacement] of Object.entries(replacements)) text = text.replaceAll(word, replacement);
   // No command may reach the machine's own services and folders.
   if (/:9092\b|:9404\b| \/etc\/| \/var\/(lib\/odradek|tmp\/recovery)/.test(text))

@@ -10,6 +10,7 @@ import { freePort } from '../support/free-ports.ts';
 import { odradek } from '../support/odradek-process.ts';
 import { runTool } from '../support/tool-runner.ts';
 import { flipBit } from './faults.ts';
+import { snippetWith } from '../support/document-snippets.ts';
 import { clusterIdOf, runRunbook } from './runbook.ts';
 
 /* The runbooks of docs/operators/OPERATIONS.md, on voters 1 to 3, which are brokers too, and broker 4. */
@@ -46,9 +47,9 @@ async function startCluster(quorum: 'static' | 'dynamic', hasSecondDisks = false
   await cluster.start();
 }
 
-function run(title: string, id: number, words: Record<string, string> = {}): Promise<string> {
+function run(snippet: string, id: number, words: Record<string, string> = {}): Promise<string> {
   const first = cluster.node(1);
-  return runRunbook(title, {
+  return runRunbook(snippet, {
     node: cluster.node(id),
     clusterId: clusterIdOf(first),
     words: { 'kafka-1:9092': first.process.bootstrap, ...words },
@@ -104,18 +105,18 @@ test('a damaged replica, a dead broker and a static voter are replaced', async (
 
   const { dataDirectory } = cluster.node(4).process;
   flipBit(join(dataDirectory, 'orders-0'));
-  await run('Replace a damaged replica', 4, {
+  await run(snippetWith('# Replace a damaged replica\n'), 4, {
     '/var/lib/odradek/data/node-1': dataDirectory,
     '/var/lib/odradek': folder.path,
   });
   expect(valuesOn(4, 'orders-0')).toEqual(VALUES);
 
   await lose(4);
-  await run('Replace a dead broker', 4);
+  await run(snippetWith('# Replace a dead broker\n'), 4);
   expect(valuesOn(4, 'orders-0')).toEqual(VALUES);
 
   await lose(3);
-  await run('Replace a static voter', 3);
+  await run(snippetWith('# Replace a static voter\n'), 3);
   await expectQuorumWithoutNode1();
 });
 
@@ -124,11 +125,11 @@ test('a dynamic voter is replaced, and a dead broker is given up', async () => {
   await fill('orders', [4, 3, 2]);
 
   await lose(3);
-  await run('Replace a dynamic voter', 3);
+  await run(snippetWith('# Replace a dynamic voter\n'), 3);
 
   await lose(4);
   await expect.poll(async () => (await cluster.metadata()).brokers.length).toBe(3);
-  await run('Do without a dead broker', 1);
+  await run(snippetWith('# Do without a dead broker\n'), 1);
   expect(valuesOn(1, 'orders-0')).toEqual(VALUES);
   await expectQuorumWithoutNode1();
 });
@@ -144,7 +145,7 @@ test('a disk of a broker, and one of a dynamic voter, are replaced', async () =>
     rmSync(disks[1]!, { recursive: true });
     mkdirSync(disks[1]!);
     await run(
-      'Replace a disk',
+      snippetWith('# Replace a disk\n'),
       id,
       id === 4 ? {} : { 'storage format': 'storage format --no-initial-controllers' },
     );
@@ -163,7 +164,7 @@ test('the replication factor is raised and lowered', async () => {
   await startCluster('static');
   await fill('orders', [1, 2], [1, 3]);
 
-  expect(await run('Change the replication factor', 1)).toContain('Moved 2 of 2 partitions');
+  expect(await run(snippetWith('# Change the replication factor\n'), 1)).toContain('Moved 2 of 2 partitions');
   const [first, second] = await replicasOf('orders');
   // Brokers 1 and 2 share a rack.
   expect(first![2]).toBeGreaterThan(2);
@@ -198,17 +199,17 @@ describe.each(['static', 'dynamic'] as const)('after the loss of two of three %s
       '/var/tmp/recovery': join(folder.path, 'recovery'),
       ...(quorum === 'dynamic' ? { 'storage format': 'storage format --no-initial-controllers' } : {}),
     };
-    const onAll = (step: number, ids = [1, 2, 3, 4]) =>
-      Promise.all(ids.map(id => run(`Recovery, step ${step}`, id, words)));
-    await onAll(1, [2, 3]);
-    await onAll(2);
-    const [plan] = await onAll(3, [1]);
+    const onAll = (snippet: string, ids = [1, 2, 3, 4]) =>
+      Promise.all(ids.map(id => run(snippet, id, words)));
+    await onAll(snippetWith('# Recovery, step 1\n'), [2, 3]);
+    await onAll(snippetWith('# Recovery, step 2\n'));
+    const [plan] = await onAll(snippetWith('# Recovery, step 3\n'), [1]);
     expect(plan).toMatch(/ 1 .* older\n +2 .* empty\n +3 .* empty\n +4 .* newest\n/);
     expect(plan).toContain('so their newest records may be lost: orders-0\n');
     expect(plan).toContain('No replica of these partitions has survived: risky-0\n');
-    await onAll(4);
-    await onAll(5);
-    await run('Recovery, step 6', 1, { orders: 'risky' });
+    await onAll(snippetWith('# Recovery, step 4\n'));
+    await onAll(snippetWith('# Recovery, step 5\n'));
+    await run(snippetWith('# Recovery, step 6\n'), 1, { orders: 'risky' });
     await cluster.waitUntilHealthy(['orders', 'late', 'risky']);
 
     expect(cluster.nodes.map(clusterIdOf)).toEqual(

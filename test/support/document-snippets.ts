@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { parsePropertiesFile } from '../../src/config/properties-file.ts';
 import { projectRoot } from './project.ts';
 
 /** A fenced block of README.md or docs/. */
@@ -31,11 +32,47 @@ export function documentSnippets(): Snippet[] {
     .filter(({ language }) => language !== 'text');
 }
 
-/** The snippet that holds `part`; there must be one. */
+/** The text of the snippet that holds `part`; there must be one. A leading `^` stands for the start of the snippet. */
 export function snippetWith(part: string): string {
-  const found = documentSnippets().filter(({ text }) => text.includes(part));
+  return findSnippet(part).text;
+}
+
+export function findSnippet(part: string): Snippet {
+  const found = documentSnippets().filter(({ text }) => `^${text}`.includes(part));
   if (found.length !== 1) throw new Error(`${found.length} snippets hold '${part}'`);
-  return found[0]!.text;
+  return found[0]!;
+}
+
+/** All snippets of a page in one language; there must be some. */
+export function snippetsOf(page: string, language: string): Snippet[] {
+  const found = documentSnippets().filter(
+    each => each.place.startsWith(`${page}:`) && each.language === language,
+  );
+  if (found.length === 0) throw new Error(`${page} has no snippet in ${language}`);
+  return found;
+}
+
+/** The snippets that the files of test/ take with `snippetWith` or `snippetsOf`. Only literal arguments count. */
+export function snippetsTakenByName(): Snippet[] {
+  const folder = join(projectRoot, 'test');
+  const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter(name =>
+    name.endsWith('.ts'),
+  );
+  return files.flatMap(file => {
+    const code = readFileSync(join(folder, file), 'utf8').replace(/^\s*(\/\/|\/?\*).*$/gm, '');
+    const parts = code.matchAll(/\bsnippetWith\(\s*'([^']*)',?\s*\)/g);
+    const pages = code.matchAll(/\bsnippetsOf\(\s*'([^']*)',\s*'([^']*)',?\s*\)/g);
+    return [
+      ...Array.from(parts, ([, part]) => findSnippet(part!.replaceAll('\\n', '\n'))),
+      ...[...pages].flatMap(([, page, language]) => snippetsOf(page!, language!)),
+    ];
+  });
+}
+
+/** The keys and values of a snippet in the language `properties`. */
+export function propertiesOf(text: string): Record<string, string> {
+  const { entries } = parsePropertiesFile('snippet', Buffer.from(text));
+  return Object.fromEntries(entries.map(({ key, value }) => [key, value]));
 }
 
 /** `text` for a broker of the test: no snippet may reach what listens at the default port of this machine. */

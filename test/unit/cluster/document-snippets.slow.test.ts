@@ -2,13 +2,21 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../src/cluster/create-cluster.ts';
 import { copyDemoCluster } from '../../support/demo-cluster.ts';
-import { atBroker, documentSnippets, snippetWith } from '../../support/document-snippets.ts';
+import {
+  atBroker,
+  documentSnippets,
+  findSnippet,
+  propertiesOf,
+  snippetsTakenByName,
+  snippetWith,
+} from '../../support/document-snippets.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { projectRoot } from '../../support/project.ts';
 import { runCommand, startCommand } from '../../support/run-command.ts';
+import { TestBroker } from '../../support/test-broker.ts';
 
 /* The snippets of README.md and docs/ run as they are printed, but for the address of the broker. */
 
@@ -29,72 +37,42 @@ afterEach(async () => {
 const QUESTIONS =
   /^(bin\/)?odradek(\.mjs)? (topic|produce|group|why|config(?! diff)|acl(?! why)|quota|quorum|feature|log-dir|txn|perf) /m;
 
-/** test/reliability/runbooks.check.ts runs these by the title in their first line. */
-const isRunbook = (text: string): boolean =>
-  /^# (Replace a|Do without a|Recovery, step|Change the replication factor)/.test(text);
+/** A runbook begins with its title. Like the pages on the tier and the backup, it needs a cluster of its own. */
+const questions = documentSnippets().filter(
+  ({ place, text }) => QUESTIONS.test(text) && !text.startsWith('# ') && !/TIERED-STORAGE|BACKUP/.test(place),
+);
 
-/** test/migration/site.ts runs these. */
-const isMigration = (place: string): boolean => place.startsWith('docs/operators/MIGRATION.md');
+const programs = documentSnippets().filter(
+  ({ language, text }) => language === 'js' && /^import /m.test(text) && !text.includes('@opentelemetry/'),
+);
 
-/** test/unit/server/tier/operator-view.slow.test.ts runs these, on a broker with a tier. */
-const isOfTier = (place: string): boolean => place.startsWith('docs/operators/TIERED-STORAGE.md');
+/** The snippets that no test runs, each by a part of its text, and why. */
+const NOT_RUN = {
+  '^npm start\n': 'takes the default ports of the machine',
+  '^npm run cluster\n': 'takes the default ports of the machine',
+  '^npm test\n': 'would run the tests themselves',
+  '^npm run simulate': 'would run the simulator for over half an hour',
+  'systemctl enable': 'installs a user and a service on the machine',
+  '@opentelemetry/sdk-trace-node': 'needs the packages and a collector of OpenTelemetry',
+  '/etc/odradek/tracing.mjs': 'needs the packages and a collector of OpenTelemetry',
+  NoncurrentVersionExpiration: 'is a rule for a bucket at Amazon',
+};
 
-/** The slow tests of test/unit/nodes/restore and test/unit/backup run these. */
-const isOfBackup = (place: string): boolean => place.startsWith('docs/operators/BACKUP.md');
-
-/** test/unit/tools/odradek/records/search-command.slow.test.ts runs these. */
-const isOfSearch = (place: string): boolean => place.startsWith('docs/applications/SEARCH.md');
-
-test('each snippet is run by some test', () => {
-  // The other snippets with these words are run by test/clients/document-snippets.check.ts.
-  const elsewhere =
-    /openssl |^security.protocol=SSL|^listeners=SSL|^authorizer\.class\.name=|kcat |kafka-(acls|configs|delegation-tokens|features)\.sh|^delegation\.token|odradek\.mjs cluster|new ProducerRecord|^jq /m;
-  // Those of docs/operators/AUTHENTICATION.md are read by sasl-config.test.ts and oauth-config.test.ts of test/unit/config.
-  const read =
-    /^listeners=(PLAINTEXT|BROKERS):|^security\.protocol=SASL_PLAINTEXT|^(listener\.name\.tokens|sasl)\..*oauthbearer/m;
-  // test/unit/server/stored-config.slow.test.ts starts a broker with these.
-  const providers = /^config\.providers=/m;
-  // Those of docs/operators/METRICS.md are what test/unit/server/metrics and test/clients/metrics.check.ts do.
-  const metrics = /^metrics\.listener=|\/readyz|^rule_files|kafka-client-metrics\.sh/m;
-  // Needs packages that are not installed here: request-tracer.test.ts of test/unit/server/metrics has others in their place.
-  const traces = /tracing\.mjs/;
-  // Changes the machine: test/unit/config/service-files.test.ts runs the command of the service.
-  const service = /^systemctl enable/m;
-  // Commands that are steps of .ci/run, or have tests on other ports.
-  const commands = /^(npm (start|test|run (cluster|simulate)).*\n)+$/;
-  // That of `acl why` is run by test/unit/tools/odradek/acl/acl-why.test.ts.
-  const here = [
-    /^import /m,
-    /^\/\/ policies\//,
-    /^create\.topic\.policy=/,
-    /kafka-storage\.sh format/,
-    /security init/,
-    /odradek\.mjs acl why/,
-    QUESTIONS,
-  ];
-  const left = documentSnippets().filter(
-    ({ place, text }) =>
-      !isMigration(place) &&
-      !isOfTier(place) &&
-      !isOfBackup(place) &&
-      !isOfSearch(place) &&
-      !isRunbook(text) &&
-      !elsewhere.test(text) &&
-      !read.test(text) &&
-      !providers.test(text) &&
-      !metrics.test(text) &&
-      !traces.test(text) &&
-      !service.test(text) &&
-      !commands.test(text) &&
-      !here.some(each => each.test(text)),
-  );
-  expect(left).toEqual([]);
+test('each snippet is either taken from its page by a test, or listed as not run', () => {
+  const taken = new Set([...snippetsTakenByName(), ...programs, ...questions].map(({ place }) => place));
+  const left = documentSnippets().filter(({ place }) => !taken.has(place));
+  const listed = Object.keys(NOT_RUN).map(findSnippet);
+  expect(left.map(({ place }) => place).sort()).toEqual(listed.map(({ place }) => place).sort());
 });
 
+/** Runs a snippet with the project's own `kafka-*.sh` tools. */
+async function runTools(text: string): Promise<string> {
+  symlinkSync(join(projectRoot, 'bin'), join(root, 'bin'));
+  const env = { ...process.env, PATH: `${join(root, 'bin')}:${process.env['PATH']}` };
+  return (await runCommand('sh', ['-e', '-c', text], { cwd: root, env, timeoutMs: 150_000 })).stdout;
+}
+
 describe('a snippet', { timeout: 200_000 }, () => {
-  const programs = documentSnippets().filter(
-    ({ language, text }) => language === 'js' && /^import /m.test(text) && !text.includes('@opentelemetry/'),
-  );
   test.each(programs)('of $place runs as a program of its own', async ({ text }) => {
     cluster = await createCluster({ brokers: 1 });
     // The package finds itself by its name there.
@@ -123,9 +101,7 @@ describe('a snippet', { timeout: 200_000 }, () => {
         esac
         '${process.execPath}' '${projectRoot}/bin/odradek.mjs' "$@" -b ${cluster.bootstrapServers}
       }`;
-    const texts = documentSnippets().flatMap(({ place, text }) =>
-      QUESTIONS.test(text) && !isRunbook(text) && !isOfTier(place) && !isOfBackup(place) ? [text] : [],
-    );
+    const texts = questions.map(({ text }) => text);
     expect(texts.length).toBeGreaterThan(3);
     let program = [odradek, ...texts].join('\n').replaceAll(/^bin\/odradek\.mjs /gm, 'odradek ');
     // It need not take long.
@@ -135,13 +111,9 @@ describe('a snippet', { timeout: 200_000 }, () => {
 
   test('with policies makes them work', async () => {
     mkdirSync(join(root, 'policies'));
-    for (const name of ['create-topic', 'alter-config']) {
-      writeFileSync(join(root, `policies/${name}.mjs`), snippetWith(`// policies/${name}.mjs`));
-    }
-    const lines = snippetWith('create.topic.policy=').trim().split('\n');
-    const properties = Object.fromEntries(
-      lines.map(line => line.split('=') as [string, string]).map(([key, path]) => [key, join(root, path)]),
-    );
+    writeFileSync(join(root, 'policies/create-topic.mjs'), snippetWith('// policies/create-topic.mjs'));
+    writeFileSync(join(root, 'policies/alter-config.mjs'), snippetWith('// policies/alter-config.mjs'));
+    const properties = propertiesOf(snippetWith('create.topic.policy=').replaceAll('=', `=${root}/`));
     cluster = await createCluster({ brokers: 1, properties });
     const admin = new Kafka({ brokers: [cluster.bootstrapServers], logLevel: logLevel.NOTHING }).admin();
     await admin.connect();
@@ -155,6 +127,40 @@ describe('a snippet', { timeout: 200_000 }, () => {
     });
     await expect(alter).rejects.toThrow();
     await admin.disconnect();
+  });
+
+  test.each([
+    ['key order', snippetWith('--add-config share.key.order.enable=true'), 'group orders'],
+    ['the metrics of clients', snippetWith('kafka-client-metrics.sh'), 'slow-consumers'],
+  ])('switches on %s', async (_what, text, answer) => {
+    cluster = await createCluster({ brokers: 1 });
+    expect(await runTools(atBroker(text, cluster.bootstrapServers))).toContain(answer);
+  });
+
+  test('creates a delegation token for a user who has logged in', async () => {
+    const login = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
+    const broker = await TestBroker.start({
+      properties: {
+        ...propertiesOf(snippetWith('delegation.token.secret.key=')),
+        listeners: 'PLAINTEXT://127.0.0.1:0,CLIENTS://127.0.0.1:0,CONTROLLER://127.0.0.1:0',
+        'advertised.listeners': 'PLAINTEXT://127.0.0.1:0,CLIENTS://127.0.0.1:0',
+        'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CLIENTS:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT',
+        'sasl.enabled.mechanisms': 'PLAIN',
+        'listener.name.clients.plain.sasl.jaas.config': `${login} user_alice="secret";`,
+      },
+    });
+    onTestFinished(() => broker.close());
+    const alice = [
+      'security.protocol=SASL_PLAINTEXT',
+      'sasl.mechanism=PLAIN',
+      `sasl.jaas.config=${login} username="alice" password="secret";`,
+    ];
+    writeFileSync(join(root, 'alice.properties'), alice.join('\n'));
+    const text = snippetWith('kafka-delegation-tokens.sh').replace(
+      'localhost:9094',
+      `127.0.0.1:${broker.portOf('CLIENTS')}`,
+    );
+    expect(await runTools(text)).toMatch(/User:alice +User:alice +\[User:scheduler\]/);
   });
 
   test('formats and starts a node', async () => {

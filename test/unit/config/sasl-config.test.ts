@@ -151,20 +151,20 @@ listener.name.c.scram-sha-256.sasl.jaas.config=${SCRAM} username="node" password
 });
 
 describe('an example of docs/operators/AUTHENTICATION.md', () => {
-  test.each(['listeners=PLAINTEXT://localhost:9092,CLIENTS', 'listeners=BROKERS'])(
-    'starts a node: %s',
-    part => {
-      const node = `process.roles=broker,controller
+  test.each([
+    ['for clients', snippetWith('listeners=PLAINTEXT://localhost:9092,CLIENTS')],
+    ['between nodes', snippetWith('listeners=BROKERS')],
+  ])('configures a node with logins %s', (_what, snippet) => {
+    const node = `process.roles=broker,controller
 node.id=1
 controller.listener.names=CONTROLLER
 controller.quorum.voters=1@localhost:9093
 advertised.listeners=auto
 `;
-      const file = parsePropertiesFile('f', Buffer.from(node + snippetWith(part)));
-      const input = { file, overrides: [], workingDirectory: '/', hostName: 'h' };
-      expect(inspectKafkaConfig(input).problems).toEqual([]);
-    },
-  );
+    const file = parsePropertiesFile('f', Buffer.from(node + snippet));
+    const input = { file, overrides: [], workingDirectory: '/', hostName: 'h' };
+    expect(inspectKafkaConfig(input).problems).toEqual([]);
+  });
 
   test('logs a client in', () => {
     const { entries } = parsePropertiesFile('f', Buffer.from(snippetWith('sasl.mechanism=SCRAM-SHA-512')));

@@ -6,7 +6,7 @@ import type { PartitionTier } from '../../../../src/client/admin/tier.ts';
 import { createCluster } from '../../../../src/cluster/create-cluster.ts';
 import { loadKafkaConfig } from '../../../../src/config/config-loader.ts';
 import { tierConfigOf } from '../../../../src/config/tier-config.ts';
-import { documentSnippets } from '../../../support/document-snippets.ts';
+import { propertiesOf, snippetsOf } from '../../../support/document-snippets.ts';
 import { projectRoot } from '../../../support/project.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
 import { runTool } from '../../../support/tool-runner.ts';
@@ -21,13 +21,9 @@ const TOPIC_METRICS = 'kafka_server_brokertopicmetrics_';
 const folder = mkdtempSync(join(tmpdir(), 'odradek-tier-view-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-const snippets = documentSnippets().filter(({ place }) =>
-  place.startsWith('docs/operators/TIERED-STORAGE.md'),
+const [inDirectory, inBucket] = snippetsOf('docs/operators/TIERED-STORAGE.md', 'properties').map(({ text }) =>
+  propertiesOf(text),
 );
-const linesOf = (text: string): string[] => text.split('\n').filter(line => /^[a-z]/.test(line));
-const [inDirectory, inBucket] = snippets
-  .filter(({ language }) => language === 'properties')
-  .map(({ text }) => linesOf(text).map(line => line.split('=') as [string, string]));
 
 type Run = (line: string, input?: string) => ReturnType<typeof runTool>;
 
@@ -43,7 +39,7 @@ test('the snippet for S3 names a bucket and a prefix', () => {
     'controller.listener.names': 'CONTROLLER',
     'controller.quorum.voters': '2@127.0.0.1:9093',
   });
-  const overrides = [...node, ...inBucket!];
+  const overrides = [...node, ...Object.entries(inBucket!)];
   const { config } = loadKafkaConfig({
     file: undefined,
     overrides,
@@ -66,7 +62,7 @@ describe('a broker with the two lines of the manual', () => {
     mkdirSync(store);
     broker = await TestBroker.start({
       properties: {
-        ...Object.fromEntries(inDirectory!),
+        ...inDirectory,
         'remote.log.storage.url': store,
         'rlmm.config.remote.log.metadata.topic.num.partitions': '2',
         'remote.log.manager.task.interval.ms': '50',
@@ -82,9 +78,9 @@ describe('a broker with the two lines of the manual', () => {
   afterAll(() => broker.close());
 
   test('runs the commands of the manual', async () => {
-    const commands = snippets
-      .filter(({ language }) => language === 'sh')
-      .flatMap(({ text }) => linesOf(text));
+    const commands = snippetsOf('docs/operators/TIERED-STORAGE.md', 'sh').flatMap(({ text }) =>
+      text.trim().split('\n'),
+    );
     expect(commands.length).toBeGreaterThan(3);
     for (const command of commands)
       expect(await run(command.replace(/^odradek /, '')), command).toMatchObject({ exitCode: 0, stderr: '' });

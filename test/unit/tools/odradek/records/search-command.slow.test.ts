@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { documentSnippets, snippetWith } from '../../../../support/document-snippets.ts';
+import { type Snippet, snippetsOf, snippetWith } from '../../../../support/document-snippets.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
 import { runTool } from '../../../../support/tool-runner.ts';
 
@@ -37,14 +37,11 @@ afterAll(async () => {
   rmSync(workingDirectory, { recursive: true });
 });
 
-const linesIn = (language: string): string[] =>
-  documentSnippets()
-    .filter(
-      snippet => snippet.place.startsWith('docs/applications/SEARCH.md') && snippet.language === language,
-    )
-    .flatMap(({ text }) => text.trim().split('\n'));
+const linesOf = (snippets: Snippet[]): string[] => snippets.flatMap(({ text }) => text.trim().split('\n'));
+const COMMANDS = linesOf(snippetsOf('docs/applications/SEARCH.md', 'sh'));
+const CONDITIONS = linesOf(snippetsOf('docs/applications/SEARCH.md', 'cel'));
 
-test.each(linesIn('sh'))('the manual finds a record with: %s', async line => {
+test.each(COMMANDS)('the manual finds a record with: %s', async line => {
   const outputs: string[] = [];
   for (const command of line.replace(/ +#.*/, '').split(' | ')) {
     const words = Array.from(command.matchAll(/'([^']*)'|\S+/g), ([word, quoted]) => quoted ?? word).slice(1);
@@ -55,7 +52,7 @@ test.each(linesIn('sh'))('the manual finds a record with: %s', async line => {
   expect(outputs[0]).toMatch(/9223372036854775807|\{"cents":200\}/);
 });
 
-test.each(linesIn('cel'))('the manual finds the order with: %s', async where => {
+test.each(CONDITIONS)('the manual finds the order with: %s', async where => {
   expect((await odradek(['search', 'orders', '--where', where, '--format', '%o'])).stdout).toBe('0');
 });
 
