@@ -4,7 +4,7 @@ import { successorNote } from './removed-options.ts';
 export interface OptionSpec {
   /** The name of the option's argument in the help. Without it, the option takes no argument. */
   readonly argument?: string;
-  /** The argument may be left out. */
+  /** The argument may be left out. A next word with a leading dash is the argument only if it is a number. */
   readonly isOptional?: boolean;
   /** The option takes all words up to the next option, in tools with subcommands. */
   readonly takesMany?: boolean;
@@ -86,7 +86,7 @@ export class ParsedOptions<Name extends string = string> {
         values.push(value);
       } else if (spec.isOptional === true) {
         const next = args[index + 1];
-        if (next !== undefined && !next.startsWith('-')) values.push(args[++index]!);
+        if (next !== undefined && !/^-(?!\d+$)/.test(next)) values.push(args[++index]!);
       } else if (index + 1 < args.length) {
         values.push(args[++index]!);
       } else {

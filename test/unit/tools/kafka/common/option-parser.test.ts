@@ -10,6 +10,12 @@ const TABLE = {
 
 const parse = (line: string) => new ParsedOptions(TABLE, line.split(' ').filter(Boolean));
 
+test('an argument that may be left out may be a negative number', () => {
+  const options = parse('--timeout -1 --list');
+  expect([options.integer('timeout'), options.has('list')]).toEqual([-1, true]);
+  expect(parse('--timeout -list').order).toEqual(['timeout', 'list']);
+});
+
 test('options come with two dashes or one, with a blank or an equals sign', () => {
   for (const line of ['--topic a --partitions 3', '-topic a -partitions=3', '--partitions=3 --topic=a']) {
     const options = parse(line);
