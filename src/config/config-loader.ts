@@ -339,6 +339,7 @@ function checkForms(entries: ReadonlyMap<string, ConfigEntry>, problems: ConfigM
     }
   }
   check('listeners', text => parseEndPoint(text, protocols.value));
+  check('bootstrap.listeners', text => parseEndPoint(text, protocols.value));
   const advertised = entries.get('advertised.listeners')?.value;
   if (!isAdvertisedAuto(Array.isArray(advertised) ? advertised : [])) {
     check('advertised.listeners', text => parseEndPoint(text, protocols.value));

@@ -229,6 +229,12 @@ describe('loading a configuration', () => {
     ]);
   });
 
+  test('reports an address to bootstrap from that has the wrong form', () => {
+    expect(problemsOf('bootstrap.listeners=9192\n')).toEqual([
+      expect.stringMatching(/bootstrap\.listeners.*'9192' is not of the form NAME:\/\/host:port/),
+    ]);
+  });
+
   test('applies values that were set while the cluster runs, in their order', () => {
     const config = load(`${MINIMAL}min.insync.replicas=1\n`).withDynamic(
       new Map([
