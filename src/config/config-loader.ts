@@ -1,4 +1,4 @@
-import { BROKER_KEYS, isSensitiveBrokerKey, recognizeBrokerKey } from './broker-keys.ts';
+import { BROKER_KEYS, type BrokerKeyName, isSensitiveBrokerKey, recognizeBrokerKey } from './broker-keys.ts';
 import { checkKafkaConfig } from './config-checks.ts';
 import { type ConfigMessage, formatConfigMessage } from './config-message.ts';
 import { type ConfigMachine, ConfigReferences } from './config-references.ts';
@@ -13,7 +13,13 @@ import {
 import { isKeyWithoutEffect } from './dynamic-broker-keys.ts';
 import { readJaasFile } from './jaas-file.ts';
 import type { KeyDefinition } from './key-definition.ts';
-import { parseEndPoint, parseHostAndPort, parseProtocolMap, parseQuorumVoter } from './listeners.ts';
+import {
+  type Parsed,
+  parseEndPoint,
+  parseHostAndPort,
+  parseProtocolMap,
+  parseQuorumVoter,
+} from './listeners.ts';
 import { useMisreadDirectories } from './misread-directories.ts';
 import { misspeltKeyOf } from './misspelt-key.ts';
 import type { PropertiesFile, PropertyEntry } from './properties-file.ts';
@@ -312,10 +318,7 @@ function isMissing(
 
 /** Checks the values with a special syntax, before anything is derived from them. */
 function checkForms(entries: ReadonlyMap<string, ConfigEntry>, problems: ConfigMessage[]): void {
-  const check = <T>(
-    name: string,
-    parse: (text: string) => { ok: true; value: T } | { ok: false; problem: string },
-  ): void => {
+  const check = (name: BrokerKeyName, parse: (text: string) => Parsed<unknown>): void => {
     const entry = entries.get(name);
     if (entry === undefined || entry.value === null) return;
     const texts = typeof entry.value === 'string' ? [entry.value] : (entry.value as readonly string[]);

@@ -1,4 +1,5 @@
 import type { KeyDefinition } from './key-definition.ts';
+import type { Parsed } from './listeners.ts';
 import type { ConfigValue } from './validators.ts';
 
 /** What an INT, SHORT or LONG can hold; DOUBLE is not in it. */
@@ -8,9 +9,7 @@ const INTEGER_BOUNDS = {
   LONG: { min: -9223372036854775808n, max: 9223372036854775807n },
 } as const;
 
-export type ParsedValue =
-  | { readonly ok: true; readonly value: ConfigValue }
-  | { readonly ok: false; readonly problem: string };
+export type ParsedValue = Parsed<ConfigValue>;
 
 /**
  * Parses and checks `text` as a value of the key. A problem text continues a sentence that names the key and the value.

@@ -9,6 +9,7 @@ import {
   type EndPoint,
   type HostAndPort,
   isWildcardHost,
+  type Parsed,
   parseEndPoint,
   parseHostAndPort,
   parseMetricsListener,
@@ -403,7 +404,7 @@ export function parsePairs(text: string): [string, string][] {
     });
 }
 
-function unwrap<T>(parsed: { ok: true; value: T } | { ok: false; problem: string }): T {
+function unwrap<T>(parsed: Parsed<T>): T {
   if (!parsed.ok) throw new RangeError(parsed.problem);
   return parsed.value;
 }

@@ -75,9 +75,7 @@ export const GROUP_RESOURCE_KEYS: ReadonlyMap<string, GroupKeyDefinition> = new 
       30000,
       'MEDIUM',
       'The time in ms that a consumer has to acknowledge a record before it is released.',
-      {
-        check: atLeast(1000),
-      },
+      { check: atLeast(1000) },
     ),
   ),
   group(
@@ -87,9 +85,7 @@ export const GROUP_RESOURCE_KEYS: ReadonlyMap<string, GroupKeyDefinition> = new 
       5,
       'MEDIUM',
       'The maximum number of times that a record is delivered.',
-      {
-        check: atLeast(2),
-      },
+      { check: atLeast(2) },
     ),
   ),
   group(
@@ -99,9 +95,7 @@ export const GROUP_RESOURCE_KEYS: ReadonlyMap<string, GroupKeyDefinition> = new 
       2000,
       'MEDIUM',
       'The maximum number of records of a partition that are in delivery at one time.',
-      {
-        check: atLeast(100),
-      },
+      { check: atLeast(100) },
     ),
   ),
   group(
@@ -121,9 +115,7 @@ export const GROUP_RESOURCE_KEYS: ReadonlyMap<string, GroupKeyDefinition> = new 
       'read_uncommitted',
       'MEDIUM',
       'Whether records of open transactions are delivered.',
-      {
-        check: oneOf('read_committed', 'read_uncommitted'),
-      },
+      { check: oneOf('read_committed', 'read_uncommitted') },
     ),
   ),
   group(

@@ -26,18 +26,14 @@ export const BACKUP_KEYS = [
     0,
     'LOW',
     'The number of days for which the first restore point of each day stays.',
-    {
-      check: atLeast(0),
-    },
+    { check: atLeast(0) },
   ),
   int(
     'backup.keep.weekly',
     0,
     'LOW',
     'The number of weeks for which the first restore point of each week stays.',
-    {
-      check: atLeast(0),
-    },
+    { check: atLeast(0) },
   ),
   long(
     'backup.max.bytes.per.second',

@@ -54,10 +54,7 @@ export const GROUP_KEYS = [
     2,
     'HIGH',
     'The number of threads for background work of the group coordinator.',
-    {
-      check: atLeast(1),
-      ...THREADS,
-    },
+    { check: atLeast(1), ...THREADS },
   ),
   int(
     'group.coordinator.append.linger.ms',
@@ -86,18 +83,14 @@ export const GROUP_KEYS = [
     50,
     'HIGH',
     'The number of partitions with which __consumer_offsets is created.',
-    {
-      check: atLeast(1),
-    },
+    { check: atLeast(1) },
   ),
   int(
     'offsets.topic.segment.bytes',
     104857600,
     'HIGH',
     'The size in bytes of a segment of __consumer_offsets.',
-    {
-      check: atLeast(1),
-    },
+    { check: atLeast(1) },
   ),
   int(
     'offsets.topic.compression.codec',
@@ -111,37 +104,28 @@ export const GROUP_KEYS = [
     10080,
     'HIGH',
     'The time in minutes that the offsets of an empty group are kept.',
-    {
-      check: atLeast(1),
-    },
+    { check: atLeast(1) },
   ),
   long(
     'offsets.retention.check.interval.ms',
     600000,
     'HIGH',
     'The time in ms between two checks for expired offsets.',
-    {
-      check: atLeast(1),
-    },
+    { check: atLeast(1) },
   ),
   int(
     'offsets.commit.timeout.ms',
     5000,
     'HIGH',
     'The longest time in ms that a commit waits for its replicas.',
-    {
-      check: atLeast(1),
-    },
+    { check: atLeast(1) },
   ),
   int(
     'offsets.load.buffer.size',
     5242880,
     'HIGH',
     'The size in bytes of each read when a group coordinator loads its state.',
-    {
-      check: atLeast(1),
-      ...INTERNAL,
-    },
+    { check: atLeast(1), ...INTERNAL },
   ),
   int(
     'offset.metadata.max.bytes',
@@ -156,9 +140,7 @@ export const GROUP_KEYS = [
     'MEDIUM',
     'The assignors that groups of the consumer protocol may use: uniform and range. The first is the ' +
       'default, and names of Java classes are ignored.',
-    {
-      check: distinct(false),
-    },
+    { check: distinct(false) },
   ),
   string(
     'group.consumer.migration.policy',
@@ -173,9 +155,7 @@ export const GROUP_KEYS = [
     INT_MAX,
     'MEDIUM',
     'The maximum number of members in a group of the consumer protocol.',
-    {
-      check: atLeast(1),
-    },
+    { check: atLeast(1) },
   ),
   ...timings('consumer', 'a member of the consumer protocol'),
   int(
@@ -195,18 +175,14 @@ export const GROUP_KEYS = [
     3000,
     'MEDIUM',
     'The time in ms that a new streams group waits for more members before it assigns tasks.',
-    {
-      check: atLeast(0),
-    },
+    { check: atLeast(0) },
   ),
   list(
     'group.streams.assignors',
     'sticky',
     'MEDIUM',
     'The assignors that streams groups may use. Only sticky exists, and names of Java classes are ignored.',
-    {
-      check: distinct(false),
-    },
+    { check: distinct(false) },
   ),
   list(
     'group.streams.rack.aware.assignment.tags',
@@ -227,18 +203,14 @@ export const GROUP_KEYS = [
     0,
     'MEDIUM',
     'The number of standby replicas of each task of a streams group.',
-    {
-      check: atLeast(0),
-    },
+    { check: atLeast(0) },
   ),
   int(
     'group.streams.max.standby.replicas',
     2,
     'MEDIUM',
     'The highest streams.num.standby.replicas that a group may set.',
-    {
-      check: atLeast(0),
-    },
+    { check: atLeast(0) },
   ),
   int(
     'group.streams.num.warmup.replicas',
@@ -253,9 +225,7 @@ export const GROUP_KEYS = [
     20,
     'MEDIUM',
     'The highest streams.num.warmup.replicas that a group may set.',
-    {
-      check: atLeast(0),
-    },
+    { check: atLeast(0) },
   ),
   int(
     'group.streams.acceptable.recovery.lag',

@@ -68,9 +68,7 @@ export const LISTENER_KEYS = [
     50,
     'MEDIUM',
     'The number of connections that may wait to be accepted. If it is not set, the broker uses 1024.',
-    {
-      check: atLeast(1),
-    },
+    { check: atLeast(1) },
   ),
   int(
     'socket.send.buffer.bytes',
@@ -91,9 +89,7 @@ export const LISTENER_KEYS = [
     104857600,
     'HIGH',
     'The maximum size in bytes of a request. The broker closes a connection that sends a larger one.',
-    {
-      check: atLeast(1),
-    },
+    { check: atLeast(1) },
   ),
   int(
     'socket.request.max.entries',
@@ -113,9 +109,7 @@ export const LISTENER_KEYS = [
     INT_MAX,
     'MEDIUM',
     'The maximum number of open connections from one address.',
-    {
-      check: atLeast(0),
-    },
+    { check: atLeast(0) },
   ),
   string(
     'max.connections.per.ip.overrides',
@@ -128,9 +122,7 @@ export const LISTENER_KEYS = [
     INT_MAX,
     'MEDIUM',
     'The maximum number of new connections per second.',
-    {
-      check: atLeast(0),
-    },
+    { check: atLeast(0) },
   ),
   long(
     'connections.max.idle.ms',
@@ -198,9 +190,7 @@ export const LISTENER_KEYS = [
     1000,
     'MEDIUM',
     'The number of fetch sessions that the broker keeps.',
-    {
-      check: atLeast(0),
-    },
+    { check: atLeast(0) },
   ),
   int(
     'max.request.partition.size.limit',

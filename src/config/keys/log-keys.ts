@@ -54,9 +54,7 @@ export const LOG_KEYS = [
     0,
     'HIGH',
     'Each segment ends earlier by a random time of up to this many hours.',
-    {
-      check: atLeast(0),
-    },
+    { check: atLeast(0) },
   ),
   TOPIC_TABLE.retentionMs.inherits,
   int(
@@ -77,20 +75,14 @@ export const LOG_KEYS = [
     300000,
     'MEDIUM',
     'The time in ms between two checks for old segments.',
-    {
-      check: atLeast(1),
-    },
+    { check: atLeast(1) },
   ),
   long(
     'log.initial.task.delay.ms',
     30000,
     'LOW',
     'The time in ms between the start and the first check for old segments.',
-    {
-      check: atLeast(0),
-      internal: true,
-      ...INTERNAL,
-    },
+    { check: atLeast(0), internal: true, ...INTERNAL },
   ),
   TOPIC_TABLE.cleanupPolicy.inherits,
   TOPIC_TABLE.fileDeleteDelayMs.inherits,
@@ -109,9 +101,7 @@ export const LOG_KEYS = [
     60000,
     'HIGH',
     'The time in ms between two writes of the file with the recovery points of all logs.',
-    {
-      check: atLeast(0),
-    },
+    { check: atLeast(0) },
   ),
   int(
     'log.flush.start.offset.checkpoint.interval.ms',
@@ -143,10 +133,7 @@ export const LOG_KEYS = [
     2,
     'HIGH',
     'The number of threads that load and close the logs of each directory.',
-    {
-      check: atLeast(1),
-      ...THREADS,
-    },
+    { check: atLeast(1), ...THREADS },
   ),
   int(
     'num.replica.alter.log.dirs.threads',
@@ -183,9 +170,7 @@ export const LOG_KEYS = [
     15000,
     'MEDIUM',
     'The time in ms that the cleaner waits when there is nothing to compact.',
-    {
-      check: atLeast(0),
-    },
+    { check: atLeast(0) },
   ),
   long(
     'log.cleaner.dedupe.buffer.size',
@@ -199,9 +184,7 @@ export const LOG_KEYS = [
     524288,
     'MEDIUM',
     'The size in bytes of the buffers with which compaction reads and writes.',
-    {
-      check: atLeast(0),
-    },
+    { check: atLeast(0) },
   ),
   double(
     'log.cleaner.io.buffer.load.factor',
@@ -224,9 +207,7 @@ export const LOG_KEYS = [
     86400000,
     'LOW',
     'The time in ms without a write after which a producer is forgotten.',
-    {
-      check: atLeast(1),
-    },
+    { check: atLeast(1) },
   ),
   int(
     'producer.id.expiration.check.interval.ms',

@@ -110,36 +110,28 @@ export const NODE_KEYS = [
     2000,
     'MEDIUM',
     'The time in ms that a node waits for a response from a member of the quorum.',
-    {
-      check: atLeast(0),
-    },
+    { check: atLeast(0) },
   ),
   int(
     'controller.quorum.retry.backoff.ms',
     20,
     'LOW',
     'The time in ms before a failed request to a member of the quorum is sent again.',
-    {
-      check: atLeast(0),
-    },
+    { check: atLeast(0) },
   ),
   int(
     'controller.quorum.fetch.max.bytes',
     1048576,
     'LOW',
     'The maximum size in bytes of one fetch from the metadata log.',
-    {
-      check: atLeast(1),
-    },
+    { check: atLeast(1) },
   ),
   int(
     'controller.quorum.fetch.snapshot.max.bytes',
     1048576,
     'LOW',
     'The maximum size in bytes of one fetch from a metadata snapshot.',
-    {
-      check: atLeast(1),
-    },
+    { check: atLeast(1) },
   ),
   int(
     'controller.socket.timeout.ms',
@@ -159,9 +151,7 @@ export const NODE_KEYS = [
     1073741824,
     'HIGH',
     'The size in bytes of a segment of the metadata log.',
-    {
-      check: atLeast(8388608),
-    },
+    { check: atLeast(8388608) },
   ),
   long(
     'metadata.log.segment.ms',
@@ -228,19 +218,14 @@ export const NODE_KEYS = [
     null,
     'LOW',
     'The same as metadata.log.segment.bytes, but without its lower limit.',
-    {
-      internal: true,
-    },
+    { internal: true },
   ),
   int(
     'internal.metadata.max.batch.size.in.bytes',
     8388608,
     'LOW',
     'The maximum size in bytes of one batch of metadata records.',
-    {
-      internal: true,
-      ...INTERNAL,
-    },
+    { internal: true, ...INTERNAL },
   ),
   long(
     'internal.metadata.delete.delay.millis',
@@ -273,19 +258,13 @@ export const NODE_KEYS = [
     false,
     'HIGH',
     'Whether versions of APIs that are not final are served.',
-    {
-      internal: true,
-      ...INTERNAL,
-    },
+    { internal: true, ...INTERNAL },
   ),
   boolean(
     'unstable.feature.versions.enable',
     false,
     'HIGH',
     'Whether feature levels that are not final are allowed.',
-    {
-      internal: true,
-      ...INTERNAL,
-    },
+    { internal: true, ...INTERNAL },
   ),
 ] as const;

@@ -34,65 +34,49 @@ export const OPERATION_KEYS = [
     1,
     'LOW',
     'The length in seconds of each sample for the quotas of clients.',
-    {
-      check: atLeast(1),
-    },
+    { check: atLeast(1) },
   ),
   int(
     'replication.quota.window.num',
     11,
     'LOW',
     'The number of samples over which the quotas of replication are measured.',
-    {
-      check: atLeast(1),
-    },
+    { check: atLeast(1) },
   ),
   int(
     'replication.quota.window.size.seconds',
     1,
     'LOW',
     'The length in seconds of each sample for the quotas of replication.',
-    {
-      check: atLeast(1),
-    },
+    { check: atLeast(1) },
   ),
   int(
     'controller.quota.window.num',
     11,
     'LOW',
     'The number of samples over which the quotas of changes to topics are measured.',
-    {
-      check: atLeast(1),
-    },
+    { check: atLeast(1) },
   ),
   int(
     'controller.quota.window.size.seconds',
     1,
     'LOW',
     'The length in seconds of each sample for the quotas of changes to topics.',
-    {
-      check: atLeast(1),
-    },
+    { check: atLeast(1) },
   ),
   int(
     'alter.log.dirs.replication.quota.window.num',
     11,
     'LOW',
     'The number of samples over which the quota of moves between directories is measured.',
-    {
-      check: atLeast(1),
-      ...NO_MOVE_QUOTA,
-    },
+    { check: atLeast(1), ...NO_MOVE_QUOTA },
   ),
   int(
     'alter.log.dirs.replication.quota.window.size.seconds',
     1,
     'LOW',
     'The length in seconds of each sample for the quota of moves between directories.',
-    {
-      check: atLeast(1),
-      ...NO_MOVE_QUOTA,
-    },
+    { check: atLeast(1), ...NO_MOVE_QUOTA },
   ),
   list(
     'metric.reporters',
@@ -122,10 +106,7 @@ export const OPERATION_KEYS = [
     10,
     'LOW',
     'The time in seconds between two reports of kafka.metrics.reporters.',
-    {
-      check: atLeast(1),
-      ...METRICS,
-    },
+    { check: atLeast(1), ...METRICS },
   ),
   int(
     'telemetry.max.bytes',

@@ -46,9 +46,7 @@ export const REMOTE_STORAGE_KEYS = [
     'rsm.config.',
     'MEDIUM',
     "The prefix of the store's keys.",
-    {
-      check: nonEmpty,
-    },
+    { check: nonEmpty },
   ),
   string(
     'remote.log.metadata.manager.class.name',
@@ -76,20 +74,14 @@ export const REMOTE_STORAGE_KEYS = [
     null,
     'MEDIUM',
     'The listener through which brokers read and write __remote_log_metadata.',
-    {
-      check: nonEmpty,
-      status: noEffect('brokers reach the topic as they reach each other'),
-    },
+    { check: nonEmpty, status: noEffect('brokers reach the topic as they reach each other') },
   ),
   int(
     'remote.log.metadata.custom.metadata.max.bytes',
     128,
     'LOW',
     'The maximum size in bytes of the metadata that the store adds to a segment.',
-    {
-      check: atLeast(0),
-      status: noEffect('the built-in stores add nothing'),
-    },
+    { check: atLeast(0), status: noEffect('the built-in stores add nothing') },
   ),
   long(
     'remote.log.index.file.cache.total.size.bytes',
@@ -103,10 +95,7 @@ export const REMOTE_STORAGE_KEYS = [
     900000,
     'LOW',
     'The time in ms for which an unused index of a remote segment is kept.',
-    {
-      check: atLeast(-1),
-      internal: true,
-    },
+    { check: atLeast(-1), internal: true },
   ),
   int('remote.log.manager.thread.pool.size', 2, 'MEDIUM', 'The number of threads for tiered storage.', {
     ...POSITIVE,
@@ -131,10 +120,7 @@ export const REMOTE_STORAGE_KEYS = [
     2,
     'MEDIUM',
     'The number of threads for the followers of tiered partitions.',
-    {
-      ...POSITIVE,
-      ...THREADS,
-    },
+    { ...POSITIVE, ...THREADS },
   ),
   long(
     'remote.log.manager.task.interval.ms',
@@ -162,10 +148,7 @@ export const REMOTE_STORAGE_KEYS = [
     '0.2',
     'LOW',
     'The fraction by which the pause after failed work on the store varies at random.',
-    {
-      check: between(0, 0.5),
-      internal: true,
-    },
+    { check: between(0, 0.5), internal: true },
   ),
   long(
     'remote.log.manager.copy.max.bytes.per.second',
@@ -179,10 +162,7 @@ export const REMOTE_STORAGE_KEYS = [
     11,
     'MEDIUM',
     'The number of samples over which the limit on uploads is measured.',
-    {
-      ...POSITIVE,
-      ...NO_SAMPLES,
-    },
+    { ...POSITIVE, ...NO_SAMPLES },
   ),
   int(
     'remote.log.manager.copy.quota.window.size.seconds',

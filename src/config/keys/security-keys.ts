@@ -339,10 +339,7 @@ export const SECURITY_KEYS = [
     'DEFAULT',
     'MEDIUM',
     'The rules that turn a Kerberos name into a user name.',
-    {
-      check: distinct(false),
-      ...NO_KERBEROS,
-    },
+    { check: distinct(false), ...NO_KERBEROS },
   ),
 
   className(
@@ -399,9 +396,7 @@ export const SECURITY_KEYS = [
     '',
     'HIGH',
     'A token must name one of these audiences. OAUTHBEARER needs this key.',
-    {
-      check: distinct(),
-    },
+    { check: distinct() },
   ),
   string(
     'sasl.oauthbearer.expected.issuer',
@@ -457,18 +452,14 @@ export const SECURITY_KEYS = [
     300,
     'LOW',
     'The number of seconds for which an assertion is valid.',
-    {
-      check: between(0, 86400),
-    },
+    { check: between(0, 86400) },
   ),
   int(
     'sasl.oauthbearer.assertion.claim.nbf.seconds',
     60,
     'LOW',
     'An assertion is valid from this many seconds before its creation.',
-    {
-      check: between(0, 3600),
-    },
+    { check: between(0, 3600) },
   ),
   boolean('sasl.oauthbearer.assertion.claim.jti.include', false, 'MEDIUM', 'Whether assertions have an id.'),
   string(

@@ -50,9 +50,7 @@ export const STORE_KEYS = [
     4 * MIB,
     'LOW',
     "The size in bytes of the pieces in which Aiven's plug-in reads a segment.",
-    {
-      check: between(1, 1073741823),
-    },
+    { check: between(1, 1073741823) },
   ),
   string('storage.s3.bucket.name', null, 'HIGH', 'The bucket of S3Storage.', { check: bucketName }),
   string(
@@ -60,9 +58,7 @@ export const STORE_KEYS = [
     null,
     'HIGH',
     "The bucket's region. The default is AWS_REGION, or else us-east-1.",
-    {
-      check: regionName,
-    },
+    { check: regionName },
   ),
   string(
     'storage.s3.endpoint.url',
@@ -91,9 +87,7 @@ export const STORE_KEYS = [
     'STANDARD',
     'LOW',
     "The storage class of new segments. The backup's objects do not get it.",
-    {
-      check: oneOf(...STORAGE_CLASSES),
-    },
+    { check: oneOf(...STORAGE_CLASSES) },
   ),
   int(
     'storage.s3.multipart.upload.part.size',
@@ -115,9 +109,7 @@ export const STORE_KEYS = [
     null,
     'LOW',
     'The time limit in ms of all four attempts of a request.',
-    {
-      check: atLeast(1),
-    },
+    { check: atLeast(1) },
   ),
   password('storage.aws.access.key.id', null, 'HIGH', 'The id of the access key.', { check: nonEmpty }),
   password('storage.aws.secret.access.key', null, 'HIGH', 'The secret of the access key.', {
@@ -161,9 +153,7 @@ export const STORE_KEYS = [
     '',
     'LOW',
     'The fields that are added to the metadata of a segment.',
-    {
-      status: noEffect('such fields are read, and new segments get none'),
-    },
+    { status: noEffect('such fields are read, and new segments get none') },
   ),
   boolean('key.prefix.mask', false, 'LOW', 'Whether the log hides the prefix of keys.', {
     status: noEffect('messages name objects by their whole keys'),
@@ -173,9 +163,7 @@ export const STORE_KEYS = [
     null,
     'LOW',
     'The limit on uploads to the store, in bytes per second.',
-    {
-      status: noEffect('the limit is remote.log.manager.copy.max.bytes.per.second'),
-    },
+    { status: noEffect('the limit is remote.log.manager.copy.max.bytes.per.second') },
   ),
   boolean(
     'storage.aws.certificate.check.enabled',
@@ -225,9 +213,7 @@ export const CATALOG_KEYS = [
     50,
     'LOW',
     'The number of partitions of __remote_log_metadata.',
-    {
-      check: atLeast(1),
-    },
+    { check: atLeast(1) },
   ),
   short(
     'remote.log.metadata.topic.replication.factor',

@@ -20,9 +20,7 @@ export const TOPIC_AND_REPLICATION_KEYS = [
     1,
     'MEDIUM',
     `The number of partitions of a new topic that does not specify one. ${ROLE_OF_COUNT}`,
-    {
-      check: atLeast(1),
-    },
+    { check: atLeast(1) },
   ),
   int(
     'default.replication.factor',
@@ -63,9 +61,7 @@ export const TOPIC_AND_REPLICATION_KEYS = [
     1,
     'HIGH',
     'The number of fetchers with which a broker replicates from each other broker.',
-    {
-      check: atLeast(1),
-    },
+    { check: atLeast(1) },
   ),
   long(
     'replica.lag.time.max.ms',
@@ -91,9 +87,7 @@ export const TOPIC_AND_REPLICATION_KEYS = [
     1048576,
     'MEDIUM',
     'The number of bytes of each partition that a follower asks for in one fetch.',
-    {
-      check: atLeast(0),
-    },
+    { check: atLeast(0) },
   ),
   int(
     'replica.fetch.wait.max.ms',
@@ -112,9 +106,7 @@ export const TOPIC_AND_REPLICATION_KEYS = [
     10485760,
     'MEDIUM',
     'The total number of bytes that a follower asks for in one fetch.',
-    {
-      check: atLeast(0),
-    },
+    { check: atLeast(0) },
   ),
   int(
     'replica.fetch.backoff.ms',
