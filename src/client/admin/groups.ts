@@ -187,12 +187,23 @@ export async function describeConsumerGroup(client: ClusterClient, id: string): 
   };
 }
 
-function partitionsOf({
+/** The partitions of a member's assignment in a consumer group or share group. */
+export function partitionsOf({
   topicPartitions,
 }: ConsumerGroupDescribeResponse['groups'][number]['members'][number]['assignment']): TopicPartition[] {
   return topicPartitions.flatMap(({ topicName, partitions }) =>
     partitions.map(partition => ({ topic: topicName, partition })),
   );
+}
+
+/** The end offsets of the partitions whose leaders answer, by {@link partitionKey}. */
+export async function endOffsets(
+  client: ClusterClient,
+  partitions: readonly TopicPartition[],
+): Promise<Map<string, Offset>> {
+  const queries = partitions.map(({ topic, partition }) => ({ topic, partition, timestamp: LATEST }));
+  const found = await listOffsets(client, queries, { waitMs: REPORT_WAIT_MS });
+  return new Map([...found].flatMap(([key, end]) => (end instanceof KafkaError ? [] : [[key, end.offset]])));
 }
 
 /** A group's progress in each partition that is assigned or has a committed offset, sorted by topic and number. */
@@ -207,16 +218,14 @@ export async function groupPositions(
     ),
   );
   const partitions = [...new Map<string, TopicPartition>([...committed, ...readers]).entries()];
-  const ends = await listOffsets(
+  const ends = await endOffsets(
     client,
-    partitions.map(([, { topic, partition }]) => ({ topic, partition, timestamp: LATEST })),
-    { waitMs: REPORT_WAIT_MS },
+    partitions.map(([, each]) => each),
   );
   const positions = partitions.map(([key, { topic, partition }]): GroupPosition => {
     const { offset, leaderEpoch: epoch = -1 } = committed.get(key) ?? {};
     const leaderEpoch = epoch < 0 ? undefined : epoch;
-    const found = ends.get(key);
-    const end = found === undefined || found instanceof KafkaError ? undefined : found.offset;
+    const end = ends.get(key);
     const lag = offset === undefined || end === undefined ? undefined : sub64(end, offset);
     return { topic, partition, offset, leaderEpoch, end, lag, member: readers.get(key)?.member };
   });

@@ -1,5 +1,5 @@
 import type { Int64, Offset } from '../../base/int64.ts';
-import { Errors, KafkaError } from '../../protocol/errors.ts';
+import { Errors } from '../../protocol/errors.ts';
 import {
   ShareGroupDescribeRequest,
   ShareGroupDescribeResponse,
@@ -16,11 +16,11 @@ import {
   DeleteShareGroupOffsetsRequest,
   DeleteShareGroupOffsetsResponse,
 } from '../../protocol/messages/92-delete-share-group-offsets.ts';
-import { type ClusterClient, failOn, type Failure, hasCode, topLevel } from '../cluster/cluster-client.ts';
-import { LATEST, listOffsets, REPORT_WAIT_MS, type Position } from '../cluster/list-offsets.ts';
+import { type ClusterClient, failOn, type Failure, topLevel } from '../cluster/cluster-client.ts';
+import type { Position } from '../cluster/list-offsets.ts';
 import { askCoordinator } from '../cluster/coordinator.ts';
 import { byTopic, comparePartitions, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
-import type { GroupPosition, ListedGroup } from './groups.ts';
+import { endOffsets, type GroupPosition, isOfOtherType, type ListedGroup, partitionsOf } from './groups.ts';
 
 export interface DescribedShareMember {
   readonly memberId: string;
@@ -47,9 +47,6 @@ export interface ShareOffset extends TopicPartition {
   readonly lag: Int64 | undefined;
 }
 
-/** The errors for an id that is not a share group, and of a broker that does not support share groups. */
-const NO_SHARE_GROUP: ReadonlySet<number> = new Set([Errors.GROUP_ID_NOT_FOUND, Errors.UNSUPPORTED_VERSION]);
-
 export function isShareGroup({ type }: ListedGroup): boolean {
   return type.toLowerCase() === 'share';
 }
@@ -75,9 +72,7 @@ export async function describeShareGroup(client: ClusterClient, id: string): Pro
       clientId,
       host: clientHost,
       epoch: memberEpoch,
-      partitions: assignment.topicPartitions.flatMap(({ topicName, partitions }) =>
-        partitions.map(partition => ({ topic: topicName, partition })),
-      ),
+      partitions: partitionsOf(assignment),
     })),
   };
 }
@@ -116,7 +111,7 @@ export async function findShareGroup(
   try {
     return await describeShareGroup(client, id);
   } catch (error) {
-    if (hasCode(error, NO_SHARE_GROUP)) return undefined;
+    if (isOfOtherType(error)) return undefined;
     throw error;
   }
 }
@@ -127,14 +122,9 @@ export async function sharePositions(
   { id, members }: DescribedShareGroup,
 ): Promise<GroupPosition[]> {
   const offsets = await shareOffsets(client, id);
-  const ends = await listOffsets(
-    client,
-    offsets.map(({ topic, partition }) => ({ topic, partition, timestamp: LATEST })),
-    { waitMs: REPORT_WAIT_MS },
-  );
+  const ends = await endOffsets(client, offsets);
   return offsets.map(({ topic, partition, offset, lag }) => {
-    const found = ends.get(partitionKey(topic, partition));
-    const end = found === undefined || found instanceof KafkaError ? undefined : found.offset;
+    const end = ends.get(partitionKey(topic, partition));
     const [first, ...others] = members.filter(({ partitions }) =>
       partitions.some(each => each.topic === topic && each.partition === partition),
     );

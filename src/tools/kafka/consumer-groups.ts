@@ -18,9 +18,9 @@ import type { Position } from '../../client/cluster/list-offsets.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common/common-options.ts';
 import { printMembers, printOffsets, printState } from './consumer-group-tables.ts';
-import { printError, printRows } from './group-output.ts';
-import { exceptionName, kafkaTool, reasonOf } from './common/kafka-tool.ts';
-import { RESET_OPTIONS, RESET_SCENARIOS, resetTargetOf } from './offset-reset.ts';
+import { listFilter, printError, printRows } from './group-output.ts';
+import { exceptionName, exceptionText, kafkaTool } from './common/kafka-tool.ts';
+import { refuseSeveral, RESET_OPTIONS, RESET_SCENARIOS, resetTargetOf, stateOf } from './offset-reset.ts';
 import { offsetsLine, positionsInFile } from './offsets-file.ts';
 import { type ParsedOptions, UsageError, withoutEffect } from './common/option-parser.ts';
 
@@ -81,10 +81,7 @@ export const consumerGroupsTool = kafkaTool({
       if (error instanceof ToolError) throw new UsageError(error.message);
       if (!(error instanceof KafkaError)) throw error;
       // Apache Kafka's tool prints the exception wrapped in another one, and exits with code 0.
-      printError(
-        context,
-        `Executing consumer group command failed due to ${exceptionName(error.code)}: ${reasonOf(error)}`,
-      );
+      printError(context, `Executing consumer group command failed due to ${exceptionText(error)}`);
     }
     return 0;
   },
@@ -134,12 +131,7 @@ function checkOptions(context: ToolContext, options: Options): void {
       context.complain('WARN: nothing is changed without --execute.');
     }
     requireScope(options, 'reset-offsets');
-    for (const scenario of RESET_SCENARIOS) {
-      options.refuse(
-        scenario,
-        RESET_SCENARIOS.filter(other => other !== scenario),
-      );
-    }
+    refuseSeveral(options, RESET_SCENARIOS);
   }
   options.refuse('group', ['all-groups', 'list']);
   options.refuse('topic', ['list', 'describe']);
@@ -167,20 +159,11 @@ const RUN: Readonly<
   >
 > = {
   async list(context, client, options) {
-    const wanted = (name: 'state' | 'type'): readonly string[] =>
-      (options.value(name) ?? '')
-        .toLowerCase()
-        .split(',')
-        .map(text => text.trim())
-        .filter(Boolean);
-    const states = wanted('state');
-    const types = wanted('type');
-    checkFilter('state', options.value('state'), states, STATES);
-    checkFilter('types', options.value('type'), types, ['Consumer', 'Classic']);
+    const hasState = listFilter('state', STATES, options.value('state'));
+    const hasType = listFilter('types', ['Consumer', 'Classic'], options.value('type'));
     const groups = (await listGroups(client))
       .filter(isConsumerGroup)
-      .filter(({ state }) => states.length === 0 || states.includes(state.toLowerCase()))
-      .filter(({ type }) => types.length === 0 || types.includes(type.toLowerCase()));
+      .filter(({ state, type }) => hasState(state) && hasType(type));
     const columns: [string, (group: ListedGroup) => string][] = [['GROUP', ({ id }) => id]];
     if (options.has('type')) columns.push(['TYPE', ({ type }) => type]);
     if (options.has('state')) columns.push(['STATE', ({ state }) => state]);
@@ -214,9 +197,7 @@ const RUN: Readonly<
         deleted.push(id);
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error;
-        failed.push(
-          `* Group '${id}' could not be deleted due to: ${exceptionName(error.code)}: ${reasonOf(error)}`,
-        );
+        failed.push(`* Group '${id}' could not be deleted due to: ${exceptionText(error)}`);
       }
     }
     const names = `'${deleted.join(', ')}'`;
@@ -233,7 +214,7 @@ const RUN: Readonly<
   async 'reset-offsets'(context, client, options) {
     const plans: { group: string; positions: readonly Position[] }[] = [];
     for (const group of await groupIds(client, options)) {
-      const state = await stateOf(client, group);
+      const state = await stateOf(describeGroup(client, group));
       if (state !== 'Empty' && state !== 'Dead') {
         printError(
           context,
@@ -313,28 +294,6 @@ const STATES = [
   'Assigning',
   'Reconciling',
 ];
-
-function checkFilter(
-  what: string,
-  given: string | undefined,
-  wanted: readonly string[],
-  known: readonly string[],
-): void {
-  if (wanted.every(name => known.some(each => each.toLowerCase() === name))) return;
-  throw new UsageError(
-    `Invalid ${what} list '${given}'. Valid ${what}${what.endsWith('s') ? '' : 's'} are: ${known.join(', ')}`,
-  );
-}
-
-/** The state of a group; a group that does not exist can be reset too. */
-async function stateOf(client: ClusterClient, group: string): Promise<string> {
-  try {
-    return (await describeGroup(client, group)).state;
-  } catch (error) {
-    if (error instanceof KafkaError && error.code === Errors.GROUP_ID_NOT_FOUND) return 'Dead';
-    throw error;
-  }
-}
 
 async function resetPlan(
   context: ToolContext,

@@ -1,5 +1,27 @@
 import { printLines } from '../frame/output.ts';
 import type { ToolContext } from '../frame/tool-context.ts';
+import { UsageError } from './common/option-parser.ts';
+
+/**
+ * Returns the filter of `--list --state` or `--type`: it accepts the values in the list `given` in any case, or all if
+ * the list is empty. Throws {@link UsageError} for a value that is not `known`.
+ */
+export function listFilter(
+  what: 'state' | 'types',
+  known: readonly string[],
+  given = '',
+): (value: string) => boolean {
+  const wanted = given
+    .toLowerCase()
+    .split(',')
+    .map(text => text.trim())
+    .filter(Boolean);
+  if (!wanted.every(name => known.some(each => each.toLowerCase() === name))) {
+    const plural = what === 'state' ? 'states' : what;
+    throw new UsageError(`Invalid ${what} list '${given}'. Valid ${plural} are: ${known.join(', ')}`);
+  }
+  return value => wanted.length === 0 || wanted.includes(value.toLowerCase());
+}
 
 /** Prints an error as the tools about groups do: on the standard output. */
 export function printError(context: ToolContext, message: string): void {

@@ -1,6 +1,7 @@
 import type { ResetTarget } from '../../client/admin/reset-offsets.ts';
 import { EARLIEST, LATEST } from '../../client/cluster/list-offsets.ts';
 import { parseDuration, parseTime } from '../../base/time-text.ts';
+import { Errors, KafkaError } from '../../protocol/errors.ts';
 import type { ToolContext } from '../frame/tool-context.ts';
 import { type OptionSpec, type ParsedOptions, UsageError } from './common/option-parser.ts';
 
@@ -33,6 +34,25 @@ export const RESET_SCENARIOS: readonly (keyof typeof RESET_OPTIONS)[] = [
   'to-current',
   'from-file',
 ];
+
+/** Throws {@link UsageError} if more than one of the options `names` is given. */
+export function refuseSeveral<Name extends string>(
+  options: ParsedOptions<Name>,
+  names: readonly Name[],
+): void {
+  for (const [index, name] of names.entries()) options.refuse(name, names.slice(index + 1));
+}
+
+/** The state of a described group. A group that does not exist is `Dead`: its offsets can be reset too. */
+export async function stateOf(described: Promise<{ readonly state: string }>): Promise<string> {
+  try {
+    return (await described).state;
+  } catch (error) {
+    if (error instanceof KafkaError && error.code === Errors.GROUP_ID_NOT_FOUND) return 'Dead';
+    throw error;
+  }
+}
+
 /** Returns the reset target of the given scenario option. Throws {@link UsageError}. */
 export function resetTargetOf(
   context: ToolContext,

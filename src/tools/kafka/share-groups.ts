@@ -20,10 +20,11 @@ import { byTopic, partitionKey, type TopicPartition } from '../../client/cluster
 import { parseTime } from '../../base/time-text.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common/common-options.ts';
-import { printError, printNote, printRows } from './group-output.ts';
-import { exceptionName, kafkaTool, reasonOf } from './common/kafka-tool.ts';
+import { listFilter, printError, printNote, printRows } from './group-output.ts';
+import { exceptionName, exceptionText, kafkaTool, reasonOf } from './common/kafka-tool.ts';
 import { positionsInFile } from './offsets-file.ts';
 import { type ParsedOptions, UsageError, withoutEffect } from './common/option-parser.ts';
+import { refuseSeveral, stateOf } from './offset-reset.ts';
 
 const OPTIONS = {
   ...CONNECTION_OPTIONS,
@@ -93,8 +94,7 @@ export const shareGroupsTool = kafkaTool({
       if (error instanceof ToolError) throw new UsageError(error.message);
       if (!(error instanceof KafkaError)) throw error;
       // Apache Kafka's tool prints the exception inside of another one, and ends with the exit code 0.
-      const reason = `${exceptionName(error.code)}: ${reasonOf(error)}`;
-      printError(context, `Executing share group command failed due to ${reason}`);
+      printError(context, `Executing share group command failed due to ${exceptionText(error)}`);
     }
     return 0;
   },
@@ -147,12 +147,7 @@ function checkReset(options: Options, takesOneOf: (action: string, names: readon
   if (!options.has('group')) throw new UsageError('Option [reset-offsets] takes the option: [group]');
   for (const names of [SCOPES, SCENARIOS]) {
     if (!names.some(name => options.has(name))) throw takesOneOf('reset-offsets', names.toSorted());
-    for (const name of names) {
-      options.refuse(
-        name,
-        names.filter(other => other !== name),
-      );
-    }
+    refuseSeveral(options, names);
   }
 }
 
@@ -168,17 +163,8 @@ const RUN: Readonly<
   >
 > = {
   async list(context, client, options) {
-    const given = options.value('state');
-    const states = (given ?? '')
-      .toLowerCase()
-      .split(',')
-      .map(text => text.trim())
-      .filter(Boolean);
-    if (!states.every(name => STATES.some(state => state.toLowerCase() === name)))
-      throw new UsageError(`Invalid state list '${given}'. Valid states are: ${STATES.join(', ')}`);
-    const groups = (await listGroups(client))
-      .filter(isShareGroup)
-      .filter(({ state }) => states.length === 0 || states.includes(state.toLowerCase()));
+    const hasState = listFilter('state', STATES, options.value('state'));
+    const groups = (await listGroups(client)).filter(isShareGroup).filter(({ state }) => hasState(state));
     if (!options.has('state')) {
       for (const { id } of groups) context.print(id);
       return;
@@ -226,7 +212,7 @@ const RUN: Readonly<
 
   async 'reset-offsets'(context, client, options) {
     const group = options.value('group')!;
-    const state = await stateOf(client, group);
+    const state = await stateOf(describeShareGroup(client, group));
     if (state !== 'Empty' && state !== 'Dead') throw new ToolError(`Share group '${group}' is not empty.`);
     const positions = await resetPlan(context, client, options, group);
     if (options.has('execute')) await setShareOffsets(client, group, positions);
@@ -267,17 +253,7 @@ async function refusalOf(operation: () => Promise<void>): Promise<string | undef
     return undefined;
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;
-    return `${exceptionName(error.code)}: ${reasonOf(error)}`;
-  }
-}
-
-/** The state of a group. The offsets of a group that does not exist can be set too. */
-async function stateOf(client: ClusterClient, group: string): Promise<string> {
-  try {
-    return (await describeShareGroup(client, group)).state;
-  } catch (error) {
-    if (error instanceof KafkaError && error.code === Errors.GROUP_ID_NOT_FOUND) return 'Dead';
-    throw error;
+    return exceptionText(error);
   }
 }
 

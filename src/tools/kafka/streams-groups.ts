@@ -18,9 +18,9 @@ import { partitionKey, type TopicPartition } from '../../client/cluster/topic-pa
 import { commitOffsets, committedOffsets } from '../../client/cluster/group-offsets.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { CONNECTION_OPTIONS, connectionOf } from './common/common-options.ts';
-import { printError } from './group-output.ts';
-import { exceptionName, kafkaTool, reasonOf } from './common/kafka-tool.ts';
-import { RESET_OPTIONS, RESET_SCENARIOS, resetTargetOf } from './offset-reset.ts';
+import { listFilter, printError } from './group-output.ts';
+import { exceptionName, exceptionText, kafkaTool } from './common/kafka-tool.ts';
+import { refuseSeveral, RESET_OPTIONS, RESET_SCENARIOS, resetTargetOf } from './offset-reset.ts';
 import { offsetsLine, positionsInFile } from './offsets-file.ts';
 import { type ParsedOptions, UsageError, withoutEffect } from './common/option-parser.ts';
 import { topologyLines } from './topology-text.ts';
@@ -82,8 +82,7 @@ export const streamsGroupsTool = kafkaTool({
     } catch (error) {
       if (error instanceof ToolError) throw new UsageError(error.message);
       if (!(error instanceof KafkaError)) throw error;
-      const reason = `${exceptionName(error.code)}: ${reasonOf(error)}`;
-      printError(context, `Executing streams group command failed due to ${reason}`);
+      printError(context, `Executing streams group command failed due to ${exceptionText(error)}`);
       return 1;
     }
   },
@@ -119,12 +118,7 @@ function checkOptions(options: Options): void {
       throw new UsageError('Option [reset-offsets] only accepts one of [execute] and [dry-run]');
     if (!options.has('dry-run') && !options.has('execute'))
       throw new UsageError('Option [reset-offsets] takes the option: [execute] or [dry-run]');
-    for (const scenario of RESET_SCENARIOS) {
-      options.refuse(
-        scenario,
-        RESET_SCENARIOS.filter(other => other !== scenario),
-      );
-    }
+    refuseSeveral(options, RESET_SCENARIOS);
   } else if (options.has('dry-run') || options.has('execute')) {
     throw new UsageError('Only Option [reset-offsets] accepts [execute] or [dry-run]');
   }
@@ -184,10 +178,8 @@ const RUN: Readonly<Record<(typeof ACTIONS)[number], Run>> = {
       for (const { id } of groups) context.print(id);
       return 0;
     }
-    const wanted = statesOf(options.value('state') ?? '');
-    const rows = groups
-      .filter(({ state }) => wanted.length === 0 || wanted.includes(state.toLowerCase()))
-      .map(({ id, state }) => [id, state]);
+    const hasState = listFilter('state', STATES, options.value('state'));
+    const rows = groups.filter(({ state }) => hasState(state)).map(({ id, state }) => [id, state]);
     const width = widthOf(
       15,
       rows.map(([id]) => id!),
@@ -238,9 +230,7 @@ const RUN: Readonly<Record<(typeof ACTIONS)[number], Run>> = {
         failed.push(`* Group '${id}' could not be deleted due to: ${problem}`);
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error;
-        failed.push(
-          `* Group '${id}' could not be deleted due to: ${exceptionName(error.code)}: ${reasonOf(error)}`,
-        );
+        failed.push(`* Group '${id}' could not be deleted due to: ${exceptionText(error)}`);
       }
     }
     const names = deleted.map(id => `'${id}'`).join(', ');
@@ -343,16 +333,6 @@ const DELETE_ERRORS: ReadonlyMap<number, string> = new Map([
   [Errors.GROUP_AUTHORIZATION_FAILED, 'Group authorization failed.'],
   [Errors.NON_EMPTY_GROUP, 'The group is not empty.'],
 ]);
-
-function statesOf(text: string): string[] {
-  const wanted = text
-    .toLowerCase()
-    .split(',')
-    .map(state => state.trim())
-    .filter(state => state !== '');
-  if (wanted.every(name => STATES.some(state => state.toLowerCase() === name))) return wanted;
-  throw new UsageError(`Invalid state list '${text}'. Valid states are: ${STATES.join(', ')}`);
-}
 
 /** Prints a note if the group has no members. Returns whether it has members. */
 function hasMembers(context: ToolContext, { id, state, members }: StreamsGroup): boolean {
