@@ -1,6 +1,6 @@
 import { durationText } from '../base/time-text.ts';
 import { InternalTopic } from '../metadata/topic-name.ts';
-import { Scheduler } from '../log/scheduler.ts';
+import { Scheduler } from '../runtime/scheduler.ts';
 import type { BackupContext } from './backup-context.ts';
 import type { BackupSurvey } from './backup-folder.ts';
 import type { BackupRounds } from './backup-rounds.ts';

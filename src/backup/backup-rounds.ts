@@ -1,5 +1,6 @@
 import { mapLimited } from '../base/slots.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
+import { within } from '../runtime/waits.ts';
 import type { BackupContext } from './backup-context.ts';
 import type { BackupObject, BackupSurvey } from './backup-folder.ts';
 import { encodeManifest, entryKey, type PartitionEntry, SEALED, sizeOfPieces } from './backup-format.ts';
@@ -10,7 +11,6 @@ import { LostRecords } from './lost-records.ts';
 import { type Gap, NextEntries, type Surveyed } from './next-entries.ts';
 import { type LedPartition, PartitionCopier } from './partition-copier.ts';
 import { keepSettingsOf } from './point-keeping.ts';
-import { endsWithin } from './time-limit.ts';
 import { UnpublishedPieces } from './unpublished-pieces.ts';
 import { Uploads } from './uploads.ts';
 
@@ -130,7 +130,8 @@ export class BackupRounds {
     try {
       const isSurveyed =
         !isNeeded ||
-        (this.surveysRunning < SURVEYS_AT_ONCE && (await endsWithin(runtime.timers, waitMs, this.survey())));
+        (this.surveysRunning < SURVEYS_AT_ONCE &&
+          (await within(runtime.timers, waitMs, this.survey())) !== undefined);
       return isSurveyed
         ? 'the broker has only just become its leader'
         : 'the store is slow to list the backup';

@@ -1,6 +1,7 @@
 import type { Logger } from '../base/logger.ts';
 import { InternalTopic } from '../metadata/topic-name.ts';
 import type { Runtime, Timer } from '../runtime/runtime.ts';
+import { within } from '../runtime/waits.ts';
 import type { BackupContext, BackupWriterOptions } from './backup-context.ts';
 import { BackupFolder, backupName } from './backup-folder.ts';
 import { BackupInspector } from './backup-inspector.ts';
@@ -8,7 +9,6 @@ import { BackupRounds } from './backup-rounds.ts';
 import type { BackupStatus } from './backup-status.ts';
 import { RECENT_MS } from './copy-plan.ts';
 import { Leaderships } from './leaderships.ts';
-import { endsWithin } from './time-limit.ts';
 import { durationText } from '../base/time-text.ts';
 import { isStoreReadOnly } from './store-read-only.ts';
 import { SweepLoop } from './sweep-loop.ts';
@@ -97,7 +97,8 @@ export class BackupWriter {
     this.beginStop();
     if (this.state === 'stopping' && this.currentWork() !== undefined) {
       const limitMs = this.hasFailed ? HOPELESS_LAST_ROUND_MS : LAST_ROUND_MS;
-      const hasEnded = await endsWithin(this.runtime.timers, limitMs, this.runLast());
+      const ending = this.runLast().then(() => true);
+      const hasEnded = await within(this.runtime.timers, limitMs, ending);
       const problem = hasEnded ? this.roundProblem : `it has not ended within ${durationText(limitMs)}`;
       if (problem === undefined) this.logger.info('the last backup is complete');
       else this.logger.warn('the broker stops without a complete last backup', { problem });

@@ -1,4 +1,4 @@
-import { Scheduler } from '../log/scheduler.ts';
+import { Scheduler } from '../runtime/scheduler.ts';
 import type { BackupContext } from './backup-context.ts';
 import { DamagedPointError } from './backup-history.ts';
 

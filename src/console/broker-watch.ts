@@ -4,7 +4,8 @@ import { RetryTimer } from '../client/cluster/retry-timer.ts';
 import { addressKey, ConnectionRefusedError, type HostAndPort } from '../client/connection/network-client.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import type { Timer } from '../runtime/runtime.ts';
-import { orRefusal, within } from './problem.ts';
+import { within } from '../runtime/waits.ts';
+import { orRefusal } from './problem.ts';
 
 /** A broker is probed each time that a request to it has waited this long. */
 const SUSPICION_MS = 1_000;
@@ -82,7 +83,7 @@ export class BrokerWatch {
   /** A refused connection and a closed client count as answers, because requests then fail at once by themselves. */
   private async answers(address: HostAndPort): Promise<boolean> {
     const { client } = this;
-    const answer = await within(client.runtime, PROBE_MS, orRefusal(askApiVersions(client, address)));
+    const answer = await within(client.runtime.timers, PROBE_MS, orRefusal(askApiVersions(client, address)));
     if (client.isClosed || answer instanceof ConnectionRefusedError) return true;
     return answer !== undefined && !(answer instanceof KafkaError);
   }

@@ -1,6 +1,5 @@
 import { ToolError } from '../base/tool-error.ts';
 import { Errors, errorName, isRetriable, KafkaError } from '../protocol/errors.ts';
-import type { Runtime } from '../runtime/runtime.ts';
 import type { Absent, Problem } from './api.ts';
 
 type Code = Problem['code'];
@@ -96,14 +95,6 @@ export async function orRefusal<T>(work: Promise<T>): Promise<T | KafkaError> {
 export async function ifGiven<T>(work: Promise<T>): Promise<T | undefined> {
   const result = await orRefusal(work);
   return result instanceof KafkaError ? undefined : result;
-}
-
-/** Settles like `work`, but resolves to `undefined` after `ms`. The work goes on. */
-export function within<T>({ timers }: Runtime, ms: number, work: Promise<T>): Promise<T | undefined> {
-  return new Promise((resolve, reject) => {
-    const timer = timers.after(ms, () => resolve(undefined));
-    void work.then(resolve, reject).finally(() => timer.cancel());
-  });
 }
 
 export function absentFor(error: KafkaError): Absent {

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { describeCluster } from '../client/cluster/cluster-nodes.ts';
 import { Errors } from '../protocol/errors.ts';
-import type { Timer } from '../runtime/runtime.ts';
+import { Scheduler } from '../runtime/scheduler.ts';
 import type { Login } from './api.ts';
 import type { ConsoleSettings } from './console-settings.ts';
 import { ExpiringMap } from './expiring-map.ts';
@@ -30,14 +30,15 @@ export class Sessions {
   private readonly open = new Map<string, UserSession>();
   private readonly loggingIn = new Set<UserSession>();
   private readonly failures: ExpiringMap<number>;
+  private readonly scheduler: Scheduler;
   private unspentToken: string;
-  private timer: Timer;
 
   constructor(settings: ConsoleSettings) {
     this.settings = settings;
     this.failures = new ExpiringMap(settings.runtime.clock, ADDRESSES_MAX);
     this.unspentToken = this.newSecret();
-    this.timer = this.sweepLater();
+    this.scheduler = new Scheduler(settings.runtime.timers);
+    this.scheduler.every(SWEEP_MS, () => this.sweep());
   }
 
   /** The token that opens the next session; `undefined` if users log in with passwords. */
@@ -73,7 +74,7 @@ export class Sessions {
   }
 
   close(): void {
-    this.timer.cancel();
+    this.scheduler.shutdown();
     for (const session of [...this.open.values(), ...this.loggingIn]) session.close();
     this.open.clear();
   }
@@ -142,13 +143,6 @@ export class Sessions {
       session.close();
       this.open.delete(digest);
     }
-  }
-
-  private sweepLater(): Timer {
-    return this.settings.runtime.timers.after(SWEEP_MS, () => {
-      this.sweep();
-      this.timer = this.sweepLater();
-    });
   }
 
   private newSecret(): string {

@@ -8,7 +8,7 @@ import type { AlterConfigPolicy, CreateTopicPolicy, Policies } from '../controll
 import { createRunWithin } from '../runtime/node/run-within.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { ToolError } from '../base/tool-error.ts';
-import { sleep } from '../runtime/waits.ts';
+import { within } from '../runtime/waits.ts';
 
 /** The timeout for loading a policy module. */
 const LOAD_MAX_MS = 10_000;
@@ -78,14 +78,13 @@ async function loadPolicy(runtime: Runtime, path: string): Promise<{ validate: u
 }
 
 async function importWithin(runtime: Runtime, path: string): Promise<{ default?: unknown }> {
-  const late = sleep(runtime.timers, LOAD_MAX_MS).then(() => 'late');
   let loaded: unknown;
   try {
-    loaded = await Promise.race([import(pathToFileURL(path).href), late]);
+    loaded = await within(runtime.timers, LOAD_MAX_MS, import(pathToFileURL(path).href));
   } catch (error) {
     throw new UnusableModuleError(`it cannot be loaded: ${reasonOf(error, path)}`);
   }
-  if (loaded === 'late') {
+  if (loaded === undefined) {
     throw new UnusableModuleError(`it has not loaded within ${LOAD_MAX_MS / 1000} s: what does it wait for?`);
   }
   return loaded as { default?: unknown };

@@ -19,6 +19,14 @@ export function sleep(timers: Pick<Timers, 'after'>, delayMs: number, signal?: A
   });
 }
 
+/** Settles like `work`, but resolves to `undefined` after `limitMs`. The work goes on; a later failure is ignored. */
+export function within<T>(timers: Timers, limitMs: number, work: Promise<T>): Promise<T | undefined> {
+  return new Promise((resolve, reject) => {
+    const timer = timers.after(limitMs, () => resolve(undefined));
+    void work.then(resolve, reject).finally(() => timer.cancel());
+  });
+}
+
 /** A set of sleeps that can all be ended at once. Unlike an abort, that does not affect later sleeps. */
 export class Sleepers {
   private readonly timers: Timers;

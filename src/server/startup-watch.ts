@@ -5,7 +5,8 @@ import type { KafkaConfig } from '../config/kafka-config.ts';
 import type { HostAndPort } from '../config/listeners.ts';
 import { Errors, KafkaError } from '../protocol/errors.ts';
 import { DescribeClusterRequest, DescribeClusterResponse } from '../protocol/messages/60-describe-cluster.ts';
-import type { Runtime, Timer } from '../runtime/runtime.ts';
+import type { Runtime } from '../runtime/runtime.ts';
+import { Scheduler } from '../runtime/scheduler.ts';
 import type { SharedServer } from './shared-server.ts';
 
 export interface StartupWatchOptions {
@@ -41,14 +42,12 @@ const DESCRIBE_CLUSTER = { request: DescribeClusterRequest, response: DescribeCl
  * to find out which ones are missing, and whether they belong to another cluster.
  */
 export class StartupWatch {
-  private readonly runtime: Runtime;
+  private readonly scheduler: Scheduler;
   private readonly logger: Logger;
   private readonly config: KafkaConfig;
   private readonly shared: SharedServer;
   private readonly options: StartupWatchOptions;
   private readonly client: NetworkClient;
-  private timer: Timer | undefined;
-  private closed = false;
 
   constructor(
     runtime: Runtime,
@@ -57,7 +56,7 @@ export class StartupWatch {
     shared: SharedServer,
     options: StartupWatchOptions,
   ) {
-    this.runtime = runtime;
+    this.scheduler = new Scheduler(runtime.timers);
     this.logger = logger.child('startup');
     this.config = config;
     this.shared = shared;
@@ -72,28 +71,18 @@ export class StartupWatch {
   }
 
   start(): void {
-    this.lookLater(FIRST_LOOK_MS);
+    this.scheduler.repeat(FIRST_LOOK_MS, async () => {
+      await this.look().catch((error: unknown) => {
+        if (this.scheduler.isStopped) return;
+        this.logger.error('cannot determine what the start is waiting for', { error: String(error) });
+      });
+      return PERIOD_MS;
+    });
   }
 
   close(): void {
-    this.closed = true;
-    this.timer?.cancel();
+    this.scheduler.shutdown();
     this.client.close();
-  }
-
-  private lookLater(delayMs: number): void {
-    this.timer = this.runtime.timers.after(delayMs, () => {
-      this.look().then(
-        () => {
-          if (!this.closed) this.lookLater(PERIOD_MS);
-        },
-        (error: unknown) => {
-          if (this.closed) return;
-          this.logger.error('cannot determine what the start is waiting for', { error: String(error) });
-          this.lookLater(PERIOD_MS);
-        },
-      );
-    });
   }
 
   private async look(): Promise<void> {
@@ -104,7 +93,7 @@ export class StartupWatch {
       return;
     }
     const controllers = await Promise.all(this.targets().map(target => this.probe(target)));
-    if (this.closed) return;
+    if (this.scheduler.isStopped) return;
     const { clusterId } = this.shared.identity;
     const stranger = otherCluster(controllers, clusterId);
     if (stranger !== undefined) {

@@ -1,4 +1,5 @@
 import { type Int64, sub64 } from '../../base/int64.ts';
+import { within } from '../../runtime/waits.ts';
 import type { HostAndPort } from '../connection/network-client.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import {
@@ -27,16 +28,10 @@ export async function awaitPropagation(client: ClusterClient): Promise<void> {
   if (!client.hasChangedMetadata || client.asksControllers) return;
   client.hasChangedMetadata = false;
   const wait = { isOver: false };
-  let end = (): void => {};
-  const timeout = new Promise<void>(resolve => {
-    end = resolve;
-  });
-  const timer = client.runtime.timers.after(PATIENCE_MS, end);
   try {
-    await Promise.race([unlessRefused(awaitBrokers(client, wait)), timeout]);
+    await within(client.runtime.timers, PATIENCE_MS, unlessRefused(awaitBrokers(client, wait)));
   } finally {
     wait.isOver = true;
-    timer.cancel();
   }
 }
 

@@ -5,8 +5,9 @@ import { isSilent, type QuorumHealth, quorumHealth } from '../../client/admin/qu
 import { listReassignments, type Reassignment } from '../../client/admin/reassignments.ts';
 import type { TopicState } from '../../client/admin/topics.ts';
 import { Errors, errorName, KafkaError } from '../../protocol/errors.ts';
+import { within } from '../../runtime/waits.ts';
 import type { BrokerRow, Cluster, Disk, Health, Quorum, Trouble } from '../api.ts';
-import { absentFor, counted, ifGiven, orRefusal, problemOf, within } from '../problem.ts';
+import { absentFor, counted, ifGiven, orRefusal, problemOf } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
 import { clusterOf, disksOf, healthOf, topicsOf } from './inventory.ts';
 
@@ -71,7 +72,7 @@ async function askController(
     Promise.all([orRefusal(quorumHealth(client)), ifGiven(listReassignments(client))]),
   );
   const late = new KafkaError(Errors.REQUEST_TIMED_OUT, 'No active controller has answered');
-  return (await within(client.runtime, CONTROLLER_PATIENCE_MS, answers)) ?? [late, undefined];
+  return (await within(client.runtime.timers, CONTROLLER_PATIENCE_MS, answers)) ?? [late, undefined];
 }
 
 function diskOf({ path, errorCode, totalBytes, usableBytes, isCordoned, replicas }: LogDirDescription): Disk {

@@ -8,8 +8,9 @@ import { partitionKey, type TopicPartition } from '../../client/cluster/topic-pa
 import type { HostAndPort } from '../../client/connection/network-client.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { OffsetFetchRequest, OffsetFetchResponse } from '../../protocol/messages/09-offset-fetch.ts';
+import { within } from '../../runtime/waits.ts';
 import type { GroupKind } from '../api.ts';
-import { orRefusal, within } from '../problem.ts';
+import { orRefusal } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
 import { offsetsOf, topicsOf } from './inventory.ts';
 import { findMarkers } from './markers.ts';
@@ -88,7 +89,7 @@ async function fetchAlone(session: UserSession, { id, kind }: KnownGroup): Promi
   if (kind !== 'share') return [...(await committedOffsets(client, id)).values()];
   if (!lateGroups.has(id)) {
     const reading = shareOffsets(client, id);
-    const offsets = await within(client.runtime, SHARE_PATIENCE_MS, reading);
+    const offsets = await within(client.runtime.timers, SHARE_PATIENCE_MS, reading);
     if (offsets !== undefined) return offsets;
     // Until this request has ended, the group's failure is reported at once, and no further requests pile up.
     const forget = (): boolean => lateGroups.delete(id);

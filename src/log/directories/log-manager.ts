@@ -1,3 +1,4 @@
+import { Scheduler } from '../../runtime/scheduler.ts';
 import { SpareRoom } from '../disk/spare-room.ts';
 import type { BrokerEpoch } from '../../base/int64.ts';
 import { LimitedLogger, type Logger } from '../../base/logger.ts';
@@ -26,7 +27,6 @@ import { reportDeletion } from '../segment/deletion-report.ts';
 import type { RemoteLog } from '../remote-log.ts';
 import { RemoteReads } from '../tier/remote-reads.ts';
 import { RetentionHolds } from '../retention-holds.ts';
-import { Scheduler } from '../scheduler.ts';
 import { TailCache } from '../read/tail-cache.ts';
 import { type TopicPartition, topicPartitionKey } from '../topic-partition.ts';
 import { UnifiedLog } from '../unified-log.ts';

@@ -1,5 +1,6 @@
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { ShareFetchRequest, ShareFetchResponse } from '../../protocol/messages/78-share-fetch.ts';
+import { within } from '../../runtime/waits.ts';
 import type { ShareFetchParams, ShareFetchResult } from '../../share-delivery/share-fetch.ts';
 import type { ShareTopicPartition } from '../../share-delivery/share-log.ts';
 import { FINAL_EPOCH, type ShareSession } from '../../share-delivery/share-session.ts';
@@ -95,14 +96,8 @@ async function openSession(
     });
   } catch (error) {
     if (!(error instanceof KafkaError) || error.code !== Errors.SHARE_SESSION_LIMIT_REACHED) throw error;
-    const isGone = await new Promise<boolean>(resolve => {
-      const timer = broker.runtime.timers.after(Math.max(0, request.maxWaitMs), () => resolve(false));
-      context.onClose(() => {
-        timer.cancel();
-        resolve(true);
-      });
-    });
-    if (isGone) return undefined;
+    const gone = new Promise<boolean>(resolve => context.onClose(() => resolve(true)));
+    if (await within(broker.runtime.timers, Math.max(0, request.maxWaitMs), gone)) return undefined;
     throw error;
   }
 }

@@ -1,6 +1,7 @@
 import type { Logger } from '../../base/logger.ts';
 import { type EndPoint, formatEndPoint } from '../../config/listeners.ts';
-import type { Runtime, ServerSocket, Timer } from '../../runtime/runtime.ts';
+import type { Runtime, ServerSocket } from '../../runtime/runtime.ts';
+import { Scheduler } from '../../runtime/scheduler.ts';
 import type { SocketServer } from './socket-server.ts';
 
 /** The retry interval for a port that another process holds. */
@@ -12,15 +13,13 @@ const RETRY_MS = 1_000;
  * broker has it, and when that one ends, another takes it over.
  */
 export class BootstrapListeners {
-  private readonly runtime: Runtime;
+  private readonly scheduler: Scheduler;
   private readonly logger: Logger;
   private readonly socketServer: Pick<SocketServer, 'listenToo'>;
   private readonly servers: ServerSocket[] = [];
-  private readonly retries = new Set<Timer>();
-  private isClosed = false;
 
   constructor(runtime: Runtime, logger: Logger, socketServer: Pick<SocketServer, 'listenToo'>) {
-    this.runtime = runtime;
+    this.scheduler = new Scheduler(runtime.timers);
     this.logger = logger.child('network');
     this.socketServer = socketServer;
   }
@@ -32,13 +31,12 @@ export class BootstrapListeners {
 
   /** Resolves when no more connections are accepted. Open connections are still served. */
   async close(): Promise<void> {
-    this.isClosed = true;
-    for (const timer of this.retries) timer.cancel();
+    this.scheduler.shutdown();
     await Promise.all(this.servers.splice(0).map(server => server.close()));
   }
 
   private async openOne(endPoint: EndPoint, isFirst: boolean): Promise<void> {
-    if (this.isClosed) return;
+    if (this.scheduler.isStopped) return;
     const address = formatEndPoint(endPoint);
     let server: ServerSocket;
     try {
@@ -56,7 +54,7 @@ export class BootstrapListeners {
       this.retryLater(endPoint);
       return;
     }
-    if (this.isClosed) {
+    if (this.scheduler.isStopped) {
       await server.close();
       return;
     }
@@ -65,12 +63,10 @@ export class BootstrapListeners {
   }
 
   private retryLater(endPoint: EndPoint): void {
-    const timer = this.runtime.timers.after(RETRY_MS, () => {
-      this.retries.delete(timer);
+    this.scheduler.after(RETRY_MS, () => {
       this.openOne(endPoint, false).catch(error => {
         this.logger.warn('a port for bootstrapping cannot be opened', { error: (error as Error).message });
       });
     });
-    this.retries.add(timer);
   }
 }

@@ -3,7 +3,7 @@ import { CheckpointFile } from '../../log/directories/checkpoint-file.ts';
 import { ReplacedFile } from '../../log/disk/replaced-file.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
-import type { Timer } from '../../runtime/runtime.ts';
+import { Scheduler } from '../../runtime/scheduler.ts';
 import { type RemoteSegment, SegmentState, type TopicIdPartition } from '../remote-segment.ts';
 import { roundMs, type TierContext } from './tier-context.ts';
 
@@ -38,13 +38,13 @@ export class SwitchFence {
   private readonly topics = new Map<Uuid, { isOff: boolean; open: number }>();
   /** The replicas whose segments are not known yet, by topic id. */
   private readonly unloaded = new Map<Uuid, Map<number, SwitchedReplica>>();
-  private readonly timers = new Set<Timer>();
+  private readonly scheduler: Scheduler;
   /** The content of the file as ids with spaces between them; `undefined` if it is not known. */
   private written: string | undefined;
-  private isClosed = false;
 
   constructor(context: TierContext, directory: string) {
     this.context = context;
+    this.scheduler = new Scheduler(context.runtime.timers);
     this.file = new ReplacedFile(context.runtime.disk, `${directory}/${SWITCHES_FILE}`);
     try {
       const ids = (CheckpointFile.read(context.runtime.disk, this.file.path) ?? []).map(line => line.trim());
@@ -127,8 +127,7 @@ export class SwitchFence {
   }
 
   close(): void {
-    this.isClosed = true;
-    for (const timer of this.timers) timer.cancel();
+    this.scheduler.shutdown();
   }
 
   private topicOf(topicId: Uuid): { isOff: boolean; open: number } {
@@ -137,13 +136,10 @@ export class SwitchFence {
   }
 
   private settleAfter(delayMs: number, partition: TopicIdPartition, ids: ReadonlySet<Uuid>): void {
-    if (this.isClosed) return;
-    const timer = this.context.runtime.timers.after(delayMs, () => {
-      this.timers.delete(timer);
+    this.scheduler.after(delayMs, () => {
       // The catalog reports its own failures.
       this.settle(partition, ids).catch(() => this.settleAfter(roundMs(this.context), partition, ids));
     });
-    this.timers.add(timer);
   }
 
   private async settle(partition: TopicIdPartition, ids: ReadonlySet<Uuid>): Promise<void> {

@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { expect, test } from 'vitest';
-import { Sleepers, sleep } from '../../../src/runtime/waits.ts';
+import { Sleepers, sleep, within } from '../../../src/runtime/waits.ts';
 import { ManualRuntime } from '../../support/manual-runtime.ts';
 
 test('a sleep ends after its delay, and leaves no listener on its signal', async () => {
@@ -22,6 +22,26 @@ test('an abort before or during a sleep ends it, and leaves no timer', async () 
   stopping.abort();
   await Promise.all([during, sleep(runtime.timers, 100, stopping.signal)]);
   expect(runtime.pendingTimers).toBe(0);
+});
+
+test('work within its limit gives its result or its failure, and leaves no timer', async () => {
+  const runtime = new ManualRuntime();
+  expect(await within(runtime.timers, 100, Promise.resolve(7))).toBe(7);
+  await expect(within(runtime.timers, 100, Promise.reject(new Error('broken')))).rejects.toThrow('broken');
+  await runtime.pass(1);
+  expect(runtime.pendingTimers).toBe(0);
+});
+
+test('work that passes its limit gives undefined, and its later failure is ignored', async () => {
+  const runtime = new ManualRuntime();
+  const work = sleep(runtime.timers, 200).then(() => Promise.reject(new Error('late')));
+  const results: unknown[] = [];
+  void within(runtime.timers, 100, work).then(result => results.push(result));
+  await runtime.pass(99);
+  expect(results).toEqual([]);
+  await runtime.pass(1);
+  expect(results).toEqual([undefined]);
+  await runtime.pass(100);
 });
 
 test('waking ends the present sleeps, and no later one', async () => {

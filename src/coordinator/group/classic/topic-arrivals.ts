@@ -1,4 +1,5 @@
-import type { Runtime, Timer } from '../../../runtime/runtime.ts';
+import type { Runtime } from '../../../runtime/runtime.ts';
+import { Scheduler } from '../../../runtime/scheduler.ts';
 
 /** A topic that is new, or has more partitions than before. */
 export interface GrownTopic {
@@ -24,12 +25,11 @@ export const NEW_PARTITIONS_GRACE_MS = 330_000;
 
 /** Reports new topics and new partitions after a grace period, in which clients can find them by themselves. */
 export class TopicArrivals {
-  private readonly runtime: Runtime;
+  private readonly scheduler: Scheduler;
   private readonly onDue: (topics: PartitionCounts) => void;
-  private readonly timers = new Set<Timer>();
 
   constructor(runtime: Runtime, onDue: (topics: PartitionCounts) => void) {
-    this.runtime = runtime;
+    this.scheduler = new Scheduler(runtime.timers);
     this.onDue = onDue;
   }
 
@@ -45,16 +45,13 @@ export class TopicArrivals {
   }
 
   close(): void {
-    for (const timer of this.timers) timer.cancel();
-    this.timers.clear();
+    this.scheduler.shutdown();
   }
 
   private schedule(delayMs: number, topics: readonly GrownTopic[]): void {
     if (topics.length === 0) return;
-    const timer = this.runtime.timers.after(delayMs, () => {
-      this.timers.delete(timer);
+    this.scheduler.after(delayMs, () => {
       this.onDue(new Map(topics.map(({ name, partitions }) => [name, partitions])));
     });
-    this.timers.add(timer);
   }
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Scheduler } from '../../../src/log/scheduler.ts';
+import { Scheduler } from '../../../src/runtime/scheduler.ts';
 import { ManualRuntime } from '../../support/manual-runtime.ts';
 
 describe('Scheduler', () => {

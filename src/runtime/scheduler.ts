@@ -1,4 +1,4 @@
-import type { Timer, Timers } from '../runtime/runtime.ts';
+import type { Timer, Timers } from './runtime.ts';
 
 /** Longer periods mean never. Kafka's default for some intervals is the largest possible number. */
 const PERIOD_MAX_MS = 0x7fff_ffff;
