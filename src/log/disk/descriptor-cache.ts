@@ -95,7 +95,7 @@ export class DescriptorCache {
     this.closing.delete(file);
   }
 
-  /** Call it before `file` is opened for the first time. */
+  /** Call it when `file` is first opened, before any name can change. */
   register(file: CachedFile): void {
     this.files.add(file.pathNow, file);
     if (this.running.size > 0 && this.changesAround([file.pathNow]).length > 0) file.hold();
