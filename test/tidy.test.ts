@@ -71,6 +71,13 @@ const PROCESS = /\bprocess\.(exit|exitCode|argv|on|once|kill|stdout|stderr|stdin
 /** What is never needed. */
 const NEVER: readonly RegExp[] = [/\beval\(/, /@ts-(ignore|nocheck|expect-error)/, /(?<![-/])\bconsole\./];
 
+/** Inline forms of `nextTurn`, `sleep` and `Backoff`. They may span lines. */
+const INLINE_WAITS: readonly RegExp[] = [
+  /new Promise(?:<\w+>)?\(\s*(\w+) =>[\s{]*(?:const \w+ = )?[\w.!]+\.(?:soon\(|after\([^;]*?,\s*)\1,?\s*\)/g,
+  /(?:Ms|_MS|\.ms'\)) \* \d+ \*\* [a-zA-Z(]/g,
+  /\b([\w.]*Ms) = Math\.min\((?:[\w.]+, )?(?:\d+ \* [\w.]*Ms|\1 \* \d+)\b|Ms \*= \d/g,
+];
+
 interface SourceFile {
   /** From the root, with slashes. */
   readonly path: string;
@@ -108,6 +115,10 @@ function found(files: readonly SourceFile[], pattern: RegExp, what: 'code' | 'te
         pattern.test(line) ? [`${file.path}:${index + 1}: ${line.trim().slice(0, 100)}`] : [],
       ),
   );
+}
+
+function inlineWaitsIn(code: string): string[] {
+  return INLINE_WAITS.flatMap(form => code.match(form) ?? []);
 }
 
 /** The files that a file imports, and whether only their types. */
@@ -238,6 +249,24 @@ describe('sources', () => {
 
   test('have none of what is never good', () => {
     for (const pattern of NEVER) expect(found(sources, pattern), String(pattern)).toEqual([]);
+  });
+
+  test('wait through nextTurn, sleep and Backoff', () => {
+    const others = pure.filter(({ path }) => !/\/(waits|backoff)\.ts$/.test(path));
+    expect(others.flatMap(({ path, code }) => inlineWaitsIn(code).map(form => `${path}: ${form}`))).toEqual(
+      [],
+    );
+  });
+
+  test.each([
+    'await new Promise<void>(resolve => this.runtime.timers.soon(resolve));',
+    'return new Promise(end => timers.after(Math.min(LOOK_MS, waitMs / 4), end));',
+    'await new Promise<void>(resolve => {\n  const timer = timers.after(waitMs, resolve);\n});',
+    'const delayMs = Math.min(MAX_MS, FIRST_MS * 2 ** failures);',
+    'this.pauseMs = Math.min(2 * this.pauseMs, MAX_MS);',
+    'delayMs *= 2;',
+  ])('may not wait like this: %j', code => {
+    expect(inlineWaitsIn(code)).toHaveLength(1);
   });
 
   test('keep no mutable state in modules', () => {

@@ -15,13 +15,8 @@ import {
 import { RawClient } from '../unit/server/raw-client.ts';
 import { CertificateAuthority } from '../support/certificate-authority.ts';
 import { TestBroker } from '../support/test-broker.ts';
+import { ownTimeMs, TURN_MAX_MS } from '../support/turn-bound.ts';
 
-/**
- * What nothing that a client sends may cost others. The bound of the design is 50 ms; a test run beside others on a
- * small machine can tell seconds of work from none, not 50 ms from 100. On a machine at rest ask for the bound itself:
- * `ODRADEK_STALL_MAX_MS=50`. The attacker's own work in the test's process counts in it.
- */
-const STALL_MAX_MS = Number(process.env['ODRADEK_STALL_MAX_MS'] ?? 1000);
 const MIB = 1024 * 1024;
 
 const PLAIN_LOGIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
@@ -105,7 +100,7 @@ export class HostileHarness {
 
   /**
    * Runs `attack` while another client asks and asks. Fails if that one waits too long, if memory grows by more than
-   * `growthMaxMiB`, or if the broker reports an error of its own (X2, X9, X10).
+   * `growthMaxMiB`, or if the broker reports an error of its own (X2, X9, X10). The wait includes the test's own work.
    */
   async survives(attack: () => Promise<void>, growthMaxMiB = 32): Promise<void> {
     const bystander = await this.connect();
@@ -116,10 +111,10 @@ export class HostileHarness {
     let done = false;
     const watching = (async () => {
       while (!done) {
-        const startMs = performance.now();
+        const startMs = ownTimeMs();
         const answer = await bystander.ask([ApiVersionsRequest, ApiVersionsResponse], 0, {});
         expect(answer?.errorCode).toBe(0);
-        slowestMs = Math.max(slowestMs, performance.now() - startMs);
+        slowestMs = Math.max(slowestMs, ownTimeMs() - startMs);
         memoryMax = Math.max(memoryMax, process.memoryUsage().arrayBuffers);
         await new Promise(resolve => setTimeout(resolve, 2));
       }
@@ -130,7 +125,7 @@ export class HostileHarness {
       done = true;
       await watching.finally(() => bystander.close());
     }
-    expect(slowestMs).toBeLessThan(STALL_MAX_MS);
+    expect(slowestMs).toBeLessThan(TURN_MAX_MS);
     expect((memoryMax - memoryBefore) / MIB).toBeLessThan(growthMaxMiB);
     expect(this.logger.entries.filter(entry => entry.level === 'error').slice(errorsBefore)).toEqual([]);
   }

@@ -15,9 +15,11 @@ import {
 import { BenchConnection, check, waitForCoordinators } from '../bench/bench-connection.ts';
 import { joinClassic, syncClassic } from '../bench/group-members.ts';
 import { consumerMember, type Member, settle, streamsThread } from './large-groups.ts';
+import { TURN_MAX_MS } from '../support/turn-bound.ts';
 import { LoopWatch } from './loop-watch.ts';
 
-const TURN_MS_MAX = 100;
+/** All this work is divided over turns, so it must stay far below the bound. */
+const SHORT_TURN_MS = 0.4 * TURN_MAX_MS;
 const LIVE_GROWTH_MIB_MAX = 100;
 const PEAK_GROWTH_MIB_MAX = 400;
 const MEMBERS = 1_000;
@@ -65,7 +67,7 @@ afterAll(async () => {
 /** Runs `load`, and fails if it holds up the broker's event loop or takes much memory. */
 async function harmless(name: string, load: () => Promise<unknown>): Promise<void> {
   const figures = await watch.measure(load);
-  expect.soft(figures.longestTurnMs, `the longest turn, ${name}`).toBeLessThan(TURN_MS_MAX);
+  expect.soft(figures.longestTurnMs, `the longest turn, ${name}`).toBeLessThan(SHORT_TURN_MS);
   expect.soft(figures.liveGrowthMiB, `the growth of memory, ${name}`).toBeLessThan(LIVE_GROWTH_MIB_MAX);
   expect.soft(figures.peakGrowthMiB, `the peak of memory, ${name}`).toBeLessThan(PEAK_GROWTH_MIB_MAX);
 }

@@ -15,8 +15,13 @@ function listen(file) {
   const collectGarbage = runInNewContext('gc');
   const schedstat = openSync('/proc/thread-self/schedstat', 'r');
   const line = Buffer.alloc(64);
-  const threadCpuMs = () =>
-    Number.parseInt(line.toString('latin1', 0, readSync(schedstat, line, 0, line.length, 0)), 10) / 1e6;
+  /** The thread's CPU time, and the wall clock less the thread's waits for a core. */
+  const threadTimesMs = () => {
+    const [cpuNs, waitNs] = line
+      .toString('latin1', 0, readSync(schedstat, line, 0, line.length, 0))
+      .split(' ');
+    return [cpuNs / 1e6, performance.now() - waitNs / 1e6];
+  };
   const statusBytes = name =>
     Number(new RegExp(`${name}:\\s+(\\d+) kB`).exec(readFileSync('/proc/self/status', 'utf8'))[1]) * 1024;
   const liveBytes = () => {
@@ -33,13 +38,12 @@ function listen(file) {
     const liveBefore = liveBytes();
     writeFileSync('/proc/self/clear_refs', RESET_PEAK);
     const residentBefore = statusBytes('VmRSS');
-    const firstCpuMs = threadCpuMs();
-    let cpuMs = firstCpuMs;
-    let wallMs = performance.now();
+    let [cpuMs, wallMs] = threadTimesMs();
+    const firstCpuMs = cpuMs;
     let longestTurnMs = 0;
     let longestStallMs = 0;
     const endTurn = () => {
-      const [nowCpuMs, nowWallMs] = [threadCpuMs(), performance.now()];
+      const [nowCpuMs, nowWallMs] = threadTimesMs();
       longestTurnMs = Math.max(longestTurnMs, nowCpuMs - cpuMs);
       longestStallMs = Math.max(longestStallMs, nowWallMs - wallMs);
       [cpuMs, wallMs] = [nowCpuMs, nowWallMs];

@@ -12,7 +12,7 @@ const LOOK_EVERY_MS = 5;
 export interface LoadFigures {
   /** The longest turn of the event loop in CPU time of its thread, which other processes do not lengthen. */
   readonly longestTurnMs: number;
-  /** The longest turn by the wall clock. It includes blocking calls, and waits for a core on a busy machine. */
+  /** The longest turn by the wall clock, less its waits for a core. It includes blocking calls. */
   readonly longestStallMs: number;
   /** The CPU time of the event loop's thread during the whole load. */
   readonly cpuMs: number;

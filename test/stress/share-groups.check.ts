@@ -36,9 +36,11 @@ import { AcknowledgeType } from '../../src/share-delivery/record-state.ts';
 import { BenchConnection, check, isComing, waitForCoordinators } from '../bench/bench-connection.ts';
 import { freePort } from '../support/free-ports.ts';
 import { scrape } from '../unit/server/metrics/scrape.ts';
+import { TURN_MAX_MS } from '../support/turn-bound.ts';
 import { LoopWatch } from './loop-watch.ts';
 
-const TURN_MS_MAX = 100;
+/** All this work is divided over turns, so it must stay far below the bound. */
+const SHORT_TURN_MS = 0.4 * TURN_MAX_MS;
 const ROUND_MS = 250;
 const ROUNDS_MAX = 100;
 const { ACCEPT, REJECT } = AcknowledgeType;
@@ -210,7 +212,7 @@ async function loneMember(name: string, configs: Record<string, string>, partiti
 async function expectShortTurns(phases: Record<string, () => Promise<unknown>>): Promise<void> {
   for (const [phase, load] of Object.entries(phases)) {
     const figures = await watch.measure(load);
-    expect.soft(figures.longestTurnMs, phase).toBeLessThan(TURN_MS_MAX);
+    expect.soft(figures.longestTurnMs, phase).toBeLessThan(SHORT_TURN_MS);
   }
 }
 
@@ -232,7 +234,7 @@ test('an acknowledgement that rejects every second of 2,000 records, with copies
     await expect.poll(() => endOf('dlq.rejected')).toBe(1_000);
   });
   expect(figures.peakGrowthMiB * 2 ** 20).toBeLessThan(50_000_000);
-  expect(figures.longestTurnMs).toBeLessThan(TURN_MS_MAX);
+  expect(figures.longestTurnMs).toBeLessThan(SHORT_TURN_MS);
 });
 
 test('letters of a large compressed batch wait in a metric until their topic is created', async () => {
@@ -248,7 +250,7 @@ test('letters of a large compressed batch wait in a metric until their topic is 
     await expect.poll(waiting).toBeUndefined();
   });
   expect(await endOf('dlq.waiting')).toBe(100);
-  expect(figures.longestTurnMs).toBeLessThan(TURN_MS_MAX);
+  expect(figures.longestTurnMs).toBeLessThan(SHORT_TURN_MS);
 });
 
 test('waiting letters whose records are deleted are counted in a metric', async () => {
@@ -271,7 +273,7 @@ test('key order sends about 1 MB for 941 records of 1 KB with one key', async ()
   });
   expect(bytes).toBeGreaterThan(941 * 1_024);
   expect(bytes).toBeLessThan(941 * 1_200);
-  expect(figures.longestTurnMs).toBeLessThan(TURN_MS_MAX);
+  expect(figures.longestTurnMs).toBeLessThan(SHORT_TURN_MS);
 });
 
 test('200 members with 300 topics each join, are described and leave without a long turn', async () => {

@@ -5,6 +5,7 @@ import { Kafka, logLevel, Partitioners, type Producer } from 'kafkajs';
 import { expect, onTestFinished, test } from 'vitest';
 import { temporaryFolder } from '../support/broker-target.ts';
 import { createTopicsWithLeaders } from '../support/kafkajs-topics.ts';
+import { TURN_MAX_MS } from '../support/turn-bound.ts';
 import { LoopWatch } from './loop-watch.ts';
 import { SlowDevice } from './slow-device.ts';
 
@@ -14,8 +15,8 @@ const TOPIC = 'orders';
 const PARTITIONS = 16;
 const SLOW_RECORD_BYTES = 100_000;
 const LOAD_MS = 12_000;
-/** A broker that waits for this disk stands still for many seconds. */
-const STALL_MAX_MS = 1_000;
+/** For the fast disk, as its client sees it. An answer that waits for the slow disk takes many seconds. */
+const ANSWER_MAX_MS = 1_000;
 
 function partitionsIn(logDir: string): number[] {
   const names = readdirSync(logDir).filter(name => name.startsWith(`${TOPIC}-`));
@@ -83,8 +84,8 @@ test('a log directory on ext4 that takes 20 KB/s holds up neither the event loop
   });
   const [fast, slow] = await Promise.all(loads);
   expect(slow!.records * SLOW_RECORD_BYTES, 'segments have rolled').toBeGreaterThan(SEGMENT_BYTES);
-  expect(longestStallMs).toBeLessThan(STALL_MAX_MS);
-  expect(fast!.longestMs).toBeLessThan(STALL_MAX_MS);
+  expect(longestStallMs).toBeLessThan(TURN_MAX_MS);
+  expect(fast!.longestMs).toBeLessThan(ANSWER_MAX_MS);
 
   await watch.broker.stop();
   await watch.broker.start();

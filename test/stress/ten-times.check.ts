@@ -8,6 +8,7 @@ import { brokerHandlers, controllerHandlers, ownHandlers } from '../../src/serve
 import type { Handler } from '../../src/server/network/served-api.ts';
 import { logIn } from '../hostile/hostile-harness.ts';
 import { freePort } from '../support/free-ports.ts';
+import { TURN_MAX_MS } from '../support/turn-bound.ts';
 import { requestFrame } from '../unit/server/fake-network.ts';
 import { RawClient } from '../unit/server/raw-client.ts';
 import { errorCodes } from '../unit/server/sample-request.ts';
@@ -31,10 +32,8 @@ import { CASES, type Cluster } from './ten-times-cases.ts';
  * this one. `FIGURES=1` prints what is measured.
  */
 
-/** In CPU time, which doubles on a crowded machine. Each API runs once, before V8 has optimized its code. */
-const TURN_MAX_MS = 150;
-/** For a request that is decoded or served in one turn although it is very long. */
-const LONG_TURN_MAX_MS = 400;
+/** Only a very long request that is decoded or served in one turn may come closer to the bound than this. */
+const SHORT_TURN_MS = 0.6 * TURN_MAX_MS;
 const PEAK_GROWTH_MAX_MIB = 100;
 
 type Api = Handler<never>;
@@ -134,7 +133,7 @@ async function measure(label: string, load: () => Promise<unknown>): Promise<Loa
   return figures;
 }
 
-function expectBounded({ longestTurnMs, peakGrowthMiB }: LoadFigures, turnMaxMs = TURN_MAX_MS): void {
+function expectBounded({ longestTurnMs, peakGrowthMiB }: LoadFigures, turnMaxMs = SHORT_TURN_MS): void {
   expect(longestTurnMs).toBeLessThan(turnMaxMs);
   expect(peakGrowthMiB).toBeLessThan(PEAK_GROWTH_MAX_MIB);
 }
@@ -211,7 +210,7 @@ describe('at ten times the usual size', () => {
       answer = await ask(api, body, isOfController ? controller : admin);
     });
     expect(errorsOf(answer).filter(error => !errors.some(expected => expected === error))).toEqual([]);
-    expectBounded(figures, isOneTurn ? LONG_TURN_MAX_MS : TURN_MAX_MS);
+    expectBounded(figures, isOneTurn ? TURN_MAX_MS : SHORT_TURN_MS);
   });
 });
 
@@ -228,7 +227,7 @@ describe('far above the usual size', () => {
     expect(errorsOf(answer)).toEqual(['TOPIC_AUTHORIZATION_FAILED']);
     expect(answer['topics']).toHaveLength(100_000);
     expect(statSync(watch.broker.logFile).size - logBytes).toBeLessThan(100_000);
-    expectBounded(figures, LONG_TURN_MAX_MS);
+    expectBounded(figures, TURN_MAX_MS);
   });
 
   test.for([100_000, 1_000_000])(
@@ -247,7 +246,7 @@ describe('far above the usual size', () => {
         }
       });
       deaf.close();
-      expectBounded(figures, LONG_TURN_MAX_MS);
+      expectBounded(figures, TURN_MAX_MS);
     },
   );
 });
