@@ -363,7 +363,7 @@ export class BrokerServer {
     const openLeaderChannel: OpenLeaderChannel = (purpose, limits) =>
       new LeaderChannel({
         nodeId,
-        timers: runtime.timers,
+        turns: runtime.turns.answers,
         metadata,
         listenerName: staticConfig.interBrokerListenerName,
         timeoutMs: limits?.timeoutMs ?? requestTimeoutMs,
@@ -519,7 +519,7 @@ export class BrokerServer {
     const router = new RequestRouter(handlers, services, this.limitedLogger, {
       fence: new RequestFence(services),
       entriesMax: staticConfig.int('socket.request.max.entries'),
-      timers: runtime.timers,
+      turns: runtime.turns.answers,
       intercept: this.options.interceptRequest,
       requestQuota: quotas.request,
       metrics: this.options.requests,

@@ -128,7 +128,7 @@ export class ControllerServer {
     this.router = new RequestRouter(handlers, this.services, limitedLogger, {
       fence: new RequestFence(this.services),
       entriesMax: config.int('socket.request.max.entries'),
-      timers: runtime.timers,
+      turns: runtime.turns.answers,
       intercept: interceptRequest,
       requestQuota: quotas.request,
       metrics: requests,

@@ -2,7 +2,6 @@ import { diff64, type Offset } from '../../base/int64.ts';
 import { type TopicPartition, topicPartitionKey } from '../../log/topic-partition.ts';
 import { Errors } from '../../protocol/errors.ts';
 import type { Timer } from '../../runtime/runtime.ts';
-import { nextTurn } from '../../runtime/waits.ts';
 import { EndOffsetReader } from '../broker/end-offset-reader.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import { EndOffsetHistory } from './end-offset-history.ts';
@@ -93,9 +92,7 @@ export class GroupLag {
         if (end !== undefined) history.add(end, runtime.clock.monotonicMs());
         else elsewhere.push(topicPartition);
       }
-      if (++looked % GROUPS_PER_TURN === 0) {
-        await nextTurn(runtime.timers);
-      }
+      if (++looked % GROUPS_PER_TURN === 0) await runtime.turns.metrics.next();
     }
     this.histories = histories;
     // A leader that does not answer is asked again the next time.

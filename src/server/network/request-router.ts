@@ -3,8 +3,8 @@ import type { LimitedLogger } from '../../base/logger.ts';
 import type { HostAndPort } from '../../config/listeners.ts';
 import { ApiKeys } from '../../protocol/api-keys.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
-import type { FileRange, Timers } from '../../runtime/runtime.ts';
-import { nextTurn } from '../../runtime/waits.ts';
+import type { FileRange } from '../../runtime/runtime.ts';
+import type { LoopShare } from '../../runtime/turn-budget.ts';
 import type { AuthorizingNode, Handler } from './served-api.ts';
 import type { ClientSoftware, ListenerKind, RequestContext } from './request-context.ts';
 import type { HandlerTable } from './handler-table.ts';
@@ -78,8 +78,8 @@ export interface RouterOptions {
   readonly fence?: StampCheck;
   /** `socket.request.max.entries`; no limit if left out. */
   readonly entriesMax?: number;
-  /** Gives each part of a long request a turn of its own. If left out, every request is served whole. */
-  readonly timers?: Timers;
+  /** The share in which the parts of a long request are served. If left out, every request is served whole. */
+  readonly turns?: LoopShare;
   readonly intercept?: RequestInterceptor | undefined;
   /** Undefined if no quota counts the time of requests. */
   readonly requestQuota?: RequestTimeQuota;
@@ -97,7 +97,7 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
   private readonly logger: LimitedLogger;
   private readonly fence: StampCheck | undefined;
   private readonly entriesMax: number | undefined;
-  private readonly timers: Timers | undefined;
+  private readonly turns: LoopShare | undefined;
   private readonly intercept: RequestInterceptor | undefined;
   private readonly requestQuota: RequestTimeQuota | undefined;
   /** Undefined if requests are not measured. */
@@ -107,14 +107,14 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
     handlers: HandlerTable<Services>,
     services: Services,
     logger: LimitedLogger,
-    { fence, entriesMax, timers, intercept, requestQuota, metrics }: RouterOptions = {},
+    { fence, entriesMax, turns, intercept, requestQuota, metrics }: RouterOptions = {},
   ) {
     this.handlers = handlers;
     this.services = services;
     this.logger = logger;
     this.fence = fence;
     this.entriesMax = entriesMax;
-    this.timers = timers;
+    this.turns = turns;
     this.intercept = intercept;
     this.requestQuota = requestQuota;
     this.metrics = metrics;
@@ -204,7 +204,7 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
     const begunMs = quota?.nowMs() ?? 0;
     const { metrics } = this;
     if (metrics !== undefined) context.startedMs = metrics.nowMs();
-    const parts = this.timers && partsOf(handler.apiKey, body);
+    const parts = this.turns && partsOf(handler.apiKey, body);
     let answer: unknown;
     try {
       answer = parts ? this.handleInParts(request, parts) : handler.handle(context, body, this.services);
@@ -251,7 +251,7 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
       isClosed = true;
     });
     for (const part of parts) {
-      await nextTurn(this.timers!);
+      await this.turns!.next();
       if (isClosed) return undefined;
       let answer: unknown;
       try {

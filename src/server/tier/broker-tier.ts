@@ -3,7 +3,6 @@ import { SegmentKeeper } from '../../backup/segment-keeper.ts';
 import { SegmentOrigins } from '../../backup/segment-origins.ts';
 import type { BackupStatus } from '../../backup/backup-status.ts';
 import { isStoreReadOnly } from '../../backup/store-read-only.ts';
-import { Turns } from '../../base/turns.ts';
 import type { TierConfig } from '../../config/tier-config.ts';
 import type { RemoteLog } from '../../log/remote-log.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
@@ -29,7 +28,6 @@ import { createSegmentCatalog } from './catalog-of-broker.ts';
 import { createOwnership } from './ownership-of-broker.ts';
 import type { BrokerTier } from './tier-services.ts';
 
-const TURN_MS = 2;
 
 export interface RunningTierOptions {
   /** Whether the controller has answered within the broker's session. */
@@ -106,7 +104,7 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
       root: backupRootOf(tierConfig),
       clusterId: services.clusterId,
       metadata: () => services.metadata(),
-      pause: new Turns(runtime, TURN_MS).pause,
+      pause: runtime.turns.background.pause,
     });
     this.manager = new RemoteLogManager({
       ...shared,
