@@ -54,7 +54,7 @@ import type { StreamsHeartbeatResult } from './group/streams/streams-group-manag
 import { validateStreamsHeartbeat } from './group/streams/streams-heartbeat-validation.ts';
 import { validateDescription } from './group/streams/topology-description.ts';
 import { type GrownTopic, TopicArrivals } from './group/classic/topic-arrivals.ts';
-import { TurnBudget } from './runtime/turn-budget.ts';
+import { EntryPacer } from './runtime/entry-pacer.ts';
 import { coordinatorErrorOf } from './runtime/coordinator-errors.ts';
 import { coordinatorPartitionOf } from './runtime/coordinator-partition.ts';
 import { CoordinatorRuntime } from './runtime/coordinator-runtime.ts';
@@ -103,7 +103,7 @@ export class GroupCoordinator {
   private readonly partitionCount: () => number | undefined;
   private readonly shards: CoordinatorRuntime<GroupCoordinatorShard, GroupRecord>;
   private readonly arrivals: TopicArrivals;
-  private readonly largeAnswers: TurnBudget;
+  private readonly largeAnswers: EntryPacer;
   private readonly consumerConfig: () => ConsumerGroupConfig;
   private readonly streamsConfig: () => StreamsGroupConfig;
   private newestTopicVersion: Offset | undefined;
@@ -125,7 +125,7 @@ export class GroupCoordinator {
       newestTopicVersion: () => (this.newestTopicVersion ??= metadata().highestOffset),
     };
     this.partitionCount = partitionCount;
-    this.largeAnswers = new TurnBudget(runtime, ANSWER_ENTRIES_PER_TURN);
+    this.largeAnswers = new EntryPacer(runtime, ANSWER_ENTRIES_PER_TURN);
     this.shards = new CoordinatorRuntime(runtime, logger.child('group-coordinator'), {
       topic: InternalTopic.CONSUMER_OFFSETS,
       serde: groupRecordSerde(() => metadata().features.metadataVersion),

@@ -116,8 +116,9 @@ export class LoopShare extends Share {
 }
 
 /**
- * Divides {@link TURN_MS} among the kinds of long work that are busy, in proportion to their weights. Each kind continues
- * in every turn, and may exceed its share by one step. Raft, replication, heartbeats and writes to logs never wait here.
+ * Divides {@link TURN_MS} among the kinds of long work that are busy, in proportion to their weights. Each kind
+ * continues in every turn, and may exceed its share by one step. Raft, writes to logs and the connections of other
+ * nodes never wait here.
  */
 export class TurnBudget {
   /** The start of requests, by the kind of their listener. */

@@ -363,7 +363,7 @@ export class BrokerServer {
     const openLeaderChannel: OpenLeaderChannel = (purpose, limits) =>
       new LeaderChannel({
         nodeId,
-        turns: runtime.turns.answers,
+        timers: runtime.timers,
         metadata,
         listenerName: staticConfig.interBrokerListenerName,
         timeoutMs: limits?.timeoutMs ?? requestTimeoutMs,

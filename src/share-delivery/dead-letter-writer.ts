@@ -1,3 +1,4 @@
+import { Backoff } from '../base/backoff.ts';
 import { add64, diff64, type Offset } from '../base/int64.ts';
 import type { LogFields } from '../base/logger.ts';
 import { Errors, errorName, KafkaError } from '../protocol/errors.ts';
@@ -11,9 +12,8 @@ import type { ShareLog, ShareTopicPartition } from './share-log.ts';
 
 /** The most letters in one batch. Building and appending them takes a few ms. */
 const LETTERS_MAX = 250;
-/** The pause after the first failure, ms. It doubles with each further one. */
-const BACKOFF_MIN_MS = 100;
-const BACKOFF_MAX_MS = 10_000;
+/** The pause after the first failure. It doubles with each further one. */
+const BACKOFF = new Backoff(100, 10_000);
 
 /** Errors that a single letter can cause for its whole batch. */
 const LETTER_ERRORS: ReadonlySet<number> = new Set([
@@ -68,7 +68,7 @@ export class DeadLetterWriter {
   private pendingCount = 0;
   /** Halved whenever the topic refuses a batch, until the refused letter is alone in its batch. */
   private lettersMax = LETTERS_MAX;
-  private backoffMs = BACKOFF_MIN_MS;
+  private retries = 0;
   private retryTimer: Timer | undefined;
   private state: 'idle' | 'writing' | 'paused' | 'closed' = 'idle';
 
@@ -112,7 +112,7 @@ export class DeadLetterWriter {
       if (isRetry) this.dropBelow(diff64(log.logStartOffset, origin));
       while (this.ready.length > 0 && !this.isClosed) {
         // Write each batch in a new turn of the event loop, not in the turn of the acknowledgement.
-        await new Promise<void>(resolve => runtime.timers.soon(resolve));
+        await runtime.turns.answers.next();
         try {
           await queue.inTurn(groupId, () => this.writeBatch());
         } catch (error) {
@@ -130,13 +130,13 @@ export class DeadLetterWriter {
     }
     this.state = hasFailed ? 'paused' : 'idle';
     this.lettersMax = LETTERS_MAX;
-    if (this.pendingCount === 0) this.backoffMs = BACKOFF_MIN_MS;
-    else this.retryTimer ??= runtime.timers.after(this.backoffMs, () => this.retry());
+    if (this.pendingCount === 0) this.retries = 0;
+    else this.retryTimer ??= runtime.timers.after(BACKOFF.delayMs(this.retries), () => this.retry());
   }
 
   private retry(): void {
     this.retryTimer = undefined;
-    this.backoffMs = Math.min(2 * this.backoffMs, BACKOFF_MAX_MS);
+    this.retries++;
     this.options.onRetry();
     // A drain in progress sets the timer again when it ends.
     if (this.state === 'writing') return;

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { ByteReader, MalformedError } from '../../src/base/byte-reader.ts';
 import { codecOf } from '../../src/protocol/codec.ts';
 import type { Message } from '../../src/protocol/schema.ts';
+import { ownTimeMs, TURN_MAX_MS } from '../support/turn-bound.ts';
 import { ALL_MESSAGES } from '../unit/protocol/all-messages.ts';
 import { interpretEncode, randomValue } from '../unit/protocol/interpreter.ts';
 
@@ -9,8 +10,6 @@ import { interpretEncode, randomValue } from '../unit/protocol/interpreter.ts';
 
 const SEED = Number(process.env['SEED'] ?? 7);
 const ROUNDS = Number(process.env['FUZZ_ROUNDS'] ?? 2);
-/** A decoder that loops shows as seconds; less than this may be the machine's other work. */
-const STALL_MS = 500;
 
 function generator(seed: number): (bound: number) => number {
   let state = seed | 0;
@@ -73,7 +72,7 @@ let slowestMs = 0;
 
 /** Decodes, and checks that what comes of it is an object that its bytes account for, or a refusal. */
 function decode(message: Message, version: number, bytes: Buffer): 'object' | 'refused' {
-  const startMs = performance.now();
+  const startMs = ownTimeMs();
   try {
     const value = codecOf(message, version).decode(new ByteReader(bytes));
     if (elementCount(value) > bytes.length) throw new Error('more elements than bytes');
@@ -82,7 +81,7 @@ function decode(message: Message, version: number, bytes: Buffer): 'object' | 'r
     if (error instanceof MalformedError) return 'refused';
     throw new Error(`${message.name} v${version} of ${bytes.toString('hex')}: ${error}`);
   } finally {
-    slowestMs = Math.max(slowestMs, performance.now() - startMs);
+    slowestMs = Math.max(slowestMs, ownTimeMs() - startMs);
   }
 }
 
@@ -146,6 +145,6 @@ describe('decoders under hostile bytes', () => {
   });
 
   test('none of it took long', () => {
-    expect(slowestMs).toBeLessThan(STALL_MS);
+    expect(slowestMs).toBeLessThan(TURN_MAX_MS);
   });
 });

@@ -109,7 +109,10 @@ describe('names of topics', () => {
   });
 
   test.each(ILLEGAL)('%j is refused everywhere and reaches no path', async name => {
-    const before = readdirSync(harness.broker.directory);
+    // A timer writes the checkpoints.
+    const entries = () =>
+      readdirSync(harness.broker.directory).filter(entry => !entry.includes('-checkpoint'));
+    const before = entries();
     await harness.survives(async () => {
       expect(await create(name)).toBe(Errors.INVALID_TOPIC_EXCEPTION);
       const found = await client.ask([MetadataRequest, MetadataResponse], 9, {
@@ -124,7 +127,7 @@ describe('names of topics', () => {
       });
       expect(deleted!.responses[0]!.errorCode).not.toBe(0);
     });
-    expect(readdirSync(harness.broker.directory)).toEqual(before);
+    expect(entries()).toEqual(before);
   });
 });
 

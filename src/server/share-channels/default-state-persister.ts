@@ -1,5 +1,5 @@
-import { TurnBudget } from '../../coordinator/runtime/turn-budget.ts';
 import { Backoff } from '../../base/backoff.ts';
+import { EntryPacer } from '../../coordinator/runtime/entry-pacer.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import {
@@ -88,8 +88,8 @@ export class DefaultStatePersister {
   private readonly pausing = new Map<PartitionCall, Timer>();
   /** The latest call that replaces a state, by the key of its share partition. */
   private readonly replacing = new Map<string, PartitionCall>();
-  private readonly asking: TurnBudget;
-  private readonly answering: TurnBudget;
+  private readonly asking: EntryPacer;
+  private readonly answering: EntryPacer;
   private closed = false;
 
   constructor(runtime: Runtime, logger: Logger, options: DefaultStatePersisterOptions) {
@@ -102,8 +102,8 @@ export class DefaultStatePersister {
       keyOf: ({ key }) => key,
       send: (leader, calls) => this.request(leader, calls),
     });
-    this.asking = new TurnBudget(runtime, PARTITIONS_PER_TURN);
-    this.answering = new TurnBudget(runtime, PARTITIONS_PER_TURN);
+    this.asking = new EntryPacer(runtime, PARTITIONS_PER_TURN);
+    this.answering = new EntryPacer(runtime, PARTITIONS_PER_TURN);
   }
 
   /** Returns the persister of the group coordinator, or that of the partitions' leader. */

@@ -28,7 +28,6 @@ import { createSegmentCatalog } from './catalog-of-broker.ts';
 import { createOwnership } from './ownership-of-broker.ts';
 import type { BrokerTier } from './tier-services.ts';
 
-
 export interface RunningTierOptions {
   /** Whether the controller has answered within the broker's session. */
   readonly hasSession: () => boolean;

@@ -2,9 +2,10 @@ import type { Runtime } from '../../runtime/runtime.ts';
 
 /**
  * Spreads work that becomes ready at one moment over turns of the event loop, in the order of its arrival. An example
- * is the encoding of all answers that wait for the same records.
+ * is the encoding of all answers that wait for the same records. It counts entries, because the work follows too late
+ * for the node's budget to measure it.
  */
-export class TurnBudget {
+export class EntryPacer {
   private readonly runtime: Runtime;
   private readonly entriesPerTurn: number;
   private readonly waiting: { readonly entries: number; readonly resolve: () => void }[] = [];
